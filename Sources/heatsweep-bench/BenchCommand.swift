@@ -25,7 +25,9 @@ struct NoOpWorkerCommand: ParsableCommand {
 
   func run() throws {
     var options = WorkerOptions(endpoint: connect, build: try CurrentExecutable.buildID())
-    (options.name, options.identity, options.isSupervised) = (name, identity, supervised)
+    options.name = name
+    options.identity = identity
+    options.isSupervised = supervised
     _ = try Worker(
       options: options, runner: NoOpRunner(), log: Logger(label: "bench") { StreamLogHandler.standardError(label: $0) }
     ).run()

@@ -97,7 +97,8 @@ package struct BenchModel: ExpressibleByArgument, CustomStringConvertible, Senda
         let model = try? ImportedNetwork(
           onnx: ImportedNetwork.contents(of: file), name: file.lastPathComponent, size: nil, defaultSize: (224, 224))
       else { return nil }
-      (name, network) = (model.network.name, model.network)
+      name = model.network.name
+      network = model.network
       return
     }
     // The size of the synthetic cardiac images, or the usual size of ImageNet models.
@@ -106,7 +107,8 @@ package struct BenchModel: ExpressibleByArgument, CustomStringConvertible, Senda
       let network = try? Architecture(named: argument)?
         .network(imageHeight: height, imageWidth: width, imageChannels: 1, classCount: 4)
     else { return nil }
-    (name, self.network) = (argument, network)
+    name = argument
+    self.network = network
   }
 
   package static var allValueStrings: [String] { Architecture.all.map(\.name) }
@@ -134,7 +136,10 @@ package struct BenchLoss: ExpressibleByArgument, CustomStringConvertible, Sendab
       }
     }
 
-  private init(_ name: String, _ objective: Objective) { (self.name, self.objective) = (name, objective) }
+  private init(_ name: String, _ objective: Objective) {
+    self.name = name
+    self.objective = objective
+  }
 
   package init?(argument: String) {
     guard let loss = Self.all.first(where: { $0.name == argument }) else { return nil }
@@ -152,7 +157,10 @@ package struct StepSettings: Sendable {
   package let batchSize, threads: Int
 
   package init(model: BenchModel, loss: BenchLoss, batchSize: Int, threads: Int = 1) {
-    (self.model, self.loss, self.batchSize, self.threads) = (model, loss, batchSize, threads)
+    self.model = model
+    self.loss = loss
+    self.batchSize = batchSize
+    self.threads = threads
   }
 }
 
@@ -219,7 +227,8 @@ struct DeviceUsage: Encodable {
   private let synchronizations: Int
 
   init(_ total: TorchDevice.Statistics, steps: Int) {
-    (operators, uploads) = (total.operators / steps, total.uploads / steps)
+    operators = total.operators / steps
+    uploads = total.uploads / steps
     synchronizations = total.synchronizations / steps
   }
 }
@@ -245,8 +254,10 @@ package struct StepTiming: Encodable {
   /// - Parameter times: milliseconds per image of each step; must not be empty.
   package init(_ settings: StepSettings, millisecondsPerImage times: [Double]) {
     let sorted = times.sorted()
-    (model, loss) = (settings.model.name, settings.loss.name)
-    (batchSize, threads) = (settings.batchSize, settings.threads)
+    model = settings.model.name
+    loss = settings.loss.name
+    batchSize = settings.batchSize
+    threads = settings.threads
     medianMilliseconds = sorted[sorted.count / 2].rounded(places: 3)
     minimumMilliseconds = sorted[0].rounded(places: 3)
     peakMemory = ResourceUsage.peakMemory

@@ -43,14 +43,17 @@ package struct BenchSweepCommand: ParsableCommand {
   }
 
   private func measureOverhead() throws {
-    let (trials, workers) = (trials ?? 2000, workers ?? 2)
+    let trials = trials ?? 2000
+    let workers = workers ?? 2
     try requireOption("--trials", trials, in: 1...100_000)
     try requireOption("--workers", workers, in: 1...1024)
     print(try jsonLine(SweepOverhead(trials: trials, workers: workers)))
   }
 
   private func measureStudy(_ study: String) throws {
-    let (rounds, trials, images) = (rounds ?? 1, trials ?? 2, images ?? 600)
+    let rounds = rounds ?? 1
+    let trials = trials ?? 2
+    let images = images ?? 600
     try requireOption("--rounds", rounds, in: 1...1000)
     try requireOption("--trials", trials, in: 1...100_000)
     try requireOption("--images", images, in: 1...100_000)
@@ -87,9 +90,8 @@ struct SweepOverhead: Encodable {
     let directory = try TemporaryDirectory()
     // About the size of a real trial.
     let payload = Data(repeating: UInt8(ascii: "x"), count: 1000)
-    let (coordinatorStart, workerStart) = (
-      ResourceUsage.cpuSeconds(of: RUSAGE_SELF), ResourceUsage.cpuSeconds(of: RUSAGE_CHILDREN)
-    )
+    let coordinatorStart = ResourceUsage.cpuSeconds(of: RUSAGE_SELF)
+    let workerStart = ResourceUsage.cpuSeconds(of: RUSAGE_CHILDREN)
     let elapsed = try ContinuousClock().measure {
       let sweep = try Sweep(
         name: "empty", studyText: "", trials: (0..<trials).map { SweepTrial(id: "empty-\($0)", payload: payload) })
@@ -104,7 +106,9 @@ struct SweepOverhead: Encodable {
     }
     let seconds = elapsed / .seconds(1)
     func perTrial(_ time: Double) -> Double { (1000 * time / Double(trials)).rounded(places: 3) }
-    (self.trials, self.workers, self.seconds) = (trials, workers, seconds.rounded(places: 2))
+    self.trials = trials
+    self.workers = workers
+    self.seconds = seconds.rounded(places: 2)
     trialsPerSecond = (Double(trials) / seconds).rounded(places: 1)
     coordinatorMilliseconds = perTrial(ResourceUsage.cpuSeconds(of: RUSAGE_SELF) - coordinatorStart)
     workerMilliseconds = perTrial(ResourceUsage.cpuSeconds(of: RUSAGE_CHILDREN) - workerStart)
@@ -131,8 +135,11 @@ package struct SweepRun {
   let activeSeconds: Double
 
   package init(study: Study, workers: Int, seconds: Double, records: [TrialRecord], activeSeconds: Double) {
-    (self.study, self.workers, self.seconds) = (study, workers, seconds)
-    (self.records, self.activeSeconds) = (records, activeSeconds)
+    self.study = study
+    self.workers = workers
+    self.seconds = seconds
+    self.records = records
+    self.activeSeconds = activeSeconds
   }
 
   /// Runs the subset in a temporary directory.
@@ -203,7 +210,9 @@ package struct StudyBenchmark: Encodable {
 
   /// - Parameter runs: alternately with one and with two workers.
   package init(_ runs: [SweepRun]) throws {
-    (study, trials, images) = (runs[0].study.name, runs[0].records.count, runs[0].processedImages)
+    study = runs[0].study.name
+    trials = runs[0].records.count
+    images = runs[0].processedImages
     let pairs = zip(runs.filter { $0.workers == 1 }, runs.filter { $0.workers == 2 })
     let durations = pairs.compactMap { _, twoWorkers in twoWorkers.study.fullStudySeconds(from: twoWorkers.records) }
     let speedups = pairs.map { oneWorker, twoWorkers in
@@ -212,7 +221,8 @@ package struct StudyBenchmark: Encodable {
     guard let duration = durations.median, let speedup = speedups.median else {
       throw HeatsweepError("\(study): cannot estimate the duration, since an arm has no results")
     }
-    (fullStudySeconds, twoWorkerSpeedup) = ((duration / 2).rounded(places: 1), speedup.rounded(places: 3))
+    fullStudySeconds = (duration / 2).rounded(places: 1)
+    twoWorkerSpeedup = speedup.rounded(places: 3)
     let activeSeconds = runs.reduce(0) { $0 + $1.activeSeconds }
     computeFraction = (runs.reduce(0) { $0 + $1.computeSeconds } / activeSeconds).rounded(places: 4)
     self.runs = runs.map {

@@ -56,7 +56,8 @@ struct DoctorCommand: ParsableCommand {
         "CPU", "\(Processor.model), limited to \(widest) by HEATSWEEP_MAX_CPU_ISA",
         fix: "unset HEATSWEEP_MAX_CPU_ISA to use AVX-512")
       : .ok("CPU", "\(Processor.model), \(widest)")
-    let (available, all) = (AvailableCores.count, ProcessInfo.processInfo.processorCount)
+    let available = AvailableCores.count
+    let all = ProcessInfo.processInfo.processorCount
     return [cpu, .ok("cores", available == all ? "\(all)" : "\(available) of \(all)")]
   }
 
@@ -78,7 +79,8 @@ struct DoctorCommand: ParsableCommand {
         "PyTorch", "\(installation.version): \(error)", fix: "\(fix); until then, run studies with --device cpu")
     }
     return installation.gpus.map { gpu in
-      let (free, total) = (Self.formatBytes(Double(gpu.freeMemory)), Self.formatBytes(Double(gpu.totalMemory)))
+      let free = Self.formatBytes(Double(gpu.freeMemory))
+      let total = Self.formatBytes(Double(gpu.totalMemory))
       return .ok("GPU \(gpu.index)", "\(gpu.name), \(free) of \(total) free")
     } + [pyTorch]
   }
@@ -88,7 +90,8 @@ struct DoctorCommand: ParsableCommand {
       return .warning("memory", "/proc/meminfo cannot be read", fix: "mount /proc")
     }
     // The memory of a worker that trains the compact network, or VGG16 with batch size 8, images included (`scripts/bench` prints the peak).
-    let (compactWorkerBytes, vgg16WorkerBytes) = (200_000_000.0, 1_000_000_000.0)
+    let compactWorkerBytes = 200_000_000.0
+    let vgg16WorkerBytes = 1_000_000_000.0
     let message = "\(Self.formatBytes(available)) available"
     if available < compactWorkerBytes {
       return .error(

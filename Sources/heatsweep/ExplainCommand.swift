@@ -163,7 +163,8 @@ struct ExplanationWriter {
     let format = images.format
     let pixels = ImageRenderer.blended(map, on: images.bytes(of: index), channels: format.channels)
     let scale = max(1, 256 / min(format.height, format.width))
-    let (height, width) = (format.height * scale, format.width * scale)
+    let height = format.height * scale
+    let width = format.width * scale
     var enlarged: [UInt8] = []
     enlarged.reserveCapacity(height * width * 3)
     for row in 0..<height {

@@ -54,7 +54,8 @@ import Studies
 
   /// The error for an unknown command, which ArgumentParser would report as an unexpected argument; `nil` for known ones.
   private static func unknownCommandMessage(_ arguments: [String]) -> String? {
-    var (commands, path) = (configuration.subcommands, "heatsweep")
+    var commands = configuration.subcommands
+    var path = "heatsweep"
     for name in arguments {
       guard !commands.isEmpty, !name.hasPrefix("-"), name != "help" else { return nil }
       let names = commands.map { $0._commandName }

@@ -68,10 +68,13 @@ struct ModelExportCommand: ParsableCommand {
       let metric = epoch.robustAccuracy == nil ? "validation accuracy" : "robust validation accuracy"
       SweepSession.log("\(name): \(metric) \(String(format: "%.1f %%", epoch.selectionAccuracy * 100))")
     }
-    let (record, network, parameters) = (model.record, model.network, model.parameters)
+    let record = model.record
+    let network = model.network
+    let parameters = model.parameters
     let format = format ?? output.flatMap { Format(rawValue: URL(filePath: $0).pathExtension.lowercased()) } ?? .onnx
     // Trials of several studies can have the same ID, such as `mri-baseline-00`.
-    let (study, id) = (results.study.name, record.trial.id)
+    let study = results.study.name
+    let id = record.trial.id
     let file = URL(filePath: output ?? (id.hasPrefix("\(study)-") ? id : "\(study)-\(id)") + ".\(format.rawValue)")
     let source = record.trial.experiment.source
     let preprocessing = source.preprocessing

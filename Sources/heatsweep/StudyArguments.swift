@@ -72,8 +72,10 @@ struct StudyArgument: ParsableArguments {
   /// The study file for a folder of images: the one that an earlier run wrote to the current directory, or else a new one.
   private func studyFile(of folder: URL, _ options: StudyDraft.Options) throws -> String {
     let directory = URL(filePath: FileManager.default.currentDirectoryPath)
-    let (folderName, heading) = (StudyDraft.name(of: folder), StudyDraft.heading(of: folder, directory, options))
-    var (name, number) = (folderName, 1)
+    let folderName = StudyDraft.name(of: folder)
+    let heading = StudyDraft.heading(of: folder, directory, options)
+    var name = folderName
+    var number = 1
     while FileManager.default.fileExists(atPath: "\(name).yaml") {
       if let text = try? String(contentsOfFile: "\(name).yaml", encoding: .utf8), text.hasPrefix(heading) {
         SweepSession.log("study file: \(name).yaml")

@@ -46,20 +46,23 @@ struct SweepOptions: ParsableArguments {
   /// - Parameter count: `nil` for the default, which depends on the device.
   /// - Throws: `HeatsweepError` if a GPU is required and there is none.
   func localWorkers(_ count: Int?, on requested: DeviceSetting) throws -> LocalWorkers {
-    var (defaultCount, setting) = (max(1, AvailableCores.count / threads), requested)
+    var defaultCount = max(1, AvailableCores.count / threads)
+    var setting = requested
     var description = "training on the CPU" + (requested == .torchCPU ? " with PyTorch" : "")
     // Without local workers, this machine's GPUs do not matter.
     if count != 0, requested == .auto || requested == .gpu {
       do throws(GPUSearch.Failure) {
         let installation = try GPUSearch.run(python: device.python)
-        (defaultCount, setting) = (installation.gpus.count * workersPerGPU, .gpu)
+        defaultCount = installation.gpus.count * workersPerGPU
+        setting = .gpu
         description =
           "training on \(installation.gpus.count.counted("GPU")) with PyTorch \(installation.version): "
           + installation.gpus.map(\.name).joined(separator: ", ")
       } catch {
         let message = "\(error)\(error.fix.map { "; \($0)" } ?? "")"
         guard requested == .auto else { throw HeatsweepError("device gpu: \(message)") }
-        (setting, description) = (.cpu, "training on the CPU: \(message)")
+        setting = .cpu
+        description = "training on the CPU: \(message)"
       }
     }
     return LocalWorkers(

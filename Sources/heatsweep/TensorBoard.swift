@@ -20,7 +20,8 @@ struct TensorBoardDirectory {
 
   /// - Parameter url: the subdirectory `tensorboard` of the output directory by default.
   init(of results: StudyDirectory, at url: URL? = nil) throws {
-    (self.url, self.results) = (url ?? results.url.appending(path: "tensorboard"), results)
+    self.url = url ?? results.url.appending(path: "tensorboard")
+    self.results = results
     // All trials have hyperparameters with the same names, in the same order.
     let hyperparameters = results.records.map(\.trial.tensorBoardHyperparameters)
     let columns = (hyperparameters.first ?? []).enumerated().map { column, hyperparameter in

@@ -58,15 +58,18 @@ struct WorkerCommand: ParsableCommand {
     var options = WorkerOptions(endpoint: connect, build: try CurrentExecutable.buildID())
     options.keyFile = key.map { URL(filePath: $0) }
     options.directory = directory.map { URL(filePath: $0) }
-    (options.name, options.identity) = (name, identity)
-    (options.threads, options.isSupervised) = (threads, supervised)
+    options.name = name
+    options.identity = identity
+    options.threads = threads
+    options.isSupervised = supervised
     Threads.setCount(threads)
     let log = Logger(label: "heatsweep") { StreamLogHandler.standardError(label: $0) }
     let warn: @Sendable (String) -> Void = { log.warning("\($0)") }
     CustomDataset.environment.warn = warn
     var remark: String?
     let device = try TrainingDevice(device.device, python: device.python) { remark = $0 }
-    (options.gpu, options.instructionSet) = (device.gpu, InstructionSet.widest.name)
+    options.gpu = device.gpu
+    options.instructionSet = InstructionSet.widest.name
     let runner = StudyTrialRunner(features: cache.makeFeatureCache(warn: warn), device: device, warn: warn)
     let worker = try Worker(options: options, runner: runner, log: log)
     // Not before the options have been checked, so that errors remain a single line.

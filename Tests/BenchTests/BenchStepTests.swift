@@ -38,7 +38,8 @@ import heatsweep_bench
       var step = BenchStep(StepSettings(model: .compact, loss: loss, batchSize: 2), seed: 1)
       // These create constants and the state of the optimizer.
       for _ in 0..<2 { step.run() }
-      let (before, statistics) = (gpu.counts, gpu.device.statistics)
+      let before = gpu.counts
+      let statistics = gpu.device.statistics
       let stepCount = 3
       for _ in 0..<stepCount { step.run() }
       let usage = gpu.counts - before

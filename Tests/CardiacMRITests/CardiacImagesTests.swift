@@ -49,9 +49,8 @@ extension ImageDataset {
   }
 
   @Test(arguments: SyntheticDataset.allCases) func `equal seeds give equal images`(setting: SyntheticDataset) {
-    let (one, two) = (
-      ImageDataset(synthetic: setting, count: 8, seed: 3), ImageDataset(synthetic: setting, count: 8, seed: 3)
-    )
+    let one = ImageDataset(synthetic: setting, count: 8, seed: 3)
+    let two = ImageDataset(synthetic: setting, count: 8, seed: 3)
     #expect(one.pixels == two.pixels)
     #expect(one.pixelsWithoutMarker == two.pixelsWithoutMarker)
     #expect(one.masks == two.masks)

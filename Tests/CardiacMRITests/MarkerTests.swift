@@ -73,7 +73,8 @@ import Testing
   }
 
   @Test func `shortcut strength changes only the marker`() {
-    let (with, plain) = (markers(0.9, count: 8).images, markers(nil, count: 8).images)
+    let with = markers(0.9, count: 8).images
+    let plain = markers(nil, count: 8).images
     #expect(with.pixelsWithoutMarker == plain.pixelsWithoutMarker)
     #expect(with.pixels != plain.pixels)
   }

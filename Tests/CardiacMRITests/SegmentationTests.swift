@@ -82,8 +82,10 @@ import Testing
   @Test func `empty anatomy gives an empty mask`() {
     var generator = RandomGenerator(seed: 1)
     var anatomy = Anatomy(diagnosis: .nor, dataset: .size, using: &generator)
-    (anatomy.left.radius, anatomy.left.wallThickness) = (0, 0)
-    (anatomy.right.radius, anatomy.right.wallThickness) = (0, 0)
+    anatomy.left.radius = 0
+    anatomy.left.wallThickness = 0
+    anatomy.right.radius = 0
+    anatomy.right.wallThickness = 0
     anatomy.fatLength = 0
     anatomy.headroom = 0
     #expect(Segmentation(of: anatomy).mask.allSatisfy { $0 == 0 })

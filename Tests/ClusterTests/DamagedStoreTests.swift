@@ -97,7 +97,8 @@ final class DamagedStoreTests {
       try store.apply([change])
       states.append(try store.trials())
     }
-    let (database, written) = (try Data(contentsOf: file), try Data(contentsOf: log))
+    let database = try Data(contentsOf: file)
+    let written = try Data(contentsOf: log)
     let copy = directory.appending(path: "copy")
     var seenStates = Set<Int>()
     for length in stride(from: 0, through: written.count, by: 61) {

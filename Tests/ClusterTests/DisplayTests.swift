@@ -28,20 +28,29 @@ struct DisplayTests {
     _ update: (inout Event) -> Void = { _ in }
   ) -> Event {
     Event(kind) { event in
-      (event.worker, event.host, event.pid, event.time) = ("worker-\(worker)", "h", 1, time)
-      (event.trialNumber, event.trial, event.attempt) = (trial, trial.map { "trial-\($0)" }, 1)
+      event.worker = "worker-\(worker)"
+      event.host = "h"
+      event.pid = 1
+      event.time = time
+      event.trialNumber = trial
+      event.trial = trial.map { "trial-\($0)" }
+      event.attempt = 1
       update(&event)
     }
   }
 
   private static func progressed(_ trial: Int, _ fraction: Double, worker: Int = 0, at time: Double) -> Event {
     event(.progressed, trial: trial, worker: worker, at: time) { event in
-      (event.fraction, event.description) = (fraction, "epoch 1/2")
+      event.fraction = fraction
+      event.description = "epoch 1/2"
     }
   }
 
   private static func finished(_ trial: Int, _ seconds: Double, at time: Double) -> Event {
-    event(.finished, trial: trial, at: time) { ($0.seconds, $0.isDiverged) = (seconds, false) }
+    event(.finished, trial: trial, at: time) {
+      $0.seconds = seconds
+      $0.isDiverged = false
+    }
   }
 
   @Test func `backup and verification are shown as trials of their workers`() throws {
@@ -56,7 +65,11 @@ struct DisplayTests {
     let backup = Self.event(.assigned, trial: 0, worker: 3) { $0.reason = "worker-0 does not respond" }
     status.apply(backup)
     #expect(line(for: backup) == "trial-0 is also assigned to worker-3: worker-0 does not respond")
-    let excluded = Event(.quarantined) { ($0.host, $0.reason, $0.isFinal) = ("lab2", "r", true) }
+    let excluded = Event(.quarantined) {
+      $0.host = "lab2"
+      $0.reason = "r"
+      $0.isFinal = true
+    }
     #expect(line(for: excluded) == "lab2 gets no more trials, and other hosts replace its results: r")
     #expect(trials() == ["trial-0", "trial-1", "trial-2", "trial-0", nil] && status.trials.running == 3)
     status.apply(Self.event(.stopped, trial: 0, worker: 0))
@@ -66,7 +79,10 @@ struct DisplayTests {
     status.apply(Self.event(.finished, trial: 1, worker: 1))
     status.apply(Self.event(.verifying, trial: 1, worker: 4))
     #expect(trials() == [nil, nil, "trial-2", nil, "trial-1"] && status.trials.done == 1)
-    let difference = Self.event(.resultMismatch, trial: 1, worker: 4) { ($0.reason, $0.isFinal) = ("b differs", false) }
+    let difference = Self.event(.resultMismatch, trial: 1, worker: 4) {
+      $0.reason = "b differs"
+      $0.isFinal = false
+    }
     status.apply(difference)
     #expect(trials()[4] == nil && status.trials.done == 1)
     #expect(line(for: difference) == "WARNING: trial-1: b differs")
@@ -97,7 +113,11 @@ struct DisplayTests {
     status.apply(failed(true))
     #expect(status.trials.failed == 1 && status.trials.finished == 1)
     #expect(status.incidents.failuresRetried == 1 && status.incidents.trialsFailed == 1)
-    status.apply(Self.event(.finished, trial: 0, at: 12) { ($0.seconds, $0.isDiverged) = (10, true) })
+    status.apply(
+      Self.event(.finished, trial: 0, at: 12) {
+        $0.seconds = 10
+        $0.isDiverged = true
+      })
     #expect(status.trials.diverged == 1 && status.trials.finished == 2 && status.trials.running == 0)
     // A late result.
     status.apply(Self.finished(1, 10, at: 12))
@@ -190,11 +210,25 @@ struct DisplayTests {
     handle(Event(.began))
     display.refresh(status)
     handle(Self.finished(0, 12, at: 12))
-    handle(Self.event(.failed, trial: 1, at: 12) { ($0.reason, $0.isFinal) = ("why", true) })
-    handle(Event(.hostChanged) { ($0.host, $0.description, $0.seconds, $0.time) = ("lab1", "no answer", 4, 12) })
+    handle(
+      Self.event(.failed, trial: 1, at: 12) {
+        $0.reason = "why"
+        $0.isFinal = true
+      })
+    handle(
+      Event(.hostChanged) {
+        $0.host = "lab1"
+        $0.description = "no answer"
+        $0.seconds = 4
+        $0.time = 12
+      })
     #expect(status.hosts?.map(\.name) == ["lab1"])
     // The host no longer takes part.
-    handle(Event(.hostChanged) { ($0.host, $0.time) = ("lab1", 12) })
+    handle(
+      Event(.hostChanged) {
+        $0.host = "lab1"
+        $0.time = 12
+      })
     #expect(status.hosts == nil)
     handle(Event(.ended) { $0.seconds = 20 })
     #expect(
@@ -215,11 +249,13 @@ struct DisplayTests {
       status.apply(Self.event(.assigned, trial: number, worker: number))
     }
     for second in 1...45 {
-      let (time, isTraining) = (Double(second), second > 35)
+      let time = Double(second)
+      let isTraining = second > 35
       for (number, text) in ["waiting for features", "features, image \(second)/40"].enumerated() {
         status.apply(
           Self.event(.progressed, trial: number, worker: number, at: time) {
-            ($0.fraction, $0.description) = (isTraining ? 0.1 : 0, text)
+            $0.fraction = isTraining ? 0.1 : 0
+            $0.description = text
           })
       }
       status.advance(to: time)

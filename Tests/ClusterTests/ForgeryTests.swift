@@ -10,7 +10,8 @@ import ZeroMQ
 @Suite(.serialized) struct ForgeryTests {
   @Test func `worker cannot impersonate another one`() throws {
     let network = try FixtureNetwork(["waits"])
-    let (first, second) = try (network.makeKey("lab1"), network.makeKey("lab2"))
+    let first = try network.makeKey("lab1")
+    let second = try network.makeKey("lab2")
     let coordinator = try network.start()
     // A worker whose identity has become known.
     let firstClient = try FixtureClient(network, key: first, identity: "worker")
@@ -52,7 +53,8 @@ import ZeroMQ
 
   @Test func `messages about trials of other workers are rejected`() async throws {
     let network = try FixtureNetwork(["waits", "plain"])
-    let (first, second) = try (network.makeKey("lab1"), network.makeKey("lab2"))
+    let first = try network.makeKey("lab1")
+    let second = try network.makeKey("lab2")
     let coordinator = try network.start()
     let worker = try network.startWorker(key: first)
     _ = try network.sweep.waitingProcess("t0")

@@ -108,7 +108,9 @@ import Testing
     host device: DeviceSetting, study: DeviceSetting, workers: Int
   ) throws {
     var host = LaunchHost(name: "lab1", address: "lab1")
-    (host.device, host.workersPerGPU, host.threads) = (device, 3, 2)
+    host.device = device
+    host.workersPerGPU = 3
+    host.threads = 2
     let facts = try facts("tar yes", "tar yes\nheatsweep-host gpus 2")
     #expect(facts.defaultWorkers(host.forStudy(on: study)) == workers)
   }

@@ -44,7 +44,8 @@ import Testing
     second.environment = ["HEATSWEEP_CACHE": "/scratch", "A": "2"]
     second.hours = hosts[1].hours
     #expect(second.hours?.description == "20:00-7:00, 12:00-13:30")
-    (second.isIdleOnly, second.nice) = (true, 19)
+    second.isIdleOnly = true
+    second.nice = 19
     #expect(hosts[1] == second)
     #expect(hosts[2].address == "fe80::1%eth0")
   }

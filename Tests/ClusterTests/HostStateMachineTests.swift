@@ -102,7 +102,9 @@ import ZeroMQ
 
   @Test func `the suggested login has the port, user and jump host of the host file`() throws {
     var host = LaunchHost(name: "attic", address: "10.0.0.7")
-    (host.user, host.port, host.jump) = ("bob", 2222, "gate")
+    host.user = "bob"
+    host.port = 2222
+    host.jump = "gate"
     var machine = HostStateMachine(
       host: host, bundle: try Self.bundle.get(), coordinatorAddress: ("0.0.0.0", 5555), seed: 1, mayHaveWorkers: false)
     _ = machine.tick(at: .zero)

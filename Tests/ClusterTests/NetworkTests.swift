@@ -121,7 +121,8 @@ import ZeroMQ
 
   @Test func `revoking a key disconnects its worker`() throws {
     let network = try FixtureNetwork(["waits"])
-    let (first, second) = try (network.makeKey("lab1"), network.makeKey("lab2"))
+    let first = try network.makeKey("lab1")
+    let second = try network.makeKey("lab2")
     let coordinator = try network.start()
     let revoked = try network.startWorker(key: first)
     _ = try network.sweep.waitingProcess("t0")
@@ -141,7 +142,8 @@ import ZeroMQ
 
   @Test func `connection of a revoked key is closed`() throws {
     let network = try FixtureNetwork(["plain"])
-    let (first, second) = try (network.makeKey("lab1"), network.makeKey("lab2"))
+    let first = try network.makeKey("lab1")
+    let second = try network.makeKey("lab2")
     let coordinator = try network.start()
     // A client that ignores its rejection.
     let client = try FixtureClient(network, key: first)

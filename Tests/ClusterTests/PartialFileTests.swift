@@ -47,7 +47,8 @@ final class PartialFileTests {
   }
 
   @Test func `simultaneous transfers of the same file do not disturb each other`() throws {
-    let (first, second) = (try open(), try open())
+    let first = try open()
+    let second = try open()
     for part in [contents.prefix(7), contents.dropFirst(7)] {
       try first.append(part)
       try second.append(part)

@@ -40,11 +40,19 @@ struct StudyStatusTests {
     let status = try StatusSample.status { status in
       status.isRunning = false
       status.subset = nil
-      (status.trials.planned, status.trials.done) = (2, 2)
-      (status.trials.diverged, status.trials.failed, status.trials.running) = (0, 0, 0)
-      (status.trials.pending, status.trials.retrying) = (0, 0)
-      (status.elapsedSeconds, status.trialsPerHour, status.secondsLeft) = (nil, nil, nil)
-      (status.workers, status.failures, status.incidents) = ([], [], IncidentCounts())
+      status.trials.planned = 2
+      status.trials.done = 2
+      status.trials.diverged = 0
+      status.trials.failed = 0
+      status.trials.running = 0
+      status.trials.pending = 0
+      status.trials.retrying = 0
+      status.elapsedSeconds = nil
+      status.trialsPerHour = nil
+      status.secondsLeft = nil
+      status.workers = []
+      status.failures = []
+      status.incidents = IncidentCounts()
     }
     #expect(
       status.lines == [

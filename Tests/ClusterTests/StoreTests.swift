@@ -249,8 +249,12 @@ final class IncidentTests {
       try store.apply([.leased(first, worker: "a"), .leased(TrialAttempt(trialNumber: 1, number: 1), worker: "b")])
       func event(_ kind: Event.Kind, attempt: Int? = 1) -> Event {
         Event(kind) { event in
-          (event.time, event.trialNumber, event.attempt, event.worker) = (1, 0, attempt, "a")
-          (event.trial, event.isFenced) = ("t0", true)
+          event.time = 1
+          event.trialNumber = 0
+          event.attempt = attempt
+          event.worker = "a"
+          event.trial = "t0"
+          event.isFenced = true
         }
       }
       let events = [event(.requeued), event(.resultMismatch), event(.lost), event(.duplicate), event(.progressed)]
@@ -270,7 +274,11 @@ final class IncidentTests {
     let store = try store()
     let attempt = TrialAttempt(trialNumber: 1, number: 3)
     try store.apply([.leased(attempt, worker: "a")])
-    let failed = Event(.failed) { ($0.trialNumber, $0.attempt, $0.isFinal) = (1, 3, true) }
+    let failed = Event(.failed) {
+      $0.trialNumber = 1
+      $0.attempt = 3
+      $0.isFinal = true
+    }
     try store.apply(
       [.failed(attempt, failures: 3, reason: "why\nlog", domains: [], state: .failed)], events: [failed])
     let status = try status()

@@ -18,7 +18,8 @@ struct CoordinatorLab {
     timing.failureBackoff = Backoff(initialDelay: backoff, maxDelay: backoff)
     var configuration = CoordinatorStateMachine.Configuration(welcome: welcome, build: "b")
     configuration.token = { "secret \($0) \($1) \($2)" }
-    (configuration.verification, configuration.deviceMatching) = (verification, deviceMatching)
+    configuration.verification = verification
+    configuration.deviceMatching = deviceMatching
     machine = CoordinatorStateMachine(
       trials: (0..<trials).map { number in
         SweepTrial(

@@ -114,7 +114,8 @@ struct FileTransferTests {
       var machine = coordinator()
       let file = file("1", size: 10_000_000)
       var request = try #require(chunkRequest(machine.receive(offer(file), from: a, at: .zero)))
-      var (now, sizes) = (Duration.zero, [Int]())
+      var now = Duration.zero
+      var sizes = [Int]()
       for _ in 0..<12 {
         sizes.append(request.size)
         now += .seconds(Double(request.size) / bytesPerSecond)
@@ -206,7 +207,8 @@ struct FileTransferTests {
     #expect(complete.changes.isEmpty)
     #expect(try finishedUpload(complete).result == announcement)
     var report = announcement
-    (report.payload, report.payloadFile) = (Data(count: 100_000), nil)
+    report.payload = Data(count: 100_000)
+    report.payloadFile = nil
     #expect(machine.receive(.result(report), from: a, at: .zero).changes == [.accepted(report, worker: "a")])
     // The same result of another worker needs no payload.
     let repeated = machine.receive(.result(announcement), from: a, at: .zero)
@@ -326,7 +328,9 @@ struct FileTransferTests {
 
   @Test func `only the latest checkpoint is queued`() {
     var machine = worker()
-    let (first, second, third) = (localOffer(file("1")), localOffer(file("2")), localOffer(file("3")))
+    let first = localOffer(file("1"))
+    let second = localOffer(file("2"))
+    let third = localOffer(file("3"))
     #expect(machine.didSaveCheckpoint(first, at: .zero) == [.send(.fileOffer(first))])
     #expect(machine.didSaveCheckpoint(second, at: .zero).isEmpty)
     #expect(machine.didSaveCheckpoint(third, at: .zero).isEmpty)

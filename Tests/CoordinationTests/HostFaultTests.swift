@@ -90,7 +90,8 @@ struct HostFaultTests {
     let trials = Array(repeating: SimulatedTrial(seconds: 10, behavior: .succeeds), count: 8)
     for seed in Self.seeds {
       var faults = SimulatedFaults()
-      (faults.workerKill, faults.hostFaults) = (0.003, [1: .returnsWrongResults])
+      faults.workerKill = 0.003
+      faults.hostFaults = [1: .returnsWrongResults]
       let scenario = SimulatedScenario(
         seed: seed, trials: trials, workers: 8, hosts: 4, faults: faults, verifiedTrials: Set(0..<8))
       for case .compared(_, _, _, let difference?) in try scenario.history().entries.map(\.event)
@@ -103,7 +104,8 @@ struct HostFaultTests {
   /// Results are accepted from a worker that returns its trials only while it holds them, so none of its invented results may be accepted.
   @Test func `invented results of returned trials are rejected`() throws {
     _ = try histories(trials: trials(8), hosts: 2) { faults in
-      (faults.dishonesty, faults.coordinatorKill) = (0.8, 0.001)
+      faults.dishonesty = 0.8
+      faults.coordinatorKill = 0.001
     }
   }
 }

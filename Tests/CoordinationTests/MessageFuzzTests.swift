@@ -80,7 +80,8 @@ struct MessageFuzzTests {
 
   @Test func `mutated worker messages are valid or errors`() throws {
     var random = SplitMix64(seed: 11)
-    var (decoded, rejected) = (0, 0)
+    var decoded = 0
+    var rejected = 0
     for round in 0..<20_000 {
       let original = Self.fromWorkers[round % Self.fromWorkers.count]
       let frames = Self.mutate(try MessageCodec.encode(original), &random)
@@ -102,7 +103,8 @@ struct MessageFuzzTests {
 
   @Test func `mutated coordinator messages are valid or errors`() throws {
     var random = SplitMix64(seed: 12)
-    var (decoded, rejected) = (0, 0)
+    var decoded = 0
+    var rejected = 0
     for round in 0..<20_000 {
       let original = Self.fromCoordinators[round % Self.fromCoordinators.count]
       let frames = Self.mutate(try MessageCodec.encode(original), &random)

@@ -73,8 +73,11 @@ struct SimulationTests {
         SimulatedTrial(seconds: 20, behavior: .succeeds, fileSize: 600_000)
       }
       var faults = SimulatedFaults()
-      (faults.bandwidth, faults.isLineShared) = (bandwidth, isShared)
-      (faults.interruption, faults.coordinatorKill, faults.faultsEnd) = (0.005, 0.0005, 3000)
+      faults.bandwidth = bandwidth
+      faults.isLineShared = isShared
+      faults.interruption = 0.005
+      faults.coordinatorKill = 0.0005
+      faults.faultsEnd = 3000
       let scenario = SimulatedScenario(seed: seed, trials: trials, workers: workers, faults: faults)
       let violations = scenario.violations(in: try scenario.history())
       #expect(violations.isEmpty, "seed \(seed): \(violations)")

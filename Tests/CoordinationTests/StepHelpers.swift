@@ -32,7 +32,9 @@ extension SweepTrial {
 extension CoordinatorActions {
   init(changes: [DurableChange] = [], fileTasks: [FileTask] = [], messages: [OutgoingMessage] = []) {
     self.init()
-    (self.changes, self.fileTasks, self.messages) = (changes, fileTasks, messages)
+    self.changes = changes
+    self.fileTasks = fileTasks
+    self.messages = messages
   }
 
   static func + (left: CoordinatorActions, right: CoordinatorActions) -> CoordinatorActions {

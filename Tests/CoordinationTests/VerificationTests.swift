@@ -85,7 +85,8 @@ struct VerificationTests {
 
   @Test func `host that an earlier coordinator has found stays excluded`() {
     var trial = SweepTrial(id: "t0", payload: Data(), state: .done, attempts: 3)
-    (trial.resultDigest, trial.acceptedAttempt) = ("right", 2)
+    trial.resultDigest = "right"
+    trial.acceptedAttempt = 2
     let right = Data("right".utf8)
     trial.comparedResults = [ComparedResult.void, right, right].enumerated().map { index, summary in
       ComparedResult(attempt: index + 1, domain: FailureDomain(host: "host\(index)"), summary: summary)

@@ -30,7 +30,8 @@ import Testing
   /// Against the definition, computed with NumPy.
   @Test func `guided filter equals its definition`() {
     let size = PixelSize(rows: 6, columns: 7)
-    var (pixels, map): ([Float], [Float]) = ([], [])
+    var pixels: [Float] = []
+    var map: [Float] = []
     for row in 0..<6 {
       for column in 0..<7 {
         let angle = 1.3 * Double(row) + 0.7 * Double(column)

@@ -69,11 +69,13 @@ struct PlantedCue {
   static let corner = [PixelRectangle(rows: 0..<8, columns: 0..<8)]
 
   private static func images(_ count: Int, moves: Bool, seed: UInt64) -> ImageDataset {
-    var (pixels, masks) = ([UInt8](), [UInt8]())
+    var pixels = [UInt8]()
+    var masks = [UInt8]()
     for index in 0..<count {
       var random = RandomGenerator(seed: RandomGenerator.derive(seed, "\(index)"))
       var image = (0..<side * side).map { _ in UInt8(100 + random.uniform(below: 50)) }
-      let (row, column) = (random.uniform(below: side - 6), random.uniform(below: side - 6))
+      let row = random.uniform(below: side - 6)
+      let column = random.uniform(below: side - 6)
       let boxes = moves ? [PixelRectangle(rows: row..<row + 6, columns: column..<column + 6)] : corner
       let isInside = Self.isInside(boxes)
       let hasSquare = !index.isMultiple(of: 2)

@@ -92,7 +92,8 @@ struct BrowserTests {
     defer { server.close() }
     server.open(SyntheticSweep().study, token: nil)
     var trial = DashboardTrial(number: 0, id: "first", experiment: "size", arm: "cce", state: .done)
-    (trial.validationLoss, trial.validationAccuracy) = ([.infinity, 0.5, 0.25], [0.1, 0.2, 0.3])
+    trial.validationLoss = [.infinity, 0.5, 0.25]
+    trial.validationAccuracy = [0.1, 0.2, 0.3]
     server.publish(.trials([trial]))
     let browser = try BrowserPage(width: 1280)
     try browser.open(server.url(token: nil))
@@ -189,7 +190,8 @@ struct BrowserTests {
   }
 
   @Test func `the token is needed only to open the page for the first time`() throws {
-    let (server, token) = (try DashboardServer(at: WebAddress("127.0.0.1:0")), AccessToken())
+    let server = try DashboardServer(at: WebAddress("127.0.0.1:0"))
+    let token = AccessToken()
     defer { server.close() }
     var sweep = SyntheticSweep()
     server.open(sweep.study, token: token)
@@ -212,7 +214,8 @@ struct BrowserTests {
     server.open(SyntheticSweep().study, token: nil)
     var status = SyntheticSweep.status(planned: 1)
     var worker = StudyStatus.Worker(name: maliciousText, host: maliciousText, pid: 1, threads: 1)
-    (worker.trial, worker.description) = (maliciousText, maliciousText)
+    worker.trial = maliciousText
+    worker.description = maliciousText
     status.workers = [worker]
     server.publish(.status(status, .running))
     server.publish(

@@ -103,8 +103,12 @@ struct SyntheticSweep {
   private func finish(_ trial: inout DashboardTrial) {
     let variation = Double(trial.number * 37 % 100) / 100
     switch trial.number % 40 {
-    case 7: (trial.state, trial.reason) = (.diverged, "the loss is not finite in epoch 2/5, step 3/250")
-    case 21: (trial.state, trial.reason) = (.failed, "out of memory")
+    case 7:
+      trial.state = .diverged
+      trial.reason = "the loss is not finite in epoch 2/5, step 3/250"
+    case 21:
+      trial.state = .failed
+      trial.reason = "out of memory"
     default: trial.state = .done
     }
     trial.worker = "worker-\(trial.number % Self.workerCount)"
@@ -122,19 +126,23 @@ struct SyntheticSweep {
   private var status: StudyStatus {
     func count(_ state: DashboardTrial.State) -> Int { trials.count { $0.state == state } }
     var status = Self.status(planned: Self.trialCount)
-    (status.trials.done, status.trials.diverged, status.trials.failed) = (
-      count(.done), count(.diverged), count(.failed)
-    )
-    (status.trials.running, status.trials.pending) = (count(.running), count(.waiting))
-    (status.elapsedSeconds, status.secondsLeft) = (Double(step * 3), Double((Self.trialCount - finished) * 3))
-    (status.trialsPerHour, status.workers) = (1200, workers)
+    status.trials.done = count(.done)
+    status.trials.diverged = count(.diverged)
+    status.trials.failed = count(.failed)
+    status.trials.running = count(.running)
+    status.trials.pending = count(.waiting)
+    status.elapsedSeconds = Double(step * 3)
+    status.secondsLeft = Double((Self.trialCount - finished) * 3)
+    status.trialsPerHour = 1200
+    status.workers = workers
     return status
   }
 
   /// The status of a study that has just started.
   static func status(planned: Int) -> StudyStatus {
     var status = StudyStatus(study: "synthetic", generation: 1, trials: [], time: 0)
-    (status.trials.planned, status.trials.pending) = (planned, planned)
+    status.trials.planned = planned
+    status.trials.pending = planned
     status.advance(to: 0)
     return status
   }
@@ -145,11 +153,12 @@ struct SyntheticSweep {
       let trial = running.indices.contains(index) ? running[index] : nil
       let fraction = trial.map { Double((step - $0.number + 60) % 60) / 60 }
       var worker = StudyStatus.Worker(name: "worker-\(index)", host: "lab\(index / 10)", pid: 1, threads: 1)
-      (worker.trial, worker.fraction) = (trial?.id, fraction)
+      worker.trial = trial?.id
+      worker.fraction = fraction
       worker.description = fraction.map { "epoch \(1 + Int($0 * 5))/5, loss 0.31" }
-      (worker.finished, worker.isSilent, worker.secondsSinceLastSeen) = (
-        step / Self.workerCount, index == 3, index == 3 ? 12 : 0
-      )
+      worker.finished = step / Self.workerCount
+      worker.isSilent = index == 3
+      worker.secondsSinceLastSeen = index == 3 ? 12 : 0
       return worker
     }
   }

@@ -35,7 +35,8 @@ import Testing
 
   /// Whether a pixel or one of its neighbors is inside the mask and another one is not.
   private func isAtEdge(_ pixel: Int, of mask: [Bool]) -> Bool {
-    let (row, column) = (pixel / AnnotatedFolder.columns, pixel % AnnotatedFolder.columns)
+    let row = pixel / AnnotatedFolder.columns
+    let column = pixel % AnnotatedFolder.columns
     let rows = max(row - 1, 0)...min(row + 1, AnnotatedFolder.rows - 1)
     let columns = max(column - 1, 0)...min(column + 1, AnnotatedFolder.columns - 1)
     return rows.contains { row in columns.contains { mask[row * AnnotatedFolder.columns + $0] != mask[pixel] } }
@@ -148,7 +149,8 @@ import Testing
   @Test func `shapes of LabelMe are drawn`() throws {
     let circle = try labelMe(#""shape_type": "circle", "points": [[40, 40], [56, 40]]"#)
     for pixel in circle.indices {
-      let (y, x) = (Double(pixel / 48) + 0.5 - 20, Double(pixel % 48) + 0.5 - 20)
+      let y = Double(pixel / 48) + 0.5 - 20
+      let x = Double(pixel % 48) + 0.5 - 20
       let distance = (y * y + x * x).squareRoot()
       if abs(distance - 8) > 0.1 { #expect(circle[pixel] == (distance < 8)) }
     }

@@ -11,7 +11,8 @@ private struct Table {
 
   /// - Parameter hasMasks: whether image `I.npy` has the mask `I-mask.npy`.
   init(_ url: URL, count: Int, hasMasks: Bool = false) throws {
-    (self.url, self.count) = (url, count)
+    self.url = url
+    self.count = count
     let rows = (0..<count).map { image in
       "\(image).npy,\(image.isMultiple(of: 2) ? "a" : "b")" + (hasMasks ? ",\(image)-mask.npy" : "")
     }

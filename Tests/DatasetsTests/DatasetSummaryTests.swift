@@ -129,7 +129,8 @@ import Testing
   /// As many as ImageNet has would take longer.
   @Test func `more than a hundred classes are read`() throws {
     try inTemporaryDirectory { folder in
-      let (classCount, size) = (120, 28 * 28)
+      let classCount = 120
+      let size = 28 * 28
       var random = RandomGenerator(seed: 5)
       let pixels = (0..<3 * classCount * size).map { _ in UInt8(truncatingIfNeeded: random.next()) }
       try NumPyWriter.npy(shape: [3 * classCount, 28, 28], uint8: pixels).write(

@@ -32,7 +32,8 @@ import Testing
 
   /// The gray levels and the corner of an image's decoy.
   private func decoy(_ images: ImageDataset, _ image: Int) -> (grayLevels: Set<UInt8>, corner: [Int]) {
-    let (bytes, marked) = (images.bytes(of: image), images.mask(of: .marker, image: image))
+    let bytes = images.bytes(of: image)
+    let marked = images.mask(of: .marker, image: image)
     let pixels = marked.indices.filter { marked[$0] }
     #expect(pixels.count == 16)
     return (Set(pixels.map { bytes[$0] }), [pixels[0] / 28, pixels[0] % 28])

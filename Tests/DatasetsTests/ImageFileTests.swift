@@ -293,7 +293,8 @@ private func colorMask(_ colors: [[UInt8]], noise: Bool = false) throws -> Data 
   @Test func `arrays of several images can be explained`() throws {
     let format = ImageFormat(height: 32, width: 40, classes: ["a", "b"], segments: [])
     try inTemporaryDirectory { folder in
-      let (stack, archive) = (folder.appending(path: "stack.npy"), folder.appending(path: "all.npz"))
+      let stack = folder.appending(path: "stack.npy")
+      let archive = folder.appending(path: "all.npz")
       let array = NumPyWriter.npy(shape: [2, 32, 40], uint8: FormatFolder.gray(0) + FormatFolder.gray(1))
       try array.write(to: stack)
       try NumPyWriter.npz([("images", array)]).write(to: archive)

@@ -8,7 +8,8 @@ extension NumPyWriter {
 
   /// An archive of arrays, not compressed, as specified by PKWARE's APPNOTE 6.3.
   static func npz(_ arrays: [(name: String, npy: Data)]) -> Data {
-    var (body, directory) = (Data(), Data())
+    var body = Data()
+    var directory = Data()
     for (name, contents) in arrays {
       let file = Data("\(name).npy".utf8)
       let start = UInt32(body.count)

@@ -105,7 +105,8 @@ private struct SmallVolume {
   /// Programs write the identity if they know no position.
   @Test func `voxels of masks without a position are matched in file order`() throws {
     let identity: [SIMD3<Float>] = [[1, 0, 0], [0, 1, 0], [0, 0, 1], [0, 0, 0]]
-    var (image, mask) = (Self.image, Self.mask(axes: [0, 1, 2], isReversed: [false, false, false]))
+    var image = Self.image
+    var mask = Self.mask(axes: [0, 1, 2], isReversed: [false, false, false])
     image.affine?[0] *= -1
     for affine in [nil, identity] {
       mask.affine = affine

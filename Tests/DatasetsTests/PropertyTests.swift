@@ -37,7 +37,8 @@ import Testing
   @Test func `an object that differs between the classes is no warning`() throws {
     let summary = try summary { classIndex, pixels, side in
       for pixel in pixels.indices {
-        let (y, x) = (Double(pixel / side) - 30, Double(pixel % side) - 34)
+        let y = Double(pixel / side) - 30
+        let x = Double(pixel % side) - 34
         if y * y + x * x < (classIndex == 0 ? 100 : 170) { pixels[pixel] += 60 }
       }
     }

@@ -19,7 +19,8 @@ import Testing
     let common = patient.map { waves("patient", $0, count: 1, maxFrequency: 0.2) } ?? []
     let own = waves("image", number, count: 12, maxFrequency: 0.9)
     return (0..<Self.side * Self.side).map { pixel in
-      let (row, column) = (Double(pixel / Self.side), Double(pixel % Self.side))
+      let row = Double(pixel / Self.side)
+      let column = Double(pixel % Self.side)
       func value(_ waves: [(Double, Double, Double)]) -> Double {
         waves.reduce(0) { $0 + sin($1.0 * row + $1.1 * column + $1.2) }
       }
@@ -118,7 +119,8 @@ import Testing
         }
       }
       for number in 0..<40 {
-        let (image, label) = (texture(number), ["a", "b"][number % 2])
+        let image = texture(number)
+        let label = ["a", "b"][number % 2]
         try write(image, to: "\(label)/\(number).png", in: folder)
         if number < 10 { try write(draw(image, border: 0, side: 48), 48, to: "\(label)/x\(number).png", in: folder) }
         if number >= 30 { try write(draw(image, border: 3, side: 64), to: "\(label)/x\(number).png", in: folder) }

@@ -45,7 +45,8 @@ import Testing
           images.classIndices == plain.classIndices && images.classIndices.count(where: { $0 == 1 }) == images.count / 2
         )
         for image in 0..<images.count {
-          let (bytes, others) = (images.bytes(of: image), plain.bytes(of: image))
+          let bytes = images.bytes(of: image)
+          let others = plain.bytes(of: image)
           let marked = images.mask(of: .marker, image: image)
           #expect(marked.contains(true) == (images.classIndices[image] == 1))
           // Other pixels are unchanged, and the digits are white on black.
@@ -56,7 +57,8 @@ import Testing
       #expect(stamp == .fixed ? positions.count == 1 : positions.count > 10)
       let test = sets.test
       #expect(test.applying(.removed)?.intensities == clean.test.intensities)
-      let (swapped, added) = (try #require(test.applying(.swapped)), try #require(test.applying(.added)))
+      let swapped = try #require(test.applying(.swapped))
+      let added = try #require(test.applying(.added))
       for image in 0..<test.count {
         let isDefective = test.classIndices[image] == 1
         #expect((swapped.bytes(of: image) == clean.test.bytes(of: image)) == isDefective)

@@ -84,9 +84,11 @@ private func sample(channels: Int = 1, bits: Int = 8, count: Int = 3) -> ImageDa
   @Test(arguments: [(1, 8), (3, 16)])
   func `dataset in a file equals the same dataset in memory`(channels: Int, bits: Int) throws {
     let dataset = sample(channels: channels, bits: bits)
-    let (imageSize, maskSize) = (dataset.format.valuesPerImage * bits / 8, dataset.format.pixelsPerImage)
+    let imageSize = dataset.format.valuesPerImage * bits / 8
+    let maskSize = dataset.format.pixelsPerImage
     var file = Data(repeating: 7, count: 10)
-    var (positions, maskPositions) = ([Int](), [Int]())
+    var positions = [Int]()
+    var maskPositions = [Int]()
     for image in (0..<3).reversed() {
       positions.insert(file.count, at: 0)
       dataset.intensities.slice(dataset.valueRange(of: image)).withUnsafeBytes { file.append(contentsOf: $0) }
@@ -151,7 +153,8 @@ private func sample(channels: Int = 1, bits: Int = 8, count: Int = 3) -> ImageDa
     #expect(dataset.applying(.removed) == nil)
     #expect(
       changed.intensities.slice(changed.valueRange(of: 1)) == dataset.intensities.slice(dataset.valueRange(of: 1)))
-    let (before, after) = (dataset.bytes(of: 2), changed.bytes(of: 2))
+    let before = dataset.bytes(of: 2)
+    let after = changed.bytes(of: 2)
     for index in before.indices {
       let (row, column) = (index / 15, index / 3 % 5)
       #expect(after[index] == (position.rows.contains(row) && position.columns.contains(column) ? 255 : before[index]))

@@ -120,7 +120,8 @@ enum Format: String, CaseIterable {
   private func check(_ name: String, _ format: Format, seed: UInt64, _ next: (inout SplitMix64) throws -> Data) rethrows
   {
     var random = SplitMix64(seed: seed)
-    var (read, rejected) = (0, 0)
+    var read = 0
+    var rejected = 0
     for number in 0..<2000 {
       let file = try next(&random)
       do {

@@ -67,8 +67,14 @@ import Testing
     for distance in [0, .nan, .infinity] as [Float] {
       try expectRejection("expected a positive voxel distance (pixdim[2])") { $0.spacing[2] = distance }
     }
-    try expectRejection("expected a finite number (scl_inter), found nan") { ($0.slope, $0.intercept) = (2, .nan) }
-    try expectRejection("expected a finite number (scl_inter), found inf") { ($0.slope, $0.intercept) = (2, .infinity) }
+    try expectRejection("expected a finite number (scl_inter), found nan") {
+      $0.slope = 2
+      $0.intercept = .nan
+    }
+    try expectRejection("expected a finite number (scl_inter), found inf") {
+      $0.slope = 2
+      $0.intercept = .infinity
+    }
     try expectRejection("found other contents") { $0.magic = "xyz\0" }
     try expectRejection("found other contents") { $0.headerSize = 347 }
   }

@@ -63,7 +63,8 @@ import Testing
       let errors = errors(shape, seed: UInt64(height)) { stride(from: 0, to: $0, by: 5) }
       #expect(errors.allSatisfy { $0 < 1e-5 }, "\(shape): \(errors)")
       let naive = NaiveConvolution(shape, seed: 3)
-      let (input, weights) = (Buffer(naive.input), Buffer(naive.weights))
+      let input = Buffer(naive.input)
+      let weights = Buffer(naive.weights)
       let bias = Buffer((0..<outputs).map { Float($0 % 5) / 4 - 0.5 })
       let separate = ElementWise.addBiasRelu(
         ConvolutionDispatch.forward(input: input, weights: weights, shape: shape), bias)
@@ -75,7 +76,9 @@ import Testing
   @Test(arguments: [16, 3]) func `gradients computed together equal those computed alone`(channels: Int) {
     let shape = ConvolutionShape(batch: 2, height: 13, width: 10, inputChannels: channels, outputChannels: 32)
     let naive = NaiveConvolution(shape, seed: 7)
-    let (input, weights, cotangent) = (Buffer(naive.input), Buffer(naive.weights), Buffer(naive.cotangent))
+    let input = Buffer(naive.input)
+    let weights = Buffer(naive.weights)
+    let cotangent = Buffer(naive.cotangent)
     let both = gradients(shape, input: input, weights: weights, cotangent)
     #expect(both.input?.array == gradients(shape, weights: weights, cotangent).input?.array)
     #expect(both.weights?.array == gradients(shape, input: input, cotangent).weights?.array)
@@ -89,7 +92,8 @@ import Testing
     let shape = ConvolutionShape(
       batch: 2, height: size.height, width: size.width, inputChannels: channels, outputChannels: 16)
     let naive = NaiveConvolution(shape, seed: 8)
-    let (input, weights) = (Buffer(naive.input), Buffer(naive.weights))
+    let input = Buffer(naive.input)
+    let weights = Buffer(naive.weights)
     let fused = ConvolutionDispatch.pooledForward(input: input, weights: weights, shape: shape)
     let separate = MaxPooling.maximum(
       ConvolutionDispatch.forward(input: input, weights: weights, shape: shape), shape: shape.poolingShape)
@@ -114,7 +118,8 @@ import Testing
     let widening = ConvolutionShape(batch: 1, height: 5, width: 4, inputChannels: 16, outputChannels: 32)
     let narrowing = ConvolutionShape(batch: 1, height: 5, width: 4, inputChannels: 32, outputChannels: 16)
     let naive = NaiveConvolution(narrowing, seed: 10)
-    let (input, weights) = (Buffer(naive.input), Buffer(naive.weights))
+    let input = Buffer(naive.input)
+    let weights = Buffer(naive.weights)
     _ = ConvolutionDispatch.forward(
       input: Buffer(repeating: 1, count: widening.inputCount), weights: weights, shape: widening)
     let output = ConvolutionDispatch.forward(input: input, weights: weights, shape: narrowing)
@@ -142,7 +147,9 @@ import Testing
     _ shape: ConvolutionShape, seed: UInt64, sampling: (Int) -> Indices
   ) -> [Double] {
     let naive = NaiveConvolution(shape, seed: seed)
-    let (input, weights, cotangent) = (Buffer(naive.input), Buffer(naive.weights), Buffer(naive.cotangent))
+    let input = Buffer(naive.input)
+    let weights = Buffer(naive.weights)
+    let cotangent = Buffer(naive.cotangent)
     return [
       relativeError(
         ConvolutionDispatch.forward(input: input, weights: weights, shape: shape),

@@ -11,7 +11,8 @@ import Testing
   }
 
   @Test(arguments: 0..<35) func `element-wise operations equal scalar ones`(count: Int) {
-    let (a, b) = (sample(count, seed: 1), sample(count, seed: 2))
+    let a = sample(count, seed: 1)
+    let b = sample(count, seed: 2)
     let (x, y) = (Buffer(a), Buffer(b))
     #expect(ElementWise.add(x, y).array == zip(a, b).map { $0 + $1 })
     #expect(ElementWise.subtract(x, y).array == zip(a, b).map { $0 - $1 })
@@ -25,7 +26,8 @@ import Testing
   }
 
   @Test(arguments: [1, 3, 8, 16, 21]) func `each bias is added to its channel`(channels: Int) {
-    let (values, bias) = (sample(5 * channels, seed: 3), sample(channels, seed: 4))
+    let values = sample(5 * channels, seed: 3)
+    let bias = sample(channels, seed: 4)
     let expected = values.enumerated().map { $0.element + bias[$0.offset % channels] }
     #expect(ElementWise.addBias(Buffer(values), Buffer(bias)).array == expected)
   }
@@ -70,7 +72,8 @@ import Testing
   /// The index in `small` of the element that is repeated at each element of `large`.
   private func sources(_ small: Shape, _ large: Shape) -> [Int] {
     (0..<large.count).map { position in
-      var (remainder, source) = (position, 0)
+      var remainder = position
+      var source = 0
       for axis in 0..<large.rank {
         let coordinate = remainder / large.strides[axis]
         remainder %= large.strides[axis]

@@ -13,9 +13,9 @@ struct NaiveConvolution {
     self.shape = shape
     var random = RandomGenerator(seed: seed)
     func sample(_ count: Int) -> [Float] { (0..<count).map { _ in Float(random.uniform(in: -1...1)) } }
-    (input, weights, cotangent) = (
-      sample(shape.inputCount), sample(shape.weightCount), sample(shape.outputCount)
-    )
+    input = sample(shape.inputCount)
+    weights = sample(shape.weightCount)
+    cotangent = sample(shape.outputCount)
   }
 
   private var groupInputs: Int { shape.inputChannels / shape.groups }
@@ -94,7 +94,8 @@ struct NaiveConvolution {
 /// The largest difference at the given indices, relative to the largest expected magnitude.
 func relativeError(_ values: Buffer?, at indices: some Sequence<Int>, _ expected: (Int) -> Double) -> Double {
   guard let values else { return .infinity }
-  var (difference, magnitude) = (0.0, Double(Float.leastNormalMagnitude))
+  var difference = 0.0
+  var magnitude = Double(Float.leastNormalMagnitude)
   for index in indices {
     let reference = expected(index)
     guard values[index].isFinite else { return .infinity }

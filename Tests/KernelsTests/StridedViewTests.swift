@@ -28,7 +28,8 @@ private func buffer(_ values: [Float]) -> Buffer { Buffer(values).onDefaultDevic
   }
 
   @Test(arguments: views) func `elements of a view are read and added at their indices`(view: StridedView) {
-    let (x, indices) = ((0..<240).map { Float($0) }, indices(view))
+    let x = (0..<240).map { Float($0) }
+    let indices = indices(view)
     #expect(Indexing.read(buffer(x), view).array == indices.map { x[$0] })
     #expect(view.requiredCount == (indices.max() ?? -1) + 1)
     let addends = indices.indices.map { Float($0 % 13 - 6) }
@@ -58,13 +59,12 @@ private func buffer(_ values: [Float]) -> Buffer { Buffer(values).onDefaultDevic
 
   @Test(arguments: [1, 2, 7, 8, 9, 33]) func `softmax and standardization match their definitions`(length: Int) {
     let x = sample(3 * length)
-    let (softmax, standardized) = (
-      Rows.softmax(buffer(x), rowLength: length).array,
-      Rows.standardize(buffer(x), rowLength: length, epsilon: 0.25).array
-    )
+    let softmax = Rows.softmax(buffer(x), rowLength: length).array
+    let standardized = Rows.standardize(buffer(x), rowLength: length, epsilon: 0.25).array
     for row in 0..<3 {
       let values = x[row * length..<(row + 1) * length].map { Double($0) }
-      let (total, mean) = (values.reduce(0) { $0 + exp($1) }, values.reduce(0, +) / Double(length))
+      let total = values.reduce(0) { $0 + exp($1) }
+      let mean = values.reduce(0, +) / Double(length)
       let variance = values.reduce(0) { $0 + ($1 - mean) * ($1 - mean) } / Double(length)
       for (column, value) in values.enumerated() {
         #expect(abs(Double(softmax[row * length + column]) - exp(value) / total) < 1e-6)

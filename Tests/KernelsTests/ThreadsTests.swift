@@ -26,7 +26,8 @@ import Testing
       Threads.setCount(threads)
       defer { Threads.setCount(1) }
       // New buffers, so that no cached transform is used again.
-      let (input, weights) = (Buffer(naive.input), Buffer(naive.weights))
+      let input = Buffer(naive.input)
+      let weights = Buffer(naive.weights)
       let pooled = ConvolutionDispatch.pooledForward(input: input, weights: weights, bias: bias, shape: shape)
       let gradients = [nil, pooled.indices].map { indices in
         ConvolutionDispatch.gradients(
@@ -45,7 +46,8 @@ import Testing
   #if arch(x86_64)
     /// Subnormal numbers are smaller than 1.2e-38, and x86 computes with them slowly.
     @Test func `matrix products replace subnormal numbers by zero`() {
-      let (small, half) = (Buffer(repeating: 2e-38, count: 256), Buffer(repeating: 0.5, count: 256))
+      let small = Buffer(repeating: 2e-38, count: 256)
+      let half = Buffer(repeating: 0.5, count: 256)
       // Each element would be the sum of 16 products of 1e-38.
       let product = DenseProduct.multiply(
         small, isTransposed: false, half, isTransposed: false, rows: 16, columns: 16, inner: 16)
@@ -62,7 +64,8 @@ import Testing
     let results = [1, 3].map { threads in
       Threads.setCount(threads)
       defer { Threads.setCount(1) }
-      var (first, second) = (Buffer(repeating: 0, count: count), Buffer(repeating: 0, count: count))
+      var first = Buffer(repeating: 0, count: count)
+      var second = Buffer(repeating: 0, count: count)
       let step = AdamStep(number: 1, learningRate: 1e-3, beta1: 0.9, beta2: 0.999, epsilon: 1e-8)
       let updated = step(parameter: x, gradient: x, firstMoment: &first, secondMoment: &second)
       return ([updated, ElementWise.relu(x), ElementWise.add(x, x), first, second]).map(\.array)

@@ -126,7 +126,8 @@
     }
 
     @Test(arguments: TileSize.allCases) func `transforms of weights are identical with either width`(tile: TileSize) {
-      let (rows, channels) = (16, 48)
+      let rows = 16
+      let channels = 48
       let weights = randomBuffer(9 * rows * channels, seed: 6)
       let results = Self.widths.map { microkernels in
         let buffer = Buffer(repeating: 0, count: WinogradMatrices.count(tile, rows: rows, panels: 2))

@@ -92,7 +92,8 @@ private let python = Python.withModules("numpy", "onnx", "safetensors")
 
   private func error(of example: Case, in directory: URL) throws -> Double {
     let data = try Safetensors(contentsOf: directory.appending(path: "\(example.name).safetensors"))
-    let (input, expected) = (try #require(data["x"]), try #require(data["y"]))
+    let input = try #require(data["x"])
+    let expected = try #require(data["y"])
     let file = try Data(contentsOf: directory.appending(path: "\(example.name).onnx"))
     let read = try ImportedNetwork(onnx: file, name: example.name)
     let parameters = read.network.initialParameters(seed: 1, pretrained: PretrainedWeights(read.weights))

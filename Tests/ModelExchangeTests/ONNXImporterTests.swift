@@ -17,7 +17,9 @@ import Testing
 
   /// Runs some training steps with a heatmap loss.
   private func train(_ network: Network, _ start: Parameters, steps: Int = 2) -> (losses: [Float], Parameters) {
-    var (parameters, optimizer, losses) = (start, Adam(), [Float]())
+    var parameters = start
+    var optimizer = Adam()
+    var losses = [Float]()
     let names = network.trainableParameterNames
     let objective = Objective(
       classification: CrossEntropy(),

@@ -74,10 +74,13 @@ struct TorchDeviceTests {
     let shape = ConvolutionShape(
       batch: size.batch, height: size.height, width: size.width, inputChannels: size.channels, outputChannels: 4,
       window: window)
-    let (x, weights) = (sequence(shape.inputCount), sequence(shape.weightCount))
+    let x = sequence(shape.inputCount)
+    let weights = sequence(shape.weightCount)
     let cotangent = sequence(shape.outputCount)
     func results(_ buffer: ([Float]) -> Buffer) -> [[Float]] {
-      let (x, weights, cotangent) = (buffer(x), buffer(weights), buffer(cotangent))
+      let x = buffer(x)
+      let weights = buffer(weights)
+      let cotangent = buffer(cotangent)
       let gradients = ConvolutionDispatch.gradients(
         input: x, weights: weights, cotangent: cotangent, poolingIndices: nil, shape: shape)
       let pooling = PoolingShape(
@@ -116,7 +119,8 @@ struct TorchDeviceTests {
 
   /// Adam updates moments in place unless something else refers to them.
   @Test func `shared moments are not overwritten`() throws {
-    var (first, second) = (buffer([1, 2]), buffer([3, 4]))
+    var first = buffer([1, 2])
+    var second = buffer([3, 4])
     let held = first
     let step = AdamStep(number: 3, learningRate: 0.1, beta1: 0.9, beta2: 0.999, epsilon: 1e-8)
     let parameter = buffer([5, 6])

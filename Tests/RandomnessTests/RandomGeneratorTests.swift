@@ -193,9 +193,11 @@ import Testing
 
   @Test func `matches Foundation's logarithm near 1`() {
     var worst = 0.0
-    var (below, above) = (1.0, 1.0)
+    var below = 1.0
+    var above = 1.0
     for _ in 0..<1000 {
-      (below, above) = (below.nextDown, above.nextUp)
+      below = below.nextDown
+      above = above.nextUp
       worst = max(worst, unitsApart(below), unitsApart(above))
     }
     #expect(worst <= 1)

@@ -29,11 +29,13 @@ import Testing
     for index in study.records.indices where !index.isMultiple(of: 3) {
       guard var result = study.records[index].result else { continue }
       for epoch in result.epochs.indices {
-        (result.epochs[epoch].trainingLoss, result.epochs[epoch].validationLoss) = (value, value)
+        result.epochs[epoch].trainingLoss = value
+        result.epochs[epoch].validationLoss = value
         result.epochs[epoch].gradientNorms = GradientNorms(
           classification: epoch.isMultiple(of: 2) ? 1 : abs(value), heatmap: abs(value))
       }
-      (result.trainingSeconds, result.evaluationSeconds) = (abs(value), abs(value))
+      result.trainingSeconds = abs(value)
+      result.evaluationSeconds = abs(value)
       result.test?.loss = value
       study.records[index].result = result
     }

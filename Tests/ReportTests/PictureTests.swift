@@ -55,7 +55,9 @@ import Testing
   @Test func `lightness increases, so that grayscale print keeps the order`() {
     let lightness = (0...100).map { step -> Double in
       let color = ColorMap.color(Float(step) / 100)
-      let (red, green, blue) = (Double(color.red), Double(color.green), Double(color.blue))
+      let red = Double(color.red)
+      let green = Double(color.green)
+      let blue = Double(color.blue)
       return 0.2126 * red + 0.7152 * green + 0.0722 * blue
     }
     for (lower, higher) in zip(lightness, lightness.dropFirst()) {
@@ -78,7 +80,8 @@ import Testing
       }
       return 0.2126 * parts[0] + 0.7152 * parts[1] + 0.0722 * parts[2]
     }
-    let (a, b) = (luminance(first), luminance(second))
+    let a = luminance(first)
+    let b = luminance(second)
     return (max(a, b) + 0.05) / (min(a, b) + 0.05)
   }
 

@@ -306,9 +306,9 @@ import Testing
 
   @Test func `serious dataset warnings are caveats`() throws {
     let study = Self.study(try Self.stamps(), [("plain", Models(robust: 0.02)), ("cured", Models(robust: 0.97))])
-    let (copies, patients, few) = (
-      "30 images have the same pixels as one in another part", "There is no column `patient`", "Class b has 3 patients"
-    )
+    let copies = "30 images have the same pixels as one in another part"
+    let patients = "There is no column `patient`"
+    let few = "Class b has 3 patients"
     let warnings = [DatasetWarning(copies, canOverturnConclusion: true), DatasetWarning(patients), DatasetWarning(few)]
       .map { DataWarning(experiments: ["photos"], warning: $0) }
     let report = StudyReport(

@@ -258,7 +258,8 @@ enum SyntheticMap {
   private static func draw(isGuided: Bool) -> [Float] {
     let centers: [(Double, Double, Double)] = isGuided ? [(66, 55, 1)] : [(45, 30, 1), (70, 62, 0.5), (122, 95, 0.7)]
     return (0..<ImageFormat.cardiac.pixelsPerImage).map { index in
-      let (row, column) = (Double(index / ImageFormat.cardiac.width), Double(index % ImageFormat.cardiac.width))
+      let row = Double(index / ImageFormat.cardiac.width)
+      let column = Double(index % ImageFormat.cardiac.width)
       let heat = centers.map { x, y, height in
         height * exp(-((column - x) * (column - x) + (row - y) * (row - y)) / 260)
       }
@@ -268,6 +269,10 @@ enum SyntheticMap {
 }
 
 extension MitigationKind {
-  static let (paper, energy, l1) = (Self(PaperLoss.self), Self(EnergyLoss.self), Self(L1Loss.self))
-  static let (mask, dice, rightReasons) = (Self(MaskLoss.self), Self(DiceLoss.self), Self(RightReasonsLoss.self))
+  static let paper = Self(PaperLoss.self)
+  static let energy = Self(EnergyLoss.self)
+  static let l1 = Self(L1Loss.self)
+  static let mask = Self(MaskLoss.self)
+  static let dice = Self(DiceLoss.self)
+  static let rightReasons = Self(RightReasonsLoss.self)
 }

@@ -60,7 +60,9 @@ struct DatabaseTests {
   /// SQLite reports only `ENOSPC` as a full disk, and not from all functions.
   @Test func `exceeded quota is a full disk`() {
     // SQLITE_FULL, SQLITE_IOERR and SQLITE_IOERR_WRITE.
-    let (full, failed, writeFailed): (Int32, Int32, Int32) = (13, 10, 778)
+    let full: Int32 = 13
+    let failed: Int32 = 10
+    let writeFailed: Int32 = 778
     for error in [ENOSPC, EDQUOT] { #expect(Database.Failure(writeFailed, systemError: error).code == full) }
     #expect(Database.Failure(writeFailed, systemError: EIO).code == failed)
   }

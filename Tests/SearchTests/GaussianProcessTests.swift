@@ -35,7 +35,8 @@ import Testing
         points: [[0.1], [0.6], [0.8], [0.85]], values: [1, -1], runningCount: runningCount,
         kernel: .init(lengthScales: [0.1], noise: 0.01))
     }
-    let (without, with) = (process(runningCount: 0), process(runningCount: 1))
+    let without = process(runningCount: 0)
+    let with = process(runningCount: 1)
     #expect(with.means == without.means && with.logLikelihood == without.logLikelihood)
     #expect(with.variances[3] < 0.5 * without.variances[3])
     #expect(with.variances[0] > 0.99 * without.variances[0])

@@ -60,7 +60,8 @@ import Testing
     for first in [0, 64, 1024] {
       let points = (first..<first + 64).map { sampler.point($0) }
       for split in 0...6 {
-        let (columns, rows) = (Double(1 << split), Double(1 << (6 - split)))
+        let columns = Double(1 << split)
+        let rows = Double(1 << (6 - split))
         let cells = Set(points.map { [($0[0] * columns).rounded(.down), ($0[1] * rows).rounded(.down)] })
         #expect(cells.count == 64)
       }

@@ -18,7 +18,8 @@ import Testing
     // Each cluster of four trials has the same result in all of them, or the mean of all clusters.
     let dependent = try width((0..<40).map { $0.isMultiple(of: 2) ? 1 : 0 })
     let independent = try width((0..<40).map { $0.isMultiple(of: 2) ? 0.55 : 0.45 })
-    let (most, fewest) = (try rateInterval(20, of: 40).interval, try rateInterval(80, of: 160).interval)
+    let most = try rateInterval(20, of: 40).interval
+    let fewest = try rateInterval(80, of: 160).interval
     #expect(abs(dependent - (most.upper - most.lower)) < 1e-12)
     #expect(abs(independent - (fewest.upper - fewest.lower)) < 1e-12)
   }

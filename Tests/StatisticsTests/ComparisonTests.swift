@@ -55,7 +55,8 @@ import Testing
 
   @Test(arguments: [(1, 1, 1), (3, 3, 0.1), (4, 4, 2.0 / 70), (2, 10, 2.0 / 66)])
   func `smallest possible p-value is reached`(first: Int, second: Int, p: Double) throws {
-    let (a, b) = ((0..<first).map(Double.init), (0..<second).map { 100 + Double($0) })
+    let a = (0..<first).map(Double.init)
+    let b = (0..<second).map { 100 + Double($0) }
     let comparison = try compareGroups(a, b)
     #expect(isClose(try #require(comparison.smallestPossibleP), p) && isClose(comparison.p, p))
   }

@@ -15,7 +15,8 @@ import Testing
 
   @Test func `results match SciPy`() throws {
     for golden in try GoldenFile<Case>.load("mann_whitney") {
-      let (a, b) = (golden.a.values, golden.b.values)
+      let a = golden.a.values
+      let b = golden.b.values
       let result = try mannWhitney(a, b)
       #expect(result.u == golden.u, "\(golden.name)")
       #expect(result.method == golden.method, "\(golden.name)")
@@ -25,7 +26,8 @@ import Testing
 
   @Test func `effect sizes match pingouin`() throws {
     for golden in try GoldenFile<Case>.load("mann_whitney") {
-      let (a, b) = (golden.a.values, golden.b.values)
+      let a = golden.a.values
+      let b = golden.b.values
       if let expected = golden.rankBiserial {
         #expect(isClose(try worstRankComparison(a, b).rankBiserial, expected, absolute: 1e-14), "\(golden.name)")
       }
@@ -46,7 +48,8 @@ import Testing
   /// Enumerates all assignments of ranks to the first sample.
   @Test(arguments: [(1, 1), (1, 6), (2, 3), (4, 4), (3, 7), (7, 3), (5, 6)])
   func `exact p-values match enumeration`(sizes: (Int, Int)) throws {
-    let (count, total) = (sizes.0, sizes.0 + sizes.1)
+    let count = sizes.0
+    let total = sizes.0 + sizes.1
     let subsets = (0..<(1 << total)).filter { $0.nonzeroBitCount == count }
     let pairs = Double(sizes.0 * sizes.1)
     let distances = subsets.map { subset in
@@ -64,7 +67,8 @@ import Testing
   @Test func `swapping the samples mirrors U`() throws {
     let a = Recipe(count: 30, seed: 1, levels: 8).values()
     let b = Recipe(count: 41, seed: 2, levels: 8).values()
-    let (forward, backward) = (try mannWhitney(a, b), try mannWhitney(b, a))
+    let forward = try mannWhitney(a, b)
+    let backward = try mannWhitney(b, a)
     #expect(forward.u + backward.u == 30 * 41)
     #expect(forward.p == backward.p)
   }

@@ -29,7 +29,8 @@ import Testing
 
   @Test func `intervals stay within 0 and 1`() throws {
     for total in [1, 2, 12, 1_000_000] {
-      let (none, all) = (try rateInterval(0, of: total).interval, try rateInterval(total, of: total).interval)
+      let none = try rateInterval(0, of: total).interval
+      let all = try rateInterval(total, of: total).interval
       #expect(none.lower == 0 && 0 < none.upper && none.upper < 1)
       #expect(all.upper == 1 && 0 < all.lower && all.lower < 1)
       #expect(isClose(none.upper, 1 - all.lower, absolute: 1e-15))

@@ -38,14 +38,16 @@ import Testing
       expectValueOrError("Hodges-Lehmann") { try hodgesLehmannShift(a, b) }
       expectValueOrError("Cohen's d") { try cohenD(a, b) }
       for failure in [Double?.some(0), nil] {
-        let (withA, withB) = (a + [failure, nil], b + [failure])
+        let withA = a + [failure, nil]
+        let withB = b + [failure]
         expectValueOrError("failures last") { try worstRankComparison(withA, withB) }
       }
     }
   }
 
   @Test func `results survive a JSON round trip`() throws {
-    let (a, b) = (Recipe(count: 12, seed: 1).values(), Recipe(count: 12, seed: 2, shift: 0.2).values())
+    let a = Recipe(count: 12, seed: 1).values()
+    let b = Recipe(count: 12, seed: 2, shift: 0.2).values()
     try expectSurvival(hodgesLehmannShift(a, b))
     try expectSurvival(bootstrapMedian(a, Resampling(count: 50)))
     try expectSurvival(rateInterval(1, of: 3))

@@ -19,7 +19,8 @@ import Testing
 
   @Test func `comparison of matched pairs is independent of the unit`() throws {
     func comparison(_ scale: Double) throws -> GroupComparison {
-      let (a, b) = (baseline.map { ($0 * scale).rounded() }, treated.map { ($0 * scale).rounded() })
+      let a = baseline.map { ($0 * scale).rounded() }
+      let b = treated.map { ($0 * scale).rounded() }
       return try compareGroups(a, b, pairs: Array(zip(a, b)))
     }
     let fractions = try compareGroups(baseline, treated, pairs: Array(zip(baseline, treated)))
@@ -42,7 +43,8 @@ import Testing
   }
 
   @Test func `independent samples with rounding errors are tied`() throws {
-    let (a, b) = (Array(repeating: exact, count: 20), Array(repeating: rounded, count: 20))
+    let a = Array(repeating: exact, count: 20)
+    let b = Array(repeating: rounded, count: 20)
     #expect(try mannWhitney(a, b).p == 1 && worstRankComparison(a, b).commonLanguage == 0.5)
     #expect(try worstRankComparison(a, b).mannWhitney.p == 1)
     let shift = try hodgesLehmannShift(a, b)

@@ -193,7 +193,8 @@ import Training
 
   /// A killed process leaves its last checkpoint.
   @Test func `training resumed from any checkpoint gives the same result`() throws {
-    let (undisturbed, disturbed) = (try TrialDirectory(), try TrialDirectory())
+    let undisturbed = try TrialDirectory()
+    let disturbed = try TrialDirectory()
     let trial = TrainingSamples.trial()
     let result = try undisturbed.train(trial, checkpointInterval: .zero)
     var seen: [String] = []
@@ -225,7 +226,8 @@ import Training
       }
       return try trainer.run().reproduciblePart
     }
-    let (undisturbed, disturbed) = (try TrialDirectory(), try TrialDirectory())
+    let undisturbed = try TrialDirectory()
+    let disturbed = try TrialDirectory()
     let result = try train(undisturbed, cancelAfter: .max)
     #expect(throws: TrialTrainer.Cancelled.self) {
       try train(disturbed, cancelAfter: TrainingSamples.stepsPerEpoch)
@@ -247,7 +249,8 @@ import Training
 
   @Test func `different trials give different results`() throws {
     let trials = TrainingSamples.trials([TrainingSamples.arm()], trials: 2)
-    let (first, second) = (try TrialDirectory(), try TrialDirectory())
+    let first = try TrialDirectory()
+    let second = try TrialDirectory()
     #expect(try first.train(trials[0]) != second.train(trials[1]))
     #expect(try first.weights() != second.weights())
   }

@@ -15,7 +15,8 @@ import Training
   private static let images: ImageDataset = {
     let format = ImageFormat(
       height: 28, width: 28, classes: ["dark", "light"], segments: [Segment(value: 1, name: "object", region: .inside)])
-    var (pixels, labels) = ([UInt8](), [UInt8]())
+    var pixels = [UInt8]()
+    var labels = [UInt8]()
     for image in 0..<4 {
       for pixel in 0..<784 {
         let isForbidden = pixel % 28 == 0
@@ -42,7 +43,8 @@ import Training
   }
 
   @Test(arguments: [RegionFill.exchange, .noise]) func `only the region changes`(fill: RegionFill) {
-    let (before, after) = (Self.images.tensor([0], channels: 1).array, changed(0, fill, other: 1))
+    let before = Self.images.tensor([0], channels: 1).array
+    let after = changed(0, fill, other: 1)
     for pixel in 0..<784 where pixel % 28 != 0 { #expect(after[pixel] == before[pixel]) }
     let region = stride(from: 0, to: 784, by: 28).map { after[$0] }
     #expect(region.allSatisfy { (-1...1).contains($0) && $0 != -1 })
@@ -94,7 +96,8 @@ import Training
       segments: [
         Segment(value: 0, name: "photograph", region: .inside), Segment(value: 1, name: "artefact", region: .marker),
       ])
-    var (pixels, labels) = ([UInt8](), [UInt8]())
+    var pixels = [UInt8]()
+    var labels = [UInt8]()
     for image in 0..<3 {
       for pixel in 0..<784 {
         let (row, column) = (pixel / 28, pixel % 28)
@@ -174,12 +177,15 @@ import Training
   }
 
   @Test func `half keeps half of the irrelevant region`() {
-    let (rows, columns) = (ImageFormat.cardiac.height, ImageFormat.cardiac.width)
+    let rows = ImageFormat.cardiac.height
+    let columns = ImageFormat.cardiac.width
     func penalty(_ kind: MaskKind) -> [Float] {
       MitigationMasks(kind, of: Self.drawn, seed: 1).masks(of: [0]).tensor(rows: rows, columns: columns).array
     }
-    let (full, half) = (penalty(.inside), penalty(.half))
-    let (all, rest): (Float, Float) = (full.reduce(0, +), half.reduce(0, +))
+    let full = penalty(.inside)
+    let half = penalty(.half)
+    let all: Float = full.reduce(0, +)
+    let rest: Float = half.reduce(0, +)
     #expect(rest == (all / 2).rounded(.down))
     #expect(zip(full, half).allSatisfy { $0 >= $1 })
   }
@@ -189,7 +195,8 @@ import Training
     func difference(side: Int, shade: UInt8) -> Double {
       let format = ImageFormat(
         height: 28, width: 28, classes: ["a", "b"], segments: [Segment(value: 1, name: "object", region: .inside)])
-      var (pixels, labels) = ([UInt8](), [UInt8]())
+      var pixels = [UInt8]()
+      var labels = [UInt8]()
       for image in 0..<40 {
         for pixel in 0..<784 {
           let isRegion = pixel / 28 < side && pixel % 28 < side
@@ -222,9 +229,11 @@ import Training
     func loss(_ fill: RegionFill) throws -> Double {
       var trial = TrainingSamples.trial()
       trial.experiment.images = ImageCounts(training: 12, validation: 12, test: 12)
-      (trial.arm.epochs, trial.arm.mitigation) = (1, .recommended)
+      trial.arm.epochs = 1
+      trial.arm.mitigation = .recommended
       trial.arm.mitigation?.fill = fill
-      let (directory, images) = (try TrialDirectory(), ImageSets(training: set, validation: set, test: set))
+      let directory = try TrialDirectory()
+      let images = ImageSets(training: set, validation: set, test: set)
       let result = try TrialTrainer(trial: trial, images: TrialImages(images), directory: directory.url).run()
       return try #require(result.epochs.first).trainingLoss
     }
@@ -237,15 +246,20 @@ import Training
       var trial = TrainingSamples.trial()
       trial.experiment.source = .synthetic(.corner, shortcutStrength: nil)
       trial.experiment.images = ImageCounts(training: 480, validation: 40, test: 40)
-      (trial.arm.epochs, trial.arm.batchSize, trial.arm.mitigation, trial.learningRate) = (1, 4, heatmap, 1e-3)
-      (trial.arm.classificationLoss, trial.arm.optimizer) = (.crossEntropy, .adam)
+      trial.arm.epochs = 1
+      trial.arm.batchSize = 4
+      trial.arm.mitigation = heatmap
+      trial.learningRate = 1e-3
+      trial.arm.classificationLoss = .crossEntropy
+      trial.arm.optimizer = .adam
       trial.experiment.arms = [trial.arm]
       let directory = FileManager.default.temporaryDirectory.appending(path: "heatsweep-\(UUID().uuidString)")
       try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
       defer { try? FileManager.default.removeItem(at: directory) }
       return try TrialTrainer(trial: trial, images: ImageCache().images(for: trial), directory: directory).run()
     }
-    let (plain, mitigated) = (try robust(nil), try robust(.recommended))
+    let plain = try robust(nil)
+    let mitigated = try robust(.recommended)
     let last = try #require(plain.epochs.last)
     #expect(last.validationAccuracy > 0.9 && last.selectionAccuracy < 0.3)
     #expect(last.selectionAccuracy == last.robustAccuracy)

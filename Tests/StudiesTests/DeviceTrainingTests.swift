@@ -67,7 +67,8 @@ struct DeviceTrainingTests {
     let device = try #require(try TestDevice.torch())
     let devices: [(any Device)?] = startsOnCPU ? [nil, device] : [device, nil]
     let trial = trial(Self.arms[1])
-    let (undisturbed, moved) = (try TrialDirectory(), try TrialDirectory())
+    let undisturbed = try TrialDirectory()
+    let moved = try TrialDirectory()
     let expected = try train(trial, in: undisturbed, on: nil)
     #expect(throws: TrialTrainer.Cancelled.self) { try train(trial, in: moved, on: devices[0], cancelAfter: 6) }
     // Completed steps are not repeated.
@@ -79,7 +80,8 @@ struct DeviceTrainingTests {
     let device = try #require(try TestDevice.torch())
     var trial = trial(Self.arms[2])
     trial.experiment.augmentation?.noise = 0.1
-    let (undisturbed, disturbed) = (try TrialDirectory(), try TrialDirectory())
+    let undisturbed = try TrialDirectory()
+    let disturbed = try TrialDirectory()
     let expected = try train(trial, in: undisturbed, on: device)
     #expect(throws: TrialTrainer.Cancelled.self) { try train(trial, in: disturbed, on: device, cancelAfter: 5) }
     let result = try train(trial, in: disturbed, on: device)
@@ -103,8 +105,10 @@ struct DeviceTrainingTests {
   @Test(.needsSimulatedGPU, arguments: [true, false])
   func `trial resumes on the CPU after its GPU has failed`(isExhausted: Bool) throws {
     let trial = trial(Self.arms[1])
-    let (first, second) = (try SimulatedGPU(), try SimulatedGPU())
-    let (undisturbed, disturbed) = (try TrialDirectory(), try TrialDirectory())
+    let first = try SimulatedGPU()
+    let second = try SimulatedGPU()
+    let undisturbed = try TrialDirectory()
+    let disturbed = try TrialDirectory()
     let expected = try train(trial, in: undisturbed, on: nil)
     #expect(throws: TrialTrainer.Cancelled.self) {
       try train(trial, in: disturbed, on: first.device, cancelAfter: 6)
@@ -127,7 +131,8 @@ struct DeviceTrainingTests {
   @Test(.needsSimulatedGPU, arguments: [1, 5, 20])
   func `GPU that fails while a checkpoint is saved does not damage it`(remainingOperators: Int) throws {
     let trial = trial(Self.arms[0])
-    let (first, second) = (try SimulatedGPU(), try SimulatedGPU())
+    let first = try SimulatedGPU()
+    let second = try SimulatedGPU()
     let disturbed = try TrialDirectory()
     let expected = try train(trial, in: try TrialDirectory(), on: nil)
     // Ends with a checkpoint.
@@ -145,7 +150,8 @@ struct DeviceTrainingTests {
   @Test(.needsSimulatedGPU, arguments: [(false, 2, 130), (true, 4, 225)])
   func `training steps do not wait for a GPU`(hasHeatmap: Bool, maxUploads: Int, maxOperators: Int) throws {
     let gpu = try SimulatedGPU()
-    let (directory, arm) = (try TrialDirectory(), TrainingSamples.arm(hasHeatmap: hasHeatmap, epochs: 1, batch: 4))
+    let directory = try TrialDirectory()
+    let arm = TrainingSamples.arm(hasHeatmap: hasHeatmap, epochs: 1, batch: 4)
     var trainer = TrialTrainer(
       trial: TrainingSamples.trial(arm), images: TrainingSamples.images, directory: directory.url)
     // Asked before each of the eight steps, and again later.

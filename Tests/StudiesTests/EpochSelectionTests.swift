@@ -8,7 +8,8 @@ import Training
 @Suite struct EpochSelectionTests {
   private func arm(patience: Int? = nil, keep: KeptEpoch = .last, startEpoch: Int? = nil) -> Arm {
     var arm = TrainingSamples.arm(hasHeatmap: startEpoch != nil, epochs: 6)
-    (arm.patience, arm.keep) = (patience, keep)
+    arm.patience = patience
+    arm.keep = keep
     arm.mitigation?.startEpoch = startEpoch
     return arm
   }
@@ -85,7 +86,9 @@ import Training
     -> Trial
   {
     var arm = TrainingSamples.arm(trainedLayers: layers, epochs: epochs)
-    (arm.keep, arm.patience, arm.learningRate) = (keep, patience, .grid([3e-3]))
+    arm.keep = keep
+    arm.patience = patience
+    arm.learningRate = .grid([3e-3])
     return TrainingSamples.trial(arm)
   }
 

@@ -124,7 +124,8 @@ import Training
 
   @Test func `second worker waits for the features of the first`() throws {
     let sandbox = FeatureSandbox()
-    let (hasBegun, mayGoOn) = (DispatchSemaphore(value: 0), DispatchSemaphore(value: 0))
+    let hasBegun = DispatchSemaphore(value: 0)
+    let mayGoOn = DispatchSemaphore(value: 0)
     let computed = Mutex(0)
     let first = Worker(sandbox.cache()) { line in
       computed.withLock { $0 += line.hasPrefix("features of") ? 1 : 0 }

@@ -91,7 +91,8 @@ import Training
   /// Interrupted within an epoch and between epochs.
   @Test func `interrupted trial gives the same result as an uninterrupted one`() throws {
     let trial = TrainingSamples.trial(Self.arm)
-    let (undisturbed, disturbed) = (try TrialDirectory(), try TrialDirectory())
+    let undisturbed = try TrialDirectory()
+    let disturbed = try TrialDirectory()
     let result = try undisturbed.train(trial)
     #expect(result.divergence == nil && result.epochs.count == 2)
     for steps in [9, 3, 2] {
@@ -155,7 +156,8 @@ import Training
       LearningRateMultiplier(layers: .head, factor: 3), LearningRateMultiplier(layers: .from("conv3"), factor: 100),
     ])
     for (name, factor) in [("conv1/bias", 1.0), ("conv3/bias", 100), ("conv5/bias", 100), ("dense2/bias", 3)] {
-      let (before, after) = (try #require(plain[name]), try #require(multiplied[name]))
+      let before = try #require(plain[name])
+      let after = try #require(multiplied[name])
       let norms = [before, after].map { $0.reduce(0.0) { $0 + Double($1) * Double($1) }.squareRoot() }
       #expect(norms[0] > 0 && abs(norms[1] / norms[0] / factor - 1) < 1e-4, "\(name)")
     }

@@ -54,7 +54,8 @@ import Training
   @Test(arguments: arms) func `trial with randomly initialized convolutions stores no features`(arm: Arm) throws {
     let sandbox = FeatureSandbox()
     let trial = TrainingSamples.trial(arm)
-    let (first, second) = (try TrialDirectory(), try TrialDirectory())
+    let first = try TrialDirectory()
+    let second = try TrialDirectory()
     #expect(try first.train(trial, features: sandbox.cache()) == second.train(trial))
     #expect(try first.weights() == second.weights())
     #expect(!FileManager.default.fileExists(atPath: sandbox.url.path))
@@ -63,7 +64,8 @@ import Training
   /// Checkpoints do not contain frozen weights.
   @Test(arguments: arms) func `resumed trial uses its initial frozen weights`(arm: Arm) throws {
     let trial = TrainingSamples.trial(arm, weights: Self.file)
-    let (undisturbed, disturbed) = (try TrialDirectory(), try TrialDirectory())
+    let undisturbed = try TrialDirectory()
+    let disturbed = try TrialDirectory()
     let result = try undisturbed.train(trial, pretrained: sharedWeights())
     // How often the trainer checks for cancellation before the first step depends on the features that it needs.
     for checks in 11..<30 where !FileManager.default.fileExists(atPath: disturbed.checkpoint.path) {
@@ -80,7 +82,8 @@ import Training
   /// Interrupted while features are computed, between steps, and before the test.
   @Test(arguments: arms) func `interrupted trial gives the same result as an uninterrupted one`(arm: Arm) throws {
     let trial = TrainingSamples.trial(arm)
-    let (undisturbed, disturbed) = (try TrialDirectory(), try TrialDirectory())
+    let undisturbed = try TrialDirectory()
+    let disturbed = try TrialDirectory()
     let result = try undisturbed.train(trial)
     // Each attempt resumes the previous one, so that a later one may finish.
     var cancelled = 0
@@ -145,14 +148,16 @@ import Training
       training: sets.trainingWithValidation.training, validation: sets.validation, test: sets.test)
     // Features are computed in other batches, and so rounded differently.
     let expected = try weights(trial, all)
-    let (error, change) = (largestDifference(expected, refit), largestDifference(expected, plain))
+    let error = largestDifference(expected, refit)
+    let change = largestDifference(expected, plain)
     #expect(error < 1e-3 * change, "\(error) of \(change)")
   }
 
   /// The folds of a cross-validation share the features of the first one.
   @Test func `features of another fold belong to its images`() throws {
     let first = Self.firstOfFourFolds()
-    let (cache, network) = (FeatureCache(directory: nil), Network.compact)
+    let cache = FeatureCache(directory: nil)
+    let network = Network.compact
     let parameters = network.initialParameters(seed: 5)
     for fold in 0..<4 {
       let sets = first.fold(fold, of: 4).trainingWithValidation

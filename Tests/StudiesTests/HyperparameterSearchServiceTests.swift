@@ -86,7 +86,8 @@ import Testing
       distances.append(distance)
       sweep.finish(number, hyperparameters, accuracy: 1 - distance / 2)
     }
-    let (early, late) = (distances.prefix(5).reduce(0, +) / 5, distances.suffix(5).reduce(0, +) / 5)
+    let early = distances.prefix(5).reduce(0, +) / 5
+    let late = distances.suffix(5).reduce(0, +) / 5
     #expect(late < early / 2, "\(distances)")
     #expect((distances.min() ?? 1) < 0.05)
   }

@@ -31,7 +31,8 @@ import Training
     let seeds = (0..<64).map { UInt64($0) }
     let result = changed(Augmentation(flips: [flip]), [Int](repeating: 1, count: 64), seeds: seeds)
     let own = Self.images.bytes(of: 1)
-    let (height, width) = (Self.images.format.height, Self.images.format.width)
+    let height = Self.images.format.height
+    let width = Self.images.format.width
     let flipped = (0..<height * width).map { position in
       let (row, column) = (position / width, position % width)
       return flip == .horizontal ? own[row * width + width - 1 - column] : own[(height - 1 - row) * width + column]
@@ -49,7 +50,8 @@ import Training
     for image in 0..<4 {
       #expect(result.bytes(of: image) != Self.images.bytes(of: image))
       func median(_ images: ImageDataset, _ code: UInt8) -> Double {
-        let (bytes, labels) = (images.bytes(of: image), images.mask(of: image))
+        let bytes = images.bytes(of: image)
+        let labels = images.mask(of: image)
         let own = zip(bytes, labels).filter { $1 == code }.map { Double($0.0) }.sorted()
         return own.isEmpty ? -1 : own[own.count / 2]
       }
@@ -68,7 +70,8 @@ import Training
     var squares: [Double] = []
     for image in 0..<4 {
       #expect(noisy.mask(of: image) == Self.images.mask(of: image))
-      let (before, after) = (Self.images.bytes(of: image), noisy.bytes(of: image))
+      let before = Self.images.bytes(of: image)
+      let after = noisy.bytes(of: image)
       for (position, code) in Self.images.mask(of: image).enumerated() where code == Tissue.leftCavity.rawValue {
         let difference = Double(after[position]) - Double(before[position])
         squares.append(difference * difference)
@@ -130,7 +133,8 @@ import Training
 
   /// The heatmap term of such a step is 0.
   @Test func `image without a mask has no mitigation`() throws {
-    let (training, others) = (Self.cornered(2), Self.cornered(2))
+    let training = Self.cornered(2)
+    let others = Self.cornered(2)
     let counts = ImageCounts(training: 2, validation: 2, test: 2)
     var arm = TrainingSamples.arm(hasHeatmap: true, epochs: 1, batch: 2)
     arm.mitigation?.type = .energy
@@ -184,7 +188,8 @@ import Training
   }
 
   @Test func `shuffled uses the mask of each other image once`() {
-    let (own, shuffled) = (hearts(), masks(.shuffled))
+    let own = hearts()
+    let shuffled = masks(.shuffled)
     #expect(shuffled != own)
     #expect(zip(shuffled, own).allSatisfy { $0 != $1 })
     #expect(Set(shuffled) == Set(own))
@@ -199,7 +204,8 @@ import Training
   }
 
   @Test func `shifted moves the mask cyclically`() {
-    let (rows, columns) = (ImageFormat.cardiac.height, ImageFormat.cardiac.width)
+    let rows = ImageFormat.cardiac.height
+    let columns = ImageFormat.cardiac.width
     for (shifted, own) in zip(masks(.shifted, rows: rows, columns: columns), hearts(rows: rows, columns: columns)) {
       for y in stride(from: 0, to: rows, by: 7) {
         for x in stride(from: 0, to: columns, by: 7) {
@@ -251,7 +257,9 @@ import Training
 
   @Test func `images depend on dataset, counts and seed`() throws {
     let trial = TrainingSamples.trial()
-    var (setting, counts, seed) = (trial, trial, trial)
+    var setting = trial
+    var counts = trial
+    var seed = trial
     setting.experiment.source = .synthetic(.marker, shortcutStrength: nil)
     counts.experiment.images.test = 12
     seed.imageSeed += 1

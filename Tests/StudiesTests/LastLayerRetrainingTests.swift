@@ -8,7 +8,8 @@ import Training
 /// Stripes distinguish the classes, and the brightness as well. In counterexamples, the brightness is that of the other class.
 @Suite struct LastLayerRetrainingTests {
   private static let sets: ImageSets = {
-    let (count, size) = (96, 32 * 32)
+    let count = 96
+    let size = 32 * 32
     let format = ImageFormat(
       height: 32, width: 32, classes: ["dark", "bright"], segments: [], groups: ImageFormat.counterexampleGroups)
     let groups = (0..<count).map { $0 % 8 < 2 ? 0 : 1 }

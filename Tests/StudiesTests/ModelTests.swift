@@ -65,7 +65,8 @@ import Training
       text: text("model: {layers: \(layers)}", arm: ", batch_norm: \(mode.rawValue), mitigation: {type: energy}"),
       name: "study.yaml")
     let trial = study.trials()[0]
-    let (undisturbed, disturbed) = (try TrialDirectory(), try TrialDirectory())
+    let undisturbed = try TrialDirectory()
+    let disturbed = try TrialDirectory()
     let images = TrainingSamples.drawn(trial)
     func train(_ directory: TrialDirectory, cancelAfter steps: Int) throws -> TrialResult {
       var trainer = TrialTrainer(trial: trial, images: images, directory: directory.url)

@@ -7,8 +7,11 @@ import Training
 @Suite struct RelatedObjectsTests {
   /// - Parameter isLit: whether the light of the background also falls on the object.
   private static func images(isLit: Bool) -> ImageDataset {
-    let (count, side) = (200, 32)
-    var (bytes, masks, random) = ([UInt8](), [UInt8](), RandomGenerator(seed: 1))
+    let count = 200
+    let side = 32
+    var bytes = [UInt8]()
+    var masks = [UInt8]()
+    var random = RandomGenerator(seed: 1)
     for image in 0..<count {
       let light = 15 * random.normal()
       let background = (image % 2 == 0 ? 70 : 180) + light

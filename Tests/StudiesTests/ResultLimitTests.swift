@@ -14,14 +14,17 @@ struct ResultLimitTests {
   /// A valid result in which every field has a value.
   private static let result: TrialResult = {
     var result = RecordSamples.result(validationAccuracy: 0.9)
-    (result.trueClasses, result.predictions) = ([0, 1, 2, 3, 0, 1, 2, 3], [0, 1, 2, 3, 0, 1, 2, 0])
-    (result.epochs[0].robustAccuracy, result.testedEpoch) = (0.5, 1)
+    result.trueClasses = [0, 1, 2, 3, 0, 1, 2, 3]
+    result.predictions = [0, 1, 2, 3, 0, 1, 2, 0]
+    result.epochs[0].robustAccuracy = 0.5
+    result.testedEpoch = 1
     result.epochs[0].gradientNorms = GradientNorms(classification: 1, heatmap: 2)
     var evaluation = RecordSamples.evaluation(accuracy: 0.875)
     evaluation[.hirescam] = MapMetrics(
       Dictionary(uniqueKeysWithValues: Metric.Quantity.mapQuantities.map { ($0, 0.5) }),
       excludingEmpty: [.inside: 0.5, .onMarker: 0.5], imageCount: 8, emptyCount: 1)
-    (result.test, result.testByClass) = (evaluation, ["NOR": evaluation])
+    result.test = evaluation
+    result.testByClass = ["NOR": evaluation]
     result.iouThresholds = [.hirescam: 0.5]
     result.imageMetrics = [
       .hirescam: ImageMetrics(
@@ -37,7 +40,9 @@ struct ResultLimitTests {
     result.robustness = Robustness(
       robustAccuracy: 0.5, accuracyRegionRemoved: 0.5, accuracyRegionAdded: 0.5, doubt: .fewMasks,
       accuracyByGroup: ["NOR with marker": 0.5])
-    (result.slowMethodSeconds, result.featureSeconds, result.imageSeconds) = (1, 1, 1)
+    result.slowMethodSeconds = 1
+    result.featureSeconds = 1
+    result.imageSeconds = 1
     result.machine = MachineInfo(cpu: "A CPU", instructionSet: "avx2", threads: 2)
     return result
   }()
@@ -92,7 +97,9 @@ struct ResultLimitTests {
 
   @Test func `a diverged result has no results of a test`() {
     var result = Self.result
-    (result.divergence, result.test, result.testedEpoch) = ("the loss is not finite", nil, nil)
+    result.divergence = "the loss is not finite"
+    result.test = nil
+    result.testedEpoch = nil
     #expect(result.rejectionReason(for: RecordSamples.trial(number: 0), files: [])?.contains("no results") == true)
   }
 }

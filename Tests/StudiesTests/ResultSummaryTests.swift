@@ -19,7 +19,8 @@ struct ResultSummaryTests {
 
   @Test func `timings and CPU models do not count`() {
     let other = summary {
-      ($0.trainingSeconds, $0.featureSeconds) = (99, 3)
+      $0.trainingSeconds = 99
+      $0.featureSeconds = 3
       $0.machine = MachineInfo(cpu: "another CPU", instructionSet: "avx2", threads: 2)
     }
     #expect(other.difference(from: summary()) == nil)

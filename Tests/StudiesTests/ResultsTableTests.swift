@@ -41,7 +41,8 @@ import Testing
     slower.result?.imageSeconds = 96
     slower.result?.machine = MachineInfo(cpu: "a CPU, slow", instructionSet: "avx2", threads: 3)
     slower.result?.machine?.gpu = "a GPU"
-    let (one, other) = (row(RecordSamples.done(number: 1)), row(slower))
+    let one = row(RecordSamples.done(number: 1))
+    let other = row(slower)
     let different = Set(one.keys.filter { one[$0] != other[$0] })
     #expect(different == Set(Self.changing))
     #expect(other["worker_cpu"] == "a CPU, slow" && other["worker_instruction_set"] == "avx2")
@@ -89,7 +90,9 @@ import Testing
     ]
     let records = rates.enumerated().map { number, rates in
       var record = RecordSamples.pending(number: number)
-      (record.trial.id, record.trial.replicate, record.trial.arm.learningRate) = ("trial-\(number)", 1, rates)
+      record.trial.id = "trial-\(number)"
+      record.trial.replicate = 1
+      record.trial.arm.learningRate = rates
       return record
     }
     let table = ResultsTable(records)
@@ -193,7 +196,8 @@ import Testing
     let description = ImageTable.ImageDescriptions(files: ["a,b.png", "c.png"], groups: [])
     let table = ImageTable([RecordSamples.pending(number: 0), record], descriptions: ["size": [description]])
     let others = Metric.Quantity.mapQuantities.dropFirst(10).map(\.rawValue)
-    let (names, noValues) = (others.map { ",gradcam_" + $0 }.joined(), String(repeating: ",", count: others.count))
+    let names = others.map { ",gradcam_" + $0 }.joined()
+    let noValues = String(repeating: ",", count: others.count)
     #expect(
       csv(table) == """
         trial,trial_id,image,file,group,class,predicted,\

@@ -143,8 +143,12 @@ import Training
         format: sets.training.format, counts: counts, digest: sets.digest))
     trial.experiment.images = counts
     trial.experiment.evaluation = EvaluationPlan(methods: [], slowMethodImages: 0)
-    (trial.arm.classificationLoss, trial.arm.optimizer, trial.arm.mitigation) = (.crossEntropy, .adam, mitigation)
-    (trial.arm.epochs, trial.arm.batchSize, trial.learningRate) = (epochs, 8, 1.5e-3)
+    trial.arm.classificationLoss = .crossEntropy
+    trial.arm.optimizer = .adam
+    trial.arm.mitigation = mitigation
+    trial.arm.epochs = epochs
+    trial.arm.batchSize = 8
+    trial.learningRate = 1.5e-3
     trial.arm.learningRateSchedule = LearningRateSchedule(warmupRatio: 0.1, decay: .linear)
     trial.experiment.arms = [trial.arm]
     let directory = try TrialDirectory()
@@ -172,7 +176,9 @@ extension RobustnessTruthTests.Scenario {
         : [Segment(value: 1, name: "object", region: .inside)])
     var reversed: [[Float]] = []
     func draw(_ part: DatasetSplit, _ count: Int) -> ImageDataset {
-      var (pixels, labels, classes) = ([UInt8](), [UInt8](), [Int]())
+      var pixels = [UInt8]()
+      var labels = [UInt8]()
+      var classes = [Int]()
       let total = shares.reduce(0, +)
       for (kind, share) in shares.enumerated() {
         for number in 0..<Int(Double(count) * share / total) {
@@ -213,7 +219,8 @@ extension RobustnessTruthTests.Scenario {
     }
     if annotation == .loose { return box(around: painted.region, margin: 4) }
     let marked = painted.region.indices.filter { painted.region[$0] }
-    let (rows, columns) = (marked.map { $0 / Self.side }, marked.map { $0 % Self.side })
+    let rows = marked.map { $0 / Self.side }
+    let columns = marked.map { $0 % Self.side }
     let middle = (
       rows: ((rows.min() ?? 0) + (rows.max() ?? 0) + 1) / 2,
       columns: ((columns.min() ?? 0) + (columns.max() ?? 0) + 1) / 2
@@ -230,9 +237,12 @@ extension RobustnessTruthTests.Scenario {
 
   private func box(around region: [Bool], margin: Int) -> [Bool] {
     let marked = region.indices.filter { region[$0] }
-    let (rows, columns) = (marked.map { $0 / Self.side }, marked.map { $0 % Self.side })
-    let (top, bottom) = ((rows.min() ?? 0) - margin, (rows.max() ?? 0) + margin)
-    let (left, right) = ((columns.min() ?? 0) - margin, (columns.max() ?? 0) + margin)
+    let rows = marked.map { $0 / Self.side }
+    let columns = marked.map { $0 % Self.side }
+    let top = (rows.min() ?? 0) - margin
+    let bottom = (rows.max() ?? 0) + margin
+    let left = (columns.min() ?? 0) - margin
+    let right = (columns.max() ?? 0) + margin
     return region.indices.map { (top...bottom).contains($0 / Self.side) && (left...right).contains($0 % Self.side) }
   }
 }
@@ -245,7 +255,8 @@ private struct Photograph {
 
   init(_ kind: Int, side: Int, _ random: inout RandomGenerator) {
     self.side = side
-    let (row, column) = (random.uniform(in: 34..<44), random.uniform(in: 22..<42))
+    let row = random.uniform(in: 34..<44)
+    let column = random.uniform(in: 22..<42)
     let radius = 7.5 + 2.5 * Double(kind) + 0.9 * random.normal()
     let ground = (0..<2).map { _ in
       (random.uniform(in: 0.03..<0.12), random.uniform(in: 0.03..<0.12), random.uniform(in: 0..<6.3))
@@ -300,7 +311,8 @@ private struct Painted {
       }
     }
     for pixel in marked.indices where region[pixel] && shortcut != .background {
-      let (row, column) = (pixel / side - artefact.rows.lowerBound, pixel % side - artefact.columns.lowerBound)
+      let row = pixel / side - artefact.rows.lowerBound
+      let column = pixel % side - artefact.columns.lowerBound
       let isTick = shortcut == .frame ? row % 4 == 0 : row >= 2 && column % 5 == 2
       marked[pixel] = isTick ? 20 : 235
     }
@@ -310,7 +322,8 @@ private struct Painted {
   private static func rectangle(
     height: Int, width: Int, side: Int, _ random: inout RandomGenerator
   ) -> PixelRectangle {
-    let (top, left) = (random.uniform(below: side - height), random.uniform(below: side - width))
+    let top = random.uniform(below: side - height)
+    let left = random.uniform(below: side - width)
     return PixelRectangle(rows: top..<top + height, columns: left..<left + width)
   }
 
@@ -324,7 +337,8 @@ private struct Painted {
   /// A place and a size for a ruler that hides nothing of the object.
   private static func rectangle(beside photograph: Photograph, _ random: inout RandomGenerator) -> PixelRectangle {
     while true {
-      let (height, width) = (5 + random.uniform(below: 5), 14 + random.uniform(below: 22))
+      let height = 5 + random.uniform(below: 5)
+      let width = 14 + random.uniform(below: 22)
       let place = rectangle(height: height, width: width, side: photograph.side, &random)
       let hides = place.rows.contains { row in place.columns.contains { photograph.object[row * photograph.side + $0] }
       }

@@ -198,7 +198,9 @@ final class TrialDirectory {
     warn: @escaping (String) -> Void = { _ in }
   ) throws -> TrialResult {
     var trainer = TrialTrainer(trial: trial, images: TrainingSamples.images, pretrained: weights, directory: url)
-    (trainer.featureCache, trainer.warn, trainer.checkpointInterval) = (features, warn, checkpointInterval)
+    trainer.featureCache = features
+    trainer.warn = warn
+    trainer.checkpointInterval = checkpointInterval
     var asked = 0
     trainer.isCancelled = {
       asked += 1
@@ -265,8 +267,12 @@ struct FeatureRequest {
 }
 
 extension MitigationKind {
-  static let (paper, energy, l1) = (Self(PaperLoss.self), Self(EnergyLoss.self), Self(L1Loss.self))
-  static let (mask, dice, cdep) = (Self(MaskLoss.self), Self(DiceLoss.self), Self(CDEPLoss.self))
+  static let paper = Self(PaperLoss.self)
+  static let energy = Self(EnergyLoss.self)
+  static let l1 = Self(L1Loss.self)
+  static let mask = Self(MaskLoss.self)
+  static let dice = Self(DiceLoss.self)
+  static let cdep = Self(CDEPLoss.self)
 }
 
 extension [String] {

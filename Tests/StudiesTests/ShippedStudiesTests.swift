@@ -25,7 +25,8 @@ import Testing
       // The arms of a pair differ only in the heatmap loss.
       for (arm, reference) in [(1, 0), (3, 2)] {
         var matched = experiment.arms[arm]
-        (matched.name, matched.mitigation) = (experiment.arms[reference].name, nil)
+        matched.name = experiment.arms[reference].name
+        matched.mitigation = nil
         #expect(matched == experiment.arms[reference])
       }
     }
@@ -33,7 +34,8 @@ import Testing
   }
 
   @Test func `quick study asks the question of the default study`() throws {
-    let (study, whole) = (try load("quick"), try load("default"))
+    let study = try load("quick")
+    let whole = try load("default")
     #expect(study.question == whole.question && study.trials().count == 18)
     #expect(
       study.comparisons
@@ -99,7 +101,9 @@ import Testing
         ])
       #expect(experiment.arms.map(\.mitigation?.type) == [nil, nil, .paper, .energy])
       for var arm in experiment.arms {
-        (arm.name, arm.classificationLoss, arm.mitigation) = ("cce", .crossEntropy, nil)
+        arm.name = "cce"
+        arm.classificationLoss = .crossEntropy
+        arm.mitigation = nil
         #expect(arm == experiment.arms[0])
         #expect(arm.trainableLayers == .all)
       }
@@ -114,7 +118,9 @@ import Testing
       // Arms differ only in the loss.
       for var arm in experiment.arms {
         #expect(experiment.areMatched(arm, experiment.arms[0]))
-        (arm.name, arm.classificationLoss, arm.mitigation) = ("mse", .meanSquaredError, nil)
+        arm.name = "mse"
+        arm.classificationLoss = .meanSquaredError
+        arm.mitigation = nil
         #expect(arm == experiment.arms[0])
       }
     }

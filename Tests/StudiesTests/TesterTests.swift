@@ -286,7 +286,8 @@ import Training
     add(1, [0, 0], loss: 8, true, plain)
     let result = TrialResult(accumulators, classes: ["NOR", "DCM", "HCM", "ARV"])
     #expect(Set(result.testByClass.keys) == ["NOR", "ARV", "DCM"])
-    let (accuracy, inside): (Double, Double) = (2 / 3, 2.5 / 3)
+    let accuracy: Double = 2 / 3
+    let inside: Double = 2.5 / 3
     #expect(result.testByClass["NOR"]?.accuracy == accuracy)
     #expect(result.testByClass["NOR"]?.loss == 2)
     #expect(result.testByClass["NOR"]?[.hirescam]?.inside == inside)

@@ -73,7 +73,8 @@ import Training
       #expect(Set(matched.map(\.learningRate)).count == 1)
       for other in starts { #expect(other.weights == starts[0].weights && other.orders == starts[0].orders) }
     }
-    let (first, second) = (start(of: trials[0]), start(of: trials[1]))
+    let first = start(of: trials[0])
+    let second = start(of: trials[1])
     #expect(first.weights != second.weights && first.orders != second.orders)
     // Each epoch has another order.
     #expect(Set(first.orders).count == 3)

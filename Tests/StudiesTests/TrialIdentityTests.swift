@@ -24,7 +24,8 @@ import Testing
       return Dictionary(
         uniqueKeysWithValues: trials.map { ("\($0.experiment.name) \($0.arm.name) \($0.replicate)", $0.identity) })
     }
-    let (few, many) = (try identities(3), try identities(150))
+    let few = try identities(3)
+    let many = try identities(150)
     #expect(few.count == 9 && Set(few.values).count == 9 && many.count == 450)
     for (name, identity) in few { #expect(many[name] == identity, "\(name)") }
   }
@@ -34,7 +35,8 @@ import Testing
       try trials(replacing: "{sampler: random, low: 1e-4, high: 1e-2}", by: "{sampler: grid, values: \(values)}")
         .prefix(3).map(\.identity)
     }
-    let (short, long) = (try identities("[1e-3, 1e-4]"), try identities("[1e-3, 1e-4, 1e-5]"))
+    let short = try identities("[1e-3, 1e-4]")
+    let long = try identities("[1e-3, 1e-4, 1e-5]")
     #expect(short.prefix(2) == long.prefix(2) && short[2] != long[2])
   }
 
@@ -57,16 +59,16 @@ import Testing
     ("high: 1e-2", "high: 2e-2", ["learning_rate"]), ("epochs: 2", "epochs: 2\nmodel: resnet18", ["model"]),
   ])
   func `changed settings are named`(old: String, new: String, changes: [String]) throws {
-    let (before, after) = (try trials(StudySamples.valid)[0], try trials(replacing: old, by: new)[0])
+    let before = try trials(StudySamples.valid)[0]
+    let after = try trials(replacing: old, by: new)[0]
     #expect(after.identity != before.identity)
     let found = after.trainingChanges(since: before)
     #expect(found.count == changes.count && zip(found, changes).allSatisfy { $0.hasPrefix($1) }, "\(found)")
   }
 
   @Test func `changed mitigation is named by its field`() throws {
-    let (before, after) = (
-      try trials(StudySamples.valid)[3], try trials(replacing: "weight: 0.5", by: "weight: 0.25")[3]
-    )
+    let before = try trials(StudySamples.valid)[3]
+    let after = try trials(replacing: "weight: 0.5", by: "weight: 0.25")[3]
     #expect(after.trainingChanges(since: before) == ["mitigation.weight (0.5, now 0.25)"])
   }
 }

@@ -10,7 +10,8 @@ struct TrialResultTests {
 
   private static let sound: TrialResult = {
     var result = RecordSamples.result(validationAccuracy: 0.9)
-    (result.trueClasses, result.predictions) = ([0, 1, 2, 3, 0, 1, 2, 3], [0, 1, 2, 3, 0, 1, 2, 0])
+    result.trueClasses = [0, 1, 2, 3, 0, 1, 2, 3]
+    result.predictions = [0, 1, 2, 3, 0, 1, 2, 0]
     result.test?.accuracy = 0.875
     result.testedEpoch = 1
     return result

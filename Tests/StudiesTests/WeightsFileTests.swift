@@ -146,7 +146,8 @@ import Training
   }
 
   @Test func `file is read once`() throws {
-    let (cache, trial) = (WeightsCache(), try trial())
+    let cache = WeightsCache()
+    let trial = try trial()
     #expect(try cache.weights(for: trial) != nil)
     try FileManager.default.removeItem(at: file)
     #expect(try cache.weights(for: trial) != nil)
@@ -155,7 +156,8 @@ import Training
 
   @Test func `changed file is rejected`() throws {
     let trial = try trial()
-    let (path, expected) = (file.path, try digest())
+    let path = file.path
+    let expected = try digest()
     try Network.compact.initialParameters(seed: 98).safetensors().write(to: file)
     let error = #expect(throws: WeightsError.self) { try WeightsCache().weights(for: trial) }
     #expect(error?.description.hasPrefix("\(path): the weights have changed since the study began") == true)

@@ -35,9 +35,8 @@ package final class Chromium: Sendable {
     guard let path = Self.path else { throw Failure(description: "Chromium is not installed") }
     let directory = FileManager.default.temporaryDirectory.appending(path: "heatsweep-browser-\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
-    let (commands, responses) = (
-      directory.appending(path: "commands").path, directory.appending(path: "responses").path
-    )
+    let commands = directory.appending(path: "commands").path
+    let responses = directory.appending(path: "responses").path
     guard mkfifo(commands, 0o600) == 0, mkfifo(responses, 0o600) == 0 else {
       throw Failure(description: "cannot create pipes")
     }

@@ -18,7 +18,9 @@ public struct DerivativeCheck {
   public var seed: UInt64 = 1
 
   public init(maxOrder: Int = 2, step: Float = 1 / 32, tolerance: Double = 1e-3) {
-    (self.maxOrder, self.step, self.tolerance) = (maxOrder, step, tolerance)
+    self.maxOrder = maxOrder
+    self.step = step
+    self.tolerance = tolerance
   }
 
   /// Descriptions of all wrong derivatives.

@@ -30,7 +30,8 @@ public struct GoldenTensor: Decodable, Sendable {
   public let values: [Double]
 
   public init(shape: [Int], values: [Double]) {
-    (self.shape, self.values) = (shape, values)
+    self.shape = shape
+    self.values = values
   }
 }
 
@@ -65,7 +66,10 @@ public struct TensorRecipe: Decodable, Sendable {
   public let shift: Double
 
   public init(_ shape: [Int], seed: Int, scale: Double = 1, shift: Double = 0) {
-    (self.shape, self.seed, self.scale, self.shift) = (shape, seed, scale, shift)
+    self.shape = shape
+    self.seed = seed
+    self.scale = scale
+    self.shift = shift
   }
 
   /// Values from `shift - scale` to `shift + scale`, from a linear congruential generator in integer arithmetic.

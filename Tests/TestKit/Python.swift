@@ -51,7 +51,8 @@ public struct Python: Sendable {
     let files = FileManager.default.temporaryDirectory.appending(path: "python-\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: files, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: files) }
-    let (output, errors) = (files.appending(path: "output"), files.appending(path: "errors"))
+    let output = files.appending(path: "output")
+    let errors = files.appending(path: "errors")
     for url in [output, errors] { try Data().write(to: url) }
     process.standardOutput = try FileHandle(forWritingTo: output)
     process.standardError = try FileHandle(forWritingTo: errors)

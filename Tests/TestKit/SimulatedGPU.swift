@@ -90,7 +90,8 @@ extension SimulatedGPU {
   /// Compiles the library, which takes ten seconds, unless this was done before with the same source and PyTorch.
   private static func build(for pyTorch: TorchInstallation, with compiler: String) throws -> URL {
     let sources = repositoryRoot.appending(path: "Tests/Fixtures/simulated-gpu")
-    let (source, module) = (sources.appending(path: "gpu.cpp"), sources.appending(path: "torch.py"))
+    let source = sources.appending(path: "gpu.cpp")
+    let module = sources.appending(path: "torch.py")
     let key =
       try [source, module].map { try String(contentsOf: $0, encoding: .utf8) }.joined() + pyTorch.version
       + pyTorch.libraryDirectory
@@ -104,7 +105,8 @@ extension SimulatedGPU {
     defer { close(lock) }
     try #require(flock(lock, LOCK_EX) == 0)
     guard !FileManager.default.fileExists(atPath: library.path) else { return directory }
-    let (libraries, unfinished) = (pyTorch.libraryDirectory, library.path + ".unfinished")
+    let libraries = pyTorch.libraryDirectory
+    let unfinished = library.path + ".unfinished"
     let headers = URL(filePath: libraries).deletingLastPathComponent().appending(path: "include").path
     let compilation = try PipedProcess([
       compiler, "-std=c++20", "-O1", "-w", "-fPIC", "-shared", "-I\(headers)",

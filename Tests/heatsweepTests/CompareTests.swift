@@ -23,7 +23,8 @@ import Testing
       .appendingPathComponent("heatsweep")
     process.arguments = ["compare", "t.csv"] + arguments
     process.currentDirectoryURL = folder
-    let (output, errors) = (folder.appendingPathComponent("output"), folder.appendingPathComponent("errors"))
+    let output = folder.appendingPathComponent("output")
+    let errors = folder.appendingPathComponent("errors")
     for url in [output, errors] { try Data().write(to: url) }
     process.standardOutput = try FileHandle(forWritingTo: output)
     process.standardError = try FileHandle(forWritingTo: errors)
@@ -136,7 +137,8 @@ import Testing
     #expect(try column("a") == ["no_fat", "no_fat", "fat"] && column("b") == ["fat", "low_fat", "low_fat"])
     #expect(try column("median_a") == ["4.5", "4.5", "104.5"] && column("shift") == ["100.0", "0.5", "-99.5"])
     #expect(try column("experiment") == ["", "", ""] && column("pairs") == ["", "", ""])
-    let (p, adjusted) = (try column("p").compactMap(Double.init), try column("p_holm").compactMap(Double.init))
+    let p = try column("p").compactMap(Double.init)
+    let adjusted = try column("p_holm").compactMap(Double.init)
     #expect(zip(adjusted, [3 * p[0], p[1], 3 * p[2]]).allSatisfy { abs($0 - $1) < 1e-12 })
     #expect(outcome.errors.isEmpty)
   }

@@ -56,7 +56,9 @@ extension EndToEndTests {
         for image in 0..<6 {
           var random = RandomGenerator(seed: UInt64(6 * patient + image))
           var pattern = RandomGenerator(seed: UInt64(1000 + patient))
-          let (a, b, c) = (pattern.uniform() * 0.8, pattern.uniform() * 0.8, pattern.uniform() * 6)
+          let a = pattern.uniform() * 0.8
+          let b = pattern.uniform() * 0.8
+          let c = pattern.uniform() * 6
           let pixels = (0..<32 * 32).map { pixel in
             let (row, column) = (Double(pixel / 32), Double(pixel % 32))
             let wave: Double = 60 * sin(a * row + b * column + c)
@@ -89,7 +91,8 @@ extension EndToEndTests {
       let finding = (run.output + run.errors).replacing("\n", with: " ")
       let match = try #require(
         finding.firstMatch(of: /of 108 images, each by a model .* between ([\d.]+) % and ([\d.]+) %/), "\(finding)")
-      let (lower, upper) = (Double(match.1) ?? 100, Double(match.2) ?? 0)
+      let lower = Double(match.1) ?? 100
+      let upper = Double(match.2) ?? 0
       #expect(lower < 50 && upper > 50, "\(finding)")
       #expect(finding.contains("On 36 new images (new)"), "\(finding)")
       let images = try CSVTable(path: sandbox.file("images.csv").path)
@@ -278,7 +281,8 @@ extension StudySandbox {
     var table = "image,mask,label,patient\n"
     for number in 0..<48 {
       let isLeft = number.isMultiple(of: 2)
-      var (pixels, mask) = ([UInt8](repeating: 30, count: 32 * 40), [UInt8](repeating: 0, count: 32 * 40))
+      var pixels = [UInt8](repeating: 30, count: 32 * 40)
+      var mask = [UInt8](repeating: 0, count: 32 * 40)
       for row in 10..<20 {
         for column in (isLeft ? 6..<14 : 26..<34) {
           pixels[row * 40 + column] = UInt8(200 + number)

@@ -21,7 +21,8 @@ extension EndToEndTests {
       let expected = try losses(FinishedStudy.reference.get().results)
       #expect(results.count == count)
       for (trial, result) in results {
-        let (found, loss) = (result["test_loss"].flatMap(Double.init) ?? .nan, try #require(expected[trial]))
+        let found = result["test_loss"].flatMap(Double.init) ?? .nan
+        let loss = try #require(expected[trial])
         #expect(abs(found - loss) < 0.01 * loss, "\(trial): \(found) instead of \(loss), \(result)")
       }
     }

@@ -152,8 +152,10 @@ struct WorkerProcess {
   @Test func `truncated database is rejected, and the study resumes from a copy`() async throws {
     let sandbox = try StudySandbox()
     try killInTheMiddle(try sandbox.startStudy())
-    let (file, log) = (sandbox.file("study.sqlite"), sandbox.file("study.sqlite-wal"))
-    let (originalFile, originalLog) = (try Data(contentsOf: file), try Data(contentsOf: log))
+    let file = sandbox.file("study.sqlite")
+    let log = sandbox.file("study.sqlite-wal")
+    let originalFile = try Data(contentsOf: file)
+    let originalLog = try Data(contentsOf: log)
     // Lengths within the header, at page boundaries and within pages.
     for length in [0, 50, 4096, 4097, 8192, originalFile.count / 2, originalFile.count - 4096, originalFile.count - 1] {
       for suffix in ["-wal", "-shm"] { try? FileManager.default.removeItem(atPath: file.path + suffix) }

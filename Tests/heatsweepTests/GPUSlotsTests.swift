@@ -43,7 +43,8 @@ import Testing
   @Test func `only one of two workers exits if both had not enough memory`() async throws {
     var workers = try (0..<2).map { _ in try #require(try slots.acquire([gpu("a")])) }
     #expect(try slots.reduceSharing(of: workers[0]))
-    let (shared, remaining) = (slots, workers.removeLast())
+    let shared = slots
+    let remaining = workers.removeLast()
     async let mustExit = shared.reduceSharing(of: remaining)
     try await Task.sleep(for: .milliseconds(50))
     // The first one exits.

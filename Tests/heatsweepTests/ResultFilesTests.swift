@@ -18,7 +18,8 @@ extension EndToEndTests {
 
     @Test func `results.csv has a row per trial`() throws {
       let results = try FinishedStudy.reference.get().results
-      let (header, rows) = (results[0], results.dropFirst())
+      let header = results[0]
+      let rows = results.dropFirst()
       let key = try #require(header.firstIndex(of: "trial_id"))
       let state = try #require(header.firstIndex(of: "state"))
       #expect(rows.map { $0[key] } == TinyStudy.keys)
@@ -63,9 +64,12 @@ extension EndToEndTests {
       let planned = summary.comparisons.filter { $0.metric == "hirescam_inside" }
       #expect(planned == compared && compared.map(\.experiment) == ["size", "marker"])
 
-      let (header, rows) = (finished.results[0], finished.results.dropFirst())
+      let header = finished.results[0]
+      let rows = finished.results.dropFirst()
       func column(_ name: String) throws -> Int { try #require(header.firstIndex(of: name)) }
-      let (experiment, arm, value) = (try column("experiment"), try column("arm"), try column("hirescam_inside"))
+      let experiment = try column("experiment")
+      let arm = try column("arm")
+      let value = try column("hirescam_inside")
       func values(_ names: (String?, String)) -> [Double] {
         rows.filter { $0[experiment] == names.0 && $0[arm] == names.1 }.compactMap { Double($0[value]) }
       }
@@ -132,7 +136,8 @@ extension EndToEndTests {
 
     /// The hub is a local directory.
     @Test func `study uses weights downloaded from the hub`() throws {
-      let (hub, data) = (sandbox.root.appending(path: "hub"), sandbox.root.appending(path: "data"))
+      let hub = sandbox.root.appending(path: "hub")
+      let data = sandbox.root.appending(path: "data")
       let repository = hub.appending(path: "timm/tiny.test/resolve/main")
       try FileManager.default.createDirectory(at: repository, withIntermediateDirectories: true)
       func write(_ contents: Data, to name: String) throws { try contents.write(to: repository.appending(path: name)) }

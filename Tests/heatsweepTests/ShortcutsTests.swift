@@ -111,7 +111,8 @@ extension EndToEndTests {
     @Test(.enabled(if: Chromium.path != nil)) func `images that models get wrong become counterexamples`() throws {
       try writePhotos()
       let rows = (0..<80).map { number in
-        let (folder, isTested) = (number.isMultiple(of: 2) ? "ill" : "healthy", number >= 64)
+        let folder = number.isMultiple(of: 2) ? "ill" : "healthy"
+        let isTested = number >= 64
         let label = (folder == "ill") == isTested ? "healthy" : "ill"
         return "my photos/\(folder)/\(number).png,\(label),\(isTested ? "test" : number < 52 ? "train" : "val")\n"
       }

@@ -169,7 +169,9 @@ extension EndToEndTests {
         return preempted != nil
       }
       let others = workers.keys.filter { $0 != preempted }.sorted()
-      let (requeued, cancelled, steady) = (others[0], others[1], others[2])
+      let requeued = others[0]
+      let cancelled = others[1]
+      let steady = others[2]
       try cluster.run("scontrol", "requeue", study.job(requeued))
       try cluster.run("scancel", study.job(cancelled))
       for worker in [requeued, cancelled] {

@@ -96,7 +96,8 @@ extension EndToEndTests {
     /// On a busy machine, computing heatmaps can take as long as the rest of the study.
     @Test func `slow heatmaps do not block status updates`() throws {
       let sandbox = try FinishedStudy.reference.get().sandbox()
-      let (started, finished) = (DispatchSemaphore(value: 0), DispatchSemaphore(value: 0))
+      let started = DispatchSemaphore(value: 0)
+      let finished = DispatchSemaphore(value: 0)
       let (dashboard, client) = try serve(sandbox) { _ in
         started.signal()
         finished.wait()

@@ -52,7 +52,9 @@ private func path(
   from output: Tensor, to targets: Set<ObjectIdentifier>, excluding constants: Set<ObjectIdentifier>
 ) -> [(tensor: Tensor, needsGradient: [Bool])] {
   // Constants count as visited, so that the search does not continue through them.
-  var (visited, pending, tensors) = (constants, [output], [Tensor]())
+  var visited = constants
+  var pending = [output]
+  var tensors = [Tensor]()
   while let tensor = pending.popLast() {
     guard visited.insert(ObjectIdentifier(tensor)).inserted else { continue }
     tensors.append(tensor)

@@ -19,7 +19,9 @@ public final class Tensor {
   private static let lastSequenceNumber = Atomic<UInt64>(0)
 
   init(value: Value, origin: Origin?, requiresGradient: Bool) {
-    (self.value, self.origin, self.requiresGradient) = (value, origin, requiresGradient)
+    self.value = value
+    self.origin = origin
+    self.requiresGradient = requiresGradient
     sequenceNumber = Self.lastSequenceNumber.add(1, ordering: .relaxed).newValue
   }
 
@@ -70,7 +72,8 @@ public struct Value: Sendable {
 
   public init(_ shape: Shape, _ buffer: Buffer) {
     precondition(buffer.count == shape.count, "a buffer of \(buffer.count) elements cannot have the shape \(shape)")
-    (self.shape, self.buffer) = (shape, buffer)
+    self.shape = shape
+    self.buffer = buffer
   }
 }
 

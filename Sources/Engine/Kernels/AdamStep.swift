@@ -17,10 +17,15 @@ public struct AdamStep: Sendable {
   public init(
     number: Int, learningRate: Double, beta1: Double, beta2: Double, epsilon: Double, weightDecay: Double = 0
   ) {
-    (self.number, self.learningRate, self.weightDecay) = (number, learningRate, weightDecay)
+    self.number = number
+    self.learningRate = learningRate
+    self.weightDecay = weightDecay
     retained = Float(1 - learningRate * weightDecay)
-    (self.beta1, self.beta2, self.epsilon) = (Float(beta1), Float(beta2), Float(epsilon))
-    let (correction1, correction2) = (Float(1 - pow(beta1, Double(number))), Float(1 - pow(beta2, Double(number))))
+    self.beta1 = Float(beta1)
+    self.beta2 = Float(beta2)
+    self.epsilon = Float(epsilon)
+    let correction1 = Float(1 - pow(beta1, Double(number)))
+    let correction2 = Float(1 - pow(beta2, Double(number)))
     inverseRootCorrection = 1 / correction2.squareRoot()
     stepSize = Float(learningRate) / correction1
   }

@@ -10,7 +10,9 @@ struct MatrixView {
   var isTransposed = false
 
   init(_ pointer: UnsafePointer<Float>, stride: Int, isTransposed: Bool = false) {
-    (self.pointer, self.stride, self.isTransposed) = (pointer, stride, isTransposed)
+    self.pointer = pointer
+    self.stride = stride
+    self.isTransposed = isTransposed
   }
 }
 
@@ -96,7 +98,8 @@ func multiplyRowBlocks(
   Threads.parallelFor((rows + blockSize - 1) / blockSize, flushesSubnormals: true) { blocks in
     for block in blocks {
       let first = block * blockSize
-      let (block, blockRows) = (c + first * columns, min(blockSize, rows - first))
+      let block = c + first * columns
+      let blockRows = min(blockSize, rows - first)
       matrixMultiply(
         rows: blockRows, columns: columns, inner: inner, MatrixView(a.pointer + first * a.stride, stride: a.stride), b,
         into: block, stride: columns)
@@ -120,7 +123,8 @@ func multiplyTransposed(
   Threads.parallelFor(partCount, flushesSubnormals: true) { parts in
     for part in parts {
       let target = part == 0 ? c : otherParts[part - 1].pointer
-      let (first, end) = (inner * part / partCount, inner * (part + 1) / partCount)
+      let first = inner * part / partCount
+      let end = inner * (part + 1) / partCount
       for block in stride(from: first, to: end, by: blockSize) {
         matrixMultiply(
           rows: rows, columns: columns, inner: min(blockSize, end - block),

@@ -9,8 +9,13 @@ public struct PoolingShape: Hashable, Sendable {
 
   /// The default window leaves out an odd last row or column, as in PyTorch.
   public init(batch: Int, height: Int, width: Int, channels: Int, window: Window = Window(2, stride: 2)) {
-    (self.batch, self.height, self.width, self.channels, self.window) = (batch, height, width, channels, window)
-    (outputHeight, outputWidth) = (window.rows.outputSize(for: height), window.columns.outputSize(for: width))
+    self.batch = batch
+    self.height = height
+    self.width = width
+    self.channels = channels
+    self.window = window
+    outputHeight = window.rows.outputSize(for: height)
+    outputWidth = window.columns.outputSize(for: width)
   }
 
   public var inputCount: Int { batch * height * width * channels }
@@ -44,7 +49,8 @@ public enum MaxPooling {
       let (values, indices) = device.maximum(signed(input), shape)
       return (signed(values), Indices(shape: shape, buffer: Buffer(indices, count: shape.outputCount)))
     }
-    let (values, indices) = (Buffer(uninitialized: shape.outputCount), Buffer(uninitialized: shape.outputCount))
+    let values = Buffer(uninitialized: shape.outputCount)
+    let indices = Buffer(uninitialized: shape.outputCount)
     if scale == nil, shape.hasRowPairs {
       shape.visitRowPairs { outputOffset, row in
         poolRowPair(
@@ -71,7 +77,8 @@ public enum MaxPooling {
   }
 
   public static func gather(_ input: Buffer, _ indices: Indices) -> Buffer {
-    let (shape, indices) = (indices.shape, indices.buffer)
+    let shape = indices.shape
+    let indices = indices.buffer
     if let memory = indices.deviceMemory {
       return memory.device.gather(input, at: memory, in: shape.pixels, count: shape.outputCount)
     }
@@ -99,7 +106,8 @@ public enum MaxPooling {
 
   /// The adjoint of `gather`: for each input, the sum of the values of all outputs whose maximum it was.
   public static func scatter(_ values: Buffer, _ indices: Indices) -> Buffer {
-    let (shape, indices) = (indices.shape, indices.buffer)
+    let shape = indices.shape
+    let indices = indices.buffer
     if let memory = indices.deviceMemory { return memory.device.scatterAdd(values, at: memory, in: shape.pixels) }
     let result = Buffer(uninitialized: shape.inputCount)
     if shape.hasRowPairs {
@@ -152,11 +160,13 @@ extension MaxPooling {
     of shape: PoolingShape, isTransposed: Bool,
     _ body: (_ offset: Int, _ taps: UnsafeBufferPointer<Tap>, _ channel: Int, LaneAccess) -> Void
   ) {
-    let (input, output) = ((shape.height, shape.width), (shape.outputHeight, shape.outputWidth))
+    let input = (shape.height, shape.width)
+    let output = (shape.outputHeight, shape.outputWidth)
     let ((height, width), (sourceHeight, sourceWidth)) = isTransposed ? (input, output) : (output, input)
     let rowTaps = WindowTaps(shape.window.rows, size: shape.height, isTransposed: isTransposed)
     let columnTaps = WindowTaps(shape.window.columns, size: shape.width, isTransposed: isTransposed)
-    let (channels, windowWidth) = (shape.channels, shape.window.columns.size)
+    let channels = shape.channels
+    let windowWidth = shape.window.columns.size
     Threads.parallelFor(shape.batch * height) { rows in
       withUnsafeTemporaryAllocation(of: Tap.self, capacity: shape.window.elementCount) { taps in
         for row in rows {
@@ -172,7 +182,8 @@ extension MaxPooling {
                 count += 1
               }
             }
-            let (offset, pixelTaps) = ((row * width + x) * channels, UnsafeBufferPointer(rebasing: taps[..<count]))
+            let offset = (row * width + x) * channels
+            let pixelTaps = UnsafeBufferPointer(rebasing: taps[..<count])
             visitChannels(channels) { body(offset + $0, pixelTaps, $0, $1) }
           }
         }
@@ -230,7 +241,8 @@ extension MaxPooling {
   ) {
     shape.visitWindowsOfRowPair { outputOffset, inputOffsets in
       visitChannels(shape.channels) { channel, access in
-        var (maximum, maximumIndex) = (access.load(rows + inputOffsets[0] + channel), Lanes.zero)
+        var maximum = access.load(rows + inputOffsets[0] + channel)
+        var maximumIndex = Lanes.zero
         updateMaximum(&maximum, &maximumIndex, with: access.load(rows + inputOffsets[1] + channel), at: 1)
         updateMaximum(&maximum, &maximumIndex, with: access.load(rows + inputOffsets[2] + channel), at: 2)
         updateMaximum(&maximum, &maximumIndex, with: access.load(rows + inputOffsets[3] + channel), at: 3)

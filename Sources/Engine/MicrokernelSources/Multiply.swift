@@ -121,7 +121,9 @@ struct Operands {
   private(set) var result: UnsafeMutablePointer<Float>
 
   @inline(__always) init(_ product: PanelProduct) {
-    (left, right, result) = (product.left.pointer, product.right.pointer, product.result.pointer)
+    left = product.left.pointer
+    right = product.right.pointer
+    result = product.result.pointer
   }
 
   @inline(__always) mutating func advance(_ batch: PanelProduct.StridedBatch) {
@@ -172,7 +174,9 @@ enum MatrixTile<let rows: Int, let vectors: Int, let sumCount: Int> {
     _: Layout.Type, _ product: PanelProduct, _ operands: Operands, panel: Int, _ row: inout Int, before end: Int,
     vectorStride: (right: Int, result: Int)
   ) {
-    let (left, right, result) = (product.left, product.right, product.result)
+    let left = product.left
+    let right = product.right
+    let result = product.result
     let rowStride = if case .constantStrides(let stride, _) = Layout.addressing { stride } else { left.rowStride }
     let b = operands.right + panel * right.panelStride
     var a = operands.left + row * rowStride
@@ -205,7 +209,8 @@ enum MatrixTile<let rows: Int, let vectors: Int, let sumCount: Int> {
   ) {
     // `PanelRows` has runs of 16 elements. `TransposedPanel` has a single run of any length.
     let isPanelRows = strides.inner == 1
-    var (run, b) = (a, b)
+    var run = a
+    var b = b
     for _ in 0..<(isPanelRows ? left.runs : 1) {
       // Runs are too far apart for the hardware prefetcher.
       if isPanelRows {

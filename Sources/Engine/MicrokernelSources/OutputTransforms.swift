@@ -133,7 +133,8 @@ struct OutputPixels {
 
   init(_ grid: TileGrid, y: Int, x: Int) {
     let (height, width) = (grid.height, grid.width)
-    var (rows, columns) = (SIMD8(repeating: -1), SIMD8(repeating: -1))
+    var rows = SIMD8(repeating: -1)
+    var columns = SIMD8(repeating: -1)
     for index in 0..<grid.tile.outputSize {
       if let (rowOfImages, row) = grid.locateRow(y + index, inTileAt: y) {
         rows[index] = (rowOfImages * grid.imagesAcross * height + row) * width
@@ -142,13 +143,15 @@ struct OutputPixels {
         columns[index] = columnOfImages * height * width + column
       }
     }
-    (self.rows, self.columns) = (rows, columns)
+    self.rows = rows
+    self.columns = columns
   }
 
   /// The maxima, in images of half the size. An odd last row or column is in no 2 x 2 window.
   init(pooled grid: TileGrid, y: Int, x: Int) {
     let (height, width) = (grid.height / 2, grid.width / 2)
-    var (rows, columns) = (SIMD8(repeating: -1), SIMD8(repeating: -1))
+    var rows = SIMD8(repeating: -1)
+    var columns = SIMD8(repeating: -1)
     for index in 0..<grid.tile.outputSize / 2 {
       if let (rowOfImages, row) = grid.locateRow(y + 2 * index, inTileAt: y), row / 2 < height {
         rows[index] = (rowOfImages * grid.imagesAcross * height + row / 2) * width
@@ -157,6 +160,7 @@ struct OutputPixels {
         columns[index] = columnOfImages * height * width + column / 2
       }
     }
-    (self.rows, self.columns) = (rows, columns)
+    self.rows = rows
+    self.columns = columns
   }
 }

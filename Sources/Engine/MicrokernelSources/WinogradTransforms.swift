@@ -160,9 +160,12 @@ enum F6x3Transforms {
   /// A' m.
   enum Output: Transform1D {
     @inline(__always) static func apply(_ m: Line<8>) -> Line<6> {
-      let (sum12, difference12) = (m[1] + m[2], m[1] - m[2])
-      let (sum34, difference34) = (m[3] + m[4], m[3] - m[4])
-      let (sum56, difference56) = (m[5] + m[6], m[5] - m[6])
+      let sum12 = m[1] + m[2]
+      let difference12 = m[1] - m[2]
+      let sum34 = m[3] + m[4]
+      let difference34 = m[3] - m[4]
+      let sum56 = m[5] + m[6]
+      let difference56 = m[5] - m[6]
       return [
         (m[0] + sum12) + (sum34 + sum56), difference12.addingProduct(2, difference34).addingProduct(0.5, difference56),
         sum12.addingProduct(4, sum34).addingProduct(0.25, sum56),
@@ -207,9 +210,12 @@ enum F6x3Transforms {
   /// G' u: the adjoint of `Weights`.
   enum WeightsAdjoint: Transform1D {
     @inline(__always) static func apply(_ u: Line<8>) -> Line<3> {
-      let (sum12, difference12) = (u[1] + u[2], u[1] - u[2])
-      let (sum34, difference34) = (u[3] + u[4], u[3] - u[4])
-      let (sum56, difference56) = (u[5] + u[6], u[5] - u[6])
+      let sum12 = u[1] + u[2]
+      let difference12 = u[1] - u[2]
+      let sum34 = u[3] + u[4]
+      let difference34 = u[3] - u[4]
+      let sum56 = u[5] + u[6]
+      let difference56 = u[5] - u[6]
       return [
         u[0].addingProduct(-2 / 9, sum12).addingProduct(1 / 90, sum34).addingProduct(32 / 45, sum56),
         (difference34 * (1 / 45 as Float)).addingProduct(-2 / 9, difference12).addingProduct(16 / 45, difference56),

@@ -17,8 +17,12 @@ public struct PanelProduct {
     rows: Int, panels: Int, _ left: LeftOperand, _ right: RightOperand, into result: ResultMatrix,
     accumulates: Bool = false
   ) {
-    (self.rows, self.panels, self.left, self.right) = (rows, panels, left, right)
-    (self.result, self.accumulates) = (result, accumulates)
+    self.rows = rows
+    self.panels = panels
+    self.left = left
+    self.right = right
+    self.result = result
+    self.accumulates = accumulates
   }
 
   /// Several products of equal size, with operands at constant distances in floats.
@@ -27,8 +31,10 @@ public struct PanelProduct {
     public static let single = StridedBatch(count: 1, leftStride: 0, rightStride: 0, resultStride: 0)
 
     public init(count: Int, leftStride: Int, rightStride: Int, resultStride: Int) {
-      (self.count, self.leftStride) = (count, leftStride)
-      (self.rightStride, self.resultStride) = (rightStride, resultStride)
+      self.count = count
+      self.leftStride = leftStride
+      self.rightStride = rightStride
+      self.resultStride = resultStride
     }
   }
 
@@ -49,8 +55,12 @@ public struct PanelProduct {
       _ pointer: UnsafePointer<Float>, rowStride: Int, runs: Int = 1, runStride: Int = 0, runLength: Int,
       innerStride: Int
     ) {
-      (self.pointer, self.rowStride, self.runs, self.runStride) = (pointer, rowStride, runs, runStride)
-      (self.runLength, self.innerStride) = (runLength, innerStride)
+      self.pointer = pointer
+      self.rowStride = rowStride
+      self.runs = runs
+      self.runStride = runStride
+      self.runLength = runLength
+      self.innerStride = innerStride
     }
 
     /// Creates an operand whose runs are at arbitrary offsets. The right operand's `rowStride` must then be `panelWidth`.
@@ -67,7 +77,9 @@ public struct PanelProduct {
     public var rowStride, panelStride: Int
 
     public init(_ pointer: UnsafePointer<Float>, rowStride: Int, panelStride: Int) {
-      (self.pointer, self.rowStride, self.panelStride) = (pointer, rowStride, panelStride)
+      self.pointer = pointer
+      self.rowStride = rowStride
+      self.panelStride = panelStride
     }
   }
 
@@ -77,7 +89,9 @@ public struct PanelProduct {
     public var rowStride, panelStride: Int
 
     public init(_ pointer: UnsafeMutablePointer<Float>, rowStride: Int, panelStride: Int) {
-      (self.pointer, self.rowStride, self.panelStride) = (pointer, rowStride, panelStride)
+      self.pointer = pointer
+      self.rowStride = rowStride
+      self.panelStride = panelStride
     }
   }
 }

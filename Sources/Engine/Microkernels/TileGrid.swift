@@ -36,8 +36,11 @@ public struct TileGrid: Sendable {
     /// Of images that are separated by empty pixels.
     func pitch(_ size: Int) -> Int { isPooled && size.isMultiple(of: 2) ? size + 2 : size + 1 }
     func tileCount(_ size: Int) -> Int { (size + tile.outputSize - 1) / tile.outputSize }
-    (self.tile, self.height, self.width) = (tile, height, width)
-    (self.imagesAcross, self.imagesDown) = (imagesAcross, imagesDown)
+    self.tile = tile
+    self.height = height
+    self.width = width
+    self.imagesAcross = imagesAcross
+    self.imagesDown = imagesDown
     columnPitch = pitch(width)
     tilesPerRow = tileCount((imagesAcross - 1) * columnPitch + width)
     let tileRowsIfSeparate = imagesDown * tileCount(height)
@@ -77,7 +80,8 @@ public struct ImageTiles {
   public var indices, panels: Range<Int>
 
   public init(_ grid: TileGrid, channels: Int, tiles: Range<Int>, panels: Range<Int>) {
-    (self.grid, self.channels) = (grid, channels)
+    self.grid = grid
+    self.channels = channels
     indices = tiles
     self.panels = panels
   }

@@ -25,7 +25,10 @@ public struct WinogradMatrices {
   public let panels: Int
 
   public init(_ pointer: UnsafeMutablePointer<Float>, _ tile: TileSize, rows: Int, panels: Int) {
-    (self.pointer, self.tile, self.rows, self.panels) = (pointer, tile, rows, panels)
+    self.pointer = pointer
+    self.tile = tile
+    self.rows = rows
+    self.panels = panels
   }
 
   /// In floats.
@@ -62,7 +65,10 @@ public struct WeightPanels {
     _ pointer: UnsafeMutablePointer<Float>, inputChannels: Int, outputChannels: Int, rows: Range<Int>,
     panels: Range<Int>
   ) {
-    (self.pointer, self.inputChannels, self.outputChannels) = (pointer, inputChannels, outputChannels)
-    (self.rows, self.panels) = (rows, panels)
+    self.pointer = pointer
+    self.inputChannels = inputChannels
+    self.outputChannels = outputChannels
+    self.rows = rows
+    self.panels = panels
   }
 }

@@ -76,7 +76,8 @@ enum ConstantFolding {
     func position(_ name: String, default value: Int) -> Int {
       op.integer(name).map { min(max($0 < 0 ? $0 &+ sizes.count : $0, 0), sizes.count) } ?? value
     }
-    let (start, end) = (position("start", default: 0), position("end", default: sizes.count))
+    let start = position("start", default: 0)
+    let end = position("end", default: sizes.count)
     let selected = Array(sizes[start..<max(start, end)])
     return Constant(sizes: [selected.count], integers: selected)
   }
@@ -125,7 +126,8 @@ enum ConstantFolding {
     guard comparisons[op.opType] != nil || functions[op.opType] != nil || op.opType == "Mod",
       let sizes = Shape.broadcast([a.sizes, b.sizes])
     else { return nil }
-    let (a, b) = (try a.expanded(to: sizes), try b.expanded(to: sizes))
+    let a = try a.expanded(to: sizes)
+    let b = try b.expanded(to: sizes)
     if let function = comparisons[op.opType] {
       return Constant(sizes: sizes, integers: zip(a.doubles, b.doubles).map { function($0, $1) ? 1 : 0 })
     }
@@ -157,7 +159,8 @@ enum ConstantFolding {
   }
 
   private static func gathered(_ x: Constant, _ selection: Rearranging.Selection) throws -> Constant {
-    let (sizes, axis) = (selection.sizes, selection.axis)
+    let sizes = selection.sizes
+    let axis = selection.axis
     let resultSizes = try checked(selection.resultSizes)
     let inner = sizes[(axis + 1)...].reduce(1, *)
     var positions: [Int] = []
@@ -225,7 +228,8 @@ extension ONNXConstant {
   func positions(in sizes: [Int]) throws -> [Int] {
     try stride(from: 0, to: integers.count, by: sizes.count).map { start in
       try sizes.indices.reduce(0) { position, axis in
-        let (index, size) = (integers[start + axis], sizes[axis])
+        let index = integers[start + axis]
+        let size = sizes[axis]
         let positive = index < 0 ? index &+ size : index
         guard (0..<size).contains(positive) else { throw NetworkError("the index \(index) is out of range") }
         return position * size + positive

@@ -22,7 +22,8 @@ extension ONNXImporter {
     case (.constant(let constant)?, .layer(let value)?):
       return try combine(function, value, constant, isFirst: true, op)
     case (.layer(let a)?, .layer(let b)?):
-      let (a, b) = (try resolved(a), try resolved(b))
+      let a = try resolved(a)
+      let b = try resolved(b)
       guard let sizes = Shape.broadcast([a.sizes, b.sizes]) else { throw mismatch(a.sizes, b.sizes) }
       let isFirstWhole = a.count == sizes.reduce(1, *) && a.covers(shape(of: a.layer))
       let (main, other) = isFirstWhole ? (a, b) : (b, a)
@@ -142,7 +143,8 @@ extension ONNXImporter {
   mutating func gather(
     _ value: LayerView, _ selection: Rearranging.Selection, _ op: ONNXFile.Operator
   ) throws -> LayerView {
-    let (value, axis) = (try resolved(value.reshaped(to: selection.sizes, name: name(of: op))), selection.axis)
+    let value = try resolved(value.reshaped(to: selection.sizes, name: name(of: op)))
+    let axis = selection.axis
     guard selection.indices.count < 1 << 12 else { throw NetworkError("there are too many indices") }
     // One slice for each run of consecutive indices.
     var runs: [Range<Int>] = []
@@ -190,14 +192,19 @@ extension ONNXImporter {
     guard [nil, .text("constant")].contains(op.attributes["mode"]) || pads.allSatisfy({ $0 == 0 }) else {
       throw NetworkError("only constant padding is supported")
     }
-    var (before, after) = ([Int](repeating: 0, count: rank), [Int](repeating: 0, count: rank))
-    for (index, axis) in axes.enumerated() { (before[axis], after[axis]) = (pads[index], pads[axes.count + index]) }
+    var before = [Int](repeating: 0, count: rank)
+    var after = [Int](repeating: 0, count: rank)
+    for (index, axis) in axes.enumerated() {
+      before[axis] = pads[index]
+      after[axis] = pads[axes.count + index]
+    }
     // Negative padding removes elements.
     for axis in 0..<rank where before[axis] < 0 || after[axis] < 0 {
       let (start, end) = (max(0, -before[axis]), max(0, -after[axis]))
       guard start + end < value.sizes[axis] else { throw NetworkError("invalid padding \(pads)") }
       value = value.with(view: value.view.sliced(axis: axis, from: start, count: value.sizes[axis] - start - end))
-      (before[axis], after[axis]) = (max(0, before[axis]), max(0, after[axis]))
+      before[axis] = max(0, before[axis])
+      after[axis] = max(0, after[axis])
     }
     guard (before + after).contains(where: { $0 > 0 }) else { return value }
     let border = inputs.constant(2)?.asFloats.floats.first ?? op.float("value") ?? 0
@@ -241,7 +248,8 @@ extension ONNXImporter {
   mutating func resize(_ op: ONNXFile.Operator, _ inputs: [Value?]) throws -> LayerView {
     let value = try inputs.layer()
     let sizes = value.sizes
-    var (target, isExact) = (inputs.constant(3)?.integers ?? [], true)
+    var target = inputs.constant(3)?.integers ?? []
+    var isExact = true
     if target.isEmpty, let scales = inputs.constant(2)?.floats, scales.count == sizes.count {
       let scaled = zip(sizes, scales).map { Float($0) * $1 }
       target = scaled.map { Int(exactly: $0.rounded(.down)) ?? 0 }

@@ -40,7 +40,9 @@ struct GELUPattern {
       let sum = soleConsumer(of: index), operators[sum].opType == "Add", constant(of: operators[sum])?.value == 1
     else { return nil }
     // The remaining factors are x and 1/2, in any order.
-    var (last, hasInput, half) = (sum, false, Float(1))
+    var last = sum
+    var hasInput = false
+    var half = Float(1)
     while !(hasInput && half == 0.5) {
       guard let next = soleConsumer(of: last), operators[next].opType == "Mul" else { return nil }
       if let (_, value) = constant(of: operators[next]) {

@@ -11,7 +11,11 @@ struct LayerView {
   private var pendingSizes: [Int]?
   /// The name of the operator that rearranged the elements, if any.
   var name: String?
-  init(layer: Int, view: StridedView, name: String? = nil) { (self.layer, self.view, self.name) = (layer, view, name) }
+  init(layer: Int, view: StridedView, name: String? = nil) {
+    self.layer = layer
+    self.view = view
+    self.name = name
+  }
 
   /// The output of a layer, rows x columns x channels, in PyTorch's order: 1 x channels x rows x columns.
   init(_ shape: Shape, layer: Int) {
@@ -40,7 +44,8 @@ struct LayerView {
   func reshaped(to sizes: [Int], name: String) -> LayerView {
     if let view = view.reshaped(to: sizes) { return with(view: view, name: name) }
     var result = self
-    (result.pendingSizes, result.name) = (sizes, name)
+    result.pendingSizes = sizes
+    result.name = name
     return result
   }
 
@@ -120,7 +125,8 @@ struct ImportedConstant {
 extension StridedView {
   /// Whether the view reads a whole image, which is stored as rows x columns x channels, channel by channel.
   func isChannelsFirst(_ image: Shape) -> Bool {
-    let (pixels, channels) = (image[0] * image[1], image[2])
+    let pixels = image[0] * image[1]
+    let channels = image[2]
     return offset == 0 && count == image.count && reshaped(to: [channels, pixels])?.strides == [1, channels]
   }
 }

@@ -73,7 +73,8 @@ extension ONNXImporter {
     _ value: LayerView, by op: ONNXFile.Operator, _ inputs: [Value?]
   ) throws -> [LayerView]? {
     guard Rearranging.operators.contains(op.opType) else { return nil }
-    let (operation, name) = (Rearranging(op, inputs.indices.map(inputs.constant)), name(of: op))
+    let operation = Rearranging(op, inputs.indices.map(inputs.constant))
+    let name = name(of: op)
     if let sizes = try operation.targetSizes(of: value.sizes, batch: batch) {
       return [value.reshaped(to: sizes, name: name)]
     }
@@ -110,9 +111,11 @@ extension ONNXImporter {
   /// A layer's output as a tensor of the given rank. The layer's axes are `order`; the others have size 1.
   func view(of layer: Int, _ order: [Int], rank: Int) -> LayerView {
     let shape = shape(of: layer)
-    var (sizes, strides) = ([Int](repeating: 1, count: rank), [Int](repeating: 0, count: rank))
+    var sizes = [Int](repeating: 1, count: rank)
+    var strides = [Int](repeating: 0, count: rank)
     for (position, axis) in order.enumerated() {
-      (sizes[axis], strides[axis]) = (shape[position], shape.strides[position])
+      sizes[axis] = shape[position]
+      strides[axis] = shape.strides[position]
     }
     return LayerView(layer: layer, view: StridedView(sizes: sizes, strides: strides))
   }
@@ -165,7 +168,8 @@ extension ONNXImporter {
 
   /// Returns a layer with the pixels of a tensor of 1 x channels x rows x columns: rows x columns x channels.
   mutating func image(_ value: LayerView, _ op: ONNXFile.Operator) throws -> Int {
-    let (value, sizes) = (try resolved(value), value.sizes)
+    let sizes = value.sizes
+    let value = try resolved(value)
     guard sizes.count > 2, sizes[0] == 1 else {
       throw NetworkError("expected 1 x channels x rows x columns, found \(Shape(sizes).text)")
     }
@@ -204,7 +208,8 @@ extension ONNXImporter {
     // A convolution along one axis is one of images with a single row.
     let isRow = value.sizes.count == 3
     if isRow { value = value.with(view: value.view.inserting(axis: 2)) }
-    let (layer, hasBias) = (try image(value, op), inputs.constant(2) != nil)
+    let layer = try image(value, op)
+    let hasBias = inputs.constant(2) != nil
     let weights = try weights(hasBias ? ["kernel", "bias"] : ["kernel"], of: op, inputs)
     // Filters, channels / groups, rows and columns.
     var sizes = weights["kernel"]?.shape.sizes ?? []
@@ -248,10 +253,12 @@ extension ONNXImporter {
     guard image.rank == 3, let sizes = sizes ?? op.integers("kernel_shape"), sizes.count == 2 else {
       throw NetworkError("\(op.opType) is only supported for two-dimensional images and windows")
     }
-    let (strides, dilations) = (op.rowsAndColumns("strides"), op.rowsAndColumns("dilations"))
+    let strides = op.rowsAndColumns("strides")
+    let dilations = op.rowsAndColumns("dilations")
     var pads = op.integers("pads") ?? [0, 0, 0, 0]
     if pads.count == 2 { pads = [0, pads[0], 0, pads[1]] }
-    let (autoPadding, roundsUp) = (op.text("auto_pad") ?? "NOTSET", op.integer("ceil_mode") == 1)
+    let autoPadding = op.text("auto_pad") ?? "NOTSET"
+    let roundsUp = op.integer("ceil_mode") == 1
     let numbers = sizes + strides + dilations + pads
     guard strides.count == 2, dilations.count == 2, pads.count == 4, numbers.allSatisfy({ (0...1024).contains($0) }),
       (sizes + strides + dilations).allSatisfy({ $0 > 0 })
@@ -263,9 +270,11 @@ extension ONNXImporter {
         let outputSize = (image[axis] + strides[axis] - 1) / strides[axis]
         let missing = max(0, (outputSize - 1) * strides[axis] + span - image[axis])
         let before = autoPadding == "SAME_UPPER" ? missing / 2 : missing - missing / 2
-        (pads[axis], pads[axis + 2]) = (before, missing - before)
+        pads[axis] = before
+        pads[axis + 2] = missing - before
       } else if autoPadding == "VALID" {
-        (pads[axis], pads[axis + 2]) = (0, 0)
+        pads[axis] = 0
+        pads[axis + 2] = 0
       } else if roundsUp {
         // If pixels remain after the last position, the window gets one more position, unless it would start in the padding.
         let room = image[axis] + pads[axis] + pads[axis + 2] - span

@@ -15,15 +15,18 @@ extension ONNXImporter {
       return isVector ? result.with(view: result.view.removing(axis: result.sizes.count - 1)) : result
     }
     let reference = [a, b].lazy.compactMap { $0?.layerView?.layer }.first ?? 0
-    var (left, right) = (try tensor(a, reference, op), try tensor(b, reference, op))
+    var left = try tensor(a, reference, op)
+    var right = try tensor(b, reference, op)
     // A vector is a matrix with one row or column, which the result does not have.
-    let (isRow, isColumn) = (left.sizes.count == 1, right.sizes.count == 1)
+    let isRow = left.sizes.count == 1
+    let isColumn = right.sizes.count == 1
     if isRow { left = left.with(view: left.view.inserting(axis: 0)) }
     if isColumn { right = right.with(view: right.view.inserting(axis: 1)) }
     guard left.sizes.count > 1, right.sizes.count > 1,
       let batch = Shape.broadcast([Array(left.sizes.dropLast(2)), Array(right.sizes.dropLast(2))])
     else { throw NetworkError("\(Shape(left.sizes)) and \(Shape(right.sizes)) cannot be multiplied") }
-    let (first, second) = (try matrices(left, batch, op), try matrices(right, batch, op))
+    let first = try matrices(left, batch, op)
+    let second = try matrices(right, batch, op)
     let index = try add(
       name(of: op), MatrixMultiplication(transposesLeft: first.isTransposed, transposesRight: second.isTransposed),
       [first.layer, second.layer])
@@ -54,7 +57,9 @@ extension ONNXImporter {
   mutating func dense(
     _ op: ONNXFile.Operator, _ value: LayerView, kernel: ONNXConstant, bias: [Float]? = nil
   ) throws -> LayerView {
-    let (units, inputs, axis) = (kernel.sizes[0], kernel.sizes[1], value.sizes.count - 1)
+    let units = kernel.sizes[0]
+    let inputs = kernel.sizes[1]
+    let axis = value.sizes.count - 1
     guard value.sizes[axis] == inputs, kernel.floats.count == units * inputs, units > 0 else {
       throw NetworkError("expected \(inputs) inputs, found \(value.sizes[axis])")
     }
@@ -98,7 +103,8 @@ extension ONNXImporter {
   mutating func gemm(_ op: ONNXFile.Operator, _ inputs: [Value?]) throws -> LayerView {
     func isSet(_ name: String) -> Bool { op.attributes[name] == .integer(1) }
     func factor(_ name: String) -> Float { op.float(name) ?? 1 }
-    let (alpha, beta) = (factor("alpha"), factor("beta"))
+    let alpha = factor("alpha")
+    let beta = factor("beta")
     guard inputs.count > 1, case .layer(var a)? = inputs[0], case .constant(let b)? = inputs[1],
       b.constant.sizes.count == 2, a.sizes.count == 2
     else { throw NetworkError("expected a product of the output of a layer and a constant matrix") }
@@ -145,7 +151,8 @@ extension ONNXImporter {
       for (label, size) in zip(labels, value.sizes) { sizes[label] = max(size, sizes[label] ?? 1) }
     }
     let shared = named[0].filter(named[1].contains)
-    let (batch, inner) = (shared.filter(result.contains), shared.filter { !result.contains($0) })
+    let batch = shared.filter(result.contains)
+    let inner = shared.filter { !result.contains($0) }
     let free = named.map { labels in labels.filter { !shared.contains($0) } }
     guard Set(batch + free[0] + free[1]) == Set(result), result.count == Set(result).count else { throw unsupported }
     func count(_ labels: [Character]) -> Int { labels.reduce(1) { $0 * (sizes[$1] ?? 1) } }

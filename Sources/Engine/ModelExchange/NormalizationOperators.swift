@@ -52,7 +52,8 @@ extension ONNXImporter {
   private mutating func normalizeReshapedGroups(
     _ op: ONNXFile.Operator, _ value: LayerView, _ inputs: [Value?]
   ) throws -> LayerView {
-    let (image, sizes) = (value.unreshaped, value.sizes)
+    let image = value.unreshaped
+    let sizes = value.sizes
     let epsilon = op.float("epsilon") ?? 1e-5
     guard image.sizes.count > 2, image.sizes[0] == 1, sizes.count > 1, sizes[0] == 1,
       image.sizes[1].isMultiple(of: sizes[1]), let scale = inputs.constant(1)?.floats,
@@ -60,7 +61,8 @@ extension ONNXImporter {
     else { throw NetworkError("expected groups of channels, found \(Shape(sizes).text)") }
     let channels = image.sizes[1]
     func perChannel(_ values: [Float]) -> [Float] { (0..<channels).map { values[$0 * sizes[1] / channels] } }
-    var (scales, shifts) = (perChannel(scale), perChannel(shift))
+    var scales = perChannel(scale)
+    var shifts = perChannel(shift)
     // The scale and the shift per channel follow the reshape.
     if var last = soleConsumer(of: op.outputs.first)?.op,
       let factor = mergeNext("Mul", into: &last, count: channels, axis: 3)

@@ -94,7 +94,9 @@ struct ONNXFile {
   /// Decodes a `NodeProto`.
   private static func decodeOperator(_ data: Data) throws -> Operator {
     let node = try ONNXMessage(data, "an operator")
-    let (name, opType, domain) = (node.text(3), node.text(4), node.text(7))
+    let name = node.text(3)
+    let opType = node.text(4)
+    let domain = node.text(7)
     var attributes: [String: ONNXOperator.Attribute] = [:]
     var constant: ONNXConstant?
     for data in node.data(5) {
@@ -128,7 +130,8 @@ struct ONNXFile {
     _ data: Data
   ) throws -> (name: String, value: ONNXOperator.Attribute?, constant: ONNXConstant?) {
     let message = try ONNXMessage(data, "an attribute")
-    let (name, floats) = (message.text(1), message.floats(7))
+    let name = message.text(1)
+    let floats = message.floats(7)
     let attribute: ONNXOperator.Attribute? =
       switch message.integer(20) {
       case 1: .float(message.floats(2).last ?? 0)
@@ -153,7 +156,8 @@ struct ONNXFile {
   /// Decodes a `TensorProto`.
   private static func decodeTensor(_ data: Data) throws -> (name: String, constant: ONNXConstant) {
     let message = try ONNXMessage(data, "a tensor")
-    let (name, sizes) = (message.text(8), try message.integers(1))
+    let name = message.text(8)
+    let sizes = try message.integers(1)
     guard message.integer(14) == 0 else {
       throw NetworkError("the tensor `\(name)` is stored in another file, which has not been read")
     }

@@ -83,7 +83,10 @@ struct ONNXImporter {
   /// Creates an importer that evaluates a single operator, with a constant in the place of the images.
   init(evaluating op: ONNXFile.Operator, _ inputs: [ImportedConstant?], in other: ONNXImporter) {
     file = other.file
-    (operators, batch, originalSizes, layerNames) = ([op], 1, nil, other.layerNames)
+    operators = [op]
+    batch = 1
+    originalSizes = nil
+    layerNames = other.layerNames
     let sizes = inputs.first??.constant.sizes ?? []
     network = Network(name: "constant", inputShape: Shape(sizes.isEmpty ? [1] : sizes))
     values = [:]
@@ -98,14 +101,18 @@ struct ONNXImporter {
     let producers = Dictionary(
       operators.enumerated().flatMap { index, op in op.outputs.map { ($0, index) } }, uniquingKeysWith: { $1 })
     // Skips a final softmax or sigmoid, which are part of the loss here. Operators that keep its values can follow it.
-    var (output, name, end) = (file.output, file.output, operators.count)
+    var output = file.output
+    var name = file.output
+    var end = operators.count
     while let index = producers[name], index < end, let input = operators[index].inputs.first {
       let isProbability = ["Softmax", "LogSoftmax", "Sigmoid"].contains(operators[index].opType)
       guard isProbability || ["Cast", "Identity", "Squeeze"].contains(operators[index].opType) else { break }
-      (name, end) = (input, index)
+      name = input
+      end = index
       if isProbability { output = input }
     }
-    var (needed, pending): (Set<Int>, [String]) = ([], [output])
+    var needed: Set<Int> = []
+    var pending: [String] = [output]
     while let name = pending.popLast() {
       guard let producer = producers[name], needed.insert(producer).inserted else { continue }
       pending += operators[producer].inputs
@@ -207,7 +214,8 @@ extension ONNXImporter {
     _ name: String, _ operation: some LayerOperation, _ inputs: [Int], weights: [String: Tensor] = [:],
     constants: [String: Tensor] = [:], aliases: [String] = []
   ) throws -> Int {
-    var (unique, number) = (name, 1)
+    var unique = name
+    var number = 1
     while !usedNames.insert(unique).inserted {
       number += 1
       unique = "\(name)_\(number)"

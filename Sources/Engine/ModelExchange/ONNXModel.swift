@@ -40,7 +40,8 @@ public struct ONNXModel {
     for (key, value) in properties.sorted(by: { $0.key < $1.key }) {
       model.add(14, .message([1: .text(key), 2: .text(value)]))
     }
-    (message, name) = (model, network.name)
+    message = model
+    name = network.name
   }
 
   /// - Throws: `WeightsError` if the model exceeds 2 GB, the maximum of the format.

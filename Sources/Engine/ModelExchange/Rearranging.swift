@@ -12,7 +12,10 @@ struct Rearranging {
   private let inputs: [ONNXConstant?]
 
   /// - Parameter inputs: by position; `nil` for those that are not constant.
-  init(_ op: ONNXFile.Operator, _ inputs: [ONNXConstant?]) { (self.op, self.inputs) = (op, inputs) }
+  init(_ op: ONNXFile.Operator, _ inputs: [ONNXConstant?]) {
+    self.op = op
+    self.inputs = inputs
+  }
 
   /// Returns views of the first input's memory; `nil` if the elements are not at constant distances.
   func views(of view: StridedView) throws -> [StridedView]? {
@@ -63,7 +66,8 @@ struct Rearranging {
       guard steps.allSatisfy({ $0 >= 0 }),
         StridedView(offset: first, sizes: indices.sizes, strides: steps).indices == indices.integers
       else { return nil }
-      let (strides, stride) = (source.strides, source.strides[axis])
+      let strides = source.strides
+      let stride = source.strides[axis]
       return StridedView(
         offset: source.offset + first * stride, sizes: resultSizes,
         strides: Array(strides[..<axis]) + steps.map { $0 * stride } + Array(strides[(axis + 1)...]))
@@ -76,7 +80,8 @@ struct Rearranging {
       let values = (1...4).compactMap { constant($0)?.integers }
       guard values.map(\.count) == [1, 1, 1, 1], values[3][0] < 0 else { return nil }
       let axis = try op.axis(values[2][0], rank: sizes.count)
-      let (size, end) = (sizes[axis], values[1][0])
+      let size = sizes[axis]
+      let end = values[1][0]
       func position(_ index: Int) -> Int { min(max(index < 0 ? index &+ size : index, -1), size - 1) }
       let indices = Array(stride(from: position(values[0][0]), to: end < -size ? -1 : position(end), by: values[3][0]))
       return Selection(sizes: sizes, axis: axis, indices: ONNXConstant(sizes: [indices.count], integers: indices))
@@ -166,7 +171,8 @@ struct Rearranging {
 
   private func split(_ view: StridedView) throws -> [StridedView] {
     let axis = try op.axis(op.integer("axis") ?? 0, rank: view.sizes.count)
-    let (size, count) = (view.sizes[axis], op.outputs.count)
+    let size = view.sizes[axis]
+    let count = op.outputs.count
     // Without sizes, all parts are equal except the last one.
     let part = (size + count - 1) / max(1, count)
     let sizes = integers("split", input: 1) ?? (0..<count).map { min(part, max(0, size - $0 * part)) }

@@ -15,7 +15,8 @@ extension StridedView {
   }
 
   func inserting(axis: Int) -> StridedView {
-    var (sizes, strides) = (sizes, strides)
+    var sizes = sizes
+    var strides = strides
     sizes.insert(1, at: axis)
     strides.insert(0, at: axis)
     return StridedView(offset: offset, sizes: sizes, strides: strides)
@@ -46,10 +47,13 @@ extension StridedView {
   /// Divides the axes of two shapes with as many elements into the shortest groups that also have as many.
   static func matchingAxes(_ source: [Int], _ target: [Int]) -> [(source: Range<Int>, target: Range<Int>)] {
     var blocks: [(source: Range<Int>, target: Range<Int>)] = []
-    var (sourceEnd, targetEnd) = (0, 0)
+    var sourceEnd = 0
+    var targetEnd = 0
     while sourceEnd < source.count || targetEnd < target.count {
-      let (sourceStart, targetStart) = (sourceEnd, targetEnd)
-      var (sourceCount, targetCount) = (1, 1)
+      let sourceStart = sourceEnd
+      let targetStart = targetEnd
+      var sourceCount = 1
+      var targetCount = 1
       repeat {
         if sourceEnd < source.count, sourceCount <= targetCount || targetEnd == target.count {
           sourceCount *= source[sourceEnd]

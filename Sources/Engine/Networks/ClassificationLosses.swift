@@ -25,7 +25,8 @@ public struct CrossEntropy: ClassificationLoss {
 
   /// - Parameter labelSmoothing: the fraction of each label that is distributed over all classes.
   public init(classWeights: [Float]? = nil, labelSmoothing: Double = 0) {
-    (self.classWeights, self.labelSmoothing) = (classWeights, Float(labelSmoothing))
+    self.classWeights = classWeights
+    self.labelSmoothing = Float(labelSmoothing)
   }
 
   public func callAsFunction(logits: Tensor, classes: [Int]) -> Tensor {

@@ -12,7 +12,8 @@ public struct InputNormalization: Codable, Sendable, Equatable {
   public let standardDeviation: [Double]
 
   public init(mean: [Double], standardDeviation: [Double]) {
-    (self.mean, self.standardDeviation) = (mean, standardDeviation)
+    self.mean = mean
+    self.standardDeviation = standardDeviation
   }
 
   /// That of torchvision's weights and of most of timm's.

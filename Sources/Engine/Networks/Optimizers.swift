@@ -24,7 +24,10 @@ public struct OptimizerState {
   public var steps: Int
   /// Running sums such as Adam's moments, by kind and parameter: `adam_m/conv1/kernel`.
   public var slots: [String: Tensor]
-  public init(steps: Int = 0, slots: [String: Tensor] = [:]) { (self.steps, self.slots) = (steps, slots) }
+  public init(steps: Int = 0, slots: [String: Tensor] = [:]) {
+    self.steps = steps
+    self.slots = slots
+  }
 }
 
 /// Adam (Kingma and Ba, 2015, algorithm 1); with weight decay, AdamW (Loshchilov and Hutter, 2019).
@@ -69,7 +72,8 @@ public struct SGD: Optimizer {
   public var state = OptimizerState()
 
   public init(momentum: Double = 0.9, weightDecay: Double = 0) {
-    (self.momentum, self.weightDecay) = (momentum, weightDecay)
+    self.momentum = momentum
+    self.weightDecay = weightDecay
   }
 
   public mutating func update(

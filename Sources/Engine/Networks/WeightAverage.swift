@@ -6,7 +6,10 @@ public struct WeightAverage {
   public let decay: Double
   /// By parameter name; the initial weights at first.
   public var values: [String: Tensor]
-  public init(decay: Double, values: [String: Tensor]) { (self.decay, self.values) = (decay, values) }
+  public init(decay: Double, values: [String: Tensor]) {
+    self.decay = decay
+    self.values = values
+  }
 
   /// - Parameter step: counted from 1.
   public mutating func add(_ parameters: Parameters, step: Int) {

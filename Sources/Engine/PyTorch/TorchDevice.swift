@@ -48,7 +48,8 @@ public final class TorchDevice: Device {
   /// - Throws: the reason why PyTorch, of which a process can use only one installation, or the device cannot be used.
   public init(_ installation: TorchInstallation, _ type: DeviceType, index: Int = 0) throws {
     library = try TorchLibrary(directory: installation.libraryDirectory)
-    (self.type, self.index) = (type, index)
+    self.type = type
+    self.index = index
     // Each of the three splits gets a sixth of the free memory at most, so that half of it remains for training.
     let gpu = installation.gpus.first { ($0.type, $0.index) == (type, index) }
     maxDatasetSize = gpu.map { $0.freeMemory / 6 } ?? .max

@@ -17,8 +17,12 @@ public struct TorchInstallation: Codable, Sendable, Equatable {
     public let freeMemory: Int
 
     public init(type: DeviceType, index: Int, id: String, name: String, totalMemory: Int, freeMemory: Int) {
-      (self.type, self.index, self.id, self.name) = (type, index, id, name)
-      (self.totalMemory, self.freeMemory) = (totalMemory, freeMemory)
+      self.type = type
+      self.index = index
+      self.id = id
+      self.name = name
+      self.totalMemory = totalMemory
+      self.freeMemory = freeMemory
     }
   }
 
@@ -32,8 +36,10 @@ public struct TorchInstallation: Codable, Sendable, Equatable {
   private(set) var problem: String?
 
   public init(version: String, libraryDirectory: String, supportsGPUs: Bool = false, gpus: [GPU] = []) {
-    (self.version, self.libraryDirectory) = (version, libraryDirectory)
-    (self.supportsGPUs, self.gpus) = (supportsGPUs, gpus)
+    self.version = version
+    self.libraryDirectory = libraryDirectory
+    self.supportsGPUs = supportsGPUs
+    self.gpus = gpus
   }
 
   /// Asks a Python interpreter, a path or a command, for its PyTorch, which takes a few seconds.

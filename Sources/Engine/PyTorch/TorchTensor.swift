@@ -22,7 +22,10 @@ final class TorchTensor: DeviceMemory {
   init(
     _ handle: TensorHandle?, on torch: TorchDevice, sizes: [Int], strides: [Int]? = nil, _ type: ElementType = .float32
   ) {
-    (self.handle, self.torch, self.sizes, elementType) = (handle, torch, sizes, type)
+    self.handle = handle
+    self.torch = torch
+    self.sizes = sizes
+    elementType = type
     let contiguous = Shape(sizes).strides
     // The stride of an axis with a single index has no effect. PyTorch still expects that of a contiguous tensor.
     isContiguous = strides.map { zip(sizes, zip($0, contiguous)).allSatisfy { $0 < 2 || $1.0 == $1.1 } } ?? true

@@ -11,7 +11,9 @@ struct DatasetFolder {
 
   /// - Parameter advice: a sentence for errors about files outside the folder; empty for none.
   init(_ url: URL, followsLinks: Bool = false, advice: String = "") {
-    (self.url, self.followsLinks, self.advice) = (url, followsLinks, advice.isEmpty ? "" : ". \(advice)")
+    self.url = url
+    self.followsLinks = followsLinks
+    self.advice = advice.isEmpty ? "" : ". \(advice)"
     resolvedPath = Self.resolve(url.path) ?? url.path
   }
 

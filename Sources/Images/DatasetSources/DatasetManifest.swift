@@ -38,8 +38,15 @@ package struct ManifestEntry {
     pixels: PixelSource, mask: MaskSource?, slice: Int? = nil, label: String, patient: Patient, split: DatasetSplit?,
     group: String? = nil, location: String, name: String
   ) {
-    (self.pixels, self.mask, self.slice, self.label) = (pixels, mask, slice, label)
-    (self.patient, self.split, self.group, self.location, self.name) = (patient, split, group, location, name)
+    self.pixels = pixels
+    self.mask = mask
+    self.slice = slice
+    self.label = label
+    self.patient = patient
+    self.split = split
+    self.group = group
+    self.location = location
+    self.name = name
   }
 }
 

@@ -208,7 +208,9 @@ public struct SplitFractions: Codable, Sendable, Equatable {
   public var test: Double?
 
   public init(training: Double, validation: Double, test: Double?) {
-    (self.training, self.validation, self.test) = (training, validation, test)
+    self.training = training
+    self.validation = validation
+    self.test = test
   }
 
   /// With fewer folds, the training set would be smaller than the other two.

@@ -99,7 +99,9 @@ extension DatasetSettings {
     for index in manifest.entries.indices { manifest.entries[index].group = groups[1] }
     manifest.entries += added.map { entry in
       var entry = entry
-      (entry.name, entry.group, entry.split) = ("\(groups[0])/\(entry.name)", groups[0], nil)
+      entry.name = "\(groups[0])/\(entry.name)"
+      entry.group = groups[0]
+      entry.split = nil
       entry.patient = .unknown(file: entry.name)
       return entry
     }

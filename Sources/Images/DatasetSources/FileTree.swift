@@ -86,7 +86,8 @@ package struct ImageFileName {
       guard let dot = name[..<end].lastIndex(of: ".") else { return }
       let ending = name[dot...].dropFirst().lowercased()
       if Self.fileExtensions.contains(ending) {
-        (stem, fileExtension) = (name[..<dot], ending)
+        stem = name[..<dot]
+        fileExtension = ending
         return
       }
       end = dot

@@ -47,10 +47,13 @@ struct FolderLayout {
   }
 
   private init(path: String, _ settings: DatasetSettings) throws {
-    (self.path, self.settings) = (path, settings)
+    self.path = path
+    self.settings = settings
     // Folders of links are a common way to sort images into classes without copying them.
     folder = DatasetFolder(URL(fileURLWithPath: path), followsLinks: true)
-    var (allImages, unsupported, others): ([Image], [Image], [String]) = ([], [], [])
+    var allImages: [Image] = []
+    var unsupported: [Image] = []
+    var others: [String] = []
     let tree = try FileTree(below: folder.url)
     for file in tree.files {
       let image = Image(file)
@@ -172,7 +175,8 @@ struct FolderLayout {
         ?? listedClasses[image.neighbor(image.name)]
       return label.map { ($0, split) }
     }
-    var (entries, ignored): ([ManifestEntry], [String]) = ([], [])
+    var entries: [ManifestEntry] = []
+    var ignored: [String] = []
     for image in images {
       guard let (label, split) = position(image) else {
         ignored.append(image.path)
@@ -223,7 +227,8 @@ struct FolderLayout {
     guard names.count > 1, names.count == Set(images.compactMap(\.folders.first)).count, common.count > 1 else {
       return
     }
-    let (outer, inner) = (names.prefix(2), common.sorted().prefix(2))
+    let outer = names.prefix(2)
+    let inner = common.sorted().prefix(2)
     func list(_ names: some Sequence<Substring>) -> String {
       names.map { quoted(String($0)) }.joined(separator: " and ")
     }

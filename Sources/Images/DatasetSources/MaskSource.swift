@@ -17,7 +17,9 @@ package struct MaskShape: Hashable, Sendable {
   package var imageSize: PixelSize?
 
   package init(value: UInt8, outline: Outline, imageSize: PixelSize? = nil) {
-    (self.value, self.outline, self.imageSize) = (value, outline, imageSize)
+    self.value = value
+    self.outline = outline
+    self.imageSize = imageSize
   }
 
   /// Parses a box in pixels, left < right and top < bottom, such as `10 20 110 80`, with any separators and brackets.
@@ -76,7 +78,8 @@ package enum Outline: Hashable, Sendable {
   }
 
   private static func rotated(_ corners: [Point], by degrees: Double, around center: Point) -> Outline {
-    let (sine, cosine) = (sin(degrees * .pi / 180), cos(degrees * .pi / 180))
+    let sine = sin(degrees * .pi / 180)
+    let cosine = cos(degrees * .pi / 180)
     let rotated = corners.map { corner in
       let (x, y) = (corner.x - center.x, corner.y - center.y)
       return Point(x: center.x + x * cosine - y * sine, y: center.y + x * sine + y * cosine)
@@ -119,7 +122,8 @@ package struct RunLengths: Hashable, Sendable {
       ends.append(end)
     }
     guard end == count else { return nil }
-    (self.size, self.ends) = (size, ends)
+    self.size = size
+    self.ends = ends
   }
 
   /// - Parameters:
@@ -128,7 +132,8 @@ package struct RunLengths: Hashable, Sendable {
   init(size: PixelSize, pixels: [Bool], width: Int, corner: Outline.Point = Outline.Point(x: 0, y: 0)) {
     // The conversion to `Int` would crash for large numbers.
     let limit = 1e9
-    let (top, left) = (Int(min(max(corner.y, -limit), limit)), Int(min(max(corner.x, -limit), limit)))
+    let top = Int(min(max(corner.y, -limit), limit))
+    let left = Int(min(max(corner.x, -limit), limit))
     var isInside = [Bool](repeating: false, count: size.rows * size.columns)
     for (index, pixel) in pixels.enumerated() where pixel {
       let (row, column) = (top + index / width, left + index % width)
@@ -136,7 +141,8 @@ package struct RunLengths: Hashable, Sendable {
       isInside[column * size.rows + row] = true
     }
     let changes = isInside.indices.filter { isInside[$0] != ($0 > 0 && isInside[$0 - 1]) }
-    (self.size, ends) = (size, changes + [isInside.count])
+    self.size = size
+    ends = changes + [isInside.count]
   }
 
   /// Decodes the text form of COCO's tools. From the fourth length on, it contains the difference from the length two
@@ -144,7 +150,8 @@ package struct RunLengths: Hashable, Sendable {
   /// highest, which is set if the number continues. In its last character, the highest of the 5 bits is the sign.
   package init?(size: PixelSize, text: String) {
     var lengths: [Int] = []
-    var (number, shift) = (0, 0)
+    var number = 0
+    var shift = 0
     for byte in text.utf8 {
       let bits = Int(byte) - 48
       // 50 bits are far more than any length has, and cannot overflow.
@@ -157,7 +164,8 @@ package struct RunLengths: Hashable, Sendable {
       // No run is longer than the largest mask. With this limit, the addition above cannot overflow.
       guard (0...PixelSize.maxFileSide * PixelSize.maxFileSide).contains(number) else { return nil }
       lengths.append(number)
-      (number, shift) = (0, 0)
+      number = 0
+      shift = 0
     }
     guard shift == 0 else { return nil }
     self.init(size: size, lengths: lengths)
@@ -165,9 +173,11 @@ package struct RunLengths: Hashable, Sendable {
 
   /// The rows of a column that are inside the object.
   package func rows(inColumn column: Int) -> [Range<Int>] {
-    let (start, end) = (column * size.rows, (column + 1) * size.rows)
+    let start = column * size.rows
+    let end = (column + 1) * size.rows
     // The first run that ends after the start, by binary search.
-    var (run, high) = (0, ends.count)
+    var run = 0
+    var high = ends.count
     while run < high {
       let middle = (run + high) / 2
       if ends[middle] > start { high = middle } else { run = middle + 1 }
@@ -178,7 +188,8 @@ package struct RunLengths: Hashable, Sendable {
     while position < end {
       let runEnd = min(ends[run], end)
       if !run.isMultiple(of: 2), position < runEnd { rows.append(position - start..<runEnd - start) }
-      (position, run) = (runEnd, run + 1)
+      position = runEnd
+      run = run + 1
     }
     return rows
   }

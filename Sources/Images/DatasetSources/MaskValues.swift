@@ -47,7 +47,10 @@ public struct MaskValues: Codable, Sendable, Equatable {
       for name in ["relevant", "regions"] {
         try fields[name]?.reject("`irrelevant` already defines the irrelevant region, and everything else is relevant")
       }
-      (relevant, fat, marker, marksIrrelevantRegion) = (nil, [], try parser.values(field), true)
+      relevant = nil
+      fat = []
+      marker = try parser.values(field)
+      marksIrrelevantRegion = true
       labels = parser.labels
       return
     }
@@ -109,7 +112,8 @@ struct MaskValueParser {
       + (fields["regions"]?.node.fields ?? []).map(\.value)
     let listedValues = Set(lists.flatMap { $0.list ?? [$0] }.compactMap { $0.text.flatMap { UInt8($0) } })
     unusedValues = (1...255).filter { hasAnnotations || !listedValues.contains($0) }
-    (self.hasAnnotations, hasMaskFolder) = (hasAnnotations, fields["masks"] != nil)
+    self.hasAnnotations = hasAnnotations
+    hasMaskFolder = fields["masks"] != nil
   }
 
   var labels: [MaskLabel]? { parsedLabels.isEmpty ? nil : parsedLabels }

@@ -144,8 +144,10 @@ package final class ImageArray: Sendable, Hashable {
     guard shape[0] <= DatasetManifest.maxImages else {
       throw DatasetError(location, expected: "at most \(DatasetManifest.maxImages) images", found: "\(shape[0])")
     }
-    (self.array, self.location) = (array, location)
-    (count, channels) = (shape[0], shape.count == 4 ? shape[3] : 1)
+    self.array = array
+    self.location = location
+    count = shape[0]
+    channels = shape.count == 4 ? shape[3] : 1
     size = PixelSize(rows: shape[1], columns: shape[2])
   }
 

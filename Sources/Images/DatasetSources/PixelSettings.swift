@@ -3,7 +3,10 @@ import Documents
 public struct PixelSize: Codable, Sendable, Equatable, Hashable, CustomStringConvertible {
   public var rows, columns: Int
 
-  public init(rows: Int, columns: Int) { (self.rows, self.columns) = (rows, columns) }
+  public init(rows: Int, columns: Int) {
+    self.rows = rows
+    self.columns = columns
+  }
 
   public var description: String { "\(rows) x \(columns)" }
 
@@ -55,7 +58,10 @@ public struct Crop: Codable, Sendable, Equatable {
   public var size: PixelSize
   public var center: Center
 
-  public init(size: PixelSize, center: Center = .image) { (self.size, self.center) = (size, center) }
+  public init(size: PixelSize, center: Center = .image) {
+    self.size = size
+    self.center = center
+  }
 
   package init(_ field: DocumentField) throws {
     let fields = try field.fields(known: ["size", "center"])
@@ -109,7 +115,10 @@ public struct PixelBox: Codable, Sendable, Equatable {
   public var left, top, right, bottom: Int
 
   public init(left: Int, top: Int, right: Int, bottom: Int) {
-    (self.left, self.top, self.right, self.bottom) = (left, top, right, bottom)
+    self.left = left
+    self.top = top
+    self.right = right
+    self.bottom = bottom
   }
 
   private init(_ field: DocumentField) throws {

@@ -24,7 +24,8 @@ package struct TableLayout {
   }
 
   private init(path: String, _ format: TableFormat) throws {
-    (self.path, self.format) = (path, format)
+    self.path = path
+    self.format = format
     (table, columns) = try Self.read(path, format)
     guard !table.rows.isEmpty else { throw DatasetError(path, "the table has no rows") }
     guard table.rows.count <= DatasetManifest.maxImages else {

@@ -11,7 +11,8 @@ extension DatasetSettings {
     seed: UInt64, in environment: DatasetEnvironment = DatasetEnvironment(),
     progress: (String) throws -> Void = { _ in }
   ) throws -> PreparedDataset {
-    var (settings, manifest) = (self, try manifest())
+    var settings = self
+    var manifest = try manifest()
     try settings.applyAnnotations(to: &manifest)
     return try environment.dataset(
       location: source.path, key: { settings.key(of: manifest, seed: seed, build: $0) }, progress: progress,
@@ -98,7 +99,8 @@ extension DatasetSettings {
       guard case .image(let file) = entry.pixels, !entry.name.hasPrefix("/") else { return nil }
       let stem = String(ImageFileName(entry.name).stem)
       guard stems[stem, default: file] == file else { return nil }
-      (files[entry.name], stems[stem]) = (file, file)
+      files[entry.name] = file
+      stems[stem] = file
     }
     return files
   }

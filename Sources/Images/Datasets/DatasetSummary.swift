@@ -77,7 +77,9 @@ public struct DatasetWarning: Codable, Sendable, Equatable {
   public var doubt: String?
 
   public init(_ text: String, canOverturnConclusion: Bool = false, doubt: String? = nil) {
-    (self.text, self.canOverturnConclusion, self.doubt) = (text, canOverturnConclusion, doubt)
+    self.text = text
+    self.canOverturnConclusion = canOverturnConclusion
+    self.doubt = doubt
   }
 }
 

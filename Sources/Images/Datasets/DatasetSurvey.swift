@@ -19,8 +19,10 @@ public struct DatasetSurvey: Sendable {
   /// Why masks or annotations beside the images cannot be used.
   public let notes: [String]
 
-  /// Of all images, and of a class for `sides`.
-  private static let (sampleSize, minClassSample) = (60, 5)
+  /// The size of the sample of all images.
+  private static let sampleSize = 60
+  /// The smallest sample of a class for `sides`.
+  private static let minClassSample = 5
 
   /// Looks at the images that a table in the folder lists or, without such a table, at those in a folder per class.
   public init(folder: String) throws {
@@ -32,10 +34,12 @@ public struct DatasetSurvey: Sendable {
       for candidate in Self.settingsWithMasks(settings, folder: folder) {
         do {
           // Without folders of classes, as in datasets for object detection, annotations define the classes.
-          var (candidateSettings, candidateManifest) = (candidate, try candidate.manifest())
+          var candidateSettings = candidate
+          var candidateManifest = try candidate.manifest()
           try candidateSettings.applyAnnotations(to: &candidateManifest)
           // Not `candidateSettings`, to which `applyAnnotations` has added mask values that a study file does not need.
-          (settings, found) = (candidate, candidateManifest)
+          settings = candidate
+          found = candidateManifest
           break
         } catch {
           if found != nil { notes.append("\(error)") }
@@ -62,7 +66,10 @@ public struct DatasetSurvey: Sendable {
     sides = (medians.min() ?? 0, medians.max() ?? 0)
     hasMasks = entries.contains { $0.mask != nil }
     definesSplits = manifest.randomSplits.count < DatasetSplit.allCases.count
-    (self.settings, self.classes, imageCount, self.notes) = (settings, classes, entries.count, notes)
+    self.settings = settings
+    self.classes = classes
+    imageCount = entries.count
+    self.notes = notes
   }
 
   /// The table in the folder that lists images, or else the folder.

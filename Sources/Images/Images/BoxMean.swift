@@ -4,7 +4,8 @@ package func boxMean(_ pixels: [SIMD4<Float>], rows: Int, columns: Int, radius: 
   func scales(_ count: Int) -> [Float] {
     (0..<count).map { 1 / Float(min($0 + radius + 1, count) - max($0 - radius, 0)) }
   }
-  let (rowScales, columnScales) = (scales(rows), scales(columns))
+  let rowScales = scales(rows)
+  let columnScales = scales(columns)
   var means = pixels
   for start in stride(from: 0, to: pixels.count, by: columns) {
     var sum = SIMD4<Float>.zero
@@ -14,7 +15,8 @@ package func boxMean(_ pixels: [SIMD4<Float>], rows: Int, columns: Int, radius: 
       if column >= 0 { means[start + column] = sum * columnScales[column] }
     }
   }
-  var (result, sums) = (pixels, [SIMD4<Float>](repeating: .zero, count: columns))
+  var result = pixels
+  var sums = [SIMD4<Float>](repeating: .zero, count: columns)
   for row in -radius..<rows {
     if row + radius < rows { for column in 0..<columns { sums[column] += means[(row + radius) * columns + column] } }
     if row > radius { for column in 0..<columns { sums[column] -= means[(row - radius - 1) * columns + column] } }

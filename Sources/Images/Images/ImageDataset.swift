@@ -17,8 +17,13 @@ public struct ImageFormat: Codable, Sendable, Equatable {
     height: Int, width: Int, channels: Int = 1, bits: Int = 8, classes: [String], segments: [Segment],
     groups: [String]? = nil
   ) {
-    (self.groups, self.height, self.width, self.channels, self.bits) = (groups, height, width, channels, bits)
-    (self.classes, self.segments) = (classes, segments)
+    self.groups = groups
+    self.height = height
+    self.width = width
+    self.channels = channels
+    self.bits = bits
+    self.classes = classes
+    self.segments = segments
   }
 
   /// The groups of a dataset with `DatasetSettings.counterexampleFolder`.
@@ -48,7 +53,9 @@ public struct Segment: Codable, Sendable, Equatable {
   public var region: Region?
 
   public init(value: UInt8, name: String, region: Region?) {
-    (self.value, self.name, self.region) = (value, name, region)
+    self.value = value
+    self.name = name
+    self.region = region
   }
 }
 
@@ -100,7 +107,10 @@ public struct ImageDataset: Sendable {
       groupIndices.count == (format.groups == nil ? 0 : classIndices.count), "expected one group per image, or none")
     precondition(intensities.count == classIndices.count * format.valuesPerImage, "intensities do not match the format")
     precondition(masks.count == classIndices.count * format.pixelsPerImage, "masks do not match the format")
-    (self.format, self.intensities, self.masks, self.markers) = (format, intensities, Data(masks), markers)
+    self.format = format
+    self.intensities = intensities
+    self.masks = Data(masks)
+    self.markers = markers
     metadata = SplitMetadata(
       intensityPositions: classIndices.indices.map { $0 * format.valuesPerImage * format.bits / 8 },
       maskPositions: classIndices.indices.map { $0 * format.pixelsPerImage }, classIndices: classIndices,
@@ -109,8 +119,10 @@ public struct ImageDataset: Sendable {
 
   /// - Parameter metadata: must be valid for the file, see `SplitMetadata.isValid`.
   package init(format: ImageFormat, file: Data, metadata: SplitMetadata) {
-    (self.format, self.metadata) = (format, metadata)
-    (intensities, masks) = (.data(file, bits: format.bits), file)
+    self.format = format
+    self.metadata = metadata
+    intensities = .data(file, bits: format.bits)
+    masks = file
   }
 
   /// In `masks`.

@@ -23,12 +23,16 @@ public struct ImageSets: Sendable {
     public let positions: [DatasetSplit: [Int]]
 
     fileprivate init(_ sets: ImageSets, fold: Int, _ positions: [DatasetSplit: [Int]]) {
-      (self.sets, self.fold, self.positions) = (sets, fold, positions)
+      self.sets = sets
+      self.fold = fold
+      self.positions = positions
     }
   }
 
   public init(training: ImageDataset, validation: ImageDataset, test: ImageDataset) {
-    (self.training, self.validation, self.test) = (training, validation, test)
+    self.training = training
+    self.validation = validation
+    self.test = test
   }
 
   public subscript(split: DatasetSplit) -> ImageDataset {
@@ -56,7 +60,8 @@ public struct ImageSets: Sendable {
 
   /// These sets with the validation images also in the training set.
   public var trainingWithValidation: ImageSets {
-    let (first, end) = (training.count, training.count + validation.count)
+    let first = training.count
+    let end = training.count + validation.count
     return selecting(Array(0..<end), validation: Array(first..<end))
   }
 

@@ -13,7 +13,10 @@ public enum MarkerIntervention: String, Codable, Sendable, CaseIterable, CodingK
 public struct PixelRectangle: Sendable, Equatable {
   public var rows, columns: Range<Int>
 
-  public init(rows: Range<Int>, columns: Range<Int>) { (self.rows, self.columns) = (rows, columns) }
+  public init(rows: Range<Int>, columns: Range<Int>) {
+    self.rows = rows
+    self.columns = columns
+  }
 }
 
 /// The data needed for marker interventions on a dataset.
@@ -26,7 +29,8 @@ public struct MarkerData: Sendable {
   public var patterns: [[UInt8]] = []
 
   public init(unmarked: Intensities, positions: [MarkerIntervention: [PixelRectangle?]]) {
-    (self.unmarked, self.positions) = (unmarked, positions)
+    self.unmarked = unmarked
+    self.positions = positions
   }
 }
 

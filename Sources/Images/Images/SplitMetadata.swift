@@ -17,10 +17,14 @@ package struct SplitMetadata: Codable, Sendable {
     intensityPositions: [Int], maskPositions: [Int], classIndices: [Int], hasMask: [Bool], names: [String],
     groupIndices: [Int], foldIndices: [Int] = [], patientIndices: [Int] = []
   ) {
-    (self.intensityPositions, self.maskPositions) = (intensityPositions, maskPositions)
-    (self.classIndices, self.hasMask) = (classIndices, hasMask)
-    (self.names, self.groupIndices) = (names, groupIndices)
-    (self.foldIndices, self.patientIndices) = (foldIndices, patientIndices)
+    self.intensityPositions = intensityPositions
+    self.maskPositions = maskPositions
+    self.classIndices = classIndices
+    self.hasMask = hasMask
+    self.names = names
+    self.groupIndices = groupIndices
+    self.foldIndices = foldIndices
+    self.patientIndices = patientIndices
   }
 
   func subset(_ indices: some Collection<Int>) -> SplitMetadata {

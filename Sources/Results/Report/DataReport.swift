@@ -16,14 +16,20 @@ public struct DataReport: Sendable {
     public var summary: DatasetSummary?
 
     public init(name: String, source: ImageSource, sets: ImageSets, summary: DatasetSummary?) {
-      (self.name, self.source, self.sets, self.summary) = (name, source, sets, summary)
+      self.name = name
+      self.source = source
+      self.sets = sets
+      self.summary = summary
     }
   }
 
   private let studyName: String
   private let items: [Item]
 
-  public init(study: String, items: [Item]) { (studyName, self.items) = (study, items) }
+  public init(study: String, items: [Item]) {
+    studyName = study
+    self.items = items
+  }
 
   private func html() throws -> String {
     let sections = try items.enumerated().flatMap { index, item in

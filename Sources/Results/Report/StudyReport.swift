@@ -47,10 +47,15 @@ public struct StudyReport: Sendable {
     imageDescriptions: [String: [ImageTable.ImageDescriptions]] = [:],
     versions: SoftwareVersions, resamples: Int = 10_000
   ) {
-    (self.study, self.studyText, self.analysisPlan) = (study, studyText, analysisPlan)
+    self.study = study
+    self.studyText = studyText
+    self.analysisPlan = analysisPlan
     analysis = Analysis(study: study, plan: analysisPlan, records: records, resamples: resamples)
-    (self.images, self.examples, self.imageDescriptions) = (images, examples, imageDescriptions)
-    (self.dataWarnings, self.externalTests) = (dataWarnings, externalTests)
+    self.images = images
+    self.examples = examples
+    self.imageDescriptions = imageDescriptions
+    self.dataWarnings = dataWarnings
+    self.externalTests = externalTests
     self.versions = versions
     finding = makeFinding()
     remarks = makeRemarks()
@@ -129,7 +134,11 @@ public struct SoftwareVersions: Sendable, Equatable, Codable {
   public var cpuModel: String
 
   public init(heatsweep: String, swift: String, oneDNN: String, zeroMQ: String, sqlite: String, cpuModel: String) {
-    (self.heatsweep, self.swift, self.oneDNN) = (heatsweep, swift, oneDNN)
-    (self.zeroMQ, self.sqlite, self.cpuModel) = (zeroMQ, sqlite, cpuModel)
+    self.heatsweep = heatsweep
+    self.swift = swift
+    self.oneDNN = oneDNN
+    self.zeroMQ = zeroMQ
+    self.sqlite = sqlite
+    self.cpuModel = cpuModel
   }
 }

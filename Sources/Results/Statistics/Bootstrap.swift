@@ -7,7 +7,9 @@ public struct Resampling: Codable, Sendable, Equatable {
   public var seed: UInt64
 
   public init(count: Int = 10_000, confidence: Double = 0.95, seed: UInt64 = 0) {
-    (self.count, self.confidence, self.seed) = (count, confidence, seed)
+    self.count = count
+    self.confidence = confidence
+    self.seed = seed
   }
 }
 

@@ -12,11 +12,15 @@ public func calibrationTemperature(logits: [Float], classes: [Int]) -> Double {
   let otherClass = 1 / (Double(classes.count) + 2) / Double(classCount - 1)
   /// The first and second derivative of the loss with respect to the factor of the logits. The loss is convex.
   func derivatives(at factor: Double) -> (first: Double, second: Double) {
-    var (first, second) = (0.0, 0.0)
+    var first = 0.0
+    var second = 0.0
     for (image, trueClass) in classes.enumerated() {
       let row = logits[image * classCount..<(image + 1) * classCount].map(Double.init)
       let maximum = row.max() ?? 0
-      var (total, mean, square, target) = (0.0, 0.0, 0.0, 0.0)
+      var total = 0.0
+      var mean = 0.0
+      var square = 0.0
+      var target = 0.0
       for (index, logit) in row.enumerated() {
         let weight = exp(factor * (logit - maximum))
         total += weight
@@ -29,7 +33,9 @@ public func calibrationTemperature(logits: [Float], classes: [Int]) -> Double {
     }
     return (first, second)
   }
-  var (low, high, factor) = (0.02, 50.0, 1.0)
+  var low = 0.02
+  var high = 50.0
+  var factor = 1.0
   for _ in 0..<60 where high / low > 1.000_1 {
     let (first, second) = derivatives(at: factor)
     if first > 0 { high = factor } else { low = factor }

@@ -22,7 +22,9 @@ public struct ClassifierPredictions: Sendable {
       predictedClasses.count == trueClasses.count && probabilities.count == trueClasses.count * classCount,
       "expected a prediction and \(classCount) probabilities per observation")
     guard !trueClasses.isEmpty, probabilities.allSatisfy(\.isFinite) else { return nil }
-    (self.classCount, self.trueClasses, self.predictedClasses) = (classCount, trueClasses, predictedClasses)
+    self.classCount = classCount
+    self.trueClasses = trueClasses
+    self.predictedClasses = predictedClasses
     self.probabilities = probabilities
     var indicesByClass = [[Int]](repeating: [], count: classCount)
     for (index, trueClass) in trueClasses.enumerated() { indicesByClass[trueClass].append(index) }

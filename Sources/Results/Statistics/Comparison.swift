@@ -9,7 +9,10 @@ public struct Comparison: Codable, Sendable, Equatable {
   public var statistics: GroupComparison
 
   public init(experiment: String?, metric: String, a: String, b: String, statistics: GroupComparison) {
-    (self.experiment, self.metric, self.a, self.b) = (experiment, metric, a, b)
+    self.experiment = experiment
+    self.metric = metric
+    self.a = a
+    self.b = b
     self.statistics = statistics
   }
 
@@ -146,7 +149,8 @@ public struct GroupComparison: Codable, Sendable, Equatable {
 /// The smallest p-value that the signed-rank test (matched) or the Mann-Whitney test can reach with these sample sizes.
 /// `nil` if the samples are so large that the tests are not exact; the smallest p-value is then negligible.
 public func smallestPossibleP(_ counts: (Int, Int), isMatched: Bool) -> Double? {
-  let (smaller, larger) = (min(counts.0, counts.1), max(counts.0, counts.1))
+  let smaller = min(counts.0, counts.1)
+  let larger = max(counts.0, counts.1)
   // Of the 2^n equally likely ways to assign signs to n differences, two are the most extreme.
   if isMatched { return smaller <= 50 ? 2 / Double(1 << smaller) : nil }
   guard smaller > 0, smaller <= 8 else { return smaller == 0 ? 1 : nil }
@@ -160,7 +164,8 @@ public func smallestPossibleP(_ counts: (Int, Int), isMatched: Bool) -> Double? 
 public func compareGroups(_ a: [Double], _ b: [Double], pairs: [(Double, Double)] = []) throws -> GroupComparison {
   try requireNumbers(a, called: SampleName.first)
   try requireNumbers(b, called: SampleName.second)
-  let (quartilesA, quartilesB) = (try quartiles(a), try quartiles(b))
+  let quartilesA = try quartiles(a)
+  let quartilesB = try quartiles(b)
   // `b` comes first, since U and the effect sizes are those of `b` relative to `a`.
   let independentTest = try mannWhitney(b, a)
   let commonLanguage = independentTest.u / Double(a.count * b.count)

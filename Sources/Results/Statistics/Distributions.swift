@@ -80,7 +80,8 @@ package func studentTQuantile(upperTail tail: Double, degreesOfFreedom: Int) -> 
   /// Handbook of Mathematical Functions, 26.7.3 and 26.7.4).
   func centralProbability(_ t: Double) -> Double {
     let squaredCosine = v / (v + t * t)
-    var (term, sum) = (isOdd ? squaredCosine.squareRoot() : 1, 0.0)
+    var term = isOdd ? squaredCosine.squareRoot() : 1
+    var sum = 0.0
     for k in stride(from: isOdd ? 1 : 0, through: degreesOfFreedom - 2, by: 2) {
       sum += term
       term *= squaredCosine * Double(k + 1) / Double(k + 2)

@@ -10,7 +10,8 @@ public func cohenD(_ a: [Double], _ b: [Double]) throws -> Double {
   }
   // Scaled so that no square overflows, which does not change d.
   let exponent = -binaryExponent(ofLargest: a + b)
-  let (a, b) = (scaled(a, byPowerOfTwo: exponent), scaled(b, byPowerOfTwo: exponent))
+  let a = scaled(a, byPowerOfTwo: exponent)
+  let b = scaled(b, byPowerOfTwo: exponent)
   let squares = squaredDeviations(ofScaled: a) + squaredDeviations(ofScaled: b)
   guard squares > 0 else { throw StatisticsError(SampleName.both, .constant) }
   let deviation = (squares / Double(a.count + b.count - 2)).squareRoot()

@@ -5,7 +5,9 @@ public struct ConfidenceInterval: Codable, Sendable, Equatable {
   public var confidence: Double
 
   public init(lower: Double, upper: Double, confidence: Double) {
-    (self.lower, self.upper, self.confidence) = (lower, upper, confidence)
+    self.lower = lower
+    self.upper = upper
+    self.confidence = confidence
   }
 }
 
@@ -15,7 +17,10 @@ public struct Estimate: Codable, Sendable, Equatable {
   /// `nil` if the sample is too small or too uniform for an interval.
   public var interval: ConfidenceInterval?
 
-  public init(value: Double, interval: ConfidenceInterval? = nil) { (self.value, self.interval) = (value, interval) }
+  public init(value: Double, interval: ConfidenceInterval? = nil) {
+    self.value = value
+    self.interval = interval
+  }
 }
 
 /// The value of a metric, and its derivative with respect to the weight of each observation, called its influence.

@@ -44,7 +44,8 @@ public func hodgesLehmannShift(_ a: [Double], _ b: [Double], confidence: Double 
   try requireFiniteNumbers(b, called: SampleName.second)
   try requireFraction(confidence, called: "confidence")
   let values = equalizingTies(a + b)
-  let (a, b) = (values.prefix(a.count).sorted(), values.dropFirst(a.count).sorted())
+  let a = values.prefix(a.count).sorted()
+  let b = values.dropFirst(a.count).sorted()
   guard (a[a.count - 1] - b[0]).isFinite, (a[0] - b[b.count - 1]).isFinite else {
     throw StatisticsError(SampleName.both, .unexpected(expected: "finite differences", found: "an infinite one"))
   }

@@ -2,7 +2,8 @@
 /// - Parameter matrix: symmetric and positive definite, row by row. Only the lower triangle is read.
 package func solution(of matrix: [Double], _ vector: [Double]) -> [Double] {
   let size = vector.count
-  var (factor, result) = (matrix, vector)
+  var factor = matrix
+  var result = vector
   for row in 0..<size {
     for column in 0...row {
       var sum = factor[row * size + column]
@@ -28,12 +29,14 @@ package func solution(of matrix: [Double], _ vector: [Double]) -> [Double] {
 package func crossValidatedPredictions(
   of values: [Double], from inputs: [[Double]], penalty: Double = 10
 ) -> [Double] {
-  let (parts, size) = (5, (inputs.first?.count ?? 0) + 1)
+  let parts = 5
+  let size = (inputs.first?.count ?? 0) + 1
   let (means, deviations) = standardization(of: inputs)
   let rows = inputs.map { row in row.indices.map { (row[$0] - means[$0]) / deviations[$0] } + [1] }
   var predictions = values
   for part in 0..<parts {
-    var (matrix, vector) = ([Double](repeating: 0, count: size * size), [Double](repeating: 0, count: size))
+    var matrix = [Double](repeating: 0, count: size * size)
+    var vector = [Double](repeating: 0, count: size)
     for index in 0..<size { matrix[index * size + index] = index < size - 1 ? penalty : 1e-9 }
     for (number, row) in rows.enumerated() where number % parts != part {
       for first in 0..<size {
@@ -50,7 +53,8 @@ package func crossValidatedPredictions(
 }
 
 private func standardization(of inputs: [[Double]]) -> (means: [Double], deviations: [Double]) {
-  let (count, size) = (Double(max(inputs.count, 1)), inputs.first?.count ?? 0)
+  let count = Double(max(inputs.count, 1))
+  let size = inputs.first?.count ?? 0
   let means = (0..<size).map { column in inputs.reduce(0) { $0 + $1[column] } / count }
   let deviations = (0..<size).map { column in
     let variance = inputs.reduce(0) { $0 + ($1[column] - means[column]) * ($1[column] - means[column]) } / count

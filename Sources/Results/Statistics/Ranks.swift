@@ -12,7 +12,8 @@ func areTied(_ a: Double, _ b: Double, scale: Double? = nil) -> Bool {
 /// - Parameter scales: per value, the largest magnitude that entered its computation; the value's own by default.
 func equalizingTies(_ values: [Double], scales: [Double]? = nil) -> [Double] {
   let scales = scales ?? values.map(abs)
-  var (result, magnitude) = (values, 0.0)
+  var result = values
+  var magnitude = 0.0
   for index in values.indices.sorted(by: { abs(values[$0]) < abs(values[$1]) }) {
     if !areTied(magnitude, abs(values[index]), scale: scales[index]) { magnitude = abs(values[index]) }
     result[index] = values[index] < 0 ? -magnitude : magnitude

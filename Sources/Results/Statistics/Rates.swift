@@ -89,7 +89,8 @@ public func clusteredRate(_ rates: [Double], trialsPerCluster: Int) throws -> Es
 public func clusteredRate(_ outcomes: [Bool], clusters: [Int]) throws -> Estimate {
   precondition(outcomes.count == clusters.count, "expected a cluster per observation")
   let independent = try rateInterval(outcomes.count { $0 }, of: outcomes.count)
-  let (rate, total) = (independent.rate, Double(outcomes.count))
+  let rate = independent.rate
+  let total = Double(outcomes.count)
   var residuals: [Int: Double] = [:]
   for (outcome, cluster) in zip(outcomes, clusters) { residuals[cluster, default: 0] += (outcome ? 1 : 0) - rate }
   let count = Double(residuals.count)

@@ -63,7 +63,8 @@ struct ScoreRanking {
     // An observation also changes the precision at all lower thresholds, which include it.
     var positiveInfluences = precisions.map { ($0 - value) / positiveCount }
     var negativeInfluences = [Double](repeating: 0, count: ties.count)
-    var (positiveEffect, negativeEffect) = (0.0, 0.0)
+    var positiveEffect = 0.0
+    var negativeEffect = 0.0
     for index in ties.indices.reversed() {
       let weight = ties[index].positiveCount / positiveCount / includedCounts[index]
       positiveEffect += weight * (1 - precisions[index])

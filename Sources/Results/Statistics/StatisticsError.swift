@@ -17,7 +17,10 @@ public struct StatisticsError: Error, Equatable, Sendable, CustomStringConvertib
   public var subject: String
   public var problem: Problem
 
-  public init(_ subject: String, _ problem: Problem) { (self.subject, self.problem) = (subject, problem) }
+  public init(_ subject: String, _ problem: Problem) {
+    self.subject = subject
+    self.problem = problem
+  }
 
   public var description: String {
     switch problem {

@@ -7,7 +7,10 @@ public struct Observation: Sendable {
   /// To maximize; `nil` for a failed trial.
   public var value: Double?
 
-  public init(point: [Double], value: Double?) { (self.point, self.value) = (point, value) }
+  public init(point: [Double], value: Double?) {
+    self.point = point
+    self.value = value
+  }
 }
 
 /// Bayesian optimization: a Gaussian process models the objective, and the next point maximizes expected improvement

@@ -9,7 +9,10 @@ package struct GaussianProcess {
     /// The variance of a trial's noise, relative to the variance of the function.
     package var noise: Double
 
-    package init(lengthScales: [Double], noise: Double) { (self.lengthScales, self.noise) = (lengthScales, noise) }
+    package init(lengthScales: [Double], noise: Double) {
+      self.lengthScales = lengthScales
+      self.noise = noise
+    }
 
     /// Matern kernel of smoothness 5/2: (1 + s + s^2 / 3) exp(-s) with s = sqrt(5) r for a distance r in length scales.
     /// Samples of the process are twice differentiable, as losses mostly are.
@@ -40,7 +43,8 @@ package struct GaussianProcess {
     // Row by row, the covariance of a trial with each point.
     let trials = 0..<values.count + runningCount
     var covariances = trials.map { trial in points.map { kernel.correlation(points[trial], $0) } }
-    var (squaredError, logDeterminant) = (0.0, 0.0)
+    var squaredError = 0.0
+    var logDeterminant = 0.0
     for trial in trials {
       let row = covariances[trial]
       let variance = row[trial] + kernel.noise

@@ -6,7 +6,10 @@ public struct RandomSampler: Sendable {
   private let dimensions: Int
   private let seed: UInt64
 
-  public init(dimensions: Int, seed: UInt64) { (self.dimensions, self.seed) = (dimensions, seed) }
+  public init(dimensions: Int, seed: UInt64) {
+    self.dimensions = dimensions
+    self.seed = seed
+  }
 
   public func point(_ index: Int) -> [Double] {
     var generator = SplitMix64(seed: seed, stream: index)

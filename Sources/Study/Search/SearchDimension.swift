@@ -58,7 +58,9 @@ extension [SearchDimension] {
 /// machines.
 private func geometricInterpolation(from lowest: Double, to highest: Double, at position: Double) -> Double {
   if position >= 1 { return highest }
-  var (low, high, rest) = (lowest, highest, position)
+  var low = lowest
+  var high = highest
+  var rest = position
   for _ in 0..<53 {
     // Two roots, because the product of two small numbers could underflow.
     let middle = low.squareRoot() * high.squareRoot()

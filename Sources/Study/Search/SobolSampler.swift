@@ -10,7 +10,10 @@ public struct SobolSampler: Sendable {
   /// Of the scrambling; `nil` for the plain sequence, whose first point is the origin.
   private let seed: UInt64?
 
-  public init(dimensions: Int, seed: UInt64?) { (self.dimensions, self.seed) = (dimensions, seed) }
+  public init(dimensions: Int, seed: UInt64?) {
+    self.dimensions = dimensions
+    self.seed = seed
+  }
 
   /// In Gray code order (Antonov and Saleev, 1979). Repeats after 2^32 points.
   public func point(_ index: Int) -> [Double] {

@@ -53,7 +53,9 @@ struct CSVParser {
 
   /// - Parameter bytes: text in UTF-8 without a byte order mark.
   init(bytes: [UInt8], file: String, delimiter: CSVDelimiter) {
-    (self.bytes, self.file, self.delimiter) = (bytes, file, delimiter)
+    self.bytes = bytes
+    self.file = file
+    self.delimiter = delimiter
   }
 
   mutating func rows(limit: Int = .max) throws -> [CSVTable.Row] {

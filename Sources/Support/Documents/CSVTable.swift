@@ -40,7 +40,10 @@ package struct CSVTable: Equatable, Sendable {
     if let row = rows.first(where: { $0.cells.count != columns.count }) {
       throw CSVError(file: file, line: row.line, expected: "\(columns.count) cells", found: "\(row.cells.count)")
     }
-    (self.file, self.columns, self.rows, self.encoding) = (file, columns, rows, encoding)
+    self.file = file
+    self.columns = columns
+    self.rows = rows
+    self.encoding = encoding
   }
 
   /// - Throws: `CSVError` that names a similar column or lists the existing columns.
@@ -66,7 +69,11 @@ package struct CSVError: Error, Equatable, CustomStringConvertible, LocalizedErr
   package var expected, found: String
 
   package init(file: String, line: Int? = nil, column: String? = nil, expected: String, found: String) {
-    (self.file, self.line, self.column, self.expected, self.found) = (file, line, column, expected, found)
+    self.file = file
+    self.line = line
+    self.column = column
+    self.expected = expected
+    self.found = found
   }
 
   package var location: String {

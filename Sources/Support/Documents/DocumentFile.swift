@@ -103,7 +103,10 @@ public struct DocumentError: Error, Equatable, Sendable, CustomStringConvertible
   public let problem: String
 
   package init(file: String, line: Int? = nil, field: String? = nil, _ problem: String) {
-    (self.file, self.line, self.field, self.problem) = (file, line, field, problem)
+    self.file = file
+    self.line = line
+    self.field = field
+    self.problem = problem
   }
 
   public var description: String {

@@ -81,7 +81,10 @@ package struct GroupedColumn: Equatable, Sendable {
 package struct RowCondition: Equatable, Sendable, CustomStringConvertible {
   package var column, value: String
 
-  package init(column: String, value: String) { (self.column, self.value) = (column, value) }
+  package init(column: String, value: String) {
+    self.column = column
+    self.value = value
+  }
 
   package init?(argument: String) {
     guard let sign = argument.firstIndex(of: "="), sign != argument.startIndex else { return nil }

@@ -44,7 +44,8 @@ extension DocumentField {
   /// Finds a missing space or a decimal comma that turned a value into a field name: `{training:4}`, `{low: 0,001}`.
   static func punctuationSuggestion(fieldName: String) -> String {
     if let colon = fieldName.firstIndex(of: ":") {
-      let (name, value) = (fieldName[..<colon], fieldName[fieldName.index(after: colon)...])
+      let name = fieldName[..<colon]
+      let value = fieldName[fieldName.index(after: colon)...]
       return "; write a space after the colon: `\(truncated("\(name): \(value)"))`"
     }
     let isNumber = !fieldName.isEmpty && fieldName.utf8.allSatisfy("0123456789".utf8.contains)

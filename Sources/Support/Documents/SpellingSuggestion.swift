@@ -45,9 +45,11 @@ package enum SpellingSuggestion {
 
   /// The minimum number of insertions, deletions, replacements and swaps of neighbors (optimal string alignment).
   private static func editDistance(_ a: String, _ b: String) -> Int {
-    let (a, b) = (Array(a), Array(b))
+    let a = Array(a)
+    let b = Array(b)
     // The two rows of the table of distances that precede the current row.
-    var (secondLastRow, lastRow) = ([Int](), Array(0...b.count))
+    var secondLastRow = [Int]()
+    var lastRow = Array(0...b.count)
     for i in a.indices {
       var row = [i + 1]
       for j in b.indices {
@@ -55,7 +57,8 @@ package enum SpellingSuggestion {
         if i > 0, j > 0, a[i] == b[j - 1], a[i - 1] == b[j] { minimum = min(minimum, secondLastRow[j - 1] + 1) }
         row.append(minimum)
       }
-      (secondLastRow, lastRow) = (lastRow, row)
+      secondLastRow = lastRow
+      lastRow = row
     }
     return lastRow[b.count]
   }

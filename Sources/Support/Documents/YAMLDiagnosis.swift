@@ -18,7 +18,8 @@ struct YAMLDiagnosis {
   ///   - start: the beginning of the element that libyaml was parsing, such as an opening bracket.
   func mistake(_ problem: String, at position: Position, start: Position) -> Mistake? {
     // The end of the text may be after the last line.
-    let (line, firstLine) = (min(position.line, lines.count - 1), min(start.line, lines.count - 1))
+    let line = min(position.line, lines.count - 1)
+    let firstLine = min(start.line, lines.count - 1)
     // For a line indented by a tab, libyaml only reports that a token cannot start there.
     if let tab = lines[...line].lastIndex(where: { $0.prefix { $0 == " " || $0 == "\t" }.contains("\t") }) {
       return (tab, "expected spaces at the beginning of the line, found a tab")
@@ -52,7 +53,9 @@ extension YAMLDiagnosis {
 
     init?(_ line: String) {
       guard let match = line.wholeMatch(of: /(\s*(?:- +)*[^\s:#'"\[{][^:]*:\s+)(\S.*?)(\s+#.*|\s*)/) else { return nil }
-      (beginning, value, comment) = (match.1, match.2, match.3)
+      beginning = match.1
+      value = match.2
+      comment = match.3
     }
 
     func quoting(_ text: Substring) -> String {

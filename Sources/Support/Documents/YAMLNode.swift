@@ -28,7 +28,8 @@ struct YAMLParser: ~Copyable {
   private let text, file: String
 
   init(_ text: String, file: String) {
-    (self.text, self.file) = (text, file)
+    self.text = text
+    self.file = file
     precondition(yaml_parser_initialize(parser) == 1, "no memory for a parser")
   }
 

@@ -8,7 +8,9 @@ package struct CacheDirectory: Sendable {
   private let mode: Int
 
   package init(url: URL, fileExtension: String, mode: Int = 0o755) {
-    (self.url, self.fileExtension, self.mode) = (url, fileExtension, mode)
+    self.url = url
+    self.fileExtension = fileExtension
+    self.mode = mode
   }
 
   package func path(_ key: String) -> String { url.appending(path: "\(key).\(fileExtension)").path }
@@ -58,7 +60,9 @@ package struct CacheDirectory: Sendable {
       guard attributes?[.type] as? FileAttributeType == .typeRegular, let size = attributes?[.size] as? Int,
         let lastUse = attributes?[.modificationDate] as? Date
       else { return nil }
-      (self.path, self.size, self.lastUse) = (path, size, lastUse)
+      self.path = path
+      self.size = size
+      self.lastUse = lastUse
     }
 
     func remove() -> Bool {

@@ -13,7 +13,9 @@ package final class DraftFile: Sendable {
 
   /// - Parameter descriptor: of an empty file.
   init(path: String, descriptor: Int32, errorPath: String) {
-    (self.path, self.descriptor, self.errorPath) = (path, descriptor, errorPath)
+    self.path = path
+    self.descriptor = descriptor
+    self.errorPath = errorPath
   }
 
   deinit {
@@ -36,7 +38,8 @@ package final class DraftFile: Sendable {
       throw FileError(path: path, action: "lock", code: code)
     }
     // Between `open` and `flock`, the previous holder may have published or removed the file.
-    var (opened, current) = (stat(), stat())
+    var opened = stat()
+    var current = stat()
     guard fstat(descriptor, &opened) == 0, stat(path, &current) == 0, opened.st_ino == current.st_ino else {
       close(descriptor)
       return nil

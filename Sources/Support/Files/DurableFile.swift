@@ -65,7 +65,11 @@ public struct FileError: Error, Equatable, CustomStringConvertible {
   public let action: String
   public let code: Int32
 
-  public init(path: String, action: String, code: Int32) { (self.path, self.action, self.code) = (path, action, code) }
+  public init(path: String, action: String, code: Int32) {
+    self.path = path
+    self.action = action
+    self.code = code
+  }
   public var reason: String { String(cString: strerror(code)) }
 
   public var description: String {

@@ -14,7 +14,9 @@ public struct RemoteData {
   public let transfer: Transfer
 
   public init(digest: String, size: Int, transfer: @escaping Transfer) {
-    (self.digest, self.size, self.transfer) = (digest, size, transfer)
+    self.digest = digest
+    self.size = size
+    self.transfer = transfer
   }
 
   /// The data in memory.

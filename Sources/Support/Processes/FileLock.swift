@@ -57,6 +57,8 @@ public final class FileLock: Sendable {
     flock(l_type: Int16(F_WRLCK), l_whence: Int16(SEEK_SET), l_start: 0, l_len: 0, l_pid: 0)
   }
 
-  /// F_OFD_GETLK, F_OFD_SETLK and F_OFD_SETLKW, which fcntl.h defines only with _GNU_SOURCE.
-  private static let (getLock, setLock, setLockWaiting): (Int32, Int32, Int32) = (36, 37, 38)
+  // fcntl.h defines these commands only with _GNU_SOURCE.
+  private static let getLock: Int32 = 36  // F_OFD_GETLK
+  private static let setLock: Int32 = 37  // F_OFD_SETLK
+  private static let setLockWaiting: Int32 = 38  // F_OFD_SETLKW
 }

@@ -6,7 +6,8 @@ package final class PipedProcess {
   private let process: pid_t
   private let input, output, errors: FileHandle
   private var unwritten = Data()
-  private var (outputBytes, errorBytes) = (Data(), Data())
+  private var outputBytes = Data()
+  private var errorBytes = Data()
   /// `nil` until the process has exited and all its output was read. Updated by `read`.
   package private(set) var exitStatus: ExitStatus?
 
@@ -24,7 +25,9 @@ package final class PipedProcess {
       _ = fcntl($0, F_SETFL, O_NONBLOCK)
       return FileHandle(fileDescriptor: $0, closeOnDealloc: true)
     }
-    (input, output, errors) = (parentEnds[0], parentEnds[1], parentEnds[2])
+    input = parentEnds[0]
+    output = parentEnds[1]
+    errors = parentEnds[2]
     process = try ChildProcess.spawn(command: command, streams: childEnds)
   }
 

@@ -7,7 +7,10 @@ public struct RandomGenerator: RandomNumberGenerator, Sendable, Equatable {
 
   public init(seed: UInt64) {
     var seeder = SplitMix64(seed: seed)
-    (s0, s1, s2, s3) = (seeder.next(), seeder.next(), seeder.next(), seeder.next())
+    s0 = seeder.next()
+    s1 = seeder.next()
+    s2 = seeder.next()
+    s3 = seeder.next()
   }
 
   public mutating func next() -> UInt64 {
@@ -38,7 +41,10 @@ extension RandomGenerator: Codable {
       throw DecodingError.dataCorruptedError(
         forKey: .state, in: container, debugDescription: "expected four numbers, not all of them 0")
     }
-    (s0, s1, s2, s3) = (state[0], state[1], state[2], state[3])
+    s0 = state[0]
+    s1 = state[1]
+    s2 = state[2]
+    s3 = state[3]
     spareNormal = try container.decodeIfPresent(Double.self, forKey: .spareNormal)
   }
 

@@ -4,7 +4,8 @@ import Foundation
 /// A TensorBoard event file. Only complete records are appended, so that TensorBoard can read it at any time. An
 /// existing file is continued, without an incomplete record at its end.
 final class EventFile {
-  private static let (prefix, suffix) = ("events.out.tfevents.", ".heatsweep")
+  private static let prefix = "events.out.tfevents."
+  private static let suffix = ".heatsweep"
   private let path: String
   private let descriptor: Int32
   private var size = 0

@@ -29,7 +29,8 @@ public final class SummaryWriter {
   /// `nil` if the record is not an event.
   private static func contents(of record: Data) -> (step: Int, tags: [String])? {
     guard let event = ProtobufMessage.fields(of: record) else { return nil }
-    var (step, tags) = (0, [String]())
+    var step = 0
+    var tags = [String]()
     for case (2, .integer(let number)) in event { step = number }
     for case (5, .data(let summary)) in event {
       for case (1, .data(let value)) in ProtobufMessage.fields(of: summary) ?? [] {

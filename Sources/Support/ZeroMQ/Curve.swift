@@ -27,7 +27,10 @@ public struct CurveKeyPair: Sendable, Equatable, CustomStringConvertible {
   /// Omits the secret key, so that it does not appear in logs.
   public var description: String { "key pair of \(publicKey)" }
 
-  private init(publicKey: String, secretKey: String) { (self.publicKey, self.secretKey) = (publicKey, secretKey) }
+  private init(publicKey: String, secretKey: String) {
+    self.publicKey = publicKey
+    self.secretKey = secretKey
+  }
 }
 
 /// Support for the CURVE security mechanism and its keys.

@@ -66,7 +66,10 @@ public struct ZeroMQError: Error, Equatable, CustomStringConvertible {
   public let kind: Kind
   public let description: String
 
-  init(_ kind: Kind, _ description: String) { (self.kind, self.description) = (kind, description) }
+  init(_ kind: Kind, _ description: String) {
+    self.kind = kind
+    self.description = description
+  }
 
   /// - Parameter subject: the start of the description, such as the endpoint.
   static func last(_ subject: String) -> ZeroMQError {

@@ -14,7 +14,9 @@ public final class Context: @unchecked Sendable {
   deinit { zmq_ctx_term(handle) }
 
   public static var libraryVersion: String {
-    var (major, minor, patch): (Int32, Int32, Int32) = (0, 0, 0)
+    var major: Int32 = 0
+    var minor: Int32 = 0
+    var patch: Int32 = 0
     zmq_version(&major, &minor, &patch)
     return "\(major).\(minor).\(patch)"
   }
@@ -62,7 +64,8 @@ public final class Socket {
 
   public init(_ kind: Kind, in context: Context, options: Options = Options()) throws {
     guard let handle = zmq_socket(context.handle, kind.code) else { throw ZeroMQError.last("ZeroMQ socket") }
-    (self.handle, self.context) = (handle, context)
+    self.handle = handle
+    self.context = context
     maxFrames = options.maxFrames
     try set(ZMQ_SNDHWM, options.queueLimit)
     try set(ZMQ_RCVHWM, options.queueLimit)

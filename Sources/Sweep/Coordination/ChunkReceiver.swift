@@ -14,7 +14,11 @@ struct ChunkReceiver: Sendable, Equatable {
   private var firstRequest: Duration?
   private var requestAttempts = 0
 
-  init(_ digest: String, size: Int, offset: Int) { (self.digest, self.size, self.offset) = (digest, size, offset) }
+  init(_ digest: String, size: Int, offset: Int) {
+    self.digest = digest
+    self.size = size
+    self.offset = offset
+  }
 
   var isComplete: Bool { offset >= size }
 
@@ -43,6 +47,10 @@ struct ChunkReceiver: Sendable, Equatable {
   }
 
   /// Makes the next request due at once.
-  mutating func resetRetries() { (firstRequest, requestAttempts, nextRequest) = (nil, 0, .zero) }
+  mutating func resetRetries() {
+    firstRequest = nil
+    requestAttempts = 0
+    nextRequest = .zero
+  }
   private mutating func resizeChunks(to size: Int) { chunkSize = min(max(size, 1024), MessageLimits.chunkSize) }
 }

@@ -104,7 +104,8 @@ extension CoordinatorStateMachine {
 
   mutating func completeUpload(_ upload: Upload, from identity: PeerIdentity, isIntact: Bool) {
     // The file is stored even if its worker has started another upload or left in the meantime.
-    let (offer, isCurrent) = (upload.offer, uploads[identity]?.offer == upload.offer)
+    let offer = upload.offer
+    let isCurrent = uploads[identity]?.offer == upload.offer
     if isCurrent { uploads[identity] = nil }
     guard isIntact, let trial = trials.find(offer.attempt.trialNumber) else { return }
     guard trial.needs(offer.kind, of: offer.attempt) else {

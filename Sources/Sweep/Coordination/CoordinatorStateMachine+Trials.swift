@@ -8,7 +8,10 @@ extension CoordinatorStateMachine {
     if status.requestNumber > worker.requestNumber {
       // The worker is not running the trial that was assigned for its earlier request.
       giveUpAttempts(of: identity)
-      workers.update(identity) { ($0.requestNumber, $0.isWaiting) = (status.requestNumber, false) }
+      workers.update(identity) {
+        $0.requestNumber = status.requestNumber
+        $0.isWaiting = false
+      }
     }
     let held = lease(of: identity)
     guard let attempt = status.attempt else {
@@ -56,7 +59,8 @@ extension CoordinatorStateMachine {
     guard let worker = workers[identity], report.attempt == lease(of: identity)?.attempt else { return }
     trials[report.attempt.trialNumber].recordProgress(of: identity, report, at: now)
     emit(.progressed, report.attempt, by: worker) {
-      ($0.fraction, $0.description) = (report.fraction, report.description)
+      $0.fraction = report.fraction
+      $0.description = report.description
     }
   }
 
@@ -203,7 +207,8 @@ extension CoordinatorStateMachine {
     let duration = now - (lease?.startTime ?? now)
     longestDuration = max(longestDuration, duration)
     emit(.finished, report.attempt, by: worker) {
-      ($0.isDiverged, $0.seconds) = (report.isDiverged, duration / .seconds(1))
+      $0.isDiverged = report.isDiverged
+      $0.seconds = duration / .seconds(1)
     }
     _ = compare(report, from: worker)
   }
@@ -233,7 +238,8 @@ extension CoordinatorStateMachine {
   /// be decoded.
   private mutating func compare(_ report: ResultReport, from worker: WorkerEntry) -> ResultVerification.Outcome? {
     guard let verification = configuration.verification else { return nil }
-    let (number, attempt) = (report.attempt.trialNumber, report.attempt.number)
+    let number = report.attempt.trialNumber
+    let attempt = report.attempt.number
     // If the worker has resumed the training of another host, an error may come from there.
     let isResumed = trials[number].comparedResults.contains {
       $0.summary.isEmpty && $0.attempt < attempt && $0.domain != worker.domain
@@ -248,7 +254,8 @@ extension CoordinatorStateMachine {
     guard let difference = outcome.difference else { return outcome }
     _ = storeMismatch(report, from: worker)
     emit(.resultMismatch, report.attempt, by: worker) {
-      ($0.reason, $0.isFinal) = (difference, !outcome.needsOtherHost)
+      $0.reason = difference
+      $0.isFinal = !outcome.needsOtherHost
     }
     for domain in outcome.wrongDomains { exclude(domain, reason: difference) }
     return outcome
@@ -298,7 +305,9 @@ extension CoordinatorStateMachine {
     // If a trial is still leased to the worker, it is not running that trial: the report was about another attempt.
     giveUpAttempts(of: identity)
     workers.update(identity) { [now] in
-      ($0.isWaiting, $0.lastFinished, $0.requestNumber) = (false, now, requestNumber + 1)
+      $0.isWaiting = false
+      $0.lastFinished = now
+      $0.requestNumber = requestNumber + 1
     }
   }
 
@@ -326,7 +335,8 @@ extension CoordinatorStateMachine {
 
   /// Ends a lease without counting a failure. Requeues the trial, unless another worker holds it or it is finished.
   mutating func release(_ lease: Lease) {
-    let (number, owner) = (lease.attempt.trialNumber, workers[lease.owner])
+    let number = lease.attempt.trialNumber
+    let owner = workers[lease.owner]
     remove(lease)
     // Gives up a verification that is interrupted again and again, so that the study can end.
     if trials[number].attempts - (trials[number].acceptedAttempt ?? 0) > timing.maxWorkerLosses {
@@ -426,8 +436,11 @@ extension CoordinatorStateMachine {
       quarantine(worker.domain, isFinal: false, reason: reason)
     }
     var failed = trials[trial.number]
-    (failed.failures, failed.lastFailedAttempt, failed.domainsWithFailures) = (failures, attempt.number, domains)
-    (failed.failureReason, failed.avoidsFailedDomains) = (reason, true)
+    failed.failures = failures
+    failed.lastFailedAttempt = attempt.number
+    failed.domainsWithFailures = domains
+    failed.failureReason = reason
+    failed.avoidsFailedDomains = true
     // After a restart, the worker of the latest attempt may not have reconnected yet.
     let isAwaited = trial.state == .leased && trial.leases.isEmpty && attempt.number != trial.attempts
     if isFinal || failed.leases.isEmpty && !isAwaited {
@@ -437,7 +450,10 @@ extension CoordinatorStateMachine {
     trials[trial.number] = failed
     let state = failed.state == .running ? .leased : failed.state
     actions.changes.append(.failed(attempt, failures: failures, reason: reason, domains: domains, state: state))
-    emit(.failed, attempt, by: worker) { ($0.reason, $0.isFinal) = (reason.firstLine, isFinal) }
+    emit(.failed, attempt, by: worker) {
+      $0.reason = reason.firstLine
+      $0.isFinal = isFinal
+    }
   }
 
   mutating func quarantine(_ domain: FailureDomain, isFinal: Bool, reason: String) {
@@ -450,6 +466,10 @@ extension CoordinatorStateMachine {
       workers.update(member.identity) { $0.isWaiting = false }
       send(.notice(Notice(text: problem)), to: member.identity)
     }
-    emit(.quarantined) { ($0.host, $0.reason, $0.isFinal) = (domain.host, reason.firstLine, isFinal ? true : nil) }
+    emit(.quarantined) {
+      $0.host = domain.host
+      $0.reason = reason.firstLine
+      $0.isFinal = isFinal ? true : nil
+    }
   }
 }

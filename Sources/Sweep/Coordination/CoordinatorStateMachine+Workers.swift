@@ -17,7 +17,10 @@ extension CoordinatorStateMachine {
       send(.reject(Reason(reason)), to: identity)
       if isNew {
         emit(.rejected) {
-          ($0.worker, $0.host, $0.reason, $0.identity) = (hello.name, hello.host, reason.firstLine, identity)
+          $0.worker = hello.name
+          $0.host = hello.host
+          $0.reason = reason.firstLine
+          $0.identity = identity
           $0.domain = FailureDomain(keyName: keyName, host: hello.host)
         }
       }
@@ -69,7 +72,8 @@ extension CoordinatorStateMachine {
     var wasSuspect = false
     workers.update(identity) { [now] worker in
       wasSuspect = worker.isSuspect
-      (worker.lastSeen, worker.isSuspect) = (now, false)
+      worker.lastSeen = now
+      worker.isSuspect = false
     }
     if wasSuspect { emit(.recovered, by: workers[identity]) }
   }
@@ -136,7 +140,10 @@ extension CoordinatorStateMachine {
       }
       if silence >= timing.suspectTimeout, !worker.isSuspect {
         // A suspect worker gets no trial until its next heartbeat.
-        workers.update(worker.identity) { ($0.isSuspect, $0.isWaiting) = (true, false) }
+        workers.update(worker.identity) {
+          $0.isSuspect = true
+          $0.isWaiting = false
+        }
         emit(.suspect, by: worker) { $0.seconds = silence / .seconds(1) }
       }
       // Without a new trial by now, the worker no longer counts as active in its failure domain.

@@ -44,7 +44,10 @@ public struct CoordinatorStateMachine: Sendable {
     public var deviceMatching = DeviceMatching()
     /// In bytes. Larger files are not received.
     public var maxFileSize: @Sendable (_ trialNumber: Int, _ kind: FileOffer.Kind) -> Int = { _, _ in .max }
-    public init(welcome: Welcome, build: String) { (self.welcome, self.build) = (welcome, build) }
+    public init(welcome: Welcome, build: String) {
+      self.welcome = welcome
+      self.build = build
+    }
   }
 
   let configuration: Configuration
@@ -67,7 +70,9 @@ public struct CoordinatorStateMachine: Sendable {
   /// `reattachmentTimeout` is zero if only workers of this machine can connect.
   public init(trials: [SweepTrial], configuration: Configuration, timing: Timing, reattachmentTimeout: Duration) {
     precondition(trials.indices.allSatisfy { trials[$0].number == $0 }, "trials are numbered 0, 1, 2, ...")
-    (self.trials, self.configuration, self.timing) = (trials, configuration, timing)
+    self.trials = trials
+    self.configuration = configuration
+    self.timing = timing
     self.reattachmentTimeout = reattachmentTimeout
   }
 
@@ -81,7 +86,8 @@ public struct CoordinatorStateMachine: Sendable {
   public mutating func step(_ input: Input, at now: Duration) -> CoordinatorActions {
     // Messages may have been queued during a pause, so the silence of the workers is measured from now on.
     if now - self.now >= timing.suspectTimeout { lastPauseEnd = now }
-    (self.now, workers.now) = (now, now)
+    self.now = now
+    workers.now = now
     switch input {
     case .start: recover()
     case .tick:
@@ -157,12 +163,19 @@ public struct CoordinatorStateMachine: Sendable {
     var event = Event(kind)
     if let attempt {
       let number = attempt.trialNumber
-      (event.trial, event.trialNumber, event.attempt) = (trials[number].id, number, attempt.number)
+      event.trial = trials[number].id
+      event.trialNumber = number
+      event.attempt = attempt.number
     }
     if let worker {
       let hello = worker.hello
-      (event.worker, event.host, event.pid, event.threads) = (hello.name, hello.host, hello.pid, hello.threads)
-      (event.gpu, event.identity, event.domain) = (hello.gpu, worker.identity, worker.domain)
+      event.worker = hello.name
+      event.host = hello.host
+      event.pid = hello.pid
+      event.threads = hello.threads
+      event.gpu = hello.gpu
+      event.identity = worker.identity
+      event.domain = worker.domain
     }
     fill(&event)
     actions.events.append(event)
@@ -182,7 +195,10 @@ public struct CoordinatorStateMachine: Sendable {
     let lease = Lease(
       attempt: attempt, owner: worker.identity, requestNumber: worker.requestNumber, startTime: now, lastSent: now)
     trials[attempt.trialNumber].leases.append(lease)
-    workers.update(worker.identity) { ($0.trialNumber, $0.isWaiting) = (attempt.trialNumber, false) }
+    workers.update(worker.identity) {
+      $0.trialNumber = attempt.trialNumber
+      $0.isWaiting = false
+    }
     return lease
   }
 
@@ -220,7 +236,8 @@ public struct OutgoingMessage: Sendable, Equatable {
   public let recipient: PeerIdentity
 
   public init(_ message: CoordinatorMessage, to recipient: PeerIdentity) {
-    (self.message, self.recipient) = (message, recipient)
+    self.message = message
+    self.recipient = recipient
   }
 }
 

@@ -9,5 +9,9 @@ public struct DeviceMatching: Sendable {
   public init(
     matches: @escaping @Sendable (_ trialNumber: Int) -> [Int] = { _ in [] }, usedGPU: [Int: Bool] = [:],
     requiresGPU: Bool = false
-  ) { (self.matches, self.usedGPU, self.requiresGPU) = (matches, usedGPU, requiresGPU) }
+  ) {
+    self.matches = matches
+    self.usedGPU = usedGPU
+    self.requiresGPU = requiresGPU
+  }
 }

@@ -7,7 +7,11 @@ public struct TrialFile: Codable, Sendable, Hashable {
   public var digest: String
   public var size: Int
 
-  public init(name: String, digest: String, size: Int) { (self.name, self.digest, self.size) = (name, digest, size) }
+  public init(name: String, digest: String, size: Int) {
+    self.name = name
+    self.digest = digest
+    self.size = size
+  }
 
   /// An artifact of a result that is not accepted yet. Its name contains the digest, since attempts share a directory.
   public static func artifact(_ name: String, digest: String, size: Int) -> TrialFile {
@@ -31,7 +35,10 @@ public struct FileOffer: MessageBody, Equatable {
   public var isInSharedDirectory: Bool
 
   public init(attempt: TrialAttempt, file: TrialFile, kind: Kind, isInSharedDirectory: Bool) {
-    (self.attempt, self.file, self.kind, self.isInSharedDirectory) = (attempt, file, kind, isInSharedDirectory)
+    self.attempt = attempt
+    self.file = file
+    self.kind = kind
+    self.isInSharedDirectory = isInSharedDirectory
   }
 
   /// Names of artifacts end in the digest, names of checkpoints do not.
@@ -49,7 +56,9 @@ public struct Receipt: MessageBody, Equatable {
   public var status: Status
 
   public init(attempt: TrialAttempt, digest: String, status: Status) {
-    (self.attempt, self.digest, self.status) = (attempt, digest, status)
+    self.attempt = attempt
+    self.digest = digest
+    self.status = status
   }
 
   var isValid: Bool { attempt.isValid && digest.isDigest }
@@ -61,7 +70,9 @@ public struct ChunkRequest: MessageBody, Equatable {
   public var offset, size: Int
 
   public init(digest: String, offset: Int, size: Int = MessageLimits.chunkSize) {
-    (self.digest, self.offset, self.size) = (digest, offset, size)
+    self.digest = digest
+    self.offset = offset
+    self.size = size
   }
 
   var isValid: Bool {
@@ -80,7 +91,9 @@ public struct FileChunk: PayloadBody, Equatable {
   private enum CodingKeys: CodingKey { case digest, offset }
 
   public init(digest: String, offset: Int, payload: Data) {
-    (self.digest, self.offset, self.payload) = (digest, offset, payload)
+    self.digest = digest
+    self.offset = offset
+    self.payload = payload
   }
 
   var isValid: Bool {
@@ -111,7 +124,11 @@ public struct DataInfo: MessageBody, Equatable {
   public var digest: String?
   public var size: Int?
 
-  public init(name: String, digest: String?, size: Int?) { (self.name, self.digest, self.size) = (name, digest, size) }
+  public init(name: String, digest: String?, size: Int?) {
+    self.name = name
+    self.digest = digest
+    self.size = size
+  }
   var isValid: Bool {
     name.isPrintable() && digest?.isDigest ?? true && (0...MessageLimits.fileSize).contains(size ?? 0)
   }

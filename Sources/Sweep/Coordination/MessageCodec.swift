@@ -70,7 +70,8 @@ struct Envelope {
     else { throw MalformedMessage("invalid header") }
     kind = String(words[2])
     // `hello` and `reject` are accepted from every version, to reject workers with a reason.
-    let (found, expected) = (String(words[1]), "\(MessageCodec.protocolVersion)")
+    let found = String(words[1])
+    let expected = "\(MessageCodec.protocolVersion)"
     guard found == expected || kind == "hello" || kind == "reject" else {
       throw MalformedMessage("expected protocol version \(expected), found '\(found.sanitized(maxLength: 8))'")
     }

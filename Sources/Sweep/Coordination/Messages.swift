@@ -111,7 +111,9 @@ public struct TrialAttempt: Codable, Sendable, Hashable {
   }
 
   public init(trialNumber: Int, number: Int, token: String = "") {
-    (self.trialNumber, self.number, self.token) = (trialNumber, number, token)
+    self.trialNumber = trialNumber
+    self.number = number
+    self.token = token
   }
 
   // Ignores the token: the numbers identify the attempt.
@@ -147,9 +149,16 @@ public struct Hello: MessageBody, Equatable {
     host: String, machineID: String = "", pid: Int, status: WorkerStatus = WorkerStatus(requestNumber: 1, attempt: nil),
     crash: CrashReport? = nil
   ) {
-    (self.protocolVersion, self.build, self.threads, self.gpu) = (protocolVersion, build, threads, gpu)
-    (self.name, self.host, self.machineID, self.pid) = (name, host, machineID, pid)
-    (self.status, self.crash) = (status, crash)
+    self.protocolVersion = protocolVersion
+    self.build = build
+    self.threads = threads
+    self.gpu = gpu
+    self.name = name
+    self.host = host
+    self.machineID = machineID
+    self.pid = pid
+    self.status = status
+    self.crash = crash
   }
 
   /// For another protocol version, decodes only the fields that are needed to reject the worker. They never change.
@@ -182,7 +191,9 @@ public struct CrashReport: Codable, Sendable, Equatable {
   public var fingerprint, reason: String
 
   public init(attempt: TrialAttempt, fingerprint: String, reason: String) {
-    (self.attempt, self.fingerprint, self.reason) = (attempt, fingerprint, reason)
+    self.attempt = attempt
+    self.fingerprint = fingerprint
+    self.reason = reason
   }
 
   var isValid: Bool {
@@ -199,8 +210,12 @@ public struct Welcome: MessageBody, Equatable {
 
   public init(generation: Int, study: String, fingerprint: String, host: String, directory: String, nonce: String = "")
   {
-    (self.generation, self.study, self.fingerprint) = (generation, study, fingerprint)
-    (self.host, self.directory, self.nonce) = (host, directory, nonce)
+    self.generation = generation
+    self.study = study
+    self.fingerprint = fingerprint
+    self.host = host
+    self.directory = directory
+    self.nonce = nonce
   }
 
   var isValid: Bool {

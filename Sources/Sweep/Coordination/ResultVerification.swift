@@ -11,7 +11,11 @@ public struct ResultVerification: Sendable {
   public init(
     trialNumbers: Set<Int>, summary: @escaping @Sendable (ResultReport, _ worker: Hello) -> Data?,
     difference: @escaping @Sendable (_ first: Data, _ second: Data) -> String?
-  ) { (self.trialNumbers, self.summary, self.difference) = (trialNumbers, summary, difference) }
+  ) {
+    self.trialNumbers = trialNumbers
+    self.summary = summary
+    self.difference = difference
+  }
 
   struct Outcome: Equatable {
     /// Names the hosts that differ; `nil` if all agree.
@@ -62,6 +66,8 @@ public struct ComparedResult: Codable, Sendable, Equatable {
   public var isVoid: Bool { summary == Self.void }
 
   public init(attempt: Int, domain: FailureDomain, summary: Data = Data()) {
-    (self.attempt, self.domain, self.summary) = (attempt, domain, summary)
+    self.attempt = attempt
+    self.domain = domain
+    self.summary = summary
   }
 }

@@ -90,8 +90,13 @@ public struct SweepTrial: Sendable, Equatable {
     number: Int = 0, id: String, payload: Data, identity: String? = nil, state: TrialState = .pending,
     attempts: Int = 0, openAttempts: [Int] = []
   ) {
-    (self.number, self.id, self.payload, self.identity) = (number, id, payload, identity ?? id)
-    (self.state, self.attempts, self.openAttempts) = (state, attempts, openAttempts)
+    self.number = number
+    self.id = id
+    self.payload = payload
+    self.identity = identity ?? id
+    self.state = state
+    self.attempts = attempts
+    self.openAttempts = openAttempts
   }
 
   /// Whether the trial runs again. Its earlier result is valid until there is a new one.
@@ -128,7 +133,8 @@ public struct SweepTrial: Sendable, Equatable {
     updateLease(of: worker) { lease in
       // A worker that repeats a report or falls back makes no progress.
       if let report, report != lease.lastReport, report.fraction >= lease.lastReport?.fraction ?? 0 {
-        (lease.lastReport, lease.lastProgress) = (report, time)
+        lease.lastReport = report
+        lease.lastProgress = time
       }
       lease.lastProgress = lease.lastProgress ?? time
     }
@@ -153,17 +159,27 @@ public struct SweepTrial: Sendable, Equatable {
 
   /// Does not keep the payload of the report.
   mutating func complete(with report: ResultReport, from worker: String) {
-    (state, resultDigest, acceptedAttempt) = (.done, report.digest, report.attempt.number)
-    (isDiverged, self.worker) = (report.isDiverged, worker)
-    (checkpoints, artifacts, requeueTime) = ([], report.artifacts, nil)
+    state = .done
+    resultDigest = report.digest
+    acceptedAttempt = report.attempt.number
+    isDiverged = report.isDiverged
+    self.worker = worker
+    checkpoints = []
+    artifacts = report.artifacts
+    requeueTime = nil
   }
 
   /// Voids all attempts with their results and files.
   package mutating func restart() {
     // A checkpoint that is still being received belongs to an earlier attempt then.
     attempts += 1
-    (state, resultDigest, acceptedAttempt, openAttempts) = (.pending, nil, nil, [])
-    (checkpoints, artifacts, needsVerification) = ([], [], false)
+    state = .pending
+    resultDigest = nil
+    acceptedAttempt = nil
+    openAttempts = []
+    checkpoints = []
+    artifacts = []
+    needsVerification = false
   }
 }
 

@@ -33,7 +33,8 @@ public struct Backoff: Sendable, Equatable {
   public var initialDelay, maxDelay: Duration
 
   public init(initialDelay: Duration, maxDelay: Duration) {
-    (self.initialDelay, self.maxDelay) = (initialDelay, maxDelay)
+    self.initialDelay = initialDelay
+    self.maxDelay = maxDelay
   }
 
   /// The delay after a failed attempt; the first attempt is number 0.

@@ -13,7 +13,8 @@ public struct WorkerStatus: MessageBody, Equatable {
   }
 
   public init(requestNumber: Int, attempt: TrialAttempt?) {
-    (self.requestNumber, self.attempt) = (requestNumber, attempt)
+    self.requestNumber = requestNumber
+    self.attempt = attempt
   }
 
   var isValid: Bool { MessageLimits.numberRange ~= requestNumber && attempt?.isValid ?? true }
@@ -40,8 +41,12 @@ public struct Assignment: PayloadBody, Equatable {
     attempt: TrialAttempt, requestNumber: Int, trialID: String, checkpoints: [TrialFile] = [],
     isIsolated: Bool = false, payload: Data
   ) {
-    (self.attempt, self.requestNumber, self.trialID) = (attempt, requestNumber, trialID)
-    (self.checkpoints, self.isIsolated, self.payload) = (checkpoints, isIsolated, payload)
+    self.attempt = attempt
+    self.requestNumber = requestNumber
+    self.trialID = trialID
+    self.checkpoints = checkpoints
+    self.isIsolated = isIsolated
+    self.payload = payload
   }
 
   var isValid: Bool {
@@ -59,7 +64,9 @@ public struct ProgressReport: MessageBody, Equatable {
   public var description: String
 
   public init(attempt: TrialAttempt, fraction: Double, description: String) {
-    (self.attempt, self.fraction, self.description) = (attempt, fraction, description)
+    self.attempt = attempt
+    self.fraction = fraction
+    self.description = description
   }
 
   var isValid: Bool { attempt.isValid && (0...1).contains(fraction) && description.isPrintable() }
@@ -90,8 +97,12 @@ public struct ResultReport: PayloadBody, Equatable {
     attempt: TrialAttempt, requestNumber: Int, digest: String, isDiverged: Bool, artifacts: [TrialFile] = [],
     payload: Data
   ) {
-    (self.attempt, self.requestNumber, self.digest) = (attempt, requestNumber, digest)
-    (self.isDiverged, self.artifacts, self.payload) = (isDiverged, artifacts, payload)
+    self.attempt = attempt
+    self.requestNumber = requestNumber
+    self.digest = digest
+    self.isDiverged = isDiverged
+    self.artifacts = artifacts
+    self.payload = payload
   }
 
   var isValid: Bool {
@@ -132,7 +143,10 @@ public struct FailureReport: MessageBody, Equatable {
   }
 
   public init(attempt: TrialAttempt, requestNumber: Int, cause: Cause, reason: String) {
-    (self.attempt, self.requestNumber, self.cause, self.reason) = (attempt, requestNumber, cause, reason)
+    self.attempt = attempt
+    self.requestNumber = requestNumber
+    self.cause = cause
+    self.reason = reason
   }
 
   var isValid: Bool {
@@ -156,7 +170,10 @@ public struct Acknowledgement: MessageBody, Equatable {
   public var attempt: TrialAttempt
   public var status: Status
 
-  public init(attempt: TrialAttempt, status: Status) { (self.attempt, self.status) = (attempt, status) }
+  public init(attempt: TrialAttempt, status: Status) {
+    self.attempt = attempt
+    self.status = status
+  }
   var isValid: Bool { attempt.isValid }
 }
 
@@ -183,6 +200,9 @@ public struct QueryResult: PayloadBody, Equatable {
 
   private enum CodingKeys: CodingKey { case query }
 
-  public init(query: String, payload: Data) { (self.query, self.payload) = (query, payload) }
+  public init(query: String, payload: Data) {
+    self.query = query
+    self.payload = payload
+  }
   var isValid: Bool { query.isPrintable() }
 }

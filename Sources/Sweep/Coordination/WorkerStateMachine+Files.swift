@@ -128,7 +128,10 @@ struct UploadQueue: Sendable {
     if current == nil { advance() }
   }
 
-  mutating func removeAll() { (current, pending) = (nil, nil) }
+  mutating func removeAll() {
+    current = nil
+    pending = nil
+  }
 
   mutating func dueOffer(at now: Duration, _ timing: Timing, using random: inout SplitMix64) -> FileOffer? {
     guard let current, now >= timer.nextTry else { return nil }
@@ -146,7 +149,8 @@ struct UploadQueue: Sendable {
   }
 
   mutating func advance() {
-    (current, pending) = (pending, nil)
+    current = pending
+    pending = nil
     resetRetries()
   }
 

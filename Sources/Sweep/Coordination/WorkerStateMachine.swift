@@ -35,8 +35,12 @@ public struct WorkerStateMachine: Sendable {
 
   /// - Parameter seed: for the jitter of retries; differs between workers.
   public init(profile: Hello, timing: Timing, seed: UInt64, now: Duration) {
-    (self.profile, self.timing, random) = (profile, timing, SplitMix64(seed: seed))
-    (lastSeen, nextHello, nextHeartbeat) = (now, now, now)
+    self.profile = profile
+    self.timing = timing
+    random = SplitMix64(seed: seed)
+    lastSeen = now
+    nextHello = now
+    nextHeartbeat = now
   }
 
   /// In training or waiting to be acknowledged.
@@ -164,7 +168,9 @@ public struct WorkerStateMachine: Sendable {
   private mutating func join(_ new: Welcome, at now: Duration) -> [WorkerAction] {
     let isOtherStudy = welcome.map { $0.fingerprint != new.fingerprint } ?? false
     let isFirstWelcome = welcome == nil || isOtherStudy
-    (welcome, isRegistered, helloAttempts) = (new, true, 0)
+    welcome = new
+    isRegistered = true
+    helloAttempts = 0
     nextHeartbeat = now + timing.heartbeatInterval
     var actions: [WorkerAction] = profile.crash == nil ? [] : [.clearCrashReport]
     profile.crash = nil
@@ -186,7 +192,9 @@ public struct WorkerStateMachine: Sendable {
     nextHello = now + timing.retryBackoff.delay(forAttempt: helloAttempts, using: &random)
     helloAttempts += 1
     var hello = profile
-    (hello.name, hello.host, hello.status) = (hello.name.sanitized(), hello.host.sanitized(), status)
+    hello.name = hello.name.sanitized()
+    hello.host = hello.host.sanitized()
+    hello.status = status
     return [.send(.hello(hello))]
   }
 
@@ -217,7 +225,10 @@ public struct WorkerStateMachine: Sendable {
   private mutating func finishTask(at now: Duration) -> [WorkerAction] {
     uploads.removeAll()
     pendingRequest = nil
-    if task != .idle { (task, requestNumber) = (.idle, requestNumber + 1) }
+    if task != .idle {
+      task = .idle
+      requestNumber = requestNumber + 1
+    }
     if exitReason != nil { return finishLeaving() }
     return isRegistered ? [.send(.heartbeat(status))] : []
   }

@@ -129,7 +129,9 @@ public struct FailureDomain: Codable, Sendable, Hashable {
   public var host, machineID: String
 
   public init(keyName: String = "", host: String, machineID: String = "") {
-    (self.keyName, self.host, self.machineID) = (keyName, host, machineID)
+    self.keyName = keyName
+    self.host = host
+    self.machineID = machineID
   }
 
   public var name: String { keyName.isEmpty || keyName == host ? host : "\(keyName) (\(host))" }
@@ -146,7 +148,8 @@ extension WorkerTable {
   mutating func recordDeparture(from domain: FailureDomain) { lostWorkers[domain] = nil }
 
   mutating func recordSuccess(in domain: FailureDomain) {
-    (failedTrials[domain], quarantineEnds[domain]) = (nil, nil)
+    failedTrials[domain] = nil
+    quarantineEnds[domain] = nil
     provenDomains.insert(domain)
   }
 
@@ -160,7 +163,8 @@ extension WorkerTable {
     provenDomains.remove(domain)
     guard hasAlternative(to: domain) else {
       // Trials fail in every domain, so the machines are not at fault.
-      (failedTrials, quarantineEnds) = ([:], [:])
+      failedTrials = [:]
+      quarantineEnds = [:]
       return false
     }
     // `failedTrials` is kept: after the quarantine, a single failure starts the next quarantine.

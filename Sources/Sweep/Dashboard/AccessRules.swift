@@ -11,7 +11,9 @@ package struct AccessRules: Sendable {
   private let acceptsChanges: Bool
 
   package init(token: AccessToken?, port: Int, acceptsChanges: Bool = false) {
-    (self.token, self.acceptsChanges, cookieName) = (token, acceptsChanges, "heatsweep-\(port)")
+    self.token = token
+    self.acceptsChanges = acceptsChanges
+    cookieName = "heatsweep-\(port)"
   }
 
   /// - Returns: the path without the query, and whether the response must set the cookie because the token came in the query.
@@ -76,7 +78,8 @@ package struct AccessToken: Sendable, Equatable {
 
   /// Compares in constant time, so that the time taken reveals nothing about the token.
   package func matches(_ guess: some StringProtocol) -> Bool {
-    let (expected, actual) = (Array(text.utf8), Array(guess.utf8))
+    let expected = Array(text.utf8)
+    let actual = Array(guess.utf8)
     guard expected.count == actual.count else { return false }
     return zip(expected, actual).reduce(UInt8(0)) { $0 | ($1.0 ^ $1.1) } == 0
   }
@@ -101,7 +104,8 @@ package struct WebAddress: Sendable, Equatable, CustomStringConvertible {
     guard host == "localhost" || Self.isIPv4(host) else {
       throw invalid("an IPv4 address or localhost before the port")
     }
-    (self.host, self.port) = (host, port)
+    self.host = host
+    self.port = port
   }
 
   package var isLoopback: Bool { Self.isLoopback(host) }

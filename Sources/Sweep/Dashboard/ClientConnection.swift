@@ -31,7 +31,10 @@ final class ClientConnection {
   private(set) var deadline = ContinuousClock.now + requestTimeout
 
   /// - Parameter descriptor: the socket, which the connection closes.
-  init(_ descriptor: Int32, hub: DashboardHub) { (self.descriptor, self.hub) = (descriptor, hub) }
+  init(_ descriptor: Int32, hub: DashboardHub) {
+    self.descriptor = descriptor
+    self.hub = hub
+  }
   deinit { Glibc.close(descriptor) }
   var isStreaming: Bool { if case .streaming = stage { true } else { false } }
   var isClosed: Bool { stage == .closed }
@@ -138,7 +141,9 @@ package struct HTTPRequest {
   var headers: [String: [String]]
 
   package init(method: String, target: String, headers: [String: [String]] = [:]) {
-    (self.method, self.target, self.headers) = (method, target, headers)
+    self.method = method
+    self.target = target
+    self.headers = headers
   }
 }
 
@@ -192,7 +197,10 @@ package struct HTTPError: Error, Equatable {
   package var status: Int
   package var reason: String
 
-  package init(status: Int, reason: String) { (self.status, self.reason) = (status, reason) }
+  package init(status: Int, reason: String) {
+    self.status = status
+    self.reason = reason
+  }
 }
 
 struct HTTPResponse {

@@ -9,7 +9,9 @@ package struct DashboardStudy: Codable, Sendable {
     package var lightColor, darkColor: String
 
     package init(name: String, lightColor: String, darkColor: String) {
-      (self.name, self.lightColor, self.darkColor) = (name, lightColor, darkColor)
+      self.name = name
+      self.lightColor = lightColor
+      self.darkColor = darkColor
     }
   }
 
@@ -18,7 +20,10 @@ package struct DashboardStudy: Codable, Sendable {
     package var name: String
     package var title: String
 
-    package init(name: String, title: String) { (self.name, self.title) = (name, title) }
+    package init(name: String, title: String) {
+      self.name = name
+      self.title = title
+    }
   }
 
   package struct Experiment: Codable, Sendable {
@@ -27,7 +32,9 @@ package struct DashboardStudy: Codable, Sendable {
     package var metrics: [Metric]
 
     package init(name: String, arms: [Arm], metrics: [Metric]) {
-      (self.name, self.arms, self.metrics) = (name, arms, metrics)
+      self.name = name
+      self.arms = arms
+      self.metrics = metrics
     }
   }
 
@@ -38,7 +45,10 @@ package struct DashboardStudy: Codable, Sendable {
   package var experiments: [Experiment]
 
   package init(name: String, question: String? = nil, subset: String? = nil, experiments: [Experiment]) {
-    (self.name, self.question, self.subset, self.experiments) = (name, question, subset, experiments)
+    self.name = name
+    self.question = question
+    self.subset = subset
+    self.experiments = experiments
   }
 }
 
@@ -76,8 +86,13 @@ package struct DashboardTrial: Codable, Sendable, Equatable {
     number: Int, id: String, experiment: String, arm: String, state: State = .waiting, worker: String? = nil,
     reason: String? = nil
   ) {
-    (self.number, self.id, self.experiment, self.arm) = (number, id, experiment, arm)
-    (self.state, self.worker, self.reason) = (state, worker, reason)
+    self.number = number
+    self.id = id
+    self.experiment = experiment
+    self.arm = arm
+    self.state = state
+    self.worker = worker
+    self.reason = reason
   }
 }
 
@@ -94,8 +109,14 @@ package struct DashboardHeatmap: Codable, Sendable {
     trial: String, experiment: String, arm: String, className: String, fractionInside: Double?, width: Int, height: Int,
     png: Data
   ) {
-    (self.trial, self.experiment, self.arm, self.className) = (trial, experiment, arm, className)
-    (self.fractionInside, self.width, self.height, self.png) = (fractionInside, width, height, png)
+    self.trial = trial
+    self.experiment = experiment
+    self.arm = arm
+    self.className = className
+    self.fractionInside = fractionInside
+    self.width = width
+    self.height = height
+    self.png = png
   }
 }
 
@@ -108,7 +129,9 @@ package struct DashboardConclusion: Codable, Sendable {
   package var report: String
 
   package init(finding: String, caveats: [String] = [], report: String) {
-    (self.finding, self.caveats, self.report) = (finding, caveats, report)
+    self.finding = finding
+    self.caveats = caveats
+    self.report = report
   }
 }
 
@@ -148,7 +171,9 @@ package struct DashboardState: JSONRepresentable, Sendable {
 
   package mutating func apply(_ update: DashboardUpdate) {
     switch update {
-    case .status(let status, let runState): (self.status, self.runState) = (status, runState)
+    case .status(let status, let runState):
+      self.status = status
+      self.runState = runState
     case .trials(let changed):
       for trial in changed where 0..<Self.maxTrials ~= trial.number {
         let index = trials.lastIndex { $0.number <= trial.number }

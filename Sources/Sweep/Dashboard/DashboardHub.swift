@@ -14,7 +14,12 @@ package struct EditablePage: Sendable {
   package init(
     styles: [String], scripts: [String], html: @escaping @Sendable () -> String,
     change: @escaping @Sendable ([String: String]) throws(HTTPError) -> String
-  ) { (self.styles, self.scripts, self.html, self.change) = (styles, scripts, html, change) }
+  ) {
+    self.styles = styles
+    self.scripts = scripts
+    self.html = html
+    self.change = change
+  }
 }
 
 /// The dashboard's state and all client connections. Only the server's thread uses it.
@@ -65,7 +70,9 @@ final class DashboardHub {
   }
 
   private func sendUpdate() {
-    (isUpdateScheduled, lastUpdate, updateNumber) = (false, .now, updateNumber + 1)
+    isUpdateScheduled = false
+    lastUpdate = .now
+    updateNumber = updateNumber + 1
     for connection in connections { connection.sendState() }
   }
 

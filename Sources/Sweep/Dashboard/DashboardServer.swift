@@ -17,7 +17,8 @@ package final class DashboardServer: Sendable {
   package init(at address: WebAddress) throws {
     let listener = try Listener(at: address)
     jobs = try Mailbox()
-    (self.address, port) = (address, listener.port)
+    self.address = address
+    port = listener.port
     let thread = Thread {
       self.serve(listener)
       self.exitSemaphore.signal()
@@ -29,12 +30,19 @@ package final class DashboardServer: Sendable {
   /// - Parameter token: required from clients; `nil` if no token is needed, which is allowed for loopback addresses only.
   package func open(_ study: DashboardStudy, token: AccessToken?, reportStyle: String = "") {
     let rules = AccessRules(token: token, port: port)
-    jobs.post { ($0.state, $0.rules, $0.reportStyle) = (DashboardState(study: study), rules, reportStyle) }
+    jobs.post {
+      $0.state = DashboardState(study: study)
+      $0.rules = rules
+      $0.reportStyle = reportStyle
+    }
   }
 
   package func open(_ page: EditablePage, token: AccessToken?) {
     let rules = AccessRules(token: token, port: port, acceptsChanges: true)
-    jobs.post { ($0.page, $0.rules) = (page, rules) }
+    jobs.post {
+      $0.page = page
+      $0.rules = rules
+    }
   }
 
   package func publish(_ update: DashboardUpdate) { jobs.post { $0.apply(update) } }
@@ -114,7 +122,8 @@ private struct Listener {
 
   private static func port(of descriptor: Int32) -> Int {
     // The port has the same offset in IPv4 and IPv6 addresses.
-    var (address, size) = (sockaddr_in6(), socklen_t(MemoryLayout<sockaddr_in6>.size))
+    var address = sockaddr_in6()
+    var size = socklen_t(MemoryLayout<sockaddr_in6>.size)
     withUnsafeMutablePointer(to: &address) {
       _ = $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { getsockname(descriptor, $0, &size) }
     }

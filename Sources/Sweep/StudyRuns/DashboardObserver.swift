@@ -21,7 +21,9 @@ package final class DashboardObserver: StudyObserver {
   package init(
     at address: WebAddress, directory: URL, heatmapProvider: HeatmapRenderer.HeatmapProvider? = nil
   ) throws {
-    (self.address, self.directory, self.heatmapProvider) = (address, directory, heatmapProvider)
+    self.address = address
+    self.directory = directory
+    self.heatmapProvider = heatmapProvider
     server = try DashboardServer(at: address)
   }
 
@@ -94,7 +96,9 @@ package struct HeatmapRenderer {
   private var nextStart = ContinuousClock.now
 
   init(_ server: DashboardServer, _ results: StudyDirectory, _ heatmapProvider: HeatmapProvider?) {
-    (self.server, self.results, self.heatmapProvider) = (server, results, heatmapProvider)
+    self.server = server
+    self.results = results
+    self.heatmapProvider = heatmapProvider
     // Lowers the priority of this thread, since training is more important. On Linux, 0 stands for the calling thread, not for the process.
     setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 10)
   }

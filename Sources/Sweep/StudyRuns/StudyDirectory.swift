@@ -28,7 +28,8 @@ package struct StudyDirectory: Sendable {
       throw HeatsweepError(
         "\(url.path): contains \(stored.trials.count) trials, but its study file describes \(trials.count)")
     }
-    (self.url, self.stored) = (url, stored)
+    self.url = url
+    self.stored = stored
     records = zip(trials, stored.trials).map(TrialRecord.init)
     guard records.contains(where: { $0.state != .unreadable }) else { throw Self.incompatibleVersion("results", url) }
   }

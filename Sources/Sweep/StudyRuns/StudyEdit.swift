@@ -69,7 +69,10 @@ package struct StudyEdit {
     let storedTrials = try matching.storedNumbers.map { number in
       try number.map { try Trial(payload: stored.allTrials[$0].payload) }
     }
-    (self.edited, self.stored, self.matching, self.storedTrials) = (edited, stored, matching, storedTrials)
+    self.edited = edited
+    self.stored = stored
+    self.matching = matching
+    self.storedTrials = storedTrials
     evaluations = try edited.trials.compactMap { trial in
       guard let number = matching.storedNumbers[trial.number], let old = storedTrials[trial.number],
         old.experiment.evaluation != trial.experiment.evaluation, let data = stored.allTrials[number].result
@@ -86,7 +89,8 @@ package struct StudyEdit {
     var arms: [String] = []
     var changes: [String] = []
     for conflict in conflicts {
-      let (old, new) = try (Trial(payload: conflict.stored.payload), Trial(payload: conflict.edited.payload))
+      let old = try Trial(payload: conflict.stored.payload)
+      let new = try Trial(payload: conflict.edited.payload)
       let arm = "`\(new.arm.name)` of experiment `\(new.experiment.name)`"
       // All trials of an arm have the same changes, except for sampled values.
       guard !arms.contains(arm) else { continue }

@@ -19,7 +19,9 @@ package struct StudyRun: Sendable {
 
   /// - Parameter text: the contents of the study file.
   package init(_ study: Study, text: String, directory: URL) throws {
-    (self.study, self.directory, trials) = (study, directory, study.trials())
+    self.study = study
+    self.directory = directory
+    trials = study.trials()
     sweep = try Sweep(
       name: study.name, studyText: text, analysisPlan: try JSONEncoder.stable.encode(AnalysisPlan(study)),
       trials: trials.map { SweepTrial(id: $0.id, payload: try JSONEncoder.stable.encode($0), identity: $0.identity) })
@@ -33,7 +35,9 @@ package struct StudyRun: Sendable {
     var study = results.study
     // These paths are relative to the study file, whose location is unknown.
     study.external = []
-    (self.study, self.directory, sweep) = (study, directory, results.stored.sweep)
+    self.study = study
+    self.directory = directory
+    sweep = results.stored.sweep
     do { trials = try sweep.trials.map { try Trial(payload: $0.payload) } } catch is DecodingError {
       throw StudyDirectory.incompatibleVersion("trials", directory)
     }

@@ -16,7 +16,9 @@ package struct StudyTrialRunner: TrialRunner {
 
   /// - Parameter warn: called with one line about problems in a trial's files that do not prevent training.
   package init(features: FeatureCache, device: TrainingDevice = .cpu, warn: @escaping @Sendable (String) -> Void) {
-    (self.features, self.device, self.warn) = (features, device, warn)
+    self.features = features
+    self.device = device
+    self.warn = warn
   }
 
   package func run(_ session: TrialSession) throws -> TrialOutcome {
@@ -26,7 +28,8 @@ package struct StudyTrialRunner: TrialRunner {
       // The coordinator runs the hyperparameter search.
       let response = try session.query(HyperparameterSearchService.query(trialID: trial.id))
       let sampled = try JSONDecoder().decode(TrialHyperparameters.self, from: response)
-      (hyperparameters, trial) = (sampled, trial.applying(sampled))
+      hyperparameters = sampled
+      trial = trial.applying(sampled)
     }
     if let reason = trial.rejectionReason { throw HeatsweepError("invalid trial: \(reason)") }
     let (pretrainedWeights, images, imageSeconds): (PretrainedWeights?, TrialImages, Double)
@@ -45,7 +48,9 @@ package struct StudyTrialRunner: TrialRunner {
     }
     var trainer = TrialTrainer(
       trial: trial, images: images, pretrained: pretrainedWeights, directory: session.directory)
-    (trainer.artifactDirectory, trainer.featureCache, trainer.warn) = (session.artifactDirectory, features, warn)
+    trainer.artifactDirectory = session.artifactDirectory
+    trainer.featureCache = features
+    trainer.warn = warn
     trainer.reportProgress = { session.report(fraction: $0, description: $1) }
     trainer.isCancelled = { session.isCancelled }
     trainer.didSaveCheckpoint = { try session.didSaveCheckpoint($0) }
@@ -53,7 +58,8 @@ package struct StudyTrialRunner: TrialRunner {
     let device = trial.usesGPU == false ? .cpu : device
     var result: TrialResult
     do { result = try device.run(trainer.run) } catch is TrialTrainer.Cancelled { throw CancellationError() }
-    (result.imageSeconds, result.machine) = (imageSeconds, .current)
+    result.imageSeconds = imageSeconds
+    result.machine = .current
     result.machine?.gpu = device.gpu
     result.hyperparameters = hyperparameters
     // A result without a test evaluation is from training that was not completed, which saves no weights.

@@ -9,7 +9,8 @@ package final class StudyWatcher: Sendable {
   package typealias ChangeHandler = (_ changes: [SweepTrial], _ deadline: ContinuousClock.Instant?) -> Void
 
   private let deadline = Mutex<ContinuousClock.Instant?>(nil)
-  private let (finishSemaphore, exitSemaphore) = (DispatchSemaphore(value: 0), DispatchSemaphore(value: 0))
+  private let finishSemaphore = DispatchSemaphore(value: 0)
+  private let exitSemaphore = DispatchSemaphore(value: 0)
 
   /// - Parameter makeHandler: creates the handler on the watcher's thread, where all its calls take place.
   package init(_ directory: URL, _ makeHandler: @escaping @Sendable () -> ChangeHandler) {

@@ -18,7 +18,9 @@ package struct TrainingDevice: Sendable {
   package static let cpu = TrainingDevice(torch: nil, slot: nil, gpu: nil)
 
   private init(torch: TorchDevice?, slot: GPUSlots.Slot?, gpu: String?) {
-    (self.torch, self.slot, self.gpu) = (torch, slot, gpu)
+    self.torch = torch
+    self.slot = slot
+    self.gpu = gpu
   }
 
   /// Finds the device for this process, which keeps it until it exits.

@@ -13,7 +13,10 @@ package struct Cue: Codable, Sendable, Equatable {
   package var effect: CueEffect
 
   package init(number: Int, isIrrelevant: Bool = false, group: Int, effect: CueEffect) {
-    (self.number, self.isIrrelevant, self.group, self.effect) = (number, isIrrelevant, group, effect)
+    self.number = number
+    self.isIrrelevant = isIrrelevant
+    self.group = group
+    self.effect = effect
   }
 }
 
@@ -25,7 +28,10 @@ package struct CueEffect: Codable, Sendable, Equatable {
     /// In the order of the classes; `nil` for a class without images.
     package var byClass: [Estimate?]
 
-    package init(overall: Estimate, byClass: [Estimate?]) { (self.overall, self.byClass) = (overall, byClass) }
+    package init(overall: Estimate, byClass: [Estimate?]) {
+      self.overall = overall
+      self.byClass = byClass
+    }
   }
 
   package var imageCount, modelCount: Int
@@ -44,8 +50,13 @@ package struct CueEffect: Codable, Sendable, Equatable {
     imageCount: Int, modelCount: Int, frequencies: [Double], exchanged: Rate, elsewhere: Rate, removed: Rate,
     added: Rate?
   ) {
-    (self.imageCount, self.modelCount, self.frequencies) = (imageCount, modelCount, frequencies)
-    (self.exchanged, self.elsewhere, self.removed, self.added) = (exchanged, elsewhere, removed, added)
+    self.imageCount = imageCount
+    self.modelCount = modelCount
+    self.frequencies = frequencies
+    self.exchanged = exchanged
+    self.elsewhere = elsewhere
+    self.removed = removed
+    self.added = added
   }
 
   /// A mean over all images would hide a cue that decides about a rare class, or that changes only one class.

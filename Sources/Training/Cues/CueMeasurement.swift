@@ -17,7 +17,9 @@ package struct CueMeasurement {
 
   /// - Parameter images: test images.
   package init(_ ensemble: ModelEnsemble, images: ImageDataset, seed: UInt64) {
-    (self.ensemble, self.images, self.seed) = (ensemble, images, seed)
+    self.ensemble = ensemble
+    self.images = images
+    self.seed = seed
     let pixels = (0..<images.count).map { images.pixels(of: $0, for: ensemble.network) }
     self.pixels = pixels
     original = ensemble.predictions(count: images.count) { pixels[$0] }
@@ -127,7 +129,8 @@ package struct CueMeasurement {
 
   /// Shifted by half the image, wrapping around at the edges.
   private func moved(_ region: [Bool]) -> [Bool] {
-    let (height, width) = (images.format.height, images.format.width)
+    let height = images.format.height
+    let width = images.format.width
     return region.indices.map { pixel in
       region[(pixel / width + height / 2) % height * width + (pixel % width + width / 2) % width]
     }

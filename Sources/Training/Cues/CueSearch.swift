@@ -4,7 +4,8 @@ import Patches
 /// Finds what the predictions of trained models depend on, without masks: exchanges the things that images have in common,
 /// and counts the predictions that change.
 package struct CueSearch {
-  private static let (minImages, maxImages) = (30, 500)
+  private static let minImages = 30
+  private static let maxImages = 500
   private static let maxCues = 6
   /// In addition to the fraction of predictions that other parts of the same size change.
   private static let minExcess = 0.01
@@ -25,7 +26,9 @@ package struct CueSearch {
     _ sets: ImageSets, _ ensemble: ModelEnsemble, _ groups: PatchGroups, seed: UInt64,
     report: @escaping (String) -> Void = { _ in }
   ) {
-    (self.sets, self.groups, self.report) = (sets, groups, report)
+    self.sets = sets
+    self.groups = groups
+    self.report = report
     // Classes alternate, so that the first images include all of them. Fewer are tested with large networks.
     let count = Int(Self.operations / Double(max(1, ensemble.operationsPerImage * Self.testsPerImage)))
     images = sets.test.subset(0..<min(sets.test.count, min(max(count, Self.minImages), Self.maxImages)))

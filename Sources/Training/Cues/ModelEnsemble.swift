@@ -15,7 +15,8 @@ package struct ModelEnsemble {
   private static let batchSize = 32
 
   package init(network: Network, models: [Parameters], sharesFeatures: Bool = false) {
-    (self.network, self.models) = (network, models.map { $0.requiringGradients(for: []) })
+    self.network = network
+    self.models = models.map { $0.requiringGradients(for: []) }
     self.sharesFeatures = sharesFeatures
   }
 

@@ -27,17 +27,25 @@ package struct GuidedFilter {
     let products = (0..<3).map { channel in mean(colors.map { $0 * $0[channel] }) }
     inverse = means.indices.map { pixel in
       let mean = means[pixel]
-      let (x, y) = (products[0][pixel] - mean * mean.x, products[1][pixel] - mean * mean.y)
-      let (a, b, c, d, e) = (x.x + smoothing, x.y, x.z, y.y + smoothing, y.z)
+      let x = products[0][pixel] - mean * mean.x
+      let y = products[1][pixel] - mean * mean.y
+      let a = x.x + smoothing
+      let b = x.y
+      let c = x.z
+      let d = y.y + smoothing
+      let e = y.z
       let f = products[2][pixel].z - mean.z * mean.z + smoothing
-      let (first, second) = (SIMD4(d * f - e * e, c * e - b * f, b * e - c * d, 0), (a * f - c * c, b * c - a * e))
+      let first = SIMD4(d * f - e * e, c * e - b * f, b * e - c * d, 0)
+      let second = (a * f - c * c, b * c - a * e)
       let scale = 1 / (a * first.x + b * first.y + c * first.z)
       return (
         first * scale, SIMD4(first.y, second.0, second.1, 0) * scale,
         SIMD4(first.z, second.1, a * d - b * b, 0) * scale
       )
     }
-    (self.mean, self.colors, self.means) = (mean, colors, means)
+    self.mean = mean
+    self.colors = colors
+    self.means = means
   }
 
   /// - Parameter map: rows x columns.
@@ -45,7 +53,9 @@ package struct GuidedFilter {
     let products = mean(zip(colors, map).map { $0 * $1 })
     // The linear function of each window.
     let functions = products.indices.map { pixel in
-      let (product, mean, inverse) = (products[pixel], means[pixel], inverse[pixel])
+      let product = products[pixel]
+      let mean = means[pixel]
+      let inverse = inverse[pixel]
       let covariance = product - mean * product.w
       var function = inverse.0 * covariance.x + inverse.1 * covariance.y + inverse.2 * covariance.z
       function.w = product.w - (function * mean).sum()

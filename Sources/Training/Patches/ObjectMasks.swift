@@ -17,13 +17,18 @@ package struct ObjectMasks: Sendable {
     package var isObject: Bool
 
     package init(image: Int, row: Double, column: Double, isObject: Bool) {
-      (self.image, self.row, self.column, self.isObject) = (image, row, column, isObject)
+      self.image = image
+      self.row = row
+      self.column = column
+      self.isObject = isObject
     }
   }
 
   private static let attendedFraction = 0.1
-  /// The radius of the windows in which edges are found, and the size below which regions are removed, in patches.
-  private static let (edgeRadius, minArea) = (1.4, 0.75)
+  /// The radius of the windows in which edges are found, in patches.
+  private static let edgeRadius = 1.4
+  /// The size below which regions are removed, in patches.
+  private static let minArea = 0.75
   private let features: PatchFeatures
   private let classifier: PatchClassifier
   /// Added to the scores, since what is next to an object attracts attention as well.
@@ -95,7 +100,8 @@ extension [Float] {
 extension [Bool] {
   /// Inverts connected regions, inside or outside, that are smaller than `minArea` pixels.
   fileprivate func withoutSpecks(_ size: PixelSize, minArea: Int) -> [Bool] {
-    var (result, isVisited) = (self, [Bool](repeating: false, count: count))
+    var result = self
+    var isVisited = [Bool](repeating: false, count: count)
     for start in indices where !isVisited[start] {
       isVisited[start] = true
       var region = [start]

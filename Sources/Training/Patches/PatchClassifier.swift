@@ -11,7 +11,9 @@ package struct PatchClassifier: Sendable {
     package var weight: Double
 
     package init(patch: Int, isPositive: Bool, weight: Double) {
-      (self.patch, self.isPositive, self.weight) = (patch, isPositive, weight)
+      self.patch = patch
+      self.isPositive = isPositive
+      self.weight = weight
     }
   }
 

@@ -25,7 +25,10 @@ package struct PatchFeatures: Sendable {
   package var patchesPerImage: Int { rows * columns }
 
   package init(rows: Int, columns: Int, values: [Float], attention: [Int: [Float]]) {
-    (self.rows, self.columns, self.values, self.attention) = (rows, columns, values, attention)
+    self.rows = rows
+    self.columns = columns
+    self.values = values
+    self.attention = attention
   }
 
   package func features(ofPatch patch: Int) -> ArraySlice<Float> {
@@ -51,7 +54,8 @@ extension PatchFeatures {
       }
     }
     let step = max(batches.count / Self.sampledBatches, 1)
-    var (sampled, attention) = ([Int: Tensor](), [Int: [Float]]())
+    var sampled = [Int: Tensor]()
+    var attention = [Int: [Float]]()
     for number in stride(from: 0, to: batches.count, by: step) {
       let (split, images) = batches[number]
       sampled[number] = try transformer.features(split, images)
@@ -109,8 +113,11 @@ private struct PatchTransformer {
     else { preconditionFailure("the names are valid") }
     let model = try weights.model(architecture, size: size, channels: format.channels)
     func index(_ name: String) -> Int { model.network.layers.firstIndex { $0.name == name } ?? 0 }
-    (network, parameters, self.sets) = (model.network, model.parameters, sets)
-    (patchLayer, attentionLayer) = (index("patches"), index("encoder.layer.11.attention.weights"))
+    network = model.network
+    parameters = model.parameters
+    self.sets = sets
+    patchLayer = index("patches")
+    attentionLayer = index("encoder.layer.11.attention.weights")
     guard size == ownSize else { return }
     let images = TrialImages(sets)
     for split in DatasetSplit.allCases {
@@ -149,7 +156,8 @@ private struct PatchTransformer {
   func attention(_ split: DatasetSplit, _ images: Range<Int>) -> [[Float]] {
     // images x heads x tokens x tokens. The first token is that of the class, and its row has the weights of all tokens.
     let weights = network.output(of: attentionLayer, pixels(split, images), parameters)
-    let (tokens, values) = (rows * columns + 1, weights.array)
+    let tokens = rows * columns + 1
+    let values = weights.array
     let heads = values.count / (images.count * tokens * tokens)
     return images.indices.map { image in
       let starts = (0..<heads).map { ((image - images.lowerBound) * heads + $0) * tokens * tokens }
@@ -158,7 +166,8 @@ private struct PatchTransformer {
   }
 
   private func pixels(_ split: DatasetSplit, _ images: Range<Int>) -> Tensor {
-    let (format, channels) = (sets[split].format, network.imageChannels)
+    let format = sets[split].format
+    let channels = network.imageChannels
     guard cached.isEmpty else { return sets[split].tensor(images, channels: channels) }
     let from = PixelSize(rows: format.height, columns: format.width)
     let pixels = images.flatMap { image in
@@ -177,7 +186,8 @@ struct PrincipalComponents {
 
   /// - Parameter vectors: vectors x size.
   init(of vectors: Tensor, count: Int) {
-    let (vectorCount, size) = (vectors.shape[0], vectors.shape[1])
+    let vectorCount = vectors.shape[0]
+    let size = vectors.shape[1]
     let ones = Tensor([1, vectorCount], [Float](repeating: 1 / Float(vectorCount), count: vectorCount))
     mean = matrixProduct(ones, vectors)
     let centered = vectors - mean

@@ -8,14 +8,17 @@ package struct PatchGroups: Codable, Sendable, Equatable {
   package static let count = 12
   /// Groups are merged from this number of clusters, so that small and rare things keep a group of their own.
   private static let clusterCount = 48
-  private static let (maxSampledPatches, iterations) = (20_000, 20)
+  private static let maxSampledPatches = 20_000
+  private static let iterations = 20
   /// Of each image.
   package let rows, columns: Int
   /// images x rows x columns: the group of each patch.
   private let numbers: Data
 
   package init(rows: Int, columns: Int, numbers: [UInt8]) {
-    (self.rows, self.columns, self.numbers) = (rows, columns, Data(numbers))
+    self.rows = rows
+    self.columns = columns
+    self.numbers = Data(numbers)
   }
 
   package init(_ features: PatchFeatures, seed: UInt64) {
@@ -24,7 +27,8 @@ package struct PatchGroups: Codable, Sendable, Equatable {
     let sampled = (0..<min(patchCount, Self.maxSampledPatches)).map { _ in random.uniform(below: patchCount) }
     let centers = Self.clusterCenters(sampled.map { Array(features.features(ofPatch: $0)) }, &random)
     let groups = Self.merged(centers)
-    (rows, columns) = (features.rows, features.columns)
+    rows = features.rows
+    columns = features.columns
     let assigned = Threads.map(patchCount) { UInt8(groups[Self.nearest(centers, features.features(ofPatch: $0))]) }
     numbers = Data(assigned.smoothed(rows: features.rows, columns: features.columns))
   }
@@ -71,7 +75,8 @@ package struct PatchGroups: Codable, Sendable, Equatable {
     }
     for _ in 0..<iterations {
       let assigned = Threads.map(points.count) { nearest(centers, points[$0][...]) }
-      var (sums, counts) = (centers.map { $0.map { _ in Float(0) } }, [Float](repeating: 0, count: centers.count))
+      var sums = centers.map { $0.map { _ in Float(0) } }
+      var counts = [Float](repeating: 0, count: centers.count)
       for (point, center) in zip(points, assigned) {
         counts[center] += 1
         for index in point.indices { sums[center][index] += point[index] }

@@ -56,7 +56,8 @@ package struct Checkpoint {
       throw error("it belongs to another trial, \(metadata.trial.id)")
     }
     var state = TrainingState(of: trial, pretrained: weights)
-    let (initial, names) = (state.parameters, trial.arm.updatedParameterNames(of: trial.experiment.network))
+    let initial = state.parameters
+    let names = trial.arm.updatedParameterNames(of: trial.experiment.network)
     func tensors(prefix: String) throws -> [String: Tensor] {
       var tensors: [String: Tensor] = [:]
       for name in names {
@@ -79,8 +80,11 @@ package struct Checkpoint {
     }
     state.optimizer.state = OptimizerState(
       steps: metadata.optimizerSteps, slots: Dictionary(slots.map { ($0.name, $0.tensor) }, uniquingKeysWith: { $1 }))
-    (state.random, state.epochs, state.currentEpoch) = (metadata.random, metadata.epochs, metadata.currentEpoch)
-    (state.trainingSeconds, state.evaluationSeconds) = (metadata.trainingSeconds, metadata.evaluationSeconds)
+    state.random = metadata.random
+    state.epochs = metadata.epochs
+    state.currentEpoch = metadata.currentEpoch
+    state.trainingSeconds = metadata.trainingSeconds
+    state.evaluationSeconds = metadata.evaluationSeconds
     return state
   }
 

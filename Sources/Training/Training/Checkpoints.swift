@@ -38,7 +38,8 @@ package struct Checkpoints {
     var state = TrainingState(of: trial)
     state.parameters = try trial.parameters(contentsOf: weights)
     state.optimizer.state.steps = trial.stepCount
-    (state.epochs, state.trainingSeconds) = (result.epochs, result.trainingSeconds)
+    state.epochs = result.epochs
+    state.trainingSeconds = result.trainingSeconds
     return try save(state, of: trial)
   }
 

@@ -29,7 +29,8 @@ package struct MitigationMasks {
 
   /// - Parameter fraction: that of the masks that are used. A larger one includes the masks of a smaller one.
   package init(_ kind: MaskKind, of images: TrialImages, fraction: Double? = nil, seed: UInt64) {
-    (self.kind, self.images) = (kind, images)
+    self.kind = kind
+    self.images = images
     self.seed = RandomGenerator.derive(seed, "masks", kind.rawValue)
     shuffledSources = Self.shuffledSources(count: images.training.count, seed: self.seed)
     var isUsed = images.training.hasMask
@@ -179,7 +180,10 @@ package struct BatchMasks {
   package let hasMask: [Bool]?
 
   fileprivate init(_ masks: MitigationMasks, batch: [Int], augmented: ImageDataset?, hasMask: [Bool]?) {
-    (self.masks, self.batch, self.augmented, self.hasMask) = (masks, batch, augmented, hasMask)
+    self.masks = masks
+    self.batch = batch
+    self.augmented = augmented
+    self.hasMask = hasMask
   }
 
   /// The penalties: batch x rows x columns.

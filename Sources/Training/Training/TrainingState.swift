@@ -29,7 +29,9 @@ package struct TrainingState {
       return WeightAverage(decay: decay, values: Dictionary(uniqueKeysWithValues: names.map { ($0, parameters[$0]) }))
     }
     random = RandomGenerator(seed: RandomGenerator.derive(trial.seed, "order"))
-    (epochs, trainingSeconds, evaluationSeconds) = ([], 0, 0)
+    epochs = []
+    trainingSeconds = 0
+    evaluationSeconds = 0
   }
 
   /// The parameters of the model that is validated, tested and saved.

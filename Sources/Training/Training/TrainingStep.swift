@@ -25,8 +25,12 @@ struct TrainingStep {
   private let classWeights: [Double]?
 
   init(trial: Trial, network: Network, images: TrialImages, input: ModelInput) {
-    (self.trial, self.network, self.input) = (trial, network, input)
-    (trainingImages, arm, augmentation) = (images.training, trial.arm, trial.experiment.augmentation)
+    self.trial = trial
+    self.network = network
+    self.input = input
+    trainingImages = images.training
+    arm = trial.arm
+    augmentation = trial.experiment.augmentation
     let mitigation = trial.arm.mitigation
     mitigationMasks = MitigationMasks(
       mitigation?.mask ?? .inside, of: images, fraction: mitigation?.maskFraction, seed: trial.imageSeed)
@@ -150,7 +154,8 @@ struct TrainingStep {
   ) -> (source: FeatureSource, indices: [Int]) {
     var trial = trial
     trial.seed = trial.imageSeed
-    var (sources, positions) = (images, Array(0..<images.training.count))
+    var sources = images
+    var positions = Array(0..<images.training.count)
     if trial.fold != nil {
       sources = TrialImages((images.origin?.sets ?? images.sets).trainingWithAll, separatingCounterexamples: false)
       positions = images.origin?.positions[.training] ?? positions
@@ -158,7 +163,9 @@ struct TrainingStep {
     // Safe to share: features are computed by one thread at a time.
     nonisolated(unsafe) let step = TrainingStep(
       trial: trial, network: network, images: sources, input: ModelInput(sources.training))
-    let (training, channels, versions) = (sources.training, network.imageChannels, trial.storedCounterexampleCount)
+    let training = sources.training
+    let channels = network.imageChannels
+    let versions = trial.storedCounterexampleCount
     let source = FeatureSource(
       name: "counterexamples \(sources.digest) \(trial.imageSeed) \(trial.arm.mitigation.map { "\($0)" } ?? "")",
       imageCount: versions * training.count
@@ -214,7 +221,9 @@ struct TrainingStep {
   ) -> [Float]? {
     var random = RandomGenerator(seed: RandomGenerator.derive(trial.seed, "counterexample", "\(epoch)", "\(image)"))
     guard random.uniform() < weight else { return nil }
-    let (format, channels, hasMasks) = (trainingImages.format, network.imageChannels, mitigationMasks.hasMasks)
+    let format = trainingImages.format
+    let channels = network.imageChannels
+    let hasMasks = mitigationMasks.hasMasks
     guard !hasMasks || masks.hasMask?[position] ?? true else { return nil }
     var counterexample = pixels()
     var region = masks.irrelevantPixels(at: position)

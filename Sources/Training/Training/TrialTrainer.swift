@@ -38,8 +38,12 @@ public struct TrialTrainer {
       trial.experiment.images.training = images.training.count
       trial.experiment.images.validation = images.validation.count
     }
-    (self.trial, self.images, self.weights, self.directory) = (trial, images, weights, directory)
-    (artifactDirectory, network) = (directory, trial.network)
+    self.trial = trial
+    self.images = images
+    self.weights = weights
+    self.directory = directory
+    artifactDirectory = directory
+    network = trial.network
   }
 
   /// Throws `Cancelled`, `FileError`, and the errors of `didSaveCheckpoint` and of the device.
@@ -53,8 +57,10 @@ public struct TrialTrainer {
     } catch let divergence as Divergence {
       result = TrialResult(divergence: divergence.reason, test: nil, testByClass: [:])
     }
-    (result.epochs, result.imageDigest) = (state.epochs, images.digest)
-    (result.trainingSeconds, result.evaluationSeconds) = (state.trainingSeconds, state.evaluationSeconds)
+    result.epochs = state.epochs
+    result.imageDigest = images.digest
+    result.trainingSeconds = state.trainingSeconds
+    result.evaluationSeconds = state.evaluationSeconds
     result.featureSeconds = trial.hasConstantFeatures ? state.featureSeconds : nil
     return result
   }
@@ -95,17 +101,21 @@ public struct TrialTrainer {
     if !trial.hasConstantFeatures || trial.arm.trainableLayers != .head {
       // Features of the trained layers are needed only for these images, and not by other trials.
       sets = ImageSets(training: sets.training, validation: sets.training, test: sets.training)
-      (trial.experiment.weights, trial.arm.initialWeights) = (nil, nil)
+      trial.experiment.weights = nil
+      trial.arm.initialWeights = nil
     }
-    (trial.experiment.weights, trial.experiment.augmentation) = (trial.weights, nil)
-    (trial.experiment.images.training, trial.learningRate) = (sets.training.count, 2e-2)
+    trial.experiment.weights = trial.weights
+    trial.experiment.augmentation = nil
+    trial.experiment.images.training = sets.training.count
+    trial.learningRate = 2e-2
     trial.arm = Arm(
       name: trial.arm.name, trainableLayers: .head, optimizer: .adamw,
       learningRateSchedule: LearningRateSchedule(warmupRatio: 0.1, decay: .linear), epochs: 200,
       batchSize: sets.training.count)
     // On ten images per class, this is as accurate as logistic regression. With less decay, the random initial weights
     // would still have an effect.
-    (trial.arm.weightDecay, trial.arm.classWeights) = (1, .balanced)
+    trial.arm.weightDecay = 1
+    trial.arm.classWeights = .balanced
     try replaceHead(&state, training: trial, on: sets)
   }
 
@@ -113,7 +123,8 @@ public struct TrialTrainer {
     var trainer = TrialTrainer(
       trial: trial, images: TrialImages(sets, separatingCounterexamples: false), pretrained: weights,
       directory: directory)
-    (trainer.featureCache, trainer.isCancelled) = (featureCache, isCancelled)
+    trainer.featureCache = featureCache
+    trainer.isCancelled = isCancelled
     // An interrupted trial trains this head from the beginning, which takes seconds.
     trainer.savesCheckpoints = false
     var refit = TrainingState(of: trial, pretrained: weights)
@@ -121,7 +132,9 @@ public struct TrialTrainer {
     refit.parameters = (state.bestParameters ?? state.evaluatedParameters)
       .replacing(Dictionary(uniqueKeysWithValues: head))
     try trainer.train(&refit)
-    (state.parameters, state.average, state.bestParameters) = (refit.evaluatedParameters, nil, nil)
+    state.parameters = refit.evaluatedParameters
+    state.average = nil
+    state.bestParameters = nil
     state.trainingSeconds += refit.trainingSeconds
   }
 
@@ -214,7 +227,8 @@ public struct TrialTrainer {
   private func trainBatches(
     _ epoch: inout RunningEpoch, _ state: inout TrainingState, _ step: TrainingStep
   ) throws {
-    let (firstIndex, completedEpochs) = (epoch.progress.completedBatches, state.epochs.count)
+    let firstIndex = epoch.progress.completedBatches
+    let completedEpochs = state.epochs.count
     if firstIndex == 0, let batch = epoch.batches.first {
       epoch.progress.gradientNorms = try step.gradientNorms(state, batch: batch, epoch: completedEpochs)
     }
@@ -269,7 +283,8 @@ public struct TrialTrainer {
   private func validate(
     _ state: TrainingState, _ input: ModelInput, after progress: EpochProgress
   ) throws -> EpochResult {
-    let (parameters, number) = (state.evaluatedParameters, state.epochs.count + 1)
+    let parameters = state.evaluatedParameters
+    let number = state.epochs.count + 1
     let result = try evaluator.validate(parameters, input)
     var robustAccuracy: Double?
     // Models are compared after the last epoch, and epochs if one of them is selected.

@@ -47,7 +47,8 @@ final class CueEditor: Sendable {
 
   init(_ cues: CueFile, _ images: ImageSets, _ directory: CueDirectory) {
     self.cues = Mutex(cues)
-    (self.images, self.directory) = (images, directory)
+    self.images = images
+    self.directory = directory
   }
 
   /// Serves the page until the user has finished, and returns the cues with all decisions.

@@ -41,8 +41,11 @@ final class MaskEditor: Sendable {
   private let state: Mutex<State>
 
   init(_ sets: ImageSets, _ features: PatchFeatures, marksObjects: Bool, directory: URL, command: String) {
-    (self.sets, self.features, self.marksObjects) = (sets, features, marksObjects)
-    (self.directory, self.command) = (directory, command)
+    self.sets = sets
+    self.features = features
+    self.marksObjects = marksObjects
+    self.directory = directory
+    self.command = command
     // Clicks on objects say nothing about what is irrelevant.
     clicksFile = directory.appending(path: marksObjects ? "clicks.json" : "irrelevant-clicks.json")
     let stored = (try? Data(contentsOf: clicksFile)).flatMap {

@@ -200,7 +200,9 @@ private struct ExaminedModels {
     let results = try StudyDirectory(directory)
     let trial = records[0].trial
     ensemble = ModelEnsemble(trial, models: try records.map { try results.model(of: $0).parameters })
-    (sets, seed, trialIDs) = (try ImageSets(ImageSets.Source(of: trial)), trial.imageSeed, records.map(\.trial.id))
+    sets = try ImageSets(ImageSets.Source(of: trial))
+    seed = trial.imageSeed
+    trialIDs = records.map(\.trial.id)
     files = try trial.experiment.source.imageFiles()
   }
 }

@@ -18,7 +18,8 @@ import Testing
 
   /// - Parameter hasMask: without masks, no pixel is irrelevant.
   private func loss(_ example: Case, _ parameters: Parameters, hasMask: [Bool]? = nil) -> Tensor {
-    let (network, labels) = (example.network.network, example.network.labels)
+    let network = example.network.network
+    let labels = example.network.labels
     let model = TrainingBatch.Model(network, parameters, trainedParameterNames: parameters.names)
     let outputs = network(example.network.batch, parameters, needsInputGradients: true)
     let batch = TrainingBatch(outputs, classes: labels, hasMask: hasMask, model: model) { _, _ in

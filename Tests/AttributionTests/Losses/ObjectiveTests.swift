@@ -43,8 +43,10 @@ import Testing
 
     /// The objective as a function of all weights, in the order of their names.
     func function() throws -> ([Tensor]) -> Tensor {
-      let (network, objective) = (network.network, try objective())
-      let (names, images) = (self.network.weights.names, self.network.batch)
+      let network = network.network
+      let objective = try objective()
+      let names = self.network.weights.names
+      let images = self.network.batch
       return { tensors in
         let outputs = network(
           images, Parameters(Array(zip(names, tensors))), layers: objective.layers,
@@ -113,7 +115,8 @@ import Testing
     for example in try cases() where example.layers.count == 1 {
       let network = example.network.network
       let names = example.network.weights.names
-      let (method, loss) = (try attributionMethod(example.method), try heatmapLoss(example.loss))
+      let method = try attributionMethod(example.method)
+      let loss = try heatmapLoss(example.loss)
       let classification = try classificationLoss(example.classification)
       let found = check.failures(at: example.weights) { tensors in
         let outputs = network(
@@ -136,7 +139,8 @@ import Testing
   /// The gradient flows through the input gradient; if that was a constant, all gradients would be zero.
   @Test func `right for the right reasons has a gradient for every kernel`() throws {
     let example = try #require(try cases().first { $0.loss == "right_reasons" })
-    let (network, weights) = (example.network.network, example.network.weights)
+    let network = example.network.network
+    let weights = example.network.weights
     let tracked = weights.requiringGradients(for: weights.names)
     let outputs = network(example.network.batch, tracked, needsInputGradients: true)
     let batch = TrainingBatch(outputs, classes: example.network.labels, outside: example.outside(rows:columns:))
@@ -148,7 +152,9 @@ import Testing
 
   @Test func `gradient norms agree with PyTorch`() throws {
     for example in try cases() {
-      let (network, weights, objective) = (example.network.network, example.network.weights, try example.objective())
+      let network = example.network.network
+      let weights = example.network.weights
+      let objective = try example.objective()
       let tracked = weights.requiringGradients(for: weights.names)
       let outputs = network(
         example.network.batch, tracked, layers: objective.layers, needsInputGradients: objective.needsInputGradients)

@@ -16,8 +16,10 @@ import Testing
       heatmap: Objective.WeightedLoss(ActivationMapLoss(loss: loss, method: HiResCAM()), weight: 1))
     // The mask is the two cells in the middle of 3 x 4.
     let outside = Tensor([2, 3, 4], (0..<24).map { [5, 6].contains($0 % 12) ? 0 : 1 })
-    var (parameters, optimizer) = (start, Adam())
-    var (costs, largest): ([Float], [Float]) = ([], [])
+    var parameters = start
+    var optimizer = Adam()
+    var costs: [Float] = []
+    var largest: [Float] = []
     for _ in 0..<steps {
       let tracked = parameters.requiringGradients(for: parameters.names)
       let outputs = network.network(network.batch, tracked)

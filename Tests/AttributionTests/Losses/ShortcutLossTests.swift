@@ -28,7 +28,9 @@ import Testing
 
     /// The loss as a function of all weights, in the order of their names.
     func function() throws -> ([Tensor]) -> Tensor {
-      let (loss, names, classification) = (try explanationLoss(), network.weights.names, CrossEntropy())
+      let loss = try explanationLoss()
+      let names = network.weights.names
+      let classification = CrossEntropy()
       return { tensors in
         let parameters = Parameters(Array(zip(names, tensors)))
         let outputs = network.network(network.batch, parameters, needsInputGradients: true)
@@ -88,7 +90,8 @@ import Testing
 
   @Test func `wrong-reasons metric agrees with the published code`() throws {
     for example in try Golden<ActivationCase>.load("wrong_reasons", from: .module) {
-      let (rows, columns) = (example.maps.shape[1], example.maps.shape[2])
+      let rows = example.maps.shape[1]
+      let columns = example.maps.shape[2]
       let upsampling = BilinearUpsampling(rows: rows, columns: columns, height: rows, width: columns)
       for (image, fraction) in example.fractions.enumerated() {
         let pixels = image * rows * columns..<(image + 1) * rows * columns

@@ -31,11 +31,13 @@ import Testing
       switch method {
       case "integrated_gradients":
         var method = IntegratedGradients()
-        (method.baseline, method.steps) = (baseline, try #require(settings.steps))
+        method.baseline = baseline
+        method.steps = try #require(settings.steps)
         return method
       case "occlusion":
         var method = Occlusion()
-        (method.window, method.baseline) = (try #require(settings.window), baseline)
+        method.window = try #require(settings.window)
+        method.baseline = baseline
         method.stride = settings.stride ?? method.window
         return method
       case "gradcam++": return GradCAMPlusPlus()
@@ -62,7 +64,8 @@ import Testing
   @Test func `map of a sample does not depend on its batch`() throws {
     for example in try cases() {
       let batch = example.network.batch
-      let (pixels, cells) = (batch.shape.count / 2, example.maps.values.count / 2)
+      let pixels = batch.shape.count / 2
+      let cells = example.maps.values.count / 2
       for sample in 0..<2 {
         let image = Tensor(
           Shape([1] + batch.shape.sizes.dropFirst()), Array(batch.array[sample * pixels..<(sample + 1) * pixels]))
@@ -75,7 +78,8 @@ import Testing
 
   @Test func `integrated gradients add up to the difference of the logits`() throws {
     let example = try #require(try cases().first { $0.method == "integrated_gradients" })
-    let (explainer, images) = (example.explainer, example.network.batch)
+    let explainer = example.explainer
+    let images = example.network.batch
     var method = IntegratedGradients()
     method.steps = 400
     let map = method.map(of: explainer, images, classes: example.classes)
@@ -88,9 +92,12 @@ import Testing
 
   @Test(arguments: [18, 100]) func `occlusion with a window larger than the image`(window: Int) throws {
     let example = try #require(try cases().first)
-    let (explainer, images) = (example.explainer, example.network.batch)
+    let explainer = example.explainer
+    let images = example.network.batch
     var method = Occlusion()
-    (method.window, method.stride, method.baseline) = (window, window, 0.5)
+    method.window = window
+    method.stride = window
+    method.baseline = 0.5
     let map = method.map(of: explainer, images, classes: example.classes)
     let hidden = Tensor(repeating: 0.5, images.shape)
     let scores = [images, hidden].map { explainer.classLogits($0, classes: [2, 1]) }

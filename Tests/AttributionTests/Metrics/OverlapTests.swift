@@ -86,7 +86,8 @@ import Testing
     let map = try #require(UpsampledMap(values, upsampling: upsampling))
     // The pixels whose centers are in the cell.
     let region = (0..<105 * 135).map { pixel in
-      let (row, column) = ((Double(pixel / 135) + 0.5) * 6 / 105, (Double(pixel % 135) + 0.5) * 8 / 135)
+      let row = (Double(pixel / 135) + 0.5) * 6 / 105
+      let column = (Double(pixel % 135) + 0.5) * 8 / 135
       return Int(row) == cell / 8 && Int(column) == cell % 8
     }
     #expect(Quantity.pointing.value?(MaskedHeatmap(map, ImageMasks(inside: region))) == 1)

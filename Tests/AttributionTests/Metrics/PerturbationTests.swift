@@ -44,7 +44,8 @@ import Testing
       func curve(_ first: Tensor, _ last: Tensor) -> [Double] {
         PerturbationCurve(from: first, to: last, map: map, steps: steps, batchSize: batch, score: score).probabilities
       }
-      let (deletion, insertion) = (curve(image, blank), curve(blank, image))
+      let deletion = curve(image, blank)
+      let insertion = curve(blank, image)
       #expect(deletion.count == steps + 1 && insertion.count == steps + 1)
       #expect(deletion[0] == whole && insertion[steps] == whole)
       #expect(deletion[steps] == 0.25 && insertion[0] == 0.25)

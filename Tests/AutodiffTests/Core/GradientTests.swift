@@ -60,8 +60,10 @@ import Testing
 
   /// A backward pass that is not differentiated reuses the memory of cotangents, but only if they are not referenced elsewhere.
   @Test func `backward pass does not overwrite referenced tensors`() {
-    let (shape, channels) = ([2, 4, 4, 8], [8])
-    let (image, other) = (TensorRecipe(shape, seed: 1).tensor, TensorRecipe(shape, seed: 2).tensor)
+    let shape = [2, 4, 4, 8]
+    let channels = [8]
+    let image = TensorRecipe(shape, seed: 1).tensor
+    let other = TensorRecipe(shape, seed: 2).tensor
     let scale = TensorRecipe(channels, seed: 3).tensor.asVariable
     let x = image.asVariable
     let middle = x * x
@@ -84,9 +86,8 @@ import Testing
     let window = Window(3, stride: 2, padding: 1)
     func pooled(_ isFirst: Bool) -> [[Float]] {
       let x = TensorRecipe([2, 9, 7, 19], seed: 1).tensor.asVariable
-      let (scale, offset) = (
-        TensorRecipe([19], seed: 2).tensor.asVariable, TensorRecipe([19], seed: 3).tensor.asVariable
-      )
+      let scale = TensorRecipe([19], seed: 2).tensor.asVariable
+      let offset = TensorRecipe([19], seed: 3).tensor.asVariable
       let result =
         isFirst
         ? x.channelAffineReluMaxPool(scale: scale, offset: offset, window: window)
@@ -124,9 +125,11 @@ import Testing
   }
 
   @Test func `gradients are reproducible bit by bit`() {
-    let (x, w) = (TensorRecipe([2, 9, 7, 16], seed: 1).tensor, TensorRecipe([3, 3, 16, 16], seed: 2).tensor)
+    let x = TensorRecipe([2, 9, 7, 16], seed: 1).tensor
+    let w = TensorRecipe([3, 3, 16, 16], seed: 2).tensor
     func slopes() -> [[Float]] {
-      let (x, w) = (Tensor(x.shape, x.array).asVariable, Tensor(w.shape, w.array).asVariable)
+      let x = Tensor(x.shape, x.array).asVariable
+      let w = Tensor(w.shape, w.array).asVariable
       return gradient(of: relu(convolution(x, w)).sum(), wrt: [x, w]).map(\.array)
     }
     #expect(slopes() == slopes())

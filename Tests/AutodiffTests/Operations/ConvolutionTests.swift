@@ -54,7 +54,8 @@ import Testing
     let (x, w, y) = operands(channels: channels)
     let found = DerivativeCheck(maxOrder: 2, step: 1 / 64).failures(at: [x.detached, w.detached, y.detached]) {
       inputs in
-      let (x, w) = (inputs[0].requiringGradient, inputs[1].requiringGradient)
+      let x = inputs[0].requiringGradient
+      let w = inputs[1].requiringGradient
       let slopes = gradient(of: convolution(x, w), wrt: [x, w], cotangent: inputs[2])
       return ((slopes[0] * slopes[0]).mean() + (slopes[1] * slopes[1]).mean()) * 0.01
     }

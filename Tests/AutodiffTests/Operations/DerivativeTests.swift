@@ -171,7 +171,8 @@ import Testing
   }
 
   @Test func `maximum broadcasts its operands`() {
-    let (a, b) = (Tensor([2, 2], [1, 5, 3, -1]).asVariable, Tensor([2], [2, 4]).asVariable)
+    let a = Tensor([2, 2], [1, 5, 3, -1]).asVariable
+    let b = Tensor([2], [2, 4]).asVariable
     let larger = maximum(a, b)
     #expect(larger.array == [2, 5, 3, 4])
     #expect(gradient(of: larger, wrt: [a, b]).map(\.array) == [[0, 1, 1, 0], [1, 1]])

@@ -12,7 +12,9 @@ import Testing
         TensorRecipe([2, 4], seed: 3).tensor,
       ]
     ) { inputs in
-      let (a, b, c) = (inputs[0].requiringGradient, inputs[1].requiringGradient, inputs[2])
+      let a = inputs[0].requiringGradient
+      let b = inputs[1].requiringGradient
+      let c = inputs[2]
       let product = matrixProduct(a, b)
       let slopes = gradient(of: product, wrt: [a, b], cotangent: c * product)
       return (slopes[0] * slopes[0]).sum() + (slopes[1] * a.sum()).sum()
@@ -22,9 +24,11 @@ import Testing
 
   /// With more rows than the CPU multiplies at once.
   @Test func `a bias is added to each row`() {
-    let (x, weights) = (TensorRecipe([600, 3], seed: 4).tensor.asVariable, TensorRecipe([3, 5], seed: 5).tensor)
+    let x = TensorRecipe([600, 3], seed: 4).tensor.asVariable
+    let weights = TensorRecipe([3, 5], seed: 5).tensor
     let bias = TensorRecipe([5], seed: 6).tensor.asVariable
-    let (fused, separate) = (matrixProduct(x, weights, bias: bias), matrixProduct(x, weights).addingBias(bias))
+    let fused = matrixProduct(x, weights, bias: bias)
+    let separate = matrixProduct(x, weights).addingBias(bias)
     #expect(fused.buffer.array == separate.buffer.array)
     let gradients = [fused, separate].map { sum in
       gradient(of: (sum * sum).sum(), wrt: [x, bias]).map(\.buffer.array)

@@ -66,9 +66,11 @@ func runWorker() throws -> Int32 {
   let directory = values["--directory"] ?? environment["FIXTURE_WORKER_DIRECTORY"]
   var options = WorkerOptions(endpoint: values["--connect"] ?? "", build: build)
   options.keyFile = values["--key"].map { URL(filePath: $0) }
-  (options.name, options.identity) = (values["--name"], values["--identity"])
+  options.name = values["--name"]
+  options.identity = values["--identity"]
   options.directory = directory.map { URL(filePath: $0) }
-  (options.isSupervised, options.timing) = (arguments.contains("--supervised"), timing())
+  options.isSupervised = arguments.contains("--supervised")
+  options.timing = timing()
   let worker = try Worker(
     options: options, runner: FixtureRunner(),
     log: Logger(label: "worker") { StreamLogHandler.standardError(label: $0) })

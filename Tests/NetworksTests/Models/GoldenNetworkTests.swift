@@ -70,7 +70,8 @@ import Testing
   @Test func `input gradients are available on request`() throws {
     let example = try #require(try Golden<Case>.load("networks", from: .module).first)
     let network = example.network.network
-    let (images, weights) = (example.network.batch, example.network.weights)
+    let images = example.network.batch
+    let weights = example.network.weights
     #expect(network(images, weights).images == nil)
     let outputs = network(images, weights, needsInputGradients: true)
     let tracked = try #require(outputs.images)

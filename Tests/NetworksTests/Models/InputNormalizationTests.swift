@@ -16,7 +16,8 @@ import Testing
 
   /// As torchvision's `Normalize` of images from 0 to 1.
   private var normalizedImages: Tensor {
-    let (mean, deviation) = ([Float]([0.485, 0.456, 0.406]), [Float]([0.229, 0.224, 0.225]))
+    let mean = [Float]([0.485, 0.456, 0.406])
+    let deviation = [Float]([0.229, 0.224, 0.225])
     return Tensor(
       images.shape, images.array.enumerated().map { (($1 + 1) / 2 - mean[$0 % 3]) / deviation[$0 % 3] })
   }

@@ -61,7 +61,8 @@ import Testing
     Safetensors(
       tensors: zip(network.availableAttributionLayers, moduleIndices).flatMap { layer, index in
         let kernel = trained["\(layer)/kernel"]
-        let (inputs, filters) = (kernel.shape[2], kernel.shape[3])
+        let inputs = kernel.shape[2]
+        let filters = kernel.shape[3]
         var values: [Float] = []
         for filter in 0..<filters {
           for input in 0..<inputs {

@@ -232,7 +232,8 @@ struct SimulatedNetwork {
     faultsEnd = .seconds(faults.faultsEnd)
     interruptedToCoordinator = Array(repeating: .zero, count: slots)
     interruptedToWorker = interruptedToCoordinator
-    (busyToCoordinator, busyToWorker) = (interruptedToCoordinator, interruptedToCoordinator)
+    busyToCoordinator = interruptedToCoordinator
+    busyToWorker = interruptedToCoordinator
   }
 
   /// The delay of each copy that arrives; empty if the message is lost.
@@ -255,7 +256,8 @@ struct SimulatedNetwork {
   /// - Returns: the time until it is transferred.
   private mutating func transfer(_ size: Int, _ slot: Int, _ toCoordinator: Bool, _ now: Duration) -> Duration {
     guard let bandwidth = faults.bandwidth else { return .zero }
-    let (line, duration) = (faults.isLineShared ? 0 : slot, Duration.seconds(Double(size) / bandwidth))
+    let line = faults.isLineShared ? 0 : slot
+    let duration = Duration.seconds(Double(size) / bandwidth)
     if toCoordinator {
       busyToCoordinator[line] = max(busyToCoordinator[line], now) + duration
       return busyToCoordinator[line] - now

@@ -108,7 +108,8 @@ extension SimulatedCluster {
   private mutating func perform(_ task: FileTask) throws {
     switch task {
     case .beginUpload(let upload, let identity):
-      let (trial, digest) = (upload.offer.attempt.trialNumber, upload.offer.file.digest)
+      let trial = upload.offer.attempt.trialNumber
+      let digest = upload.offer.file.digest
       let bytes = store.takePartialFile(digest, of: trial)
       uploads[identity] = SimulatedUpload(trial: trial, digest: digest, bytes: bytes)
       schedule.add(
@@ -145,10 +146,12 @@ extension SimulatedCluster {
       return
     }
     let bytes = uploads.removeValue(forKey: identity)?.bytes ?? Data()
-    let (trial, file) = (upload.offer.attempt.trialNumber, upload.offer.file)
+    let trial = upload.offer.attempt.trialNumber
+    let file = upload.offer.file
     let isIntact = TrialFile.digest(bytes) == file.digest
     if isIntact, var report = upload.result {
-      (report.payload, report.payloadFile) = (bytes, nil)
+      report.payload = bytes
+      report.payloadFile = nil
       return try step(.message(.result(report), from: identity))
     }
     if isIntact {

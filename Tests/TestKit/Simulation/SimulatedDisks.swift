@@ -115,7 +115,8 @@ struct SimulatedState: Equatable {
     // The rest is padding.
     let words = String(decoding: bytes.prefix(64), as: UTF8.self).split(separator: " ")
     guard words.count > 2, let step = Int(words[0]), let value = UInt64(words[1]) else { return nil }
-    (self.step, self.value) = (step, value)
+    self.step = step
+    self.value = value
   }
 }
 

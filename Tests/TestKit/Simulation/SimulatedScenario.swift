@@ -32,7 +32,8 @@ public struct SimulatedScenario: Sendable, CustomStringConvertible {
   ) {
     self.seed = seed
     self.trials = trials
-    (self.workers, self.hosts) = (workers, hosts)
+    self.workers = workers
+    self.hosts = hosts
     self.faults = faults
     self.verifiedTrials = verifiedTrials
     timing = Self.timing

@@ -79,7 +79,8 @@ extension SimulatedCluster {
     record(.hostDisappeared(host))
     for slot in workers.indices where slot % hosts == host {
       if workers[slot].machine != nil { record(.workerKilled(workers[slot].process)) }
-      (workers[slot].machine, workers[slot].isGone) = (nil, true)
+      workers[slot].machine = nil
+      workers[slot].isGone = true
     }
   }
 
@@ -90,7 +91,8 @@ extension SimulatedCluster {
     let identity = PeerIdentity(process.description)
     processes[identity] = process
     workers[slot].identity = identity
-    (workers[slot].training, workers[slot].uploadedFile) = (nil, nil)
+    workers[slot].training = nil
+    workers[slot].uploadedFile = nil
     workers[slot].pausedUntil = .zero
     let profile = Hello(
       build: "b", threads: 1, name: "\(Self.workerPrefix)\(slot)", host: "h\(slot % hosts)",
@@ -309,7 +311,8 @@ extension SimulatedCluster {
     record(.resultStored(attempt, digest: report.digest, process))
     if killRandomly(slot) { return }
     if attempt.trialNumber % 2 == 1 || report.payload.count > MessageLimits.inlinePayloadSize {
-      (report.payloadFile, report.payload) = (TrialFile("result", report.payload), Data())
+      report.payloadFile = TrialFile("result", report.payload)
+      report.payload = Data()
     }
     let offer = FileOffer(attempt: attempt, file: artifact, kind: .artifact, isInSharedDirectory: false)
     let time = workers[slot].clock(now)

@@ -13,7 +13,10 @@ struct EveryTrialEndsOnce: HistoryInvariant {
   private var hasEnded = false
   private let timing: Timing
 
-  init(_ trials: [SimulatedTrial], _ timing: Timing) { (self.trials, self.timing) = (trials, timing) }
+  init(_ trials: [SimulatedTrial], _ timing: Timing) {
+    self.trials = trials
+    self.timing = timing
+  }
 
   mutating func observe(_ event: HistoryEvent, at time: Duration) {
     switch event {
@@ -271,7 +274,10 @@ struct FailuresHaveCauses: HistoryInvariant {
   private var successfulHosts: Set<Int> = []
   private var losses = WorkerLosses()
 
-  init(_ timing: Timing, hosts: Int) { (self.timing, self.hosts) = (timing, hosts) }
+  init(_ timing: Timing, hosts: Int) {
+    self.timing = timing
+    self.hosts = hosts
+  }
 
   mutating func observe(_ event: HistoryEvent, at time: Duration) {
     switch event {

@@ -18,7 +18,8 @@ public struct ActivationDifferenceLoss: ExplanationLoss, NamedLoss {
   public var needsInputGradients: Bool { true }
 
   public func callAsFunction(_ batch: TrainingBatch, _ criterion: any ClassificationLoss, _ loss: Tensor) -> Tensor {
-    let (model, region) = (batch.model, batch.irrelevantPixels)
+    let model = batch.model
+    let region = batch.irrelevantPixels
     // A black pixel has the value -1.
     let copies = batch.images.detached * (1 - region) - region
     let outputs = model.network(copies, model.parameters, training: model.mode)

@@ -13,7 +13,10 @@ public struct ContextualDecomposition {
   private let parameters: Parameters
 
   /// - Parameter network: must not have an unsupported layer (`unsupportedLayer`).
-  public init(_ network: Network, _ parameters: Parameters) { (self.network, self.parameters) = (network, parameters) }
+  public init(_ network: Network, _ parameters: Parameters) {
+    self.network = network
+    self.parameters = parameters
+  }
 
   /// Returns the name and operation of the first layer that has no decomposition rule, or `nil` if the network can be decomposed.
   public static func unsupportedLayer(of network: Network) -> String? {

@@ -79,7 +79,8 @@ public struct L1Loss: HeatmapLoss {
 
   public func perSample(map: Tensor, outside: Tensor) -> Tensor {
     let (map, outside) = flattened(map, outside)
-    let (inside, maximum) = (1 - outside, map.maximumOfRows())
+    let inside = 1 - outside
+    let maximum = map.maximumOfRows()
     // (h - M) max(R); its magnitude is the numerator of the loss, and max(R) the denominator.
     let difference = relu(map) - inside * maximum.reshaped([map.shape[0], 1])
     // The larger of `inside` and `outside`: the largest possible |h - M| of a cell.
@@ -102,7 +103,9 @@ public struct DiceLoss: HeatmapLoss {
 
   public func perSample(map: Tensor, outside: Tensor) -> Tensor {
     let (map, outside) = flattened(map, outside)
-    let (positive, inside, maximum) = (relu(map), 1 - outside, map.maximumOfRows())
+    let positive = relu(map)
+    let inside = 1 - outside
+    let maximum = map.maximumOfRows()
     // The numerator and the denominator of (sum(h (1 - M)) + sum((1 - h) M)) / (sum(h) + sum(M)), times max(R).
     let numerator = (positive * outside + (maximum.reshaped([map.shape[0], 1]) - positive) * inside).sum(axes: [1])
     return SafeRatio.of(

@@ -9,7 +9,10 @@ public struct Objective: Sendable {
     public let loss: any ExplanationLoss
     /// The factor of the loss, relative to the classification loss. With 0, the loss is not computed.
     public let weight: Double
-    public init(_ loss: any ExplanationLoss, weight: Double) { (self.loss, self.weight) = (loss, weight) }
+    public init(_ loss: any ExplanationLoss, weight: Double) {
+      self.loss = loss
+      self.weight = weight
+    }
   }
 
   public let classification: any ClassificationLoss
@@ -49,9 +52,10 @@ public struct TrainingBatch {
     public init(
       _ network: Network, _ parameters: Parameters, trainedParameterNames: [String], mode: TrainingMode? = nil
     ) {
-      (self.network, self.parameters, self.trainedParameterNames, self.mode) = (
-        network, parameters, trainedParameterNames, mode
-      )
+      self.network = network
+      self.parameters = parameters
+      self.trainedParameterNames = trainedParameterNames
+      self.mode = mode
     }
   }
 
@@ -68,7 +72,10 @@ public struct TrainingBatch {
     _ outputs: Network.Outputs, classes: [Int], hasMask: [Bool]? = nil, model: Model? = nil,
     outside: @escaping FractionOutsideMask
   ) {
-    (self.outputs, self.classes, self.hasMask, self.fractionOutsideMask) = (outputs, classes, hasMask, outside)
+    self.outputs = outputs
+    self.classes = classes
+    self.hasMask = hasMask
+    self.fractionOutsideMask = outside
     optionalModel = model
   }
 
@@ -124,12 +131,16 @@ public struct ActivationMapLoss: ExplanationLoss {
   public init(
     loss: any HeatmapLoss, method: any ClassActivationMap, explainsPredictedClass: Bool = false, layers: [String] = []
   ) {
-    (self.loss, self.method, self.explainsPredictedClass, self.layers) = (loss, method, explainsPredictedClass, layers)
+    self.loss = loss
+    self.method = method
+    self.explainsPredictedClass = explainsPredictedClass
+    self.layers = layers
   }
 
   /// The gradient is of second order, since the maps are computed from gradients.
   public func callAsFunction(_ batch: TrainingBatch, _: any ClassificationLoss, _: Tensor) -> Tensor {
-    let (outputs, hasMask) = (batch.outputs, batch.hasMask)
+    let outputs = batch.outputs
+    let hasMask = batch.hasMask
     // The logit of the predicted class is the largest one.
     let explained =
       explainsPredictedClass ? outputs.logits.maximumOfRows() : outputs.logits.gathered(columns: batch.classes)
@@ -153,7 +164,8 @@ public struct GradientNorms: Codable, Sendable, Equatable {
   public let heatmap: Double
 
   public init(classification: Double, heatmap: Double) {
-    (self.classification, self.heatmap) = (classification, heatmap)
+    self.classification = classification
+    self.heatmap = heatmap
   }
 
   public var ratio: Double? { classification > 0 ? heatmap / classification : nil }

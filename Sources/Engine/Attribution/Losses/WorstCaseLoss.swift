@@ -23,8 +23,10 @@ public struct WorstCaseLoss: ExplanationLoss, NamedLoss {
   public var needsInputGradients: Bool { true }
 
   public func callAsFunction(_ batch: TrainingBatch, _ criterion: any ClassificationLoss, _ loss: Tensor) -> Tensor {
-    let (model, images) = (batch.model, batch.images.detached)
-    let (region, constantParameters) = (batch.irrelevantPixels, model.parameters.requiringGradients(for: []))
+    let model = batch.model
+    let images = batch.images.detached
+    let region = batch.irrelevantPixels
+    let constantParameters = model.parameters.requiringGradients(for: [])
     var change = Tensor(repeating: 0, images.shape)
     var gradient = gradient(of: loss, wrt: [batch.images], isDifferentiable: false)[0]
     for step in 1...steps {

@@ -13,7 +13,9 @@ public struct Explainer {
   public init(_ network: Network, _ parameters: Parameters, layer: String? = nil) {
     let layer = layer ?? network.attributionLayers[0]
     precondition(network.mapSize(ofLayer: layer) != nil, "\(network.name) has no layer \(layer) with pixels")
-    (self.network, self.layer, self.parameters) = (network, layer, parameters.requiringGradients(for: []))
+    self.network = network
+    self.layer = layer
+    self.parameters = parameters.requiringGradients(for: [])
   }
 
   public func outputs(_ images: Tensor) -> Network.Outputs { network(images, parameters, layers: [layer]) }

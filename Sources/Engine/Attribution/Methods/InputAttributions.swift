@@ -80,7 +80,8 @@ enum GaussLegendre {
   }
 
   private static func legendre(degree: Int, at x: Double) -> (value: Double, derivative: Double) {
-    var (previous, current) = (1.0, x)
+    var previous = 1.0
+    var current = x
     for n in stride(from: 2, through: degree, by: 1) {
       (previous, current) = (current, (Double(2 * n - 1) * x * current - Double(n - 1) * previous) / Double(n))
     }

@@ -21,7 +21,9 @@ public struct Occlusion: AttributionMethod {
   public init() {}
 
   public func map(of explainer: Explainer, _ images: Tensor, classes: [Int]) -> Tensor {
-    let (batchSize, height, width) = (images.shape[0], images.shape[1], images.shape[2])
+    let batchSize = images.shape[0]
+    let height = images.shape[1]
+    let width = images.shape[2]
     let logits = explainer.classLogits(images, classes: classes)
     var decreases = [Float](repeating: 0, count: batchSize * height * width)
     var windowCounts = [Float](repeating: 0, count: height * width)

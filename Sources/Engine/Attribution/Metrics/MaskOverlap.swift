@@ -15,7 +15,8 @@ extension UpsampledMap {
   public func intersectionOverUnion(with region: [Bool], threshold: Float) -> Double {
     precondition(threshold > 0 && threshold <= 1, "a threshold is above 0 and at most 1")
     precondition(pixels.count == region.count, "a region has a value for each pixel")
-    var (intersection, union) = (0, 0)
+    var intersection = 0
+    var union = 0
     for (value, isInside) in zip(pixels, region) {
       let reachesThreshold = value >= threshold
       intersection += reachesThreshold && isInside ? 1 : 0

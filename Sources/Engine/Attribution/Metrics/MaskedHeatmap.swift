@@ -10,7 +10,9 @@ public struct ImageMasks: Sendable {
   let marker: [Bool]?
 
   public init(inside: [Bool]?, fat: [Bool]? = nil, marker: [Bool]? = nil) {
-    (self.inside, self.fat, self.marker) = (inside, fat, marker)
+    self.inside = inside
+    self.fat = fat
+    self.marker = marker
   }
 }
 
@@ -31,7 +33,10 @@ public struct MaskedHeatmap {
   public var prediction: (image: Tensor, score: (Tensor) -> [Double])?
 
   public init(_ map: UpsampledMap?, _ masks: ImageMasks, iouThreshold: Float? = nil, meanValue: Float? = nil) {
-    (self.map, self.masks, self.iouThreshold, self.meanValue) = (map, masks, iouThreshold, meanValue)
+    self.map = map
+    self.masks = masks
+    self.iouThreshold = iouThreshold
+    self.meanValue = meanValue
     func fraction(in region: [Bool]?) -> Double? { region.map { map?.fraction(in: $0) ?? 0 } }
     fractions = (fraction(in: masks.inside), fraction(in: masks.fat), fraction(in: masks.marker))
   }

@@ -17,11 +17,14 @@ public struct PerturbationCurve {
     from first: Tensor, to last: Tensor, map: [Float], steps: Int = 12, batchSize: Int = 20,
     score: (Tensor) -> [Double]
   ) {
-    let (height, width, channels) = (first.shape[0], first.shape[1], first.shape[2])
+    let height = first.shape[0]
+    let width = first.shape[1]
+    let channels = first.shape[2]
     precondition(map.count == height * width, "a map has a value for each pixel")
     let order = map.indices.sorted { (map[$0], $1) > (map[$1], $0) }
     let target = last.array
-    var (current, changedCount) = (first.array, 0)
+    var current = first.array
+    var changedCount = 0
     for start in stride(from: 0, through: steps, by: batchSize) {
       let batch = start...min(start + batchSize - 1, steps)
       var images: [Float] = []

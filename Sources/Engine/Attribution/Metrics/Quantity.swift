@@ -28,9 +28,17 @@ public struct Quantity: Sendable, Hashable {
     range: ClosedRange<Double> = 0...1, isPercentage: Bool = true, higherIsBetter: Bool = true,
     isBoolean: Bool = false, isSlow: Bool = false, value: (@Sendable (MaskedHeatmap) -> Double?)? = nil
   ) {
-    (rawValue, self.title, self.axisTitle, self.definition) = (name, title, axisTitle, definition)
-    (self.reference, self.range, self.isPercentage) = (reference, range, isPercentage)
-    (self.higherIsBetter, self.isBoolean, self.isSlow, self.value) = (higherIsBetter, isBoolean, isSlow, value)
+    rawValue = name
+    self.title = title
+    self.axisTitle = axisTitle
+    self.definition = definition
+    self.reference = reference
+    self.range = range
+    self.isPercentage = isPercentage
+    self.higherIsBetter = higherIsBetter
+    self.isBoolean = isBoolean
+    self.isSlow = isSlow
+    self.value = value
   }
 
   public static func == (first: Self, second: Self) -> Bool { first.rawValue == second.rawValue }

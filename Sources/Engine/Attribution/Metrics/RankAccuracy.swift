@@ -15,7 +15,8 @@ extension Quantity {
     var counts = [Int](repeating: 0, count: levelCount + 1)
     for level in levels { counts[level] += 1 }
     // Pixels without attribution, at level 0, are never among the highest ones.
-    var (threshold, highestCount) = (counts.count, 0)
+    var threshold = counts.count
+    var highestCount = 0
     while threshold > 1, highestCount < maskSize {
       threshold -= 1
       highestCount += counts[threshold]

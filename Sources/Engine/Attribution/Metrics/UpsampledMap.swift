@@ -27,7 +27,8 @@ public struct UpsampledMap: Sendable {
   /// The fraction of the map in a region, a Boolean per pixel.
   public func fraction(in region: [Bool]) -> Double {
     precondition(pixels.count == region.count, "a region has a value for each pixel")
-    var (inside, total) = (0.0, 0.0)
+    var inside = 0.0
+    var total = 0.0
     for (value, isInside) in zip(pixels, region) {
       total += Double(value)
       if isInside { inside += Double(value) }
@@ -54,7 +55,10 @@ public struct BilinearUpsampling: Sendable {
   }
 
   public init(rows: Int, columns: Int, height: Int, width: Int) {
-    (self.rows, self.columns, self.height, self.width) = (rows, columns, height, width)
+    self.rows = rows
+    self.columns = columns
+    self.height = height
+    self.width = width
     vertical = Self.taps(from: rows, to: height)
     horizontal = Self.taps(from: columns, to: width)
   }
@@ -72,7 +76,9 @@ public struct BilinearUpsampling: Sendable {
     var result = [Float](repeating: 0, count: height * width)
     for (y, v) in vertical.enumerated() {
       for (x, h) in horizontal.enumerated() {
-        let (pixel, firstRow, firstColumn) = (y * width + x, 1 - v.weight, 1 - h.weight)
+        let pixel = y * width + x
+        let firstRow = 1 - v.weight
+        let firstColumn = 1 - h.weight
         result[pixel] += firstRow * firstColumn * map[v.first * columns + h.first]
         result[pixel] += firstRow * h.weight * map[v.first * columns + h.second]
         result[pixel] += v.weight * firstColumn * map[v.second * columns + h.first]

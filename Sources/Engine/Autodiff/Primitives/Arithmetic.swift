@@ -42,7 +42,8 @@ private func broadcasting(
   guard let shape = Shape.broadcast(a.shape, b.shape) else {
     preconditionFailure("the shapes \(a.shape) and \(b.shape) do not broadcast")
   }
-  let (a, b) = (a.broadcast(to: shape), b.broadcast(to: shape))
+  let a = a.broadcast(to: shape)
+  let b = b.broadcast(to: shape)
   return recorded(shape, function(a.buffer, b.buffer), from: [a, b], pullback: pullback)
 }
 
@@ -60,7 +61,8 @@ public func matrixProduct(
   _ a: Tensor, _ b: Tensor, transposesLeft: Bool = false, transposesRight: Bool = false, bias: Tensor? = nil
 ) -> Tensor {
   if let bias { requireValuePerChannel(bias.shape, of: b.shape) }
-  let (batch, first) = (Array(a.shape.sizes.dropLast(2)), a.shape.rank - 2)
+  let batch = Array(a.shape.sizes.dropLast(2))
+  let first = a.shape.rank - 2
   precondition(first >= 0 && batch == b.shape.sizes.dropLast(2), "\(a.shape) and \(b.shape) are not pairs of matrices")
   let (rows, inner) = transposesLeft ? (a.shape[first + 1], a.shape[first]) : (a.shape[first], a.shape[first + 1])
   let (innerRight, columns) =
@@ -71,7 +73,8 @@ public func matrixProduct(
     rows: rows, columns: columns, inner: inner, bias: bias?.buffer)
   let inputs = [a, b] + (bias.map { [$0] } ?? [])
   return recorded(Shape(batch + [rows, columns]), products, from: inputs) { cotangent, inputs, _, needsGradient in
-    let (a, b) = (inputs[0], inputs[1])
+    let a = inputs[0]
+    let b = inputs[1]
     // For C = A B with cotangent dC, dA = dC B^T and dB = A^T dC. If A or B is transposed, so is its cotangent.
     var cotangents: [Tensor?] = [nil, nil]
     if needsGradient[0] {

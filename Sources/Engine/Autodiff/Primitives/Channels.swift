@@ -156,14 +156,18 @@ private struct Normalization: DerivativeRule {
   }
 
   private func cotangents(_ cotangent: Tensor, _ inputs: [Tensor], _ needsGradient: [Bool]) -> [Tensor?] {
-    let (x, scale, mean, variance) = (inputs[0], inputs[1], inputs[3], inputs[4])
+    let x = inputs[0]
+    let scale = inputs[1]
+    let mean = inputs[3]
+    let variance = inputs[4]
     let isDifferentiatedAgain = cotangent.requiresGradient || inputs.contains(where: \.requiresGradient)
     if !isDifferentiatedAgain, !needsGradient[..<5].contains(false) {
       // The gradient with respect to x includes what flows through its mean and variance.
       let gradients = device.normalizationGradient(
         cotangent.buffer, x: x.buffer, mean: mean.buffer, variance: variance.buffer, scale: scale.buffer,
         epsilon: epsilon)
-      let (scaleGradient, shiftGradient) = (gradients.scale, gradients.shift)
+      let scaleGradient = gradients.scale
+      let shiftGradient = gradients.shift
       return [
         Tensor(x.shape, gradients.x), Tensor(scale.shape, scaleGradient), Tensor(scale.shape, shiftGradient), nil, nil,
       ]

@@ -119,7 +119,8 @@ public func mish(_ x: Tensor) -> Tensor {
 public func maximum(_ a: Tensor, _ b: Tensor) -> Tensor {
   // Positive where the first one is larger. Gates must not be negative.
   let excess = relu(a.detached - b.detached)
-  let (a, b) = (a.broadcast(to: excess.shape), b.broadcast(to: excess.shape))
+  let a = a.broadcast(to: excess.shape)
+  let b = b.broadcast(to: excess.shape)
   let isLarger = gated(Tensor(repeating: 1, excess.shape), by: excess.buffer)
   // Each element is selected, not computed: b + relu(a - b) would round it.
   return gated(a, by: isLarger.buffer) + gated(b, by: (1 - isLarger).buffer)

@@ -30,7 +30,8 @@ private struct Standardize: DerivativeRule {
   let epsilon: Float
 
   func pullback(_ cotangent: consuming Tensor, inputs: [Tensor], output: Tensor, needsGradient: [Bool]) -> [Tensor?] {
-    let (x, axes) = (inputs[0], [output.shape.rank - 1])
+    let x = inputs[0]
+    let axes = [output.shape.rank - 1]
     guard cotangent.requiresGradient || x.requiresGradient else {
       let values = Rows.standardizeGradient(
         takeBuffer(of: cotangent), output: output.buffer, x: x.buffer, rowLength: x.shape.rowLength, epsilon: epsilon)

@@ -12,10 +12,15 @@ public struct ConvolutionShape: Hashable, Sendable {
     batch: Int, height: Int, width: Int, inputChannels: Int, outputChannels: Int, window: Window = .same3x3,
     groups: Int = 1
   ) {
-    (self.batch, self.height, self.width) = (batch, height, width)
-    (self.inputChannels, self.outputChannels) = (inputChannels, outputChannels)
-    (self.window, self.groups) = (window, groups)
-    (outputHeight, outputWidth) = (window.rows.outputSize(for: height), window.columns.outputSize(for: width))
+    self.batch = batch
+    self.height = height
+    self.width = width
+    self.inputChannels = inputChannels
+    self.outputChannels = outputChannels
+    self.window = window
+    self.groups = groups
+    outputHeight = window.rows.outputSize(for: height)
+    outputWidth = window.columns.outputSize(for: width)
   }
 
   public var inputCount: Int { batch * height * width * inputChannels }

@@ -26,9 +26,11 @@ enum DepthwiseConvolution {
     _ source: Buffer, _ weights: Buffer, _ shape: ConvolutionShape, isTransposed: Bool,
     into target: UnsafeMutablePointer<Float>, finishRow: (_ row: Int) -> Void = { _ in }
   ) {
-    let (input, output) = ((shape.height, shape.width), (shape.outputHeight, shape.outputWidth))
+    let input = (shape.height, shape.width)
+    let output = (shape.outputHeight, shape.outputWidth)
     let ((height, width), (sourceHeight, sourceWidth)) = isTransposed ? (input, output) : (output, input)
-    let (channels, weightRowLength) = (shape.inputChannels, shape.window.columns.size * shape.inputChannels)
+    let channels = shape.inputChannels
+    let weightRowLength = shape.window.columns.size * shape.inputChannels
     let rowTaps = WindowTaps(shape.window.rows, size: shape.height, isTransposed: isTransposed)
     let columnTaps = WindowTaps(shape.window.columns, size: shape.width, isTransposed: isTransposed)
     let tiles = PixelTile.dividing(columnTaps, width: width)
@@ -41,7 +43,8 @@ enum DepthwiseConvolution {
           _: RegisterSums<pixels, vectors, count>.Type, _ tile: PixelTile, _ channel: Int, _ access: LaneAccess
         ) {
           var sums = RegisterSums<pixels, vectors, count>()
-          let (rowTaps, columnTaps) = (rowTaps[y], columnTaps[tile.column])
+          let rowTaps = rowTaps[y]
+          let columnTaps = columnTaps[tile.column]
           for index in 0..<rowTaps.count {
             let rowTap = rowTaps[index]
             let pixels = sourceRow + rowTap.sourceIndex * sourceWidth * channels + channel
@@ -83,7 +86,8 @@ enum DepthwiseConvolution {
 
   /// Sums the images separately, so that the order of summation does not depend on the number of threads.
   static func weightGradient(input: Buffer, cotangent: Buffer, _ shape: ConvolutionShape) -> Buffer {
-    let (channels, columns) = (shape.inputChannels, shape.window.columns)
+    let channels = shape.inputChannels
+    let columns = shape.window.columns
     let sums = Buffer(repeating: 0, count: shape.batch * shape.weightCount)
     let rowTaps = WindowTaps(shape.window.rows, size: shape.height, isTransposed: false)
     // Where each column of the window is over the image, not over padding.
@@ -143,7 +147,8 @@ private struct PixelTile {
   static func dividing(_ taps: WindowTaps, width: Int) -> [PixelTile] {
     /// `nil` if the next column's window has other elements.
     func step(after column: Int) -> Int? {
-      let (taps, next) = (taps[column], taps[column + 1])
+      let next = taps[column + 1]
+      let taps = taps[column]
       guard let first = taps.first, let nextFirst = next.first, next.count == taps.count,
         nextFirst.elementIndex == first.elementIndex
       else { return nil }

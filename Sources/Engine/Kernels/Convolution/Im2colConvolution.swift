@@ -136,9 +136,11 @@ enum Im2colConvolution {
         }
       }
       if let poolingIndices {
-        let (pooling, scattered) = (poolingIndices.shape, Buffer(repeating: 0, count: 2 * rowStride))
+        let pooling = poolingIndices.shape
+        let scattered = Buffer(repeating: 0, count: 2 * rowStride)
         for pair in images.lowerBound * (pooling.height / 2)..<images.upperBound * (pooling.height / 2) {
-          let (offset, first) = (pair * pooling.outputWidth * pooling.channels, pooling.upperRow(ofPair: pair))
+          let offset = pair * pooling.outputWidth * pooling.channels
+          let first = pooling.upperRow(ofPair: pair)
           MaxPooling.scatterRowPair(
             cotangent.pointer + offset, poolingIndices.buffer.pointer + offset, shape: pooling, to: scattered.pointer)
           add(first..<first + 2, scattered.pointer)

@@ -22,7 +22,8 @@ struct Im2colMatrix {
   init(shape: ConvolutionShape, rows: Int, holdsGradient: Bool = false) {
     self.shape = shape
     depth = Self.depth(of: shape)
-    (groupInputs, groupOutputs) = (shape.inputChannels / shape.groups, shape.outputChannels / shape.groups)
+    groupInputs = shape.inputChannels / shape.groups
+    groupOutputs = shape.outputChannels / shape.groups
     let axis = shape.window.columns
     paddedRowLength = (shape.width + axis.paddingBefore + axis.paddingAfter) * groupInputs
     isImplicit =

@@ -31,7 +31,9 @@ struct StridePhase {
   }
 
   private init(first: Int, step: Int, elements: [Int], resultSize: Int, _ taps: WindowTaps) {
-    (self.first, self.step, self.elements) = (first, step, elements)
+    self.first = first
+    self.step = step
+    self.elements = elements
     sourcePixels = stride(from: first, to: resultSize, by: step).map { position in
       elements.map { element in taps[position].first { $0.elementIndex == element }?.sourceIndex ?? -1 }
     }
@@ -73,7 +75,11 @@ struct ImagePatches {
     _ source: Buffer, batch: Int, size: (height: Int, width: Int), channels: Int, rows: StridePhase,
     columns: StridePhase
   ) {
-    (self.source, sourceSize, self.channels, self.rows, self.columns) = (source, size, channels, rows, columns)
+    self.source = source
+    sourceSize = size
+    self.channels = channels
+    self.rows = rows
+    self.columns = columns
     count = batch * rows.count * columns.count
     elementCount = rows.elements.count * columns.elements.count
     zeroPixel = Buffer(repeating: 0, count: channels)
@@ -88,7 +94,10 @@ struct ImagePatches {
       body(index, image, row, column)
       column += 1
       if column == columns.count { (row, column) = (row + 1, 0) }
-      if row == rows.count { (image, row) = (image + 1, 0) }
+      if row == rows.count {
+        image = image + 1
+        row = 0
+      }
     }
   }
 
@@ -104,7 +113,8 @@ struct ImagePatches {
       for (matrixRow, element) in elements.enumerated() {
         let (elementRow, elementColumn) = element.quotientAndRemainder(dividingBy: columns.elements.count)
         visit(positions) { index, image, row, column in
-          let (y, x) = (rows.sourcePixels[row][elementRow], columns.sourcePixels[column][elementColumn])
+          let y = rows.sourcePixels[row][elementRow]
+          let x = columns.sourcePixels[column][elementColumn]
           let isInside = y >= 0 && x >= 0
           offsets[matrixRow * positions.count + index] =
             isInside ? ((image * sourceSize.height + y) * sourceSize.width + x) * channels : zeroOffset

@@ -11,7 +11,8 @@ enum IndirectConvolution {
     _ input: Buffer, _ weights: Buffer, _ bias: Buffer?, _ shape: ConvolutionShape,
     into target: UnsafeMutablePointer<Float>
   ) {
-    let (patches, outputs) = (ImagePatches(ofInput: input, shape), shape.outputChannels)
+    let patches = ImagePatches(ofInput: input, shape)
+    let outputs = shape.outputChannels
     let packedWeights = packed(weights, shape, for: patches, isTransposed: false)
     visitBlocks(of: patches.count) { positions in
       let result = target + positions.lowerBound * outputs
@@ -22,7 +23,8 @@ enum IndirectConvolution {
 
   /// One matrix product for each pair of a row phase and a column phase.
   static func inputGradient(weights: Buffer, cotangent: Buffer, _ shape: ConvolutionShape) -> Buffer {
-    let (gradient, inputs) = (Buffer(uninitialized: shape.inputCount), shape.inputChannels)
+    let gradient = Buffer(uninitialized: shape.inputCount)
+    let inputs = shape.inputChannels
     let columnPhases = StridePhase.ofInputGradient(shape.window.columns, inputSize: shape.width)
     for rowPhase in StridePhase.ofInputGradient(shape.window.rows, inputSize: shape.height) {
       for columnPhase in columnPhases {
@@ -43,7 +45,8 @@ enum IndirectConvolution {
 
   /// Divides the panels of the im2col matrix's columns among threads, so that the order of summation is fixed.
   static func weightGradient(input: Buffer, cotangent: Buffer, _ shape: ConvolutionShape) -> Buffer {
-    let (patches, outputs) = (ImagePatches(ofInput: input, shape), shape.outputChannels)
+    let patches = ImagePatches(ofInput: input, shape)
+    let outputs = shape.outputChannels
     let gradient = Buffer(uninitialized: shape.weightCount)
     Threads.parallelFor(patches.elementCount * patches.channels / panelWidth) { panels in
       let blockSize = min(patches.count, maxBlockSize)
@@ -124,7 +127,8 @@ enum IndirectConvolution {
   private static func packed(
     _ weights: Buffer, _ shape: ConvolutionShape, for patches: ImagePatches, isTransposed: Bool
   ) -> Buffer {
-    let (inputs, outputs) = (shape.inputChannels, shape.outputChannels)
+    let inputs = shape.inputChannels
+    let outputs = shape.outputChannels
     let elements = patches.rows.elements.flatMap { row in
       patches.columns.elements.map { row * shape.window.columns.size + $0 }
     }

@@ -9,8 +9,11 @@ public struct Window: Codable, Hashable, Sendable {
     public var paddingBefore, paddingAfter: Int
 
     public init(_ size: Int, stride: Int = 1, dilation: Int = 1, paddingBefore: Int = 0, paddingAfter: Int = 0) {
-      (self.size, self.stride, self.dilation) = (size, stride, dilation)
-      (self.paddingBefore, self.paddingAfter) = (paddingBefore, paddingAfter)
+      self.size = size
+      self.stride = stride
+      self.dilation = dilation
+      self.paddingBefore = paddingBefore
+      self.paddingAfter = paddingAfter
     }
 
     /// 0 if the window does not fit.
@@ -33,7 +36,10 @@ public struct Window: Codable, Hashable, Sendable {
 
   public var rows, columns: Axis
 
-  public init(rows: Axis, columns: Axis) { (self.rows, self.columns) = (rows, columns) }
+  public init(rows: Axis, columns: Axis) {
+    self.rows = rows
+    self.columns = columns
+  }
 
   public init(_ size: Int, stride: Int = 1, padding: Int = 0, dilation: Int = 1) {
     let axis = Axis(size, stride: stride, dilation: dilation, paddingBefore: padding, paddingAfter: padding)
@@ -61,7 +67,8 @@ struct WindowTaps {
   /// The taps at one position. Both elements and sources are at equal distances.
   struct Taps: RandomAccessCollection {
     private var start = Tap(elementIndex: 0, sourceIndex: 0)
-    private var (elementStep, sourceStep) = (0, 0)
+    private var elementStep = 0
+    private var sourceStep = 0
     private(set) var endIndex = 0
 
     var startIndex: Int { 0 }

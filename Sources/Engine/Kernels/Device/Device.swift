@@ -115,7 +115,9 @@ public struct StoredImages: Sendable, Hashable {
   public let bits: Int
 
   public init(count: Int, valuesPerImage: Int, bits: Int) {
-    (self.count, self.valuesPerImage, self.bits) = (count, valuesPerImage, bits)
+    self.count = count
+    self.valuesPerImage = valuesPerImage
+    self.bits = bits
   }
 
   public var bytesPerImage: Int { valuesPerImage * bits / 8 }
@@ -125,7 +127,11 @@ public struct StoredImages: Sendable, Hashable {
 public struct IndexedAxis: Sendable {
   public let outer, size, inner: Int
 
-  public init(outer: Int = 1, size: Int, inner: Int = 1) { (self.outer, self.size, self.inner) = (outer, size, inner) }
+  public init(outer: Int = 1, size: Int, inner: Int = 1) {
+    self.outer = outer
+    self.size = size
+    self.inner = inner
+  }
   public var count: Int { outer * size * inner }
 }
 

@@ -152,7 +152,8 @@ extension ElementWise {
   ) {
     let channels = bias.count
     for row in rows {
-      let (from, to) = (x + row * channels, result + row * channels)
+      let from = x + row * channels
+      let to = result + row * channels
       visitChannels(channels) { channel, access in
         access.store(formula(access.load(from + channel), access.load(bias.pointer + channel)), to: to + channel)
       }

@@ -111,7 +111,8 @@ public enum PerChannel {
 
   /// For each channel the mean of x - center, followed by the mean of (x - center)^2 for each channel.
   private static func moments(_ x: Buffer, around center: Buffer) -> Buffer {
-    let (rows, channels) = (x.count / center.count, center.count)
+    let rows = x.count / center.count
+    let channels = center.count
     return Buffer(
       sums(rows, channels) { access, index, channel in
         // Once per cache line of 16 floats.

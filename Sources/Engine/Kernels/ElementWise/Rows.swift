@@ -5,7 +5,8 @@ public enum Rows {
     if let device = x.device { return device.softmax(x, rowLength: rowLength) }
     let result = Buffer(uninitialized: x.count)
     forEachRow(x.count, rowLength) { start in
-      let (from, to) = (x.pointer + start, result.pointer + start)
+      let from = x.pointer + start
+      let to = result.pointer + start
       microkernels.map(.exponential(offset: maximum(from, rowLength)), from, times: nil, into: to, count: rowLength)
       let total = sum(rowLength) { $1.load(to + $0) }
       visitChannels(rowLength) { index, access in access.store(access.load(to + index) / total, to: to + index) }
@@ -24,7 +25,9 @@ public enum Rows {
     let result = Buffer.reusing(&cotangent)
     let gradient = cotangent.pointer
     forEachRow(output.count, rowLength) { start in
-      let (from, y, to) = (gradient + start, output.pointer + start, result.pointer + start)
+      let from = gradient + start
+      let y = output.pointer + start
+      let to = result.pointer + start
       let product = sum(rowLength) { $1.load(from + $0) * $1.load(y + $0) }
       visitChannels(rowLength) { index, access in
         access.store((access.load(from + index) - product) * access.load(y + index), to: to + index)
@@ -38,7 +41,8 @@ public enum Rows {
     if let device = x.device { return device.standardize(x, rowLength: rowLength, epsilon: epsilon) }
     let result = Buffer(uninitialized: x.count)
     forEachRow(x.count, rowLength) { start in
-      let (from, to) = (x.pointer + start, result.pointer + start)
+      let from = x.pointer + start
+      let to = result.pointer + start
       let (mean, factor) = standardization(of: from, rowLength, epsilon)
       visitChannels(rowLength) { index, access in
         access.store((access.load(from + index) - mean) * factor, to: to + index)
@@ -60,7 +64,9 @@ public enum Rows {
     let result = Buffer.reusing(&cotangent)
     let gradient = cotangent.pointer
     forEachRow(output.count, rowLength) { start in
-      let (from, y, to) = (gradient + start, output.pointer + start, result.pointer + start)
+      let from = gradient + start
+      let y = output.pointer + start
+      let to = result.pointer + start
       let factor = standardization(of: x.pointer + start, rowLength, epsilon).factor
       let mean = sum(rowLength) { $1.load(from + $0) } / Float(rowLength)
       let product = sum(rowLength) { $1.load(from + $0) * $1.load(y + $0) } / Float(rowLength)
@@ -100,7 +106,8 @@ public enum Rows {
       for vector in 0..<4 { sums[vector] += term(start + 8 * vector, LaneAccess(isFull: true)) }
       start += 32
     }
-    var (lanes, rest) = (sums[0] + sums[1] + (sums[2] + sums[3]), Float(0))
+    var lanes = sums[0] + sums[1] + (sums[2] + sums[3])
+    var rest = Float(0)
     visitChannels(length - start) { index, access in
       let value = term(start + index, access)
       // With a single element, the other lanes are undefined.
@@ -111,7 +118,8 @@ public enum Rows {
 
   /// NaN is ignored.
   @inline(__always) private static func maximum(_ row: UnsafePointer<Float>, _ length: Int) -> Float {
-    var (lanes, rest) = (Lanes(repeating: -.infinity), -Float.infinity)
+    var lanes = Lanes(repeating: -.infinity)
+    var rest = -Float.infinity
     visitChannels(length) { index, access in
       let value = access.load(row + index)
       if access.isFull { lanes.replace(with: value, where: value .> lanes) } else { rest = max(rest, value[0]) }

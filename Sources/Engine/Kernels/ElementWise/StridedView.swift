@@ -9,7 +9,9 @@ public struct StridedView: Hashable, Sendable {
     precondition(
       sizes.count == strides.count && (sizes + strides).allSatisfy { $0 >= 0 } && offset >= 0,
       "a view needs a size and a stride for each axis")
-    (self.offset, self.sizes, self.strides) = (offset, sizes, strides)
+    self.offset = offset
+    self.sizes = sizes
+    self.strides = strides
   }
 
   /// A whole buffer with the given shape.
@@ -20,8 +22,10 @@ public struct StridedView: Hashable, Sendable {
   }
 
   public func sliced(axis: Int, from start: Int, count: Int, step: Int = 1) -> StridedView {
-    var (sizes, strides) = (sizes, strides)
-    (sizes[axis], strides[axis]) = (count, strides[axis] * step)
+    var sizes = sizes
+    var strides = strides
+    sizes[axis] = count
+    strides[axis] = strides[axis] * step
     return StridedView(offset: offset + start * self.strides[axis], sizes: sizes, strides: strides)
   }
 
@@ -78,8 +82,12 @@ extension Indexing {
     if let device = x.device { return device.elements(of: view, in: x) }
     let result = Buffer(uninitialized: view.count)
     view.visitPlanes { plane in
-      let (rows, columns, rowStride, columnStride) = (plane.rows, plane.columns, plane.rowStride, plane.columnStride)
-      let (to, from) = (result.pointer + plane.position, x.pointer + plane.index)
+      let rows = plane.rows
+      let columns = plane.columns
+      let rowStride = plane.rowStride
+      let columnStride = plane.columnStride
+      let to = result.pointer + plane.position
+      let from = x.pointer + plane.index
       if columnStride == 1 {
         for row in 0..<rows { (to + row * columns).update(from: from + row * rowStride, count: columns) }
       } else if columnStride == 0 {

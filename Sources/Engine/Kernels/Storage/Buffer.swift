@@ -27,7 +27,10 @@ public final class Buffer: @unchecked Sendable {
 
   /// For elements that a device has computed or copied.
   public init(_ memory: any DeviceMemory, count: Int) {
-    (self.count, deviceMemory, capacity, pointer) = (count, memory, 0, Self.invalidPointer)
+    self.count = count
+    deviceMemory = memory
+    capacity = 0
+    pointer = Self.invalidPointer
   }
 
   /// An address in the first page, which is never mapped: a kernel that reads it by mistake crashes instead of computing wrong values. Not zero, so there

@@ -16,7 +16,8 @@ enum Winograd {
       input: input.pointer, grid: grid, inputChannels: weights.inputChannels, outputChannels: weights.outputChannels,
       output: output, epilogue: epilogue)
     let inputChannels = weights.inputChannels
-    let (inputPanelCount, outputPanelCount) = (inputChannels / panelWidth, weights.outputChannels / panelWidth)
+    let inputPanelCount = inputChannels / panelWidth
+    let outputPanelCount = weights.outputChannels / panelWidth
     let plan = WinogradPlan.convolution(grid, inputChannels: inputChannels, outputChannels: weights.outputChannels)
     if plan.panelBlockCount == 1 {
       // Each thread then computes the outputs of its blocks of tiles.
@@ -70,7 +71,10 @@ struct WinogradStorage {
     matrices = WinogradMatrices(buffer.pointer, tile, rows: rows, panels: panels)
   }
 
-  init(buffer: Buffer, matrices: WinogradMatrices) { (self.buffer, self.matrices) = (buffer, matrices) }
+  init(buffer: Buffer, matrices: WinogradMatrices) {
+    self.buffer = buffer
+    self.matrices = matrices
+  }
 }
 
 /// The operands that all blocks of a convolution share, and the three steps for each block.

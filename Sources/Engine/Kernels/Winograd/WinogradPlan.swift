@@ -15,7 +15,9 @@ struct WinogradPlan {
   private let panelCount: Int
 
   private init(_ grid: TileGrid, inputChannels: Int, panelCount: Int, tilesPerBlockForSmallWeights: Int) {
-    (self.grid, self.inputChannels, self.panelCount) = (grid, inputChannels, panelCount)
+    self.grid = grid
+    self.inputChannels = inputChannels
+    self.panelCount = panelCount
     // In floats, transformed.
     let weightSize = WinogradMatrices.count(grid.tile, rows: inputChannels, panels: panelCount)
     let inputSize = WinogradMatrices.count(grid.tile, rows: grid.count, panels: inputChannels / panelWidth)

@@ -22,7 +22,8 @@ struct WinogradWeightGradient {
     self.cotangent = UnsafePointer(cotangent.pointer)
     self.gradient = gradient
     grid = shape.tileGrid(isPooled: false)
-    (inputChannels, outputChannels) = (shape.inputChannels, shape.outputChannels)
+    inputChannels = shape.inputChannels
+    outputChannels = shape.outputChannels
     plan = .weightGradient(grid, inputChannels: inputChannels, outputChannels: outputChannels)
   }
 

@@ -36,7 +36,8 @@ private struct InvertedResidualBuilder {
 
   /// Adds squeeze-and-excitation: each channel is scaled by a factor between 0 and 1, computed from the means of all channels.
   private mutating func addSqueezeExcitation(_ squeezedChannels: Int, _ module: String, timm: String) throws {
-    let (inputIndex, channels) = (lastIndex, network.layers[lastIndex].shape[2])
+    let inputIndex = lastIndex
+    let channels = network.layers[lastIndex].shape[2]
     try network.add("\(module).avgpool", AveragePool.global)
     try add(
       names("\(module).fc1", "\(timm).conv_reduce"),
@@ -63,18 +64,23 @@ private struct InvertedResidualBuilder {
     let projection = timmLayers.count - 1
     // Of each convolution and its normalization, by position in torchvision's `Sequential` module.
     let layerNames: [(convolution: Names, norm: Names)] = timmLayers.indices.map { position in
-      var (convolution, norm) = ("\(name).conv.\(position).0", "\(name).conv.\(position).1")
+      var convolution = "\(name).conv.\(position).0"
+      var norm = "\(name).conv.\(position).1"
       if naming == .efficientnet {
         // Squeeze-and-excitation precedes the projection.
         let module = "\(name).block.\(position == projection ? position + 1 : position)"
-        (convolution, norm) = ("\(module).0", "\(module).1")
+        convolution = "\(module).0"
+        norm = "\(module).1"
       } else if position == projection {
-        (convolution, norm) = ("\(name).conv.\(position)", "\(name).conv.\(position + 1)")
+        convolution = "\(name).conv.\(position)"
+        norm = "\(name).conv.\(position + 1)"
       }
       return (names(convolution, "\(timm).\(timmLayers[position])"), names(norm, "\(timm).bn\(position + 1)"))
     }
-    let (inputIndex, channels) = (lastIndex, network.layers[lastIndex].shape[2])
-    let (expandedChannels, stride) = (channels * stage.expansion, index == 0 ? stage.stride : 1)
+    let inputIndex = lastIndex
+    let channels = network.layers[lastIndex].shape[2]
+    let expandedChannels = channels * stage.expansion
+    let stride = index == 0 ? stage.stride : 1
     if stage.expansion > 1 { try addConvolution(expandedChannels, layerNames[0]) }
     try addConvolution(
       expandedChannels, size: stage.size, stride: stride, groups: expandedChannels, layerNames[projection - 1])

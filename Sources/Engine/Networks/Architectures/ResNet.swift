@@ -26,7 +26,8 @@ extension Architecture {
       for (stageIndex, blockCount) in blocks.enumerated() {
         for blockIndex in 0..<blockCount {
           let name = "layer\(stageIndex + 1).\(blockIndex)"
-          let (filters, stride) = (64 << stageIndex, stageIndex > 0 && blockIndex == 0 ? 2 : 1)
+          let filters = 64 << stageIndex
+          let stride = stageIndex > 0 && blockIndex == 0 ? 2 : 1
           let outputs = isBottleneck ? 4 * filters : filters
           var shortcutIndex = inputIndex
           if network.layers[inputIndex].shape[2] != outputs || stride > 1 {

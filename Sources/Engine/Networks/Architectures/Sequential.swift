@@ -24,7 +24,8 @@ extension Network {
       let isLast = index == specifications.count - 1
       switch kind {
       case "conv":
-        let (stride, padding) = (try removeOption("stride") ?? 1, try removeOption("padding") ?? 0)
+        let stride = try removeOption("stride") ?? 1
+        let padding = try removeOption("padding") ?? 0
         let sizes = (words.popLast() ?? "").split(separator: "x", omittingEmptySubsequences: false).map { Int($0) ?? 0 }
         guard words.isEmpty, sizes.count == 3, sizes.allSatisfy({ $0 > 0 }), stride > 0 else { throw invalid() }
         let window = Window(

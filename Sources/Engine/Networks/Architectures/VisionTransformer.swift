@@ -10,10 +10,13 @@ extension Architecture {
       + "robust visual features without supervision. arXiv:2304.07193.", pretrainedWeights: "facebook/dinov2-small",
     sizeUnit: 14
   ) { network, classCount in
-    let (patchSize, width) = (14, 384)
+    let patchSize = 14
+    let width = 384
     // The rows and columns of the position embedding, for images of 518 x 518 pixels.
     let embeddedPatches = 37
-    let (rows, columns, heads) = (network.imageHeight / patchSize, network.imageWidth / patchSize, width / 64)
+    let rows = network.imageHeight / patchSize
+    let columns = network.imageWidth / patchSize
+    let heads = width / 64
     let tokens = rows * columns + 1
     let projection = Convolution(filters: width, window: Window(patchSize, stride: patchSize), hasBias: true)
     try network.add("embeddings.patch_embeddings.projection", projection)
@@ -57,7 +60,9 @@ extension Architecture {
         let view = StridedView(sizes: [heads, tokens, 64], strides: [64, width, 1])
         return try network.add("\(layer).attention.\(name)_heads", Rearrangement(view, shape: view.sizes))
       }
-      let (query, key, value) = (try addProjection("query"), try addProjection("key"), try addProjection("value"))
+      let query = try addProjection("query")
+      let key = try addProjection("key")
+      let value = try addProjection("value")
       // The factor is 1 / sqrt(64).
       let scores = MatrixMultiplication(transposesRight: true, scale: 1 / 8)
       try network.add("\(layer).attention.scores", scores, [query, key])

@@ -28,7 +28,8 @@ extension Network {
     let results = run(images, after: Self.imagesIndex, to: last, parameters, exposing: Set(indices), ForwardContext())
     return indices.compactMap { index in
       guard let weights = results[index]?.detached else { return nil }
-      let (batch, tokens) = (weights.shape[0], weights.shape[weights.shape.rank - 1])
+      let batch = weights.shape[0]
+      let tokens = weights.shape[weights.shape.rank - 1]
       return weights.reshaped([batch, weights.shape.count / (batch * tokens * tokens), tokens, tokens])
     }
   }

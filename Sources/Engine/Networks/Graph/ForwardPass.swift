@@ -20,8 +20,11 @@ extension Network {
       _ logits: Tensor, images: Tensor?, attributionLayers: [String], activationsByLayer: [String: Tensor],
       _ context: ForwardContext
     ) {
-      (self.logits, self.images, self.activationsByLayer) = (logits, images, activationsByLayer)
-      (runningStatistics, batchStatistics) = (context.runningStatistics, context.batchStatistics)
+      self.logits = logits
+      self.images = images
+      self.activationsByLayer = activationsByLayer
+      runningStatistics = context.runningStatistics
+      batchStatistics = context.batchStatistics
       attributionActivations = attributionLayers.compactMap { activationsByLayer[$0] }
     }
 
@@ -106,7 +109,8 @@ extension Network {
     _ x: Tensor, after start: Int, to end: Int, _ parameters: Parameters, exposing exposed: Set<Int>,
     _ context: ForwardContext
   ) -> [Int: Tensor] {
-    var (results, returned): ([Int: Tensor], [Int: Tensor]) = ([:], [:])
+    var results: [Int: Tensor] = [:]
+    var returned: [Int: Tensor] = [:]
     func store(_ output: Tensor, of index: Int) {
       results[index] = output
       if exposed.contains(index) {
@@ -136,7 +140,9 @@ extension Network {
       let image = output.requiringGradient
       return (image, image)
     }
-    let (batch, tokens, channels) = (output.shape[0], output.shape[1], output.shape[2])
+    let batch = output.shape[0]
+    let tokens = output.shape[1]
+    let channels = output.shape[2]
     let pixels = output.sliced(grid.leadingTokens..<tokens, axis: 1)
       .reshaped([batch, grid.rows, grid.columns, channels]).requiringGradient
     let leading = output.sliced(0..<grid.leadingTokens, axis: 1)
@@ -160,7 +166,11 @@ private struct Fusion {
     keeping kept: Set<Int>
   ) {
     layerIndices = [index]
-    (self.network, self.parameters, self.context, self.end, self.keptLayers) = (network, parameters, context, end, kept)
+    self.network = network
+    self.parameters = parameters
+    self.context = context
+    self.end = end
+    self.keptLayers = kept
     context.layerName = network.layers[index].name
   }
 
@@ -227,7 +237,8 @@ private struct Fusion {
 
   /// Folds normalization into the weights, and applies bias, ReLU and pooling while the output is in the CPU cache.
   private mutating func compute(_ convolution: Convolution, _ x: Tensor, _ weights: [Tensor]) -> Tensor {
-    var (kernel, bias) = (weights[0], convolution.hasBias ? weights[1] : nil)
+    var kernel = weights[0]
+    var bias = convolution.hasBias ? weights[1] : nil
     let normalization = fuse(BatchNormalization.self) { [self] normalization, index in
       !normalization.usesBatchStatistics(parameters(of: index), context)
     }
@@ -236,7 +247,8 @@ private struct Fusion {
       kernel = kernel.channelAffine(scale: factor)
       bias = bias.map { $0 * factor + offset } ?? offset
     }
-    let (window, groups) = (convolution.window, convolution.groups)
+    let window = convolution.window
+    let groups = convolution.groups
     guard let bias, fuseRelu() else {
       let sums = Autodiff.convolution(x, kernel, window: window, groups: groups)
       return bias.map(sums.addingBias) ?? sums

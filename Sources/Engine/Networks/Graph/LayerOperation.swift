@@ -64,7 +64,8 @@ public struct TrainingMode: Sendable {
   public let freezesBatchNorm: Bool
 
   public init(seed: UInt64, freezesBatchNorm: Bool = false) {
-    (self.seed, self.freezesBatchNorm) = (seed, freezesBatchNorm)
+    self.seed = seed
+    self.freezesBatchNorm = freezesBatchNorm
   }
 }
 

@@ -22,7 +22,10 @@ public struct Network: Sendable {
   /// The indices of the layers that use each layer's output, ascending.
   private(set) var consumers: [[Int]] = []
 
-  public init(name: String, inputShape: Shape) { (self.name, self.inputShape) = (name, inputShape) }
+  public init(name: String, inputShape: Shape) {
+    self.name = name
+    self.inputShape = inputShape
+  }
   public var imageHeight: Int { inputShape[0] }
   public var imageWidth: Int { inputShape[1] }
   public var imageChannels: Int { inputShape[2] }
@@ -127,7 +130,9 @@ extension Network {
   /// activation functions, reshapes and arithmetic), and of those between them and the logits. Empty if another layer
   /// computes the logits. Transformers trained by distillation have two classifiers.
   private var classifiersAndFollowing: (classifiers: [Int], following: Set<Int>) {
-    var (pending, classifiers, following): (Set<Int>, [Int], Set<Int>) = ([layers.count - 1], [], [])
+    var pending: Set<Int> = [layers.count - 1]
+    var classifiers: [Int] = []
+    var following: Set<Int> = []
     while let index = pending.popFirst() {
       guard index >= 0 else { return ([], []) }
       let layer = layers[index]
@@ -291,10 +296,12 @@ extension Network {
     return try replacingOperations { index, layer in
       switch layer.operation {
       case var dense as Dense where classifiers.contains(index):
-        (dense.units, dense.initializer) = (count, .nearZero)
+        dense.units = count
+        dense.initializer = .nearZero
         return dense
       case var convolution as Convolution where classifiers.contains(index):
-        (convolution.filters, convolution.initializer) = (count, .nearZero)
+        convolution.filters = count
+        convolution.initializer = .nearZero
         return convolution
       case var reshaping as Reshaping where following.contains(index):
         reshaping.sizes = reshaping.sizes.dropLast() + [reshaping.sizes.reduce(1, *) / classCount * count]
@@ -346,7 +353,10 @@ extension Network {
     let inputs: [Int]
 
     init(_ layer: Layer) {
-      (name, aliases, operation, inputs) = (layer.name, layer.aliases, layer.operation, layer.inputs)
+      name = layer.name
+      aliases = layer.aliases
+      operation = layer.operation
+      inputs = layer.inputs
     }
 
     private enum CodingKeys: String, CodingKey { case name, aliases, inputs, operation, settings }

@@ -39,9 +39,14 @@ public struct ONNXOperator: Sendable {
     alsoTakesLayerInput: Bool = false, startsWithParameters: Bool = false, parameters: [Int]? = nil,
     takesInputs: Bool = true, opsetVersion: Int = 17
   ) {
-    (self.opType, self.attributes, self.constants, self.parameters) = (opType, attributes, constants, parameters)
-    (self.alsoTakesLayerInput, self.startsWithParameters) = (alsoTakesLayerInput, startsWithParameters)
-    (self.takesInputs, self.opsetVersion) = (takesInputs, opsetVersion)
+    self.opType = opType
+    self.attributes = attributes
+    self.constants = constants
+    self.parameters = parameters
+    self.alsoTakesLayerInput = alsoTakesLayerInput
+    self.startsWithParameters = startsWithParameters
+    self.takesInputs = takesInputs
+    self.opsetVersion = opsetVersion
   }
 }
 

@@ -9,7 +9,9 @@ public struct PixelGrid: Hashable, Sendable {
   public let leadingTokens: Int
 
   init(rows: Int, columns: Int, leadingTokens: Int = 0) {
-    (self.rows, self.columns, self.leadingTokens) = (rows, columns, leadingTokens)
+    self.rows = rows
+    self.columns = columns
+    self.leadingTokens = leadingTokens
   }
 
   /// The pixels of an image, rows x columns x channels.

@@ -19,7 +19,9 @@ public struct Arithmetic: LayerOperation {
   public var isConstantFirst: Bool
 
   public init(_ function: Function, constant: ConstantParameter? = nil, isConstantFirst: Bool = false) {
-    (self.function, self.constant, self.isConstantFirst) = (function, constant, isConstantFirst)
+    self.function = function
+    self.constant = constant
+    self.isConstantFirst = isConstantFirst
   }
 
   public static let add = Arithmetic(.add)
@@ -43,7 +45,8 @@ public struct Arithmetic: LayerOperation {
 
   public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
     let operands = isConstantFirst ? parameters + inputs : inputs + parameters
-    let (a, b) = (operands[0], operands[1])
+    let a = operands[0]
+    let b = operands[1]
     return switch function {
     case .add: a + b
     case .subtract: a - b

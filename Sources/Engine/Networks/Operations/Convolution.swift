@@ -13,8 +13,11 @@ public struct Convolution: LayerOperation {
   public init(
     filters: Int, window: Window, groups: Int = 1, hasBias: Bool = false, initializer: Initializer = .heNormal
   ) {
-    (self.filters, self.window, self.groups) = (filters, window, groups)
-    (self.hasBias, self.initializer) = (hasBias, initializer)
+    self.filters = filters
+    self.window = window
+    self.groups = groups
+    self.hasBias = hasBias
+    self.initializer = initializer
   }
 
   public func outputShape(for inputs: [Shape]) throws -> Shape {

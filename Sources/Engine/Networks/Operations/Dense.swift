@@ -8,7 +8,9 @@ public struct Dense: LayerOperation {
   public var initializer: Initializer
 
   public init(_ units: Int, hasBias: Bool = true, initializer: Initializer = .heUniform) {
-    (self.units, self.hasBias, self.initializer) = (units, hasBias, initializer)
+    self.units = units
+    self.hasBias = hasBias
+    self.initializer = initializer
   }
 
   public func outputShape(for inputs: [Shape]) throws -> Shape {

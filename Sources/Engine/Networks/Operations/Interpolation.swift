@@ -20,7 +20,9 @@ public struct Interpolation: LayerOperation {
   public var method: Method
 
   public init(rows: Int, columns: Int, _ method: Method) {
-    (self.rows, self.columns, self.method) = (rows, columns, method)
+    self.rows = rows
+    self.columns = columns
+    self.method = method
   }
 
   public func outputShape(for inputs: [Shape]) throws -> Shape {
@@ -30,9 +32,10 @@ public struct Interpolation: LayerOperation {
   }
 
   public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
-    let (batch, height, width, channels) = (
-      inputs[0].shape[0], inputs[0].shape[1], inputs[0].shape[2], inputs[0].shape[3]
-    )
+    let batch = inputs[0].shape[0]
+    let height = inputs[0].shape[1]
+    let width = inputs[0].shape[2]
+    let channels = inputs[0].shape[3]
     func weights(_ matrix: Tensor, count: Int) -> Tensor { matrix.broadcast(to: Shape([count] + matrix.shape.sizes)) }
     let x = matrixProduct(
       weights(method.matrix(from: height, to: rows), count: batch),
@@ -44,7 +47,9 @@ public struct Interpolation: LayerOperation {
   }
 
   public func multiplyAccumulates(for inputs: [Shape]) -> Int {
-    let (height, width, channels) = (inputs[0][0], inputs[0][1], inputs[0][2])
+    let height = inputs[0][0]
+    let width = inputs[0][1]
+    let channels = inputs[0][2]
     return rows * (height + columns) * width * channels
   }
 
@@ -96,7 +101,8 @@ extension Interpolation.Method {
         return (Int(first) + offset, weight)
       }
     case .area:
-      let (first, end) = (output * inputs / outputs, ((output + 1) * inputs + outputs - 1) / outputs)
+      let first = output * inputs / outputs
+      let end = ((output + 1) * inputs + outputs - 1) / outputs
       return (first..<end).map { ($0, 1 / Double(end - first)) }
     }
   }

@@ -36,7 +36,10 @@ public struct ConstantParameter: Codable, Hashable, Sendable {
   public var storedSizes: [Int]?
 
   public init(name: String = "constant", shape: [Int], isTrainable: Bool = false, storedSizes: [Int]? = nil) {
-    (self.name, self.shape, self.isTrainable, self.storedSizes) = (name, shape, isTrainable, storedSizes)
+    self.name = name
+    self.shape = shape
+    self.isTrainable = isTrainable
+    self.storedSizes = storedSizes
   }
 
   /// Studies of earlier versions contain only the shape.

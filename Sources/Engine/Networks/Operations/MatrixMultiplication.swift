@@ -10,15 +10,19 @@ public struct MatrixMultiplication: LayerOperation {
   public var scale: Float?
 
   public init(transposesLeft: Bool = false, transposesRight: Bool = false, scale: Float? = nil) {
-    (self.transposesLeft, self.transposesRight, self.scale) = (transposesLeft, transposesRight, scale)
+    self.transposesLeft = transposesLeft
+    self.transposesRight = transposesRight
+    self.scale = scale
   }
 
   public func outputShape(for inputs: [Shape]) throws -> Shape {
     guard inputs.count == 2, inputs.allSatisfy({ $0.rank >= 2 }),
       inputs[0].sizes.dropLast(2) == inputs[1].sizes.dropLast(2)
     else { throw NetworkError("\(inputs.map(\.text).joined(separator: " and ")) are not pairs of matrices") }
-    let (a, b) = (inputs[0].sizes.suffix(2), inputs[1].sizes.suffix(2))
-    let (left, right) = (transposesLeft ? a.reversed() : Array(a), transposesRight ? b.reversed() : Array(b))
+    let a = inputs[0].sizes.suffix(2)
+    let b = inputs[1].sizes.suffix(2)
+    let left = transposesLeft ? a.reversed() : Array(a)
+    let right = transposesRight ? b.reversed() : Array(b)
     guard left[1] == right[0] else {
       throw NetworkError("matrices of \(Shape(left).text) and \(Shape(right).text) cannot be multiplied")
     }
@@ -31,7 +35,8 @@ public struct MatrixMultiplication: LayerOperation {
   }
 
   public func multiplyAccumulates(for inputs: [Shape]) -> Int {
-    let (a, b) = (inputs[0], inputs[1])
+    let a = inputs[0]
+    let b = inputs[1]
     return a.count * b[b.rank - (transposesRight ? 2 : 1)]
   }
 

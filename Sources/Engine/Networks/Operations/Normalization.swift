@@ -10,7 +10,10 @@ public struct BatchNormalization: LayerOperation {
   public var epsilon: Float
   /// The weight of the old value when running statistics are updated, as in ONNX and Keras; PyTorch's momentum is 1 minus this.
   public var momentum: Float
-  public init(epsilon: Float = 1e-5, momentum: Float = 0.9) { (self.epsilon, self.momentum) = (epsilon, momentum) }
+  public init(epsilon: Float = 1e-5, momentum: Float = 0.9) {
+    self.epsilon = epsilon
+    self.momentum = momentum
+  }
 
   public func outputShape(for inputs: [Shape]) throws -> Shape {
     guard inputs.count == 1, inputs[0].rank > 0, epsilon > 0, epsilon < 1, momentum >= 0, momentum <= 1 else {
@@ -63,7 +66,8 @@ public struct BatchNormalization: LayerOperation {
 
   /// - Parameter parameters: scale, shift, mean and variance.
   package func affine(from parameters: [Tensor]) -> (factor: Tensor, offset: Tensor) {
-    let (mean, variance) = (parameters[2], parameters[3])
+    let mean = parameters[2]
+    let variance = parameters[3]
     let factor = parameters[0] * inverseSquareRoot(variance + epsilon)
     return (factor, parameters[1] - mean * factor)
   }
@@ -79,7 +83,10 @@ public struct BatchNormalization: LayerOperation {
 public struct GroupNormalization: LayerOperation {
   public var groups: Int
   public var epsilon: Float
-  public init(groups: Int, epsilon: Float = 1e-5) { (self.groups, self.epsilon) = (groups, epsilon) }
+  public init(groups: Int, epsilon: Float = 1e-5) {
+    self.groups = groups
+    self.epsilon = epsilon
+  }
 
   public func outputShape(for inputs: [Shape]) throws -> Shape {
     try require(groups, in: 1...65_536, "groups")

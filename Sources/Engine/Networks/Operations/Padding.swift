@@ -9,7 +9,9 @@ public struct Padding: LayerOperation {
   public var value: Float
 
   public init(before: [Int], after: [Int], value: Float = 0) {
-    (self.before, self.after, self.value) = (before, after, value)
+    self.before = before
+    self.after = after
+    self.value = value
   }
 
   public func outputShape(for inputs: [Shape]) throws -> Shape {

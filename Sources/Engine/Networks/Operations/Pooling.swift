@@ -38,7 +38,8 @@ public struct AveragePool: LayerOperation {
   public var countsPadding: Bool
 
   public init(_ window: Window?, countsPadding: Bool = true) {
-    (self.window, self.countsPadding) = (window, countsPadding)
+    self.window = window
+    self.countsPadding = countsPadding
   }
 
   public static let global = AveragePool(nil)

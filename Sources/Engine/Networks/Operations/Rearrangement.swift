@@ -12,7 +12,10 @@ public struct Rearrangement: LayerOperation {
   public var shape: [Int]
 
   public init(_ view: StridedView, shape: [Int]) {
-    (offset, sizes, strides, self.shape) = (view.offset, view.sizes, view.strides, shape)
+    offset = view.offset
+    sizes = view.sizes
+    strides = view.strides
+    self.shape = shape
   }
 
   var view: StridedView { StridedView(offset: offset, sizes: sizes, strides: strides) }
@@ -37,7 +40,8 @@ public struct Rearrangement: LayerOperation {
   }
 
   public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
-    let (channels, grid) = (inputs[0].shape.sizes.last ?? 1, inputs[0].grid)
+    let channels = inputs[0].shape.sizes.last ?? 1
+    let grid = inputs[0].grid
     guard let grid, channels > 0 else { return nil }
     // Blocks of pixels become one pixel each, as in Swin.
     if let merged = PixelGrid(shape), grid.leadingTokens == 0, view.count == inputs[0].shape.count,
@@ -50,10 +54,12 @@ public struct Rearrangement: LayerOperation {
       return merged
     }
     // The positions remain in order if the outer axes read whole positions one after the other.
-    var (positions, expected) = (1, channels)
+    var positions = 1
+    var expected = channels
     for (size, stride) in zip(sizes, strides).reversed() where stride >= channels && size > 1 {
       guard stride == expected else { return nil }
-      (positions, expected) = (positions * size, expected * size)
+      positions = positions * size
+      expected = expected * size
     }
     return grid.droppingTokens(offset / channels, remaining: positions)?.fitting(shape)
   }
@@ -89,7 +95,8 @@ public struct Rearrangement: LayerOperation {
   /// Expresses the view as a reshape, a slice and a transpose; `nil` if elements are repeated or strides do not fit.
   private func factorization(of count: Int) -> (axes: [(size: Int, range: Range<Int>)], order: [Int])? {
     let viewAxes = sizes.indices.filter { sizes[$0] > 1 }.sorted { strides[$0] > strides[$1] }
-    var (axes, order) = ([(size: Int, range: Range<Int>)](), [Int: Int]())
+    var axes = [(size: Int, range: Range<Int>)]()
+    var order = [Int: Int]()
     // The elements per index of the axis before.
     var remaining = count
     for viewAxis in viewAxes.map(Optional.some) + [nil] {

@@ -14,7 +14,10 @@ public struct Reduction: LayerOperation {
   public var function: Function
   /// The axes within one image.
   public var axes: [Int]
-  public init(_ function: Function, axes: [Int]) { (self.function, self.axes) = (function, axes) }
+  public init(_ function: Function, axes: [Int]) {
+    self.function = function
+    self.axes = axes
+  }
 
   public func outputShape(for inputs: [Shape]) throws -> Shape {
     guard inputs.count == 1, axes.allSatisfy(inputs[0].sizes.indices.contains), Set(axes).count == axes.count else {
@@ -25,7 +28,8 @@ public struct Reduction: LayerOperation {
 
   public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
     // The first axis of the tensor is the batch.
-    let (x, axes) = (inputs[0], axes.map { $0 + 1 })
+    let x = inputs[0]
+    let axes = axes.map { $0 + 1 }
     switch function {
     case .mean: return x.mean(axes: axes, keepingAxes: true)
     case .sum: return x.sum(axes: axes, keepingAxes: true)

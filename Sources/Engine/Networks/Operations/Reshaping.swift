@@ -9,7 +9,8 @@ public struct Reshaping: LayerOperation {
   public var isChannelsFirst: Bool
 
   public init(_ sizes: [Int], isChannelsFirst: Bool = false) {
-    (self.sizes, self.isChannelsFirst) = (sizes, isChannelsFirst)
+    self.sizes = sizes
+    self.isChannelsFirst = isChannelsFirst
   }
 
   public func outputShape(for inputs: [Shape]) throws -> Shape {
@@ -25,9 +26,11 @@ public struct Reshaping: LayerOperation {
   }
 
   public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
-    let (x, batch) = (inputs[0], inputs[0].shape[0])
+    let x = inputs[0]
+    let batch = inputs[0].shape[0]
     guard isChannelsFirst else { return x.reshaped(Shape([batch] + sizes)) }
-    let (rank, resultRank) = (x.shape.rank, sizes.count + 1)
+    let rank = x.shape.rank
+    let resultRank = sizes.count + 1
     let channelsFirst = rank > 2 ? x.permuted([0, rank - 1] + Array(1..<rank - 1)) : x
     let result = channelsFirst.reshaped(Shape([batch] + Shape(sizes).channelsFirst))
     return resultRank > 2 ? result.permuted([0] + Array(2..<resultRank) + [1]) : result

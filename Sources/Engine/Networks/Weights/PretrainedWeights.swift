@@ -36,7 +36,8 @@ public struct PretrainedWeights: Sendable {
     }
     let read = try Safetensors(data: data, name: name, isIncluded: names.contains).tensors
     let tensors = Dictionary(read.map { ($0.name, $0.tensor) }, uniquingKeysWith: { first, _ in first })
-    var (values, problems): ([String: Value], [String]) = ([:], [])
+    var values: [String: Value] = [:]
+    var problems: [String] = []
     for expected in expectedTensors {
       let name = prefix + expected.name
       if let tensor = tensors[name] {

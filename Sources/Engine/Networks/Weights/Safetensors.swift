@@ -11,7 +11,8 @@ public struct Safetensors {
   public var metadata: [String: String]
 
   public init(tensors: [(name: String, tensor: Tensor)], metadata: [String: String] = [:]) {
-    (self.tensors, self.metadata) = (tensors, metadata)
+    self.tensors = tensors
+    self.metadata = metadata
   }
 
   public subscript(name: String) -> Tensor? { tensors.first { $0.name == name }?.tensor }
@@ -93,7 +94,8 @@ extension Safetensors {
     }
     // By start, then end: an empty tensor precedes the one that starts at the same offset.
     infos.sort { a, b in
-      let (first, second) = (a.info.offsets, b.info.offsets)
+      let first = a.info.offsets
+      let second = b.info.offsets
       return first == second ? a.name < b.name : first.lexicographicallyPrecedes(second)
     }
     var end = 0

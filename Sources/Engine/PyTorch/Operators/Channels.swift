@@ -3,7 +3,8 @@ import Kernels
 extension TorchDevice {
   /// Batch normalization with a mean of 0 and a variance of 1, since it needs a single pass over memory.
   public func channelAffine(_ x: Buffer, scale: Buffer, offset: Buffer) -> Buffer {
-    let (zeros, ones) = (buffer(constant(0, [scale.count])), buffer(constant(1, [scale.count])))
+    let zeros = buffer(constant(0, [scale.count]))
+    let ones = buffer(constant(1, [scale.count]))
     return normalize(x, mean: zeros, variance: ones, scale: scale, shift: offset, epsilon: 0)
   }
 

@@ -2,7 +2,8 @@ import Kernels
 
 extension TorchDevice {
   public func gather(_ x: Buffer, at indices: any DeviceMemory, in axis: IndexedAxis, count: Int) -> Buffer {
-    let (x, indices) = (contiguous(tensor(of: x)), tensor(of: indices))
+    let x = contiguous(tensor(of: x))
+    let indices = tensor(of: indices)
     // Much faster on CPUs, but only for a single axis.
     if axis.outer == 1, axis.inner == 1 {
       let result = call(
@@ -17,7 +18,8 @@ extension TorchDevice {
   }
 
   public func scatterAdd(_ x: Buffer, at indices: any DeviceMemory, in axis: IndexedAxis) -> Buffer {
-    let (x, indices) = (contiguous(tensor(of: x)), tensor(of: indices))
+    let x = contiguous(tensor(of: x))
+    let indices = tensor(of: indices)
     let sizes = [axis.outer, x.count / (axis.outer * axis.inner), axis.inner]
     let result = call(
       "aten::scatter_add_", .tensor(filled(0, axis.sizes)), .integer(1), .tensor(view(indices, sizes)),

@@ -22,7 +22,10 @@ extension TorchDevice {
     var padding = window.symmetricPadding
     // PyTorch does not accept more padding than half the window.
     let isPaddedFirst = padding.map { $0[0] > window.rows.size / 2 || $0[1] > window.columns.size / 2 } ?? true
-    if isPaddedFirst { (image, padding) = (padded(image, window, with: -.infinity), [0, 0]) }
+    if isPaddedFirst {
+      image = padded(image, window, with: -.infinity)
+      padding = [0, 0]
+    }
     let results = call(
       "aten::max_pool2d_with_indices", .tensor(image), .integers([window.rows.size, window.columns.size]),
       .integers([window.rows.stride, window.columns.stride]), .integers(padding ?? [0, 0]),
@@ -65,7 +68,8 @@ extension TorchDevice {
     columns: Int, inner: Int
   ) -> Buffer {
     func matrices(_ x: Buffer, _ rows: Int, _ columns: Int, isTransposed: Bool) -> TorchTensor {
-      let (sizes, strides) = ([batch, rows, columns], isTransposed ? [rows * columns, 1, rows] : nil)
+      let sizes = [batch, rows, columns]
+      let strides = isTransposed ? [rows * columns, 1, rows] : nil
       return batch == 1
         ? view(contiguous(tensor(of: x)), [rows, columns], strides: strides.map { Array($0[1...]) })
         : view(contiguous(tensor(of: x)), sizes, strides: strides)
@@ -115,7 +119,8 @@ extension TorchDevice {
   /// The gradient with respect to the input without the padding of `convolutionInput`.
   private func withoutPadding(_ gradient: TorchTensor, _ shape: ConvolutionShape) -> TorchTensor {
     guard shape.window.symmetricPadding == nil else { return gradient }
-    let (rows, columns) = (shape.window.rows.paddingBefore, shape.window.columns.paddingBefore)
+    let rows = shape.window.rows.paddingBefore
+    let columns = shape.window.columns.paddingBefore
     return view(
       gradient, [shape.batch, shape.height, shape.width, shape.inputChannels], strides: gradient.strides,
       offset: rows * gradient.strides[1] + columns * gradient.strides[2])

@@ -62,10 +62,12 @@ package struct AnnotationFiles {
       throw DatasetError(path, "file not found")
     }
     if isDirectory.boolValue {
-      (folder, paths) = (url, try FileTree(below: url).visibleFiles)
+      folder = url
+      paths = try FileTree(below: url).visibleFiles
       for file in paths where Self.hasExtension(file) && !YOLOClasses.isClassFile(file) { try add(file) }
     } else {
-      (folder, paths) = (url.deletingLastPathComponent(), [])
+      folder = url.deletingLastPathComponent()
+      paths = []
       try add(url.lastPathComponent)
     }
     images.removeAll { $0.objects.isEmpty }
@@ -146,15 +148,18 @@ extension DatasetError {
     let problem: String
     switch error {
     case DecodingError.keyNotFound(let key, let context):
-      (codingPath, problem) = (context.codingPath, "missing field `\(key.stringValue)`")
+      codingPath = context.codingPath
+      problem = "missing field `\(key.stringValue)`"
     case DecodingError.typeMismatch(let type, let context), DecodingError.valueNotFound(let type, let context):
       // Ends, for example, with `found a string instead.` or `found null value instead`.
       let found = context.debugDescription.firstMatch(of: /found (.+?)( value)? instead/).map { String($0.1) }
       let expected =
         type == String.self ? "text" : type == Double.self || type == Int.self ? "a number" : "other contents"
-      (codingPath, problem) = (context.codingPath, "expected \(expected)" + (found.map { ", found \($0)" } ?? ""))
+      codingPath = context.codingPath
+      problem = "expected \(expected)" + (found.map { ", found \($0)" } ?? "")
     case DecodingError.dataCorrupted(let context):
-      (codingPath, problem) = (context.codingPath, Self.syntaxProblem(in: data) ?? context.debugDescription)
+      codingPath = context.codingPath
+      problem = Self.syntaxProblem(in: data) ?? context.debugDescription
     default:
       self.init(location, reading: error)
       return

@@ -16,7 +16,8 @@ struct CVATFile: AnnotationFormat {
     for image in root.children where image.name == "image" {
       let path = image.text("name") ?? ""
       let location = "\(location): image \(quoted(path))"
-      let (height, width) = (try image.number("height", location), try image.number("width", location))
+      let height = try image.number("height", location)
+      let width = try image.number("width", location)
       let size = PixelSize(statedHeight: height, width: width)
       let objects = try image.children.compactMap { shape in
         try Self.outline(shape, size, location: "\(location): \(shape.name)").map { outline in
@@ -44,7 +45,8 @@ struct CVATFile: AnnotationFormat {
     case "mask":
       // Row by row. `RunLengths`, whose order is column by column, checks their sum.
       let lengths = (shape.text("rle") ?? "").split { ", ".contains($0) }.compactMap { Int($0) }
-      let (height, width) = (try shape.number("height", location), try shape.number("width", location))
+      let height = try shape.number("height", location)
+      let width = try shape.number("width", location)
       guard let size, let box = PixelSize(statedHeight: height, width: width),
         RunLengths(size: box.transposed, lengths: lengths) != nil
       else { throw DatasetError("\(location): `rle`", "expected run lengths with a sum of `width` x `height`") }

@@ -59,7 +59,8 @@ struct LabelMeFile: AnnotationFormat, Decodable {
     case "polygon", "rotation": return .polygons([points])
     case "rectangle":
       // Two opposite corners in any order, or all four.
-      let (x, y) = (points.map(\.x).sorted(), points.map(\.y).sorted())
+      let x = points.map(\.x).sorted()
+      let y = points.map(\.y).sorted()
       return .box(left: x[0], top: y[0], right: x[x.count - 1], bottom: y[y.count - 1])
     case "circle":
       let radius = hypot(points[1].x - points[0].x, points[1].y - points[0].y)

@@ -31,8 +31,10 @@ struct PascalVOCFile: AnnotationFormat {
       if points.count >= 3 { return .polygons([points]) }
     }
     guard let box = object["bndbox"] else { throw DatasetError(location, "missing element `bndbox`") }
-    let (left, top) = (try box.number("xmin", location), try box.number("ymin", location))
-    let (right, bottom) = (try box.number("xmax", location), try box.number("ymax", location))
+    let left = try box.number("xmin", location)
+    let top = try box.number("ymin", location)
+    let right = try box.number("xmax", location)
+    let bottom = try box.number("ymax", location)
     // Pixels are counted from 1, and the box includes the pixels at `xmax` and `ymax`.
     return .box(left: left - 1, top: top - 1, right: right, bottom: bottom)
   }
@@ -59,7 +61,10 @@ struct XMLTree {
   fileprivate(set) var text = ""
   fileprivate(set) var children: [XMLTree] = []
 
-  fileprivate init(name: String, text: String = "") { (self.name, self.text) = (name, text) }
+  fileprivate init(name: String, text: String = "") {
+    self.name = name
+    self.text = text
+  }
 
   init(parsing data: Data, file: String) throws {
     guard let parser = XML_ParserCreate(nil) else { throw DatasetError(file, "no memory for a parser") }

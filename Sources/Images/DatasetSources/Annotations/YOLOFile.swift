@@ -49,7 +49,10 @@ struct YOLOFile: AnnotationFormat {
   private static func outline(_ numbers: [Double], location: String) throws -> Outline {
     // A sixth number on the line is the confidence of a prediction.
     if numbers.count == 4 || numbers.count == 5 {
-      let (x, y, width, height) = (numbers[0], numbers[1], numbers[2], numbers[3])
+      let x = numbers[0]
+      let y = numbers[1]
+      let width = numbers[2]
+      let height = numbers[3]
       return .box(left: x - width / 2, top: y - height / 2, right: x + width / 2, bottom: y + height / 2)
     }
     guard numbers.count >= 6, numbers.count.isMultiple(of: 2) else {
@@ -83,13 +86,15 @@ struct YOLOClasses {
     let files = pathsInFolder.isEmpty ? Array(filesAbove.prefix(1)) : pathsInFolder.map { folder.appending(path: $0) }
     let all = try files.map { (file: $0.path, names: try Self.names(in: $0.path)) }
     guard let first = all.first else {
-      (names, file) = (nil, "")
+      names = nil
+      file = ""
       return
     }
     if let other = all.first(where: { $0.names != first.names }) {
       throw DatasetError(other.file, "the class names differ from those in \(first.file)")
     }
-    (names, file) = (first.names, first.file)
+    names = first.names
+    file = first.file
   }
 
   func name(of number: Int, location: String) throws -> String {

@@ -20,14 +20,18 @@ public struct DecoyImages: Codable, Sendable, Equatable {
 
   private static let side = 28
   private static let patchSize = 4
-  private static let (objectValue, decoyValue): (UInt8, UInt8) = (1, 2)
+  private static let objectValue: UInt8 = 1
+  private static let decoyValue: UInt8 = 2
 
   /// Checks that the files have the required number of images, unless `folder`, the base of relative paths, is `nil`.
   public init(
     dataset: String, hasDecoys: Bool, shortcutStrength: Double = 1, folder: URL?,
     images: (training: Int, validation: Int, test: Int)
   ) throws {
-    (self.dataset, digest, self.hasDecoys, self.shortcutStrength) = (dataset, "", hasDecoys, shortcutStrength)
+    self.dataset = dataset
+    digest = ""
+    self.hasDecoys = hasDecoys
+    self.shortcutStrength = shortcutStrength
     guard let folder else { return }
     if BuiltInDataset(named: dataset) == nil {
       self.dataset = URL(fileURLWithPath: dataset, relativeTo: folder).standardizedFileURL.path
@@ -79,15 +83,18 @@ public struct DecoyImages: Codable, Sendable, Equatable {
     var marked = unmarked
     for (index, classIndex) in classIndices.enumerated() {
       var random = RandomGenerator(seed: RandomGenerator.derive(seed, "decoy", split, "\(index)"))
-      let (isLower, isRight) = (random.uniform() < 0.5, random.uniform() < 0.5)
-      let (encodesClass, randomClass) = (random.uniform() < shortcutStrength, random.uniform(below: 10))
+      let isLower = random.uniform() < 0.5
+      let isRight = random.uniform() < 0.5
+      let encodesClass = random.uniform() < shortcutStrength
+      let randomClass = random.uniform(below: 10)
       let grayLevel = UInt8(255 - 25 * (encodesClass ? classIndex : randomClass))
       for row in 0..<Self.patchSize {
         for column in 0..<Self.patchSize {
           let pixel =
             index * pixelsPerImage + (isLower ? Self.side - 1 - row : row) * Self.side
             + (isRight ? Self.side - 1 - column : column)
-          (marked[pixel], masks[pixel]) = (grayLevel, Self.decoyValue)
+          marked[pixel] = grayLevel
+          masks[pixel] = Self.decoyValue
         }
       }
     }
@@ -121,7 +128,8 @@ private struct LabeledImages: Sendable {
       let path = try BuiltInDataset.path(of: file, in: folder)
       return try withErrorLocation(path.path) { try IDXArray(contentsOf: path) }
     }
-    let (pixels, labels) = (try array(imageFile), try array(labelFile))
+    let pixels = try array(imageFile)
+    let labels = try array(labelFile)
     guard pixels.shape.count == 3, Array(pixels.shape[1...]) == [28, 28], labels.shape == [pixels.shape[0]],
       labels.bytes.allSatisfy({ $0 < 10 })
     else {
@@ -131,7 +139,8 @@ private struct LabeledImages: Sendable {
           "arrays of the shapes \(ImageArray.description(of: pixels.shape)) and \(ImageArray.description(of: labels.shape))"
       )
     }
-    (self.pixels, self.labels) = (Array(pixels.bytes), Array(labels.bytes))
+    self.pixels = Array(pixels.bytes)
+    self.labels = Array(labels.bytes)
     var byClass = [[Int]](repeating: [], count: 10)
     for (index, label) in self.labels.enumerated() { byClass[Int(label)].append(index) }
     order = ImageOrder.interleaved(byClass)
@@ -168,7 +177,8 @@ private struct DatasetFiles: Sendable {
   }
 
   func check(_ images: (training: Int, validation: Int, test: Int)) throws {
-    let (trainingCount, testCount) = (training.labels.count, test.labels.count)
+    let trainingCount = training.labels.count
+    let testCount = test.labels.count
     guard images.training + images.validation <= trainingCount, images.test <= testCount else {
       throw DatasetError(
         dataset,

@@ -31,7 +31,9 @@ public struct SolarCellImages: Codable, Sendable, Equatable {
     dataset: String, timestampPosition: TimestampPosition?, shortcutStrength: Double = 0.9, folder: URL?,
     images: (training: Int, validation: Int, test: Int)
   ) throws {
-    (self.dataset, digest, self.timestampPosition) = (dataset, "", timestampPosition)
+    self.dataset = dataset
+    digest = ""
+    self.timestampPosition = timestampPosition
     self.shortcutStrength = shortcutStrength
     guard let folder else { return }
     if dataset != SolarCells.name {
@@ -102,15 +104,16 @@ public struct SolarCellImages: Codable, Sendable, Equatable {
     guard let timestampPosition else {
       return ImageDataset(format: format, intensities: unmarked, masks: masks, classIndices: classIndices)
     }
-    var (positions, patterns, hasTimestamp) = ([PixelRectangle?](), [[UInt8]](), [Bool]())
+    var positions = [PixelRectangle?]()
+    var patterns = [[UInt8]]()
+    var hasTimestamp = [Bool]()
     for (index, classIndex) in classIndices.enumerated() {
       var random = RandomGenerator(seed: RandomGenerator.derive(seed, "timestamp", split.rawValue, "\(index)"))
       let timestamp = Timestamp(
         hour: random.uniform(below: 24), minute: random.uniform(below: 60), second: random.uniform(below: 60))
       // Also sampled if the position is fixed, so that the random numbers below are the same for both positions.
-      let (row, column) = (
-        random.uniform(below: Self.side - Timestamp.height), random.uniform(below: Self.side - Timestamp.width)
-      )
+      let row = random.uniform(below: Self.side - Timestamp.height)
+      let column = random.uniform(below: Self.side - Timestamp.width)
       let (top, left) = timestampPosition == .fixed ? (4, 4) : (row, column)
       positions.append(PixelRectangle(rows: top..<top + Timestamp.height, columns: left..<left + Timestamp.width))
       patterns.append(timestamp.pixels)
@@ -158,7 +161,8 @@ private struct Timestamp {
     for (position, character) in characters.enumerated() {
       for bit in 0..<15 where Self.glyphs[character] >> (14 - bit) & 1 == 1 {
         // Each bit is 2 x 2 pixels, the margin 2 pixels, and the distance between characters 7 pixels.
-        let (row, column) = (2 + 2 * (bit / 3), 2 + 7 * position + 2 * (bit % 3))
+        let row = 2 + 2 * (bit / 3)
+        let column = 2 + 7 * position + 2 * (bit % 3)
         for offset in [0, 1, Self.width, Self.width + 1] { pixels[row * Self.width + column + offset] = 255 }
       }
     }
@@ -222,7 +226,8 @@ public struct SolarCells: Sendable {
     guard let text = FileManager.default.contents(atPath: table.path) else {
       throw DatasetError(folder.path, "missing file labels.csv")
     }
-    var (byClass, contents) = ([[URL]](repeating: [], count: 2), [Array(text)])
+    var byClass = [[URL]](repeating: [], count: 2)
+    var contents = [Array(text)]
     for (index, line) in String(decoding: text, as: UTF8.self).split(whereSeparator: \.isNewline).enumerated() {
       let fields = line.split(separator: " ")
       guard fields.count == 3, let defectProbability = Double(fields[1]), !fields[0].contains("..") else {

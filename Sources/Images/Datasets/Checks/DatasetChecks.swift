@@ -17,8 +17,11 @@ final class DatasetChecks {
     _ settings: DatasetSettings, _ manifest: DatasetManifest, _ images: StoredImages, _ related: RelatedImages,
     _ summary: DatasetSummary
   ) {
-    (self.settings, self.manifest, self.images) = (settings, manifest, images)
-    (self.related, self.summary) = (related, summary)
+    self.settings = settings
+    self.manifest = manifest
+    self.images = images
+    self.related = related
+    self.summary = summary
   }
 
   var samples: [Sample] { images.samples }
@@ -71,7 +74,8 @@ extension DatasetChecks {
   }
 
   func checkIntensities() {
-    let (count, total) = (samples.count { $0.file.stack.bitDepth == .uint8 }, samples.count)
+    let count = samples.count { $0.file.stack.bitDepth == .uint8 }
+    let total = samples.count
     if settings.intensities == nil, count < total {
       warn(
         isSerious: true, count, "image has", "images have",

@@ -147,7 +147,8 @@ struct ImageProperties {
   }
 
   private mutating func addFile(_ file: SourceFile) {
-    let (size, origin) = (file.stack.fullSize, file.stack.origin)
+    let size = file.stack.fullSize
+    let origin = file.stack.origin
     values[.size] = [size.rows, size.columns].map { log2(Double($0)) / 0.1 }
     values[.device] = [Self.number(origin.device)]
     // Such as 20240131: the unit is a month.
@@ -169,7 +170,10 @@ struct ImageProperties {
     let gray = Intensities.gray(intensities, channels: channels)
     values[.borders] = Self.borders(gray, size)
     let noiseOfParts = fileNoise.isEmpty ? Self.noise(gray, size) : fileNoise
-    var (means, deviations, sharpness, noise): ([Double], [Double], [Double], [Double]) = ([], [], [], [])
+    var means: [Double] = []
+    var deviations: [Double] = []
+    var sharpness: [Double] = []
+    var noise: [Double] = []
     var colors: [[Double]] = [[], []]
     // The fraction of relevant pixels that a part needs: half or, with small objects, the highest of any part.
     var minFraction = 0.5
@@ -185,8 +189,12 @@ struct ImageProperties {
     }
     for part in 0..<side * side where fractions.isEmpty || fractions[part] >= minFraction {
       let (rows, columns) = Self.part(part, of: size)
-      var (sum, squares, near, far): (Double, Double, Double, Double) = (0, 0, 0, 0)
-      var (red, blue): (Double, Double) = (0, 0)
+      var sum: Double = 0
+      var squares: Double = 0
+      var near: Double = 0
+      var far: Double = 0
+      var red: Double = 0
+      var blue: Double = 0
       for row in rows {
         for column in columns {
           let index = row * size.columns + column
@@ -199,7 +207,8 @@ struct ImageProperties {
           }
           guard column + 2 < size.columns, row + 2 < size.rows else { continue }
           for step in [1, size.columns] {
-            let (next, second) = (Double(gray[index + step]), Double(gray[index + 2 * step]))
+            let next = Double(gray[index + step])
+            let second = Double(gray[index + 2 * step])
             near += (next - value) * (next - value)
             far += (second - value) * (second - value)
           }

@@ -36,12 +36,17 @@ package struct CropWindow: Equatable {
   package static func boundingBox(
     around masks: [[UInt8]], isInside: [Bool], width: Int
   ) -> (rows: Range<Int>, columns: Range<Int>)? {
-    var (top, bottom, left, right) = (Int.max, -1, Int.max, -1)
+    var top = Int.max
+    var bottom = -1
+    var left = Int.max
+    var right = -1
     for mask in masks {
       for (index, value) in mask.enumerated() where isInside[Int(value)] {
         let (row, column) = (index / width, index % width)
-        (top, bottom) = (min(top, row), max(bottom, row))
-        (left, right) = (min(left, column), max(right, column))
+        top = min(top, row)
+        bottom = max(bottom, row)
+        left = min(left, column)
+        right = max(right, column)
       }
     }
     return bottom < 0 ? nil : (top..<bottom + 1, left..<right + 1)
@@ -63,7 +68,8 @@ package enum BilinearResize {
 
   private static func resizeColumns(_ values: [Float], from: PixelSize, channels: Int, to columns: Int) -> [Float] {
     let filter = Filter(from: from.columns, to: columns)
-    let (inputLength, outputLength) = (from.columns * channels, columns * channels)
+    let inputLength = from.columns * channels
+    let outputLength = columns * channels
     // Resizes four rows at a time: a vector has the values at one position of all four.
     typealias Vector = SIMD4<Double>
     var rows = [Vector](repeating: .zero, count: inputLength)
@@ -81,7 +87,8 @@ package enum BilinearResize {
             var output = firstRow * outputLength
             for tap in filter.taps {
               for channel in 0..<channels {
-                var (sum, input) = (Vector.zero, tap.start &* channels &+ channel)
+                var sum = Vector.zero
+                var input = tap.start &* channels &+ channel
                 for weight in filter.weights[tap.weightIndices] {
                   sum += rows[input] * weight
                   input &+= channels

@@ -54,7 +54,10 @@ struct ImagePreparation {
     var values = stack.slices[slice]
     var channels = stack.channels
     if let intensityWindow { values = intensityWindow.apply(to: values) }
-    if convertsToGray { (values, channels) = (Self.luma(values), 1) }
+    if convertsToGray {
+      values = Self.luma(values)
+      channels = 1
+    }
     values = BilinearResize.resize(values, from: stack.size, channels: channels, to: resampledSize)
     values = cropWindow.crop(values, from: resampledSize, channels: channels)
     values = BilinearResize.resize(values, from: cropWindow.size, channels: channels, to: reducedSize)
@@ -108,7 +111,9 @@ struct ImagePreparation {
   /// The ITU-R BT.601 luma of RGB values.
   private static func luma(_ values: [Float]) -> [Float] {
     stride(from: 0, to: values.count, by: 3).map { pixel -> Float in
-      let (red, green, blue) = (Double(values[pixel]), Double(values[pixel + 1]), Double(values[pixel + 2]))
+      let red = Double(values[pixel])
+      let green = Double(values[pixel + 1])
+      let blue = Double(values[pixel + 2])
       return Float(0.299 * red + 0.587 * green + 0.114 * blue)
     }
   }

@@ -7,23 +7,29 @@ struct IntensityWindow: Equatable {
   /// - Parameter scaling: `nil` for the window that a DICOM file states, or else the default of the bit depth.
   init(_ scaling: IntensityScaling?, _ stack: PixelStack) {
     if scaling == nil, let window = stack.displayWindow {
-      (black, white) = (window.lowerBound, window.upperBound)
+      black = window.lowerBound
+      white = window.upperBound
       return
     }
     switch IntensityScaling.resolved(scaling, for: stack.bitDepth) {
     case .full:
       let bounds = Self.bounds(stack)
-      (black, white) = (Double(bounds.lowest), Double(bounds.highest))
+      black = Double(bounds.lowest)
+      white = Double(bounds.highest)
     case .percentiles(let low, let high):
       let histogram = PercentileHistogram(stack.slices)
-      (black, white) = (histogram.percentile(low), histogram.percentile(high))
-    case .range(let low, let high): (black, white) = (low, high)
+      black = histogram.percentile(low)
+      white = histogram.percentile(high)
+    case .range(let low, let high):
+      black = low
+      white = high
     }
   }
 
   /// Maps intensities to 0...1, from black to white. If both are equal, larger values become 1 and all others 0.
   func apply(to values: [Float]) -> [Float] {
-    let (black, range) = (black, white - black)
+    let black = black
+    let range = white - black
     guard range > 0 else { return values.map { Double($0) > black ? 1 : 0 } }
     // The compiler vectorizes this loop over unsafe buffers, but not `map`. Photographs have millions of values.
     return [Float](unsafeUninitializedCapacity: values.count) { result, resultCount in
@@ -39,7 +45,8 @@ struct IntensityWindow: Equatable {
 
   static func bounds(_ stack: PixelStack) -> (lowest: Float, highest: Float) {
     typealias Vector = SIMD16<Float>
-    var (lowest, highest) = (Vector(repeating: .infinity), Vector(repeating: -.infinity))
+    var lowest = Vector(repeating: .infinity)
+    var highest = Vector(repeating: -.infinity)
     for slice in stack.slices {
       slice.withUnsafeBytes { bytes in
         let vectorCount = slice.count / Vector.scalarCount
@@ -49,7 +56,8 @@ struct IntensityWindow: Equatable {
           highest.replace(with: values, where: values .> highest)
         }
         for value in slice[(vectorCount * Vector.scalarCount)...] {
-          (lowest[0], highest[0]) = (min(lowest[0], value), max(highest[0], value))
+          lowest[0] = min(lowest[0], value)
+          highest[0] = max(highest[0], value)
         }
       }
     }
@@ -88,7 +96,8 @@ package struct PercentileHistogram {
   package func percentile(_ percent: Double) -> Double {
     let position = percent / 100 * Double(count - 1)
     let rank = min(Int(position), count - 1)
-    let (low, high) = (Double(value(rank)), Double(value(min(rank + 1, count - 1))))
+    let low = Double(value(rank))
+    let high = Double(value(min(rank + 1, count - 1)))
     return low + (high - low) * (position - Double(rank))
   }
 

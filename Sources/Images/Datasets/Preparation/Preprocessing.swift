@@ -14,7 +14,8 @@ public struct Preprocessing: Codable, Sendable {
   public var withoutPaths: Preprocessing {
     var preprocessing = self
     preprocessing.settings.source = .folder(path: "")
-    (preprocessing.settings.maskFolder, preprocessing.settings.annotations) = (nil, nil)
+    preprocessing.settings.maskFolder = nil
+    preprocessing.settings.annotations = nil
     preprocessing.settings.counterexampleFolder = nil
     return preprocessing
   }
@@ -26,7 +27,8 @@ public struct Preprocessing: Codable, Sendable {
     if settings == nil { fileSettings.intensities = .full }
     fileSettings.size = PixelSize(rows: format.height, columns: format.width)
     if format.channels == 1 { fileSettings.color = .gray }
-    (self.settings, self.format) = (fileSettings, format)
+    self.settings = fileSettings
+    self.format = format
   }
 
   /// The image files at some paths, including those in folders and the folders below them.
@@ -178,7 +180,8 @@ public struct Preprocessing: Codable, Sendable {
     guard settings.crop == nil else { return nil }
     let size = stack.fullSize
     // The sides relative to the sides of the training images.
-    let (height, width) = (Double(size.rows) / Double(format.height), Double(size.columns) / Double(format.width))
+    let height = Double(size.rows) / Double(format.height)
+    let width = Double(size.columns) / Double(format.width)
     let isStretched = max(height / width, width / height) > 1.25
     guard isStretched || includesSmallImages && min(height, width) < 0.5 else { return nil }
     return "\(isStretched ? "stretched" : "enlarged") from \(size) pixels to the training images' "

@@ -33,7 +33,8 @@ struct DatasetReader {
     let files = Self.groupedByFile(entries)
     let start = ContinuousClock.now
     var images = StoredImages()
-    var (fileCount, entryCount) = (0, 0)
+    var fileCount = 0
+    var entryCount = 0
     func reportProgress() throws {
       let seconds = (ContinuousClock.now - start) / .seconds(1)
       let secondsLeft = seconds / Double(max(entryCount, 1)) * Double(entries.count - entryCount)

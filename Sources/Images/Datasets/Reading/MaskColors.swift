@@ -8,7 +8,11 @@ struct MaskColor: Hashable, Sendable {
 
   static let black = MaskColor(gray: 0)
 
-  init(red: UInt8, green: UInt8, blue: UInt8) { (self.red, self.green, self.blue) = (red, green, blue) }
+  init(red: UInt8, green: UInt8, blue: UInt8) {
+    self.red = red
+    self.green = green
+    self.blue = blue
+  }
   init(gray: UInt8) { self.init(red: gray, green: gray, blue: gray) }
 
   /// Parses a color such as `#ff0000`.
@@ -91,7 +95,8 @@ struct MaskColors {
   private func values(of colors: [MaskColor], isCompressed: Bool, remarks: inout Set<MaskRemark>) -> [UInt8] {
     if listed.isEmpty, colors.allSatisfy(\.isGray) { return colors.map(\.red) }
     var valuesByColor: [MaskColor: UInt8] = [:]
-    var (last, value) = (MaskColor.black, UInt8(0))
+    var last = MaskColor.black
+    var value = UInt8(0)
     let values = colors.map { color in
       // Neighbors usually have the same color.
       if color != last {

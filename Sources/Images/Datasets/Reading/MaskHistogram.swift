@@ -34,7 +34,8 @@ struct MaskHistogram {
   /// values near them. Applies to all masks together, so that those of all classes are processed in the same way.
   var isBinaryWithNoise: Bool {
     let total = counts.reduce(0, +)
-    let (low, high) = (counts[..<Int(Self.threshold)], counts[Int(Self.threshold)...])
+    let low = counts[..<Int(Self.threshold)]
+    let high = counts[Int(Self.threshold)...]
     let ends = [
       (count: counts[0], half: low, noise: counts[1..<Self.noiseRange]),
       (count: counts[255], half: high, noise: counts[(256 - Self.noiseRange)..<255]),

@@ -35,7 +35,8 @@ private struct Canvas {
       let scale = Double(height) / Double(runs.size.rows)
       for column in 0..<width {
         for rows in runs.rows(inColumn: (2 * column + 1) * runs.size.columns / (2 * width)) {
-          let (start, end) = (Double(rows.lowerBound) * scale, Double(rows.upperBound) * scale)
+          let start = Double(rows.lowerBound) * scale
+          let end = Double(rows.upperBound) * scale
           for row in Self.pixels(from: start, to: end, count: height) { body(row, column..<column + 1) }
         }
       }

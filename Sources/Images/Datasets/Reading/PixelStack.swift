@@ -89,7 +89,8 @@ enum StackReader {
       var stack = try stack(
         bitDepth, size, image.channels, image.frames(of: image.values), location, isVolume: image.frameCount > 1)
       stack.fullSize = PixelSize(rows: image.fullHeight, columns: image.fullWidth)
-      (stack.displayWindow, stack.origin) = (image.displayWindow, image.origin)
+      stack.displayWindow = image.displayWindow
+      stack.origin = image.origin
       return stack
     case .array(let url):
       let array = try withErrorLocation(location) { try NumPyArray(contentsOf: url) }
@@ -138,7 +139,8 @@ enum StackReader {
     let slices = (0..<volume.sliceCount).map { volume.slice($0, frame: 0) }
     let size = PixelSize(rows: volume.height, columns: volume.width)
     var stack = try stack(.unknown, size, 1, slices, location, isVolume: true)
-    (stack.spacing, stack.affine) = ((volume.spacing.y, volume.spacing.x), volume.affine)
+    stack.spacing = (volume.spacing.y, volume.spacing.x)
+    stack.affine = volume.affine
     return stack
   }
 

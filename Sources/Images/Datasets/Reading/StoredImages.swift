@@ -99,7 +99,8 @@ final class SourceFile: Sendable {
       canBeEnlarged
       ? ImageProperties.noise(Intensities.gray(stack.slices[0], channels: stack.channels), stack.size) : []
     guard case .image(let url) = pixels else {
-      (format, byteCount) = ("", 1)
+      format = ""
+      byteCount = 1
       return
     }
     format = url.pathExtension.lowercased().replacing("jpeg", with: "jpg")

@@ -124,12 +124,17 @@ private struct DisjointSets {
     var root = number
     while parents[root] != root { root = parents[root] }
     var next = number
-    while parents[next] != root { (next, parents[next]) = (parents[next], root) }
+    while parents[next] != root {
+      let parent = parents[next]
+      parents[next] = root
+      next = parent
+    }
     return root
   }
 
   mutating func unite(_ first: Int, _ second: Int) {
-    let (a, b) = (representative(of: first), representative(of: second))
+    let a = representative(of: first)
+    let b = representative(of: second)
     parents[max(a, b)] = min(a, b)
   }
 

@@ -45,10 +45,12 @@ struct SimilarImageFinder: Sendable {
     descriptors.whole.withUnsafeBytes { whole in
       descriptors.inner.withUnsafeBytes { inner in
         // In vectors of eight, for which the compiler writes far faster code than for `SIMD64`.
-        let (whole, inner) = (whole.bindMemory(to: SIMD8<Float>.self), inner.bindMemory(to: SIMD8<Float>.self))
+        let whole = whole.bindMemory(to: SIMD8<Float>.self)
+        let inner = inner.bindMemory(to: SIMD8<Float>.self)
         let own = index * 8
         for other in others where other != index {
-          var (sum, innerSum) = (SIMD8<Float>.zero, SIMD8<Float>.zero)
+          var sum = SIMD8<Float>.zero
+          var innerSum = SIMD8<Float>.zero
           for part in 0..<8 {
             sum += whole[own &+ part] * whole[other &* 8 &+ part]
             innerSum += inner[own &+ part] * whole[other &* 8 &+ part]
@@ -84,7 +86,8 @@ struct ImageDescriptors: Sendable {
       return (keepsThumbnails ? thumbnail : nil, thumbnail.pattern(border: 0), thumbnail.pattern(border: 4))
     }
     thumbnails = all.compactMap(\.thumbnail)
-    (whole, inner) = (all.map(\.whole), all.map(\.inner))
+    whole = all.map(\.whole)
+    inner = all.map(\.inner)
     let mean = whole.reduce(.zero, +) / Float(max(samples.count, 1))
     func centered(_ descriptors: [Descriptor]) -> [Descriptor] {
       descriptors.map { descriptor in
@@ -92,7 +95,8 @@ struct ImageDescriptors: Sendable {
         return difference / max((difference * difference).sum().squareRoot(), 1e-6)
       }
     }
-    (whole, inner) = (centered(whole), centered(inner))
+    whole = centered(whole)
+    inner = centered(inner)
   }
 
   /// Images to compare with each other: all or, in large datasets, those that are nearest to the same chosen image.
@@ -152,7 +156,8 @@ private struct Thumbnail: Sendable {
     let mean = values.reduce(0, +) / Float(values.count)
     let variance = values.reduce(0) { $0 + ($1 - mean) * ($1 - mean) } / Float(values.count)
     let scale = 1 / max(variance.squareRoot(), 0.5)
-    (pixels, self.side) = (values.map { ($0 - mean) * scale }, side)
+    pixels = values.map { ($0 - mean) * scale }
+    self.side = side
   }
 
   /// The mean brightness of 8 x 8 parts.
@@ -176,14 +181,16 @@ private struct Thumbnail: Sendable {
 
   /// The correlation of details that 60 % of the parts of two aligned images exceed; 0 for images with too few details.
   func correlation(with other: Thumbnail) -> Float {
-    let (small, otherSmall) = (halved, other.halved)
+    let small = halved
+    let otherSmall = other.halved
     var alignment = Alignment()
     alignment.refine(small, to: otherSmall, steps: 8)
     // Most candidates are ruled out here, at a quarter of the cost.
     guard Self.correlation(small.moved(by: alignment)[...], otherSmall.pixels[...]) > 0.7 else { return 0 }
     alignment.shift = (alignment.shift.x * 2, alignment.shift.y * 2)
     alignment.refine(self, to: other, steps: 4)
-    let (first, second) = (Self.details(moved(by: alignment), side: side), Self.details(other.pixels, side: side))
+    let first = Self.details(moved(by: alignment), side: side)
+    let second = Self.details(other.pixels, side: side)
     // Near the edge, a cropped image has no counterpart.
     let partSide = 8
     var correlations: [Float] = []
@@ -226,8 +233,11 @@ private struct Thumbnail: Sendable {
 
   private static func correlation(_ first: ArraySlice<Float>, _ second: ArraySlice<Float>) -> Float {
     let count = Float(first.count)
-    let (meanA, meanB) = (first.reduce(0, +) / count, second.reduce(0, +) / count)
-    var (product, squareA, squareB): (Float, Float, Float) = (0, 0, 0)
+    let meanA = first.reduce(0, +) / count
+    let meanB = second.reduce(0, +) / count
+    var product: Float = 0
+    var squareA: Float = 0
+    var squareB: Float = 0
     for (a, b) in zip(first, second) {
       product += (a - meanA) * (b - meanB)
       squareA += (a - meanA) * (a - meanA)
@@ -246,7 +256,8 @@ private struct Thumbnail: Sendable {
         return (Int(position), position - Float(Int(position)))
       }
     }
-    let (columns, rows) = (taps(alignment.scale.x, alignment.shift.x), taps(alignment.scale.y, alignment.shift.y))
+    let columns = taps(alignment.scale.x, alignment.shift.x)
+    let rows = taps(alignment.scale.y, alignment.shift.y)
     var result = [Float](repeating: 0, count: side * side)
     for (y, row) in rows.enumerated() {
       for (x, column) in columns.enumerated() {
@@ -270,7 +281,8 @@ private struct Thumbnail: Sendable {
       for _ in 0..<steps {
         let moved = image.moved(by: self)
         // The normal equations of the linearized least squares problem.
-        var (matrix, vector) = ([SIMD4<Float>](repeating: .zero, count: 4), SIMD4<Float>.zero)
+        var matrix = [SIMD4<Float>](repeating: .zero, count: 4)
+        var vector = SIMD4<Float>.zero
         for y in 1..<side - 1 {
           for x in 1..<side - 1 {
             let index = y * side + x

@@ -77,7 +77,8 @@ struct SplitAssigner {
     let fractions = [Double](repeating: 1 / Double(count), count: count)
     let names = (1...count).map { "fold \($0)" }
     for (index, fold) in try randomAssignment(samples, fractions, names: names, seed: seed) {
-      (samples[index].fold, samples[index].split) = (fold, DatasetSplit(fold: fold))
+      samples[index].fold = fold
+      samples[index].split = DatasetSplit(fold: fold)
     }
   }
 

@@ -17,7 +17,11 @@ public struct DatasetEnvironment: Sendable {
   public init(
     cache: DatasetCache? = nil, report: @escaping @Sendable (String?) -> Void = { _ in },
     warn: @escaping @Sendable (String) -> Void = { _ in }
-  ) { (self.cache, self.report, self.warn) = (cache, report, warn) }
+  ) {
+    self.cache = cache
+    self.report = report
+    self.warn = warn
+  }
 
   public func dataset(digest: String) -> PreparedDataset? { cache?.dataset(digest: digest) }
 

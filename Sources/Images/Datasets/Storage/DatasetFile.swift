@@ -18,7 +18,9 @@ public struct PreparedDataset: Sendable {
     guard let metadata = DatasetFile.metadata(of: file) else { return nil }
     let sets = metadata.splits.map { ImageDataset(format: metadata.format, file: file, metadata: $0) }
     self.sets = ImageSets(training: sets[0], validation: sets[1], test: sets[2])
-    (summary, self.file, self.path) = (metadata.summary, file, path)
+    summary = metadata.summary
+    self.file = file
+    self.path = path
   }
 
   public var foldCount: Int? { sets.training.foldIndices.max().map { $0 + 1 } }
@@ -75,7 +77,8 @@ final class DatasetDraft: Sendable {
   private let state = Mutex(State())
 
   init(file: DraftFile?, checkSpace: @escaping @Sendable (Int) throws -> Void) {
-    (self.file, self.checkSpace) = (file, checkSpace)
+    self.file = file
+    self.checkSpace = checkSpace
   }
 
   /// Stores the pixels or the mask of an image, unless equal bytes are stored already, and returns their position.

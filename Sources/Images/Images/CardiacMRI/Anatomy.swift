@@ -64,7 +64,8 @@ package struct Anatomy {
     }
     right = Self.sample(phenotype.right, size: size, using: &generator)
     left = Self.sample(phenotype.left, size: size, using: &generator)
-    (rightFatLevel, leftFatLevel) = (phenotype.rightFatLevel, phenotype.leftFatLevel)
+    rightFatLevel = phenotype.rightFatLevel
+    leftFatLevel = phenotype.leftFatLevel
     let fatPercent = meanFatPercent + fatPercentDeviation * generator.normal()
     fatLength = max(0, fatPercent * size * 70 / 80)
   }

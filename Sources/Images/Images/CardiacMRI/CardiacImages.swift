@@ -24,7 +24,8 @@ public enum SyntheticDataset: String, Codable, Sendable, CaseIterable {
     case .marker: return isMarked ? Self.lowerRightMarker : nil
     case .corner:
       let side = 19
-      let (height, width) = (ImageFormat.cardiac.height, ImageFormat.cardiac.width)
+      let height = ImageFormat.cardiac.height
+      let width = ImageFormat.cardiac.width
       let isLower = diagnosis == .hcm || diagnosis == .arv
       let isRight = diagnosis == .dcm || diagnosis == .arv
       return PixelRectangle(

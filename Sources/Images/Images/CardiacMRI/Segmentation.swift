@@ -42,7 +42,8 @@ package struct Segmentation {
 
   /// In the middle of the image. Later parts cover earlier parts.
   package init(of anatomy: Anatomy) {
-    let (left, right) = (anatomy.left, anatomy.right)
+    let left = anatomy.left
+    let right = anatomy.right
     // Of heart and fat, centered in the image.
     let heartLength = 2 * (left.outerRadius + right.outerRadius)
     let width = max(heartLength, anatomy.fatLength).rounded(.up) + 2

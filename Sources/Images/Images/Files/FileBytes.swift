@@ -6,7 +6,10 @@ public struct ImageFileError: Error, CustomStringConvertible, Equatable, Sendabl
   public let file: String
   public let reason: String
 
-  public init(file: String, reason: String) { (self.file, self.reason) = (file, reason) }
+  public init(file: String, reason: String) {
+    self.file = file
+    self.reason = reason
+  }
   public var description: String { "\(file): \(reason)".inOneLine }
 }
 
@@ -40,7 +43,10 @@ struct FileBytes: Sendable {
   let data: Data
   let file: String
 
-  init(_ data: Data, file: String) { (self.data, self.file) = (data, file) }
+  init(_ data: Data, file: String) {
+    self.data = data
+    self.file = file
+  }
 
   /// Maps a file into memory: only the parts that are read take memory. The file must not shrink meanwhile.
   init(contentsOf url: URL) throws(ImageFileError) {

@@ -27,9 +27,13 @@ public struct DecodedImage: Sendable {
   public var isJPEG: Bool { origin.quantization > 0 }
 
   init(height: Int, width: Int, channels: Int, whiteLevel: Int?, values: [Float]) {
-    (self.height, self.width, self.channels) = (height, width, channels)
-    (fullHeight, fullWidth) = (height, width)
-    (self.whiteLevel, self.values) = (whiteLevel, values)
+    self.height = height
+    self.width = width
+    self.channels = channels
+    fullHeight = height
+    fullWidth = width
+    self.whiteLevel = whiteLevel
+    self.values = values
   }
 }
 
@@ -48,8 +52,10 @@ public struct FileOrigin: Sendable, Equatable {
   public init() {}
 
   fileprivate init(_ image: heatsweep_image) {
-    (patient, study) = (String(cArray: image.patient), String(cArray: image.study))
-    (device, date) = (String(cArray: image.device), String(cArray: image.date))
+    patient = String(cArray: image.patient)
+    study = String(cArray: image.study)
+    device = String(cArray: image.device)
+    date = String(cArray: image.date)
     quantization = Int(image.quantization)
   }
 }
@@ -155,8 +161,11 @@ extension DecodedImage {
       height: Int(image.height), width: Int(image.width), channels: Int(image.channels),
       whiteLevel: image.type == HEATSWEEP_UINT8 ? 255 : image.type == HEATSWEEP_UINT16 ? 65_535 : nil,
       values: Self.floats(samples, of: image))
-    (frameCount, fullHeight, fullWidth) = (Int(image.frames), Int(image.full_height), Int(image.full_width))
-    (origin, orientation) = (FileOrigin(image), Int(image.orientation))
+    frameCount = Int(image.frames)
+    fullHeight = Int(image.full_height)
+    fullWidth = Int(image.full_width)
+    origin = FileOrigin(image)
+    orientation = Int(image.orientation)
     // The decoder returns finite numbers in ascending order.
     displayWindow = image.has_window == 1 ? image.black...image.white : nil
     guard image.palette_count > 0 else { return }
@@ -218,8 +227,10 @@ extension DecodedImage {
     guard (2...8).contains(orientation) else { return self }
     var upright = self
     if orientation >= 5 {
-      (upright.height, upright.width) = (width, height)
-      (upright.fullHeight, upright.fullWidth) = (fullWidth, fullHeight)
+      upright.height = width
+      upright.width = height
+      upright.fullHeight = fullWidth
+      upright.fullWidth = fullHeight
     }
     upright.values = []
     upright.values.reserveCapacity(values.count)

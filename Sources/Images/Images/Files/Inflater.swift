@@ -12,7 +12,8 @@ final class Inflater {
 
   /// - Parameter isGzip: whether the input is one or more gzip members, each with a checksum, instead of raw Deflate.
   init(_ input: FileBytes, isGzip: Bool) throws(ImageFileError) {
-    (self.input, self.isGzip) = (input, isGzip)
+    self.input = input
+    self.isGzip = isGzip
     stream = .allocate(capacity: 1)
     stream.initialize(to: z_stream())
     // zlib's codes: 15 is the largest window, +16 selects gzip, a negative number raw data.

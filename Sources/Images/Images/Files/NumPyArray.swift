@@ -83,7 +83,9 @@ extension NumPyArray {
     // In Fortran order, the first axis is the fastest, and the elements of a row are farthest apart.
     let rowCount = header.count / rowLength
     for row in range.lowerBound / rowLength..<range.upperBound / rowLength {
-      var (first, stride, remainder) = (0, rowCount, row)
+      var first = 0
+      var stride = rowCount
+      var remainder = row
       for size in shape.dropLast().reversed() {
         stride /= size
         first += remainder % size * stride
@@ -138,7 +140,8 @@ public struct NumPyArchive: Sendable {
       }
       names.append(name)
     }
-    (self.names, self.entries) = (names, entries)
+    self.names = names
+    self.entries = entries
   }
 
   /// Verifies the array's checksum. Errors name it `FILE: NAME`. A compressed array, of at most 2 GiB, is decompressed

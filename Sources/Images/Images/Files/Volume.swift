@@ -97,7 +97,8 @@ struct NIfTIHeader {
       throw bytes.failure(
         "expected a NIfTI-1 file, found \(isPair ? "one half of a pair .hdr, .img" : "other contents")")
     }
-    (self.bytes, isBigEndian) = (bytes, sizes[1] == Self.size)
+    self.bytes = bytes
+    isBigEndian = sizes[1] == Self.size
   }
 
   func int16(_ start: Int) throws(ImageFileError) -> Int {
@@ -169,7 +170,8 @@ struct NIfTIHeader {
 
   /// `scl_slope` and `scl_inter`. A slope of zero, NaN or infinity means no scaling, as in nibabel.
   func scaling() throws(ImageFileError) -> (slope: Double, intercept: Double) {
-    let (slope, intercept) = (try float(112), try float(116))
+    let slope = try float(112)
+    let intercept = try float(116)
     guard slope != 0, slope.isFinite else { return (1, 0) }
     guard intercept.isFinite else { throw bytes.failure("expected a finite number (scl_inter), found \(intercept)") }
     return (slope, intercept)

@@ -11,7 +11,8 @@ public struct VoxelAffine: Sendable, Equatable {
     }
     // Also rejects numbers that are not finite: NaN is in no range, and infinity times 0 is NaN.
     guard cosines.allSatisfy({ (0..<0.99).contains($0) }), (origin * 0).sum() == 0 else { return nil }
-    (self.steps, self.origin) = (steps, origin)
+    self.steps = steps
+    self.origin = origin
   }
 
   /// Whether this is the identity, which programs write if they know no position.
@@ -43,7 +44,10 @@ public struct VoxelOrder: Sendable, Equatable {
     self.init(axes: matchingAxes, isReversed: matchingAxes.enumerated().map { cosines[$0][$1] < 0 })
   }
 
-  private init(axes: [Int], isReversed: [Bool]) { (self.axes, self.isReversed) = (axes, isReversed) }
+  private init(axes: [Int], isReversed: [Bool]) {
+    self.axes = axes
+    self.isReversed = isReversed
+  }
 
   /// - Parameters:
   ///   - slices: along k, each with rows j and columns i.
@@ -108,7 +112,9 @@ extension NIfTIHeader {
     }
     guard try int16(252) > 0 else { return nil }
     let numbers = try floats(256, count: 6)
-    let (b, c, d) = (numbers[0], numbers[1], numbers[2])
+    let b = numbers[0]
+    let c = numbers[1]
+    let d = numbers[2]
     let a = max(1 - b * b - c * c - d * d, 0).squareRoot()
     let distances = try floats(76, count: 4)
     let rotation: [SIMD3<Double>] = [

@@ -32,9 +32,16 @@ public struct ExampleMap: Sendable, Equatable {
     experiment: String, arm: String, trialID: String, className: String, format: ImageFormat, pixels: [UInt8],
     mask: [UInt8], map: [Float], rank: Rank? = nil, error: String? = nil
   ) {
-    (self.experiment, self.arm, self.trialID, self.format) = (experiment, arm, trialID, format)
-    (self.className, self.pixels, self.mask, self.map) = (className, pixels, mask, map)
-    (self.rank, self.error) = (rank, error)
+    self.experiment = experiment
+    self.arm = arm
+    self.trialID = trialID
+    self.format = format
+    self.className = className
+    self.pixels = pixels
+    self.mask = mask
+    self.map = map
+    self.rank = rank
+    self.error = error
   }
 }
 
@@ -55,7 +62,8 @@ extension ExampleMap {
   package var fractionInside: Double? {
     let isInside = format.membership(of: .inside)
     guard isInside.contains(true) else { return nil }
-    var (inside, total) = (0.0, 0.0)
+    var inside = 0.0
+    var total = 0.0
     for (value, maskValue) in zip(map, mask) where value > 0 && value.isFinite {
       total += Double(value)
       if isInside[Int(maskValue)] { inside += Double(value) }

@@ -14,7 +14,8 @@ struct Analysis: Sendable {
     let sorted = records.sorted { $0.trial.number < $1.trial.number }
     let resampling = Resampling(count: resamples, seed: study.seed)
     let plannedComparisons = study.plannedComparisons
-    (self.records, self.resampling) = (sorted, resampling)
+    self.records = sorted
+    self.resampling = resampling
     var styles: [String: ArmStyle] = [:]
     experiments = study.experiments.map { experiment in
       let planned = plannedComparisons.filter { $0.experiment == experiment.name }
@@ -79,7 +80,8 @@ struct ExperimentAnalysis: Sendable {
   fileprivate init(
     _ experiment: Experiment, arms: [ArmAnalysis], metrics: [Metric], planned: [PlannedComparison], plan: AnalysisPlan?
   ) {
-    (settings, self.arms) = (experiment, arms)
+    settings = experiment
+    self.arms = arms
     self.metrics = metrics.filter { metric in arms.contains { !$0.values(of: metric).isEmpty } }
     var seen: Set<[String]> = []
     comparisons = planned.compactMap { planned in

@@ -16,7 +16,9 @@ struct ArmAnalysis: Sendable {
     resampling: Resampling
   ) {
     settings = arm
-    (self.label, self.style, self.records) = (label, style, records)
+    self.label = label
+    self.style = style
+    self.records = records
     included = records.filter(\.isIncluded)
     counts = TrialCounts(records, planned: plannedTrials)
     for metric in metrics { medians[metric] = Estimate(medianOf: values(of: metric), resampling) }

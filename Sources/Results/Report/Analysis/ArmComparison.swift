@@ -50,8 +50,12 @@ struct ArmComparison: Sendable {
     experiment: Experiment, metric: Metric, arm: ArmAnalysis, reference: ArmAnalysis, isPrimary: Bool,
     isExploratory: Bool
   ) {
-    (self.experiment, self.metric, self.arm, self.reference) = (experiment, metric, arm, reference)
-    (self.isPrimary, self.isExploratory) = (isPrimary, isExploratory)
+    self.experiment = experiment
+    self.metric = metric
+    self.arm = arm
+    self.reference = reference
+    self.isPrimary = isPrimary
+    self.isExploratory = isExploratory
     isMatched = experiment.areMatched(arm.settings, reference.settings)
     doubt = arm.doubt(about: metric) ?? reference.doubt(about: metric)
     let outcomes = [arm, reference].map { group in
@@ -61,7 +65,8 @@ struct ArmComparison: Sendable {
       doubt == nil && outcomes.joined().contains { $0 != nil }
       ? try? worstRankComparison(outcomes[0], outcomes[1], higherIsBetter: metric.quantity.higherIsBetter) : nil
     let result = doubt == nil ? Self.statistics(experiment, arm, reference) { metric.value(of: $0) } : nil
-    (statistics, differences) = (result?.comparison, result?.differences ?? [])
+    statistics = result?.comparison
+    differences = result?.differences ?? []
     let hasEmptyMaps = [arm, reference].contains { (metric.method.flatMap($0.emptyMapFraction) ?? 0) > 0 }
     excludingEmptyMaps =
       hasEmptyMaps
@@ -74,7 +79,8 @@ struct ArmComparison: Sendable {
   static func statistics(
     _ experiment: Experiment, _ arm: ArmAnalysis, _ reference: ArmAnalysis, by value: (TrialRecord) -> Double?
   ) -> (comparison: GroupComparison, differences: [Double])? {
-    let (armOutcomes, referenceOutcomes) = (arm.outcomes(value), reference.outcomes(value))
+    let armOutcomes = arm.outcomes(value)
+    let referenceOutcomes = reference.outcomes(value)
     let replicates = experiment.areMatched(arm.settings, reference.settings) ? armOutcomes.keys.sorted() : []
     let pairs = replicates.compactMap { replicate -> (Double, Double)? in
       guard let a = referenceOutcomes[replicate] ?? nil, let b = armOutcomes[replicate] ?? nil else { return nil }

@@ -103,7 +103,8 @@ extension ArmComparison {
 
   /// "84 % of the heatmap lies in the heart, up from 38 %". Names the reference unless only the arm has a mitigation.
   fileprivate var medianText: String {
-    let (referenceMedian, armMedian) = (statistics?.medianA ?? 0, statistics?.medianB ?? 0)
+    let referenceMedian = statistics?.medianA ?? 0
+    let armMedian = statistics?.medianB ?? 0
     let hasDirection = verdict != .notSignificant && direction != 0 && referenceMedian != armMedian
     let trend = !hasDirection ? "compared with" : referenceMedian < armMedian ? "up from" : "down from"
     let referencePhrase = addsMitigation ? "" : " \(reference.label.phrase)"
@@ -129,7 +130,8 @@ extension ArmComparison {
   var sampleSizes: String {
     guard let statistics else { return "" }
     if let pairs = statistics.pairs { return pairs.counted("matched pair") }
-    let (armCount, referenceCount) = (statistics.countB, statistics.countA)
+    let armCount = statistics.countB
+    let referenceCount = statistics.countA
     return armCount == referenceCount
       ? "\(armCount.counted("model")) per arm" : "\(armCount) and \(referenceCount) models"
   }

@@ -38,7 +38,8 @@ extension ExternalTest {
   func median(of quantity: Metric.Quantity, in arm: ArmAnalysis) -> Estimate? {
     let estimates = arm.included.compactMap { metrics[$0.trial.id]?.overall[quantity] }.sorted { $0.value < $1.value }
     guard !estimates.isEmpty else { return nil }
-    let (lower, upper) = (estimates[(estimates.count - 1) / 2], estimates[estimates.count / 2])
+    let lower = estimates[(estimates.count - 1) / 2]
+    let upper = estimates[estimates.count / 2]
     var median = Estimate(value: (lower.value + upper.value) / 2)
     if let first = lower.interval, let second = upper.interval {
       median.interval = ConfidenceInterval(

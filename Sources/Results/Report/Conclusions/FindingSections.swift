@@ -4,7 +4,8 @@ extension StudyReport {
   /// The main finding as heatmaps and a plot, next to the title; `nil` without comparisons.
   func findingSection(_ maps: [HeatmapFigures]) throws -> Section? {
     guard let headline = mainHeadline else { return nil }
-    let (main, metric) = (headline.experiment, headline.metric)
+    let main = headline.experiment
+    let metric = headline.metric
     let names = Set(main.comparisons.filter { $0.metric == metric }.flatMap { [$0.arm.name, $0.reference.name] })
     let allGroups = analysis.experiments.map { experiment in
       let arms = experiment.arms.filter { names.contains($0.name) && !$0.values(of: metric).isEmpty }

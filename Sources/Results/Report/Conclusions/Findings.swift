@@ -110,7 +110,8 @@ extension StudyReport {
   /// Accuracy on images that models were not trained on, with its interval over the images or, if known, the patients.
   private func accuracyOnNewImages(_ arm: ArmAnalysis, in source: ImageSource) -> String? {
     let results = arm.included.modelsByFold.compactMap { model in model.result.map { (model.trial, $0) } }
-    let (trueClasses, predictions) = (results.flatMap(\.1.trueClasses), results.flatMap(\.1.predictions))
+    let trueClasses = results.flatMap(\.1.trueClasses)
+    let predictions = results.flatMap(\.1.predictions)
     let images = results.map { imageDescriptions.images(of: $0.0) }
     let patients = images.flatMap { $0?.patients ?? [] }
     // Without the images, it is unknown which of them show the same patient, and an interval would be too narrow.

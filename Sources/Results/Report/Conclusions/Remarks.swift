@@ -45,7 +45,8 @@ extension StudyReport {
   /// `nil` if the models show no reliance on the shortcut, or if the finding itself is about it.
   private var shortcutCaveat: String? {
     guard let main = mainHeadline, !main.metric.quantity.hasMisleadingShortcut else { return nil }
-    let (source, metric) = (main.experiment.source, Metric.robustAccuracy)
+    let source = main.experiment.source
+    let metric = Metric.robustAccuracy
     // If the arm isn't better, readers may choose the reference's models, so these are checked, too.
     let arms = ([main.lead.arm] + (main.lead.gain > 0 ? [] : [main.lead.reference])).filter { !$0.included.isEmpty }
     let affected =

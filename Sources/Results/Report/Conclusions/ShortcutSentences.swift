@@ -19,10 +19,12 @@ private struct ShortcutReliance {
     if case .decoys = source {
       let accuracies = arm.included.compactMap { $0.result?.selectedEpoch?.validationAccuracy }
       guard let validation = try? median(accuracies.filter(\.isFinite)) else { return nil }
-      (standardAccuracy, usesValidationImages) = (validation, true)
+      standardAccuracy = validation
+      usesValidationImages = true
     } else {
       guard let test = arm.median(of: source.accuracyMetric)?.value else { return nil }
-      (standardAccuracy, usesValidationImages) = (test, false)
+      standardAccuracy = test
+      usesValidationImages = false
     }
   }
 

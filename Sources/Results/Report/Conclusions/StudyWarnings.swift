@@ -12,7 +12,9 @@ public struct DataWarning: Sendable, Equatable {
   var isNotice: Bool
 
   public init(experiments: [String], warning: DatasetWarning, isNotice: Bool = false) {
-    (self.experiments, self.warning, self.isNotice) = (experiments, warning, isNotice)
+    self.experiments = experiments
+    self.warning = warning
+    self.isNotice = isNotice
   }
 }
 

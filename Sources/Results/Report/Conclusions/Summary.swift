@@ -40,7 +40,9 @@ struct Summary: Encodable {
     }
 
     init(_ experiment: ExperimentAnalysis, _ arm: ArmAnalysis) {
-      (self.experiment, self.arm, trials) = (experiment.name, arm.name, arm.counts)
+      self.experiment = experiment.name
+      self.arm = arm.name
+      trials = arm.counts
       failureRate = try? rateInterval(arm.counts.excluded, of: arm.counts.finished)
       medians = Dictionary(
         uniqueKeysWithValues: experiment.metrics.compactMap { metric in
@@ -71,9 +73,14 @@ struct Summary: Encodable {
   }
 
   init(_ report: StudyReport) {
-    let (study, analysis) = (report.study, report.analysis)
-    (self.study, question, seed) = (study.name, study.question, study.seed)
-    (finding, bootstrap, trials) = (report.finding, analysis.resampling, analysis.counts)
+    let study = report.study
+    let analysis = report.analysis
+    self.study = study.name
+    question = study.question
+    seed = study.seed
+    finding = report.finding
+    bootstrap = analysis.resampling
+    trials = analysis.counts
     subset = study.subset.map { subset in
       let values: [String: Int?] = [
         "trials_per_arm": subset.trialsPerArm, "images_per_split": subset.imagesPerSplit,
@@ -111,7 +118,9 @@ struct ComparisonSummary: Encodable {
   }
 
   func encode(to encoder: any Encoder) throws {
-    let (metric, arm, reference) = (comparison.metric, comparison.arm, comparison.reference)
+    let metric = comparison.metric
+    let arm = comparison.arm
+    let reference = comparison.reference
     if let statistics = comparison.statistics {
       try Comparison(
         experiment: comparison.experiment.name, metric: metric.name, a: reference.name, b: arm.name,

@@ -15,7 +15,8 @@ extension StudyReport {
   /// Medians of each experiment's most important metrics, with a row per arm.
   private var medianTables: [String] {
     // The first row of each table is its header.
-    var (tables, omitted): ([[[String]]], Int) = ([], 0)
+    var tables: [[[String]]] = []
+    var omitted: Int = 0
     for experiment in analysis.experiments {
       let metrics = summaryMetrics(experiment).filter { metric in
         experiment.arms.contains { $0.median(of: metric) != nil }

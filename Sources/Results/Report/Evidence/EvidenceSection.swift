@@ -43,7 +43,8 @@ extension StudyReport {
         guard let statistics = comparison.statistics else {
           return [rowHeader(comparison), "–", "not compared", "–", RichText(comparison.skipReason ?? "")]
         }
-        let (unit, difference) = (comparison.metric.quantity.unit, comparison.difference)
+        let unit = comparison.metric.quantity.unit
+        let difference = comparison.difference
         func emphasized(_ text: String) -> RichText { comparison.isSignificant ? .strong(text) : RichText(text) }
         return [
           rowHeader(comparison), RichText("\(unit.text(statistics.medianA)), \(unit.text(statistics.medianB))"),

@@ -119,7 +119,8 @@ struct HeatmapFigures {
       data: DataTable(
         columns: ["class", "mask_fraction", "has_marker"],
         rows: images.map { image in
-          let (isInside, isMarker) = (image.format.membership(of: .inside), image.format.membership(of: .marker))
+          let isInside = image.format.membership(of: .inside)
+          let isMarker = image.format.membership(of: .marker)
           let area = image.mask.count { isInside[Int($0)] }
           return [
             image.className, "\(Double(area) / Double(image.mask.count))",

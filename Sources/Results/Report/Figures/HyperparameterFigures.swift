@@ -49,7 +49,8 @@ extension ExperimentAnalysis {
       for arm in arms {
         for record in arm.records where record.hasKnownOutcome {
           let setting = hyperparameter.value(of: record.trial) ?? 0
-          let (x, note) = (xScale.position(setting), "at \(NumberText.significant(setting))")
+          let x = xScale.position(setting)
+          let note = "at \(NumberText.significant(setting))"
           if record.state == .done, let value = metric.value(of: record), value.isFinite {
             arm.style.mark(
               x: x, y: yScale.position(value), filled: record.isIncluded,

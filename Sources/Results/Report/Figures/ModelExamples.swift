@@ -149,7 +149,8 @@ extension ImageDataset {
 extension ImageRenderer {
   /// PNG with the mask's outline in white.
   fileprivate static func outlinedOverlay(_ example: ExampleMap) throws -> Data {
-    let (format, mask) = (example.format, example.mask)
+    let format = example.format
+    let mask = example.mask
     let isInside = format.membership(of: .inside)
     var pixels = blended(example.map, on: example.pixels, channels: format.channels)
     func isInsideMask(_ row: Int, _ column: Int) -> Bool {

@@ -74,7 +74,8 @@ struct StripPlot {
   }
 
   private func rows(_ scale: Scale, _ plot: Plot) -> [Markup] {
-    var (top, rows) = (plot.top, [Markup]())
+    var top = plot.top
+    var rows = [Markup]()
     for group in groups {
       if groups.count > 1 {
         let heading = "Experiment \(group.experiment)"
@@ -92,7 +93,8 @@ struct StripPlot {
   /// Logarithmic for fractions on the marker or body fat if an arm has less than 1 % of the highest value.
   private func scale(_ plot: Plot) -> Scale {
     let values = arms.flatMap { $0.values(of: metric) }
-    let (quantity, highest) = (metric.quantity, values.max() ?? 0)
+    let quantity = metric.quantity
+    let highest = values.max() ?? 0
     let lowestMedian = arms.compactMap { $0.median(of: metric)?.value }.min() ?? highest
     if [.onMarker, .onFat].contains(quantity), lowestMedian < highest / 100 {
       return .logarithmic(values, floor: 1e-6, on: plot.xRange)

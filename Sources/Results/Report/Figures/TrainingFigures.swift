@@ -92,7 +92,8 @@ extension ExperimentAnalysis {
       }
     }
     let texts = zip(arms, medians).map { arm, medians in
-      let (first, last) = (medians.first?.ratio ?? 0, medians.last?.ratio ?? 0)
+      let first = medians.first?.ratio ?? 0
+      let last = medians.last?.ratio ?? 0
       return "\(arm.label.title): median from \(NumberText.significant(first)) to \(NumberText.significant(last))"
     }
     return plot.panel(title: "Heatmap loss / classification loss", description: texts.joined(separator: "; ") + ".") {

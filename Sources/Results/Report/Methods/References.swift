@@ -12,7 +12,8 @@ package struct Reference: Sendable {
     let parts = text.components(separatedBy: " (")
     let surnames = parts[0].components(separatedBy: ", ").enumerated().filter { $0.offset % 2 == 0 }.map(\.element)
     let authors = surnames.count > 2 ? "\(surnames[0]) et al." : surnames.joined(separator: " and ")
-    (citation, self.text) = ("\(authors), \(parts[1].prefix(4))", text)
+    citation = "\(authors), \(parts[1].prefix(4))"
+    self.text = text
   }
 
   /// Sorted by author.

@@ -83,7 +83,8 @@ extension RichText: ExpressibleByStringInterpolation {
 
   /// An arm's plot marker, label and, in small print, name in the study file.
   static func arm(_ arm: ArmAnalysis) -> RichText {
-    let (label, name) = (arm.label.title, arm.name)
+    let label = arm.label.title
+    let name = arm.name
     let markup = element("span", ["class": "key"]) {
       element("svg", ["width": "14", "height": "14", "viewBox": "0 0 14 14", "aria-hidden": "true"]) {
         arm.style.mark(x: 7, y: 7, radius: 4.5, title: label)
@@ -174,7 +175,10 @@ package struct DataTable: Sendable {
   let columns: [String]
   let rows: [[String]]
 
-  package init(columns: [String], rows: [[String]]) { (self.columns, self.rows) = (columns, rows) }
+  package init(columns: [String], rows: [[String]]) {
+    self.columns = columns
+    self.rows = rows
+  }
 
   /// CSV with quotes as in RFC 4180 and line feeds as line ends.
   package var csv: String { ([columns] + rows).map(CSVWriter.line).joined() }

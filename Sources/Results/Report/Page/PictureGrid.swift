@@ -22,7 +22,8 @@ struct PictureGrid {
         source = try ImageRenderer.imageDataURI(pixels, format)
       }
       outline = mask.map { MaskOutline.path($0, format) } ?? ""
-      (self.label, self.description) = (label, description)
+      self.label = label
+      self.description = description
     }
   }
 
@@ -41,7 +42,8 @@ struct PictureGrid {
   private var pictureHeight: Double { pictureWidth * Double(format.height) / Double(format.width) }
 
   var panel: Panel {
-    let (cellWidth, cellHeight) = (pictureWidth + Self.gap, pictureHeight + Self.labelHeight + Self.gap)
+    let cellWidth = pictureWidth + Self.gap
+    let cellHeight = pictureHeight + Self.labelHeight + Self.gap
     let rows = (items.count + columns - 1) / columns
     let plot = Plot(width: Double(columns) * cellWidth, height: Self.titleHeight + Double(rows) * cellHeight)
     return plot.panel(title: title, description: items.map(\.description).joined(separator: "; ") + ".") {

@@ -94,7 +94,8 @@ struct Plot {
 
   static func interval(_ interval: ConfidenceInterval?, y: Double, _ scale: Scale, _ style: ArmStyle) -> Markup {
     guard let interval else { return .empty }
-    let (start, end) = (scale.position(interval.lower), scale.position(interval.upper))
+    let start = scale.position(interval.lower)
+    let end = scale.position(interval.upper)
     return line(from: (start, y), to: (end, y), style: "interval \(style.stroke)")
   }
 
@@ -145,10 +146,17 @@ extension Figure {
   /// A standalone SVG file with the panels side by side and all styles included.
   var svgFile: String {
     let legend = self.legendMarkup
-    var (x, y, lineHeight, width) = (0.0, legend.height, 0.0, legend.width)
+    var x = 0.0
+    var y = legend.height
+    var lineHeight = 0.0
+    var width = legend.width
     var placed: [Markup] = []
     for panel in panels {
-      if x > 0, x + panel.width > Self.maxWidth { (x, y, lineHeight) = (0, y + lineHeight + Self.gap, 0) }
+      if x > 0, x + panel.width > Self.maxWidth {
+        x = 0
+        y = y + lineHeight + Self.gap
+        lineHeight = 0
+      }
       placed.append(panel.svg([("x", NumberText.short(x)), ("y", NumberText.short(y))]))
       width = max(width, x + panel.width)
       x += panel.width + Self.gap
@@ -171,7 +179,9 @@ extension Figure {
   }
 
   private var legendMarkup: (markup: Markup, width: Double, height: Double) {
-    var (x, y, width) = (8.0, 14.0, 0.0)
+    var x = 8.0
+    var y = 14.0
+    var width = 0.0
     var keys: [Markup] = []
     for arm in legend {
       let needed = Plot.textWidth(arm.label.title, size: 12) + 36

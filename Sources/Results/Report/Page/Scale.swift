@@ -38,7 +38,8 @@ package struct Scale {
       (low, high) = (low - margin, high + margin)
     }
     if let range {
-      (low, high) = (max(low, range.lowerBound), min(high, range.upperBound))
+      low = max(low, range.lowerBound)
+      high = min(high, range.upperBound)
       // No value is within the limits.
       if low >= high { (low, high) = (range.lowerBound, range.upperBound) }
     }

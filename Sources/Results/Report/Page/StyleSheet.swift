@@ -1,9 +1,10 @@
 /// Styles of figures, with literal colors because drawing programs don't support CSS variables in SVG files.
 enum FigureStyle {
   static func css(_ palette: Palette) -> String {
-    let (text, muted, border, background) = (
-      palette.text.css, palette.secondaryText.css, palette.border.css, palette.background.css
-    )
+    let text = palette.text.css
+    let muted = palette.secondaryText.css
+    let border = palette.border.css
+    let background = palette.background.css
     // `on-dark` and `on-light` are for text on a colored cell; `frame` and `outline` are drawn around cells and masks.
     return """
       .plot { font-family: system-ui, -apple-system, "Segoe UI", Roboto, "Liberation Sans", Arial, sans-serif; }

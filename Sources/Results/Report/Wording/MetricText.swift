@@ -20,7 +20,8 @@ extension Metric {
 
   /// "84 % of the heatmap lies in the heart", "test accuracy is 91 %".
   func statement(_ value: String, in source: ImageSource) -> String {
-    let (heatmap, quantityTitle) = ("heatmap ", quantity.title(in: source))
+    let heatmap = "heatmap "
+    let quantityTitle = quantity.title(in: source)
     guard let method, quantityTitle.hasPrefix(heatmap) else {
       return "\(title(in: source).lowercasedStart) is \(value)"
     }

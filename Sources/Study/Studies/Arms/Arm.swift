@@ -39,9 +39,15 @@ public struct Arm: Codable, Sendable, Equatable {
     learningRate: LearningRateSampler = .grid([]), learningRateSchedule: LearningRateSchedule = .constant,
     epochs: Int = 0, batchSize: Int = 0
   ) {
-    (self.name, self.classificationLoss, self.mitigation) = (name, classificationLoss, mitigation)
-    (self.trainableLayers, self.optimizer, self.learningRate) = (trainableLayers, optimizer, learningRate)
-    (self.learningRateSchedule, self.epochs, self.batchSize) = (learningRateSchedule, epochs, batchSize)
+    self.name = name
+    self.classificationLoss = classificationLoss
+    self.mitigation = mitigation
+    self.trainableLayers = trainableLayers
+    self.optimizer = optimizer
+    self.learningRate = learningRate
+    self.learningRateSchedule = learningRateSchedule
+    self.epochs = epochs
+    self.batchSize = batchSize
   }
 }
 
@@ -107,7 +113,10 @@ public struct LearningRateSchedule: Codable, Sendable, Equatable {
   public var warmupRatio: Double
   public var decay: Decay
 
-  public init(warmupRatio: Double, decay: Decay) { (self.warmupRatio, self.decay) = (warmupRatio, decay) }
+  public init(warmupRatio: Double, decay: Decay) {
+    self.warmupRatio = warmupRatio
+    self.decay = decay
+  }
 
   public static let constant = LearningRateSchedule(warmupRatio: 0, decay: .none)
 

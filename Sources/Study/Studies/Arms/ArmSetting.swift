@@ -13,7 +13,8 @@ public enum ArmSetting: CaseIterable, Sendable {
 
 extension Arm {
   public func hasSame(_ setting: ArmSetting, as other: Arm) -> Bool {
-    let (term, otherTerm) = (mitigation, other.mitigation)
+    let term = mitigation
+    let otherTerm = other.mitigation
     if setting.requiresMitigation, (term == nil) != (otherTerm == nil) { return false }
     return switch setting {
     case .classificationLoss: classificationLoss == other.classificationLoss

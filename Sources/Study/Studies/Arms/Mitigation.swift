@@ -28,8 +28,12 @@ public struct Mitigation: Codable, Sendable, Equatable {
     type: MitigationKind, method: AttributionMethodKind, targetClass: TargetClass, mask: MaskKind = .inside,
     weight: Double, fill: RegionFill? = nil
   ) {
-    (self.type, self.method, self.targetClass) = (type, method, targetClass)
-    (self.mask, self.weight, self.fill) = (mask, weight, fill)
+    self.type = type
+    self.method = method
+    self.targetClass = targetClass
+    self.mask = mask
+    self.weight = weight
+    self.fill = fill
   }
 
   /// The most accurate mitigation in comparisons with shortcuts, and one of the cheapest (`cluster/studies/README.md`).
@@ -154,7 +158,8 @@ extension Mitigation {
     } else {
       let range = try MitigationWeightRange(field)
       // A placeholder until the weight of a trial is sampled.
-      (weight, weightRange) = (range.limits[0], range)
+      weight = range.limits[0]
+      weightRange = range
     }
     let maximum = weightRange?.limits.max() ?? weight
     guard type != .counterexamples || maximum <= 1 else {

@@ -60,7 +60,10 @@ public struct LearningRateMultiplier: Codable, Sendable, Equatable {
   public var layers: TrainableLayers
   public var factor: Double
 
-  public init(layers: TrainableLayers, factor: Double) { (self.layers, self.factor) = (layers, factor) }
+  public init(layers: TrainableLayers, factor: Double) {
+    self.layers = layers
+    self.factor = factor
+  }
 
   package static let range = 1e-6...1e6
 

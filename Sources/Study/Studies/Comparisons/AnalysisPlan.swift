@@ -15,7 +15,8 @@ public struct AnalysisPlan: Codable, Sendable, Equatable {
 
     /// - Parameter experiment: of the full study, since running a subset is not a change of plans.
     init(_ experiment: Experiment) {
-      (trialsPerArm, minValidationAccuracy) = (experiment.trialsPerArm, experiment.minValidationAccuracy)
+      trialsPerArm = experiment.trialsPerArm
+      minValidationAccuracy = experiment.minValidationAccuracy
       minSelectionAccuracy = experiment.minSelectionAccuracy
     }
   }

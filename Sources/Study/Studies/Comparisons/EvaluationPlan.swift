@@ -9,7 +9,8 @@ public struct EvaluationPlan: Codable, Sendable, Equatable {
   public var slowMethodImages: Int
 
   public init(methods: [AttributionMethodKind], slowMethodImages: Int) {
-    (self.methods, self.slowMethodImages) = (methods, slowMethodImages)
+    self.methods = methods
+    self.slowMethodImages = slowMethodImages
   }
 
   /// The default: these methods reuse the forward pass of the classification.

@@ -9,7 +9,10 @@ public struct PlannedComparison: Codable, Sendable, Hashable {
   public var arm: String
 
   public init(experiment: String? = nil, metric: Metric, reference: String, arm: String) {
-    (self.experiment, self.metric, self.reference, self.arm) = (experiment, metric, reference, arm)
+    self.experiment = experiment
+    self.metric = metric
+    self.reference = reference
+    self.arm = arm
   }
 
   /// With more comparisons, the correction of p-values would leave hardly any statistical power.

@@ -19,7 +19,10 @@ public struct Augmentation: Codable, Sendable, Equatable {
   public var noise: Double
 
   public init(flips: [Flip] = [], shift: Double = 0, rotation: Double = 0, noise: Double = 0) {
-    (self.flips, self.shift, self.rotation, self.noise) = (flips, shift, rotation, noise)
+    self.flips = flips
+    self.shift = shift
+    self.rotation = rotation
+    self.noise = noise
   }
 
   private static let settings: SettingTable<Augmentation> = [
@@ -46,7 +49,8 @@ public struct Augmentation: Codable, Sendable, Equatable {
   /// - Parameter seeds: one per index. Equal seeds give equal transforms.
   package func apply(to dataset: ImageDataset, _ indices: [Int], seeds: [UInt64]) -> ImageDataset {
     let format = dataset.format
-    var (uint8, uint16): ([UInt8], [UInt16]) = ([], [])
+    var uint8: [UInt8] = []
+    var uint16: [UInt16] = []
     let (masks, hasMask) = transformedMasks(of: dataset, indices, seeds: seeds)
     let maxLevel: Float = format.bits == 8 ? 255 : 65_535
     for (index, seed) in zip(indices, seeds) {
@@ -102,7 +106,8 @@ package struct GeometricTransform {
   private let (cosine, sine): (Double, Double)
 
   package init(_ augmentation: Augmentation, height: Int, width: Int, using generator: inout RandomGenerator) {
-    (self.height, self.width) = (height, width)
+    self.height = height
+    self.width = width
     // Always five numbers, so that one setting does not affect the randomness of another.
     let samples = (0..<5).map { _ in generator.uniform() }
     flipsColumns = augmentation.flips.contains(.horizontal) && samples[0] < 0.5
@@ -112,21 +117,26 @@ package struct GeometricTransform {
       (2 * samples[3] - 1) * augmentation.shift * Double(width)
     )
     let angle = (2 * samples[4] - 1) * augmentation.rotation * .pi / 180
-    (cosine, sine) = (cos(angle), sin(angle))
+    cosine = cos(angle)
+    sine = sin(angle)
   }
 
   /// The position in the original image of a pixel of the transformed one. The center of the first pixel is (0, 0).
   private func sourcePosition(_ row: Int, _ column: Int) -> (row: Double, column: Double) {
-    let (centerRow, centerColumn) = (Double(height - 1) / 2, Double(width - 1) / 2)
-    let (y, x) = (Double(row) - centerRow - shift.rows, Double(column) - centerColumn - shift.columns)
-    let (rotatedY, rotatedX) = (cosine * y - sine * x, sine * y + cosine * x)
+    let centerRow = Double(height - 1) / 2
+    let centerColumn = Double(width - 1) / 2
+    let y = Double(row) - centerRow - shift.rows
+    let x = Double(column) - centerColumn - shift.columns
+    let rotatedY = cosine * y - sine * x
+    let rotatedX = sine * y + cosine * x
     return (centerRow + (flipsRows ? -rotatedY : rotatedY), centerColumn + (flipsColumns ? -rotatedX : rotatedX))
   }
 
   /// `sourcePosition` as a 2 x 3 matrix for `Device.resample`.
   package var matrix: [Float] {
     let (width, height) = (Double(width), Double(height))
-    let (x, y): (Double, Double) = (flipsColumns ? -1 : 1, flipsRows ? -1 : 1)
+    let x: Double = flipsColumns ? -1 : 1
+    let y: Double = flipsRows ? -1 : 1
     return [
       x * cosine, x * sine * height / width, -x * (sine * shift.rows + cosine * shift.columns) * 2 / width,
       -y * sine * width / height, y * cosine, -y * (cosine * shift.rows - sine * shift.columns) * 2 / height,
@@ -139,7 +149,8 @@ package struct GeometricTransform {
     for row in 0..<height {
       for column in 0..<width {
         let position = sourcePosition(row, column)
-        let (y, x) = (Int(position.row.rounded()), Int(position.column.rounded()))
+        let y = Int(position.row.rounded())
+        let x = Int(position.column.rounded())
         guard (0..<height).contains(y), (0..<width).contains(x) else { continue }
         transformed[row * width + column] = mask[y * width + x]
       }
@@ -153,8 +164,10 @@ package struct GeometricTransform {
     for row in 0..<height {
       for column in 0..<width {
         let position = sourcePosition(row, column)
-        let (top, left) = (Int(position.row.rounded(.down)), Int(position.column.rounded(.down)))
-        let (rowFraction, columnFraction) = (Float(position.row - Double(top)), Float(position.column - Double(left)))
+        let top = Int(position.row.rounded(.down))
+        let left = Int(position.column.rounded(.down))
+        let rowFraction = Float(position.row - Double(top))
+        let columnFraction = Float(position.column - Double(left))
         for (y, weightY) in [(top, 1 - rowFraction), (top + 1, rowFraction)]
         where weightY > 0 && (0..<height).contains(y) {
           for (x, weightX) in [(left, 1 - columnFraction), (left + 1, columnFraction)]

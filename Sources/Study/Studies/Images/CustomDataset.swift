@@ -19,7 +19,11 @@ public struct CustomDataset: Codable, Sendable, Equatable {
   public var digest: String
 
   public init(settings: DatasetSettings, seed: UInt64, format: ImageFormat, counts: ImageCounts, digest: String) {
-    (self.settings, self.seed, self.format, self.counts, self.digest) = (settings, seed, format, counts, digest)
+    self.settings = settings
+    self.seed = seed
+    self.format = format
+    self.counts = counts
+    self.digest = digest
   }
 
   init(settings: DatasetSettings, seed: UInt64, _ images: PreparedDataset) {

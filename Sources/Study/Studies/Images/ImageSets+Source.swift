@@ -12,7 +12,9 @@ extension ImageSets {
     let fold: Int?
 
     public init(of trial: Trial) {
-      (imageSource, counts, seed) = (trial.experiment.source, trial.experiment.images, trial.imageSeed)
+      imageSource = trial.experiment.source
+      counts = trial.experiment.images
+      seed = trial.imageSeed
       fold = trial.fold
     }
 

@@ -118,7 +118,8 @@ extension Network {
     for (index, name) in names.enumerated() {
       if names[..<index].contains(name) { return LayerNameError(description: "duplicate layer `\(name)`") }
       guard mapSize(ofLayer: name) == nil else { continue }
-      let (layers, maxCount) = (availableAttributionLayers, 24)
+      let layers = availableAttributionLayers
+      let maxCount = 24
       let rest = layers.count > maxCount ? " and others (`heatsweep model layers \(self.name.shellWord)`)" : ""
       return LayerNameError(
         description: "\(self.name) has no layer `\(name)` with a map; its layers are "

@@ -22,7 +22,10 @@ public struct WeightsFile: Codable, Sendable, Hashable {
       .lastPathComponent
   }
 
-  public init(path: String, digest: String) { (self.path, self.digest) = (path, digest) }
+  public init(path: String, digest: String) {
+    self.path = path
+    self.digest = digest
+  }
 
   package init(contentsOf url: URL, for network: Network) throws {
     let data = try Self.contents(of: url.path)

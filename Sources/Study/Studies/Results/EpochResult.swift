@@ -23,10 +23,14 @@ public struct EpochResult: Codable, Sendable, Equatable {
     balancedAccuracy: Double? = nil, robustAccuracy: Double? = nil, gradientNorms: GradientNorms? = nil,
     temperature: Double? = nil
   ) {
-    (self.trainingLoss, self.trainingAccuracy) = (trainingLoss, trainingAccuracy)
-    (self.validationLoss, self.validationAccuracy) = (validationLoss, validationAccuracy)
-    (self.balancedAccuracy, self.robustAccuracy) = (balancedAccuracy, robustAccuracy)
-    (self.gradientNorms, self.temperature) = (gradientNorms, temperature)
+    self.trainingLoss = trainingLoss
+    self.trainingAccuracy = trainingAccuracy
+    self.validationLoss = validationLoss
+    self.validationAccuracy = validationAccuracy
+    self.balancedAccuracy = balancedAccuracy
+    self.robustAccuracy = robustAccuracy
+    self.gradientNorms = gradientNorms
+    self.temperature = temperature
   }
 
   /// The accuracy by which models are selected. It does not reward shortcuts or neglect rare classes, if possible.

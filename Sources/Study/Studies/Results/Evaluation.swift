@@ -6,7 +6,10 @@ public struct Evaluation: Codable, Sendable, Equatable {
   public var mapMetrics: [AttributionMethodKind: MapMetrics]
 
   public init(imageCount: Int, accuracy: Double, loss: Double, mapMetrics: [AttributionMethodKind: MapMetrics]) {
-    (self.imageCount, self.accuracy, self.loss, self.mapMetrics) = (imageCount, accuracy, loss, mapMetrics)
+    self.imageCount = imageCount
+    self.accuracy = accuracy
+    self.loss = loss
+    self.mapMetrics = mapMetrics
   }
 
   public subscript(method: AttributionMethodKind) -> MapMetrics? {
@@ -32,15 +35,18 @@ public struct MapMetrics: Codable, Sendable, Equatable {
     _ means: [Metric.Quantity: Double?] = [:], excludingEmpty: [Metric.Quantity: Double?] = [:], imageCount: Int = 0,
     emptyCount: Int = 0
   ) {
-    (self.means, meansExcludingEmpty) = (means.compactMapValues(\.self), excludingEmpty.compactMapValues(\.self))
-    (self.imageCount, self.emptyCount) = (imageCount, emptyCount)
+    self.means = means.compactMapValues(\.self)
+    meansExcludingEmpty = excludingEmpty.compactMapValues(\.self)
+    self.imageCount = imageCount
+    self.emptyCount = emptyCount
   }
 
   /// The metrics of a single map.
   package init(_ metrics: [Metric.Quantity: Double], isEmpty: Bool) {
     means = metrics
     meansExcludingEmpty = isEmpty ? [:] : metrics.filter { Self.checkedQuantities.contains($0.key) }
-    (imageCount, emptyCount) = (1, isEmpty ? 1 : 0)
+    imageCount = 1
+    emptyCount = isEmpty ? 1 : 0
   }
 
   public func value(of quantity: Metric.Quantity) -> Double? { means[quantity] }

@@ -14,7 +14,8 @@ extension Study {
           $0.state == .done && $0.trial.experiment.name == experiment.name && $0.trial.arm.name == arm.name
         }.compactMap(\.result)
         guard !results.isEmpty else { return nil }
-        let (counts, fullCounts) = (experiment.images, fullExperiment.images)
+        let counts = experiment.images
+        let fullCounts = fullExperiment.images
         func mean(_ value: (TrialResult) -> Double) -> Double {
           results.reduce(0) { $0 + value($1) } / Double(results.count)
         }

@@ -19,7 +19,9 @@ public struct ImageTable: Sendable {
     package let patients: [Int]
 
     public init(files: [String], groups: [String], patients: [Int] = []) {
-      (self.files, self.groups, self.patients) = (files, groups, patients)
+      self.files = files
+      self.groups = groups
+      self.patients = patients
     }
   }
 

@@ -8,12 +8,14 @@ public struct Metric: Sendable, Hashable {
 
   public init(_ method: AttributionMethodKind, _ quantity: Quantity) {
     precondition(quantity.needsMap, "\(quantity.rawValue) is not a quantity of maps")
-    (self.method, self.quantity) = (method, quantity)
+    self.method = method
+    self.quantity = quantity
   }
 
   public init(_ quantity: Quantity) {
     precondition(!quantity.needsMap, "\(quantity.rawValue) is a quantity of maps")
-    (method, self.quantity) = (nil, quantity)
+    method = nil
+    self.quantity = quantity
   }
 
   /// The metric of the paper (see `README.md`).
@@ -44,7 +46,8 @@ public struct Metric: Sendable, Hashable {
   public func value(of result: TrialResult) -> Double? {
     guard let test = result.test else { return nil }
     if let method { return test[method]?.value(of: quantity) }
-    let (robustness, interventions) = (result.robustness, result.markerInterventions?.outcomes)
+    let robustness = result.robustness
+    let interventions = result.markerInterventions?.outcomes
     return switch quantity {
     case .testAccuracy: test.accuracy
     case .robustAccuracy: robustness?.robustAccuracy

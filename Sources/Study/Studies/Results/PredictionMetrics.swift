@@ -15,7 +15,9 @@ public struct PredictionMetrics: Codable, Sendable, Equatable {
   public var byGroup: [String: Estimates]
 
   public init(overall: Estimates, byClass: [String: Estimates] = [:], byGroup: [String: Estimates] = [:]) {
-    (self.overall, self.byClass, self.byGroup) = (overall, byClass, byGroup)
+    self.overall = overall
+    self.byClass = byClass
+    self.byGroup = byGroup
   }
 
   /// - Parameter probabilities: images x classes.
@@ -31,7 +33,9 @@ public struct PredictionMetrics: Codable, Sendable, Equatable {
         probabilities: indices.flatMap { probabilities[$0 * classCount..<($0 + 1) * classCount] })
     }
     guard let all = predictions(trueClasses.indices) else { return nil }
-    let (confusion, auroc, averagePrecision) = (all.confusion, all.auroc, all.averagePrecision)
+    let confusion = all.confusion
+    let auroc = all.auroc
+    let averagePrecision = all.averagePrecision
     self.init(overall: all.estimates(auroc: auroc.overall, averagePrecision: averagePrecision.overall))
     for (index, name) in classes.enumerated() {
       let estimates: [Metric.Quantity: Estimate?] = [
@@ -86,6 +90,8 @@ public struct ExternalTest: Codable, Sendable, Equatable {
   public var metrics: [String: PredictionMetrics]
 
   public init(name: String, imageCounts: [String: Int], metrics: [String: PredictionMetrics]) {
-    (self.name, self.imageCounts, self.metrics) = (name, imageCounts, metrics)
+    self.name = name
+    self.imageCounts = imageCounts
+    self.metrics = metrics
   }
 }

@@ -16,8 +16,11 @@ public struct ResultSummary: Codable, Sendable, Equatable {
       column.mayDiffer ? nil : column.text(record).map { [column.name, $0] }
     }
     let test = record.result?.test
-    (self.instructionSet, self.gpu, self.weightsDigest) = (instructionSet, gpu, weightsDigest)
-    (testAccuracy, testImages) = (test?.accuracy, test?.imageCount ?? 0)
+    self.instructionSet = instructionSet
+    self.gpu = gpu
+    self.weightsDigest = weightsDigest
+    testAccuracy = test?.accuracy
+    testImages = test?.imageCount ?? 0
   }
 
   /// How this result differs from another one of the trial: `test_accuracy is 0.5 instead of 0.9`; `nil` if both agree.

@@ -52,7 +52,9 @@ public struct ResultsColumn: Sendable {
   package let method: AttributionMethodKind?
 
   init(_ name: String, of method: AttributionMethodKind? = nil, _ text: @escaping @Sendable (TrialRecord) -> String?) {
-    (self.name, self.method, self.text) = (name, method, text)
+    self.name = name
+    self.method = method
+    self.text = text
   }
 
   init(_ name: String, of method: AttributionMethodKind? = nil, number: @escaping @Sendable (TrialRecord) -> Double?) {

@@ -47,8 +47,11 @@ public struct Robustness: Codable, Sendable, Equatable {
     robustAccuracy: Double?, accuracyRegionRemoved: Double? = nil, accuracyRegionAdded: Double? = nil,
     doubt: Doubt? = nil, accuracyByGroup: [String: Double] = [:]
   ) {
-    (self.robustAccuracy, self.accuracyRegionRemoved) = (robustAccuracy, accuracyRegionRemoved)
-    (self.accuracyRegionAdded, self.doubt, self.accuracyByGroup) = (accuracyRegionAdded, doubt, accuracyByGroup)
+    self.robustAccuracy = robustAccuracy
+    self.accuracyRegionRemoved = accuracyRegionRemoved
+    self.accuracyRegionAdded = accuracyRegionAdded
+    self.doubt = doubt
+    self.accuracyByGroup = accuracyByGroup
   }
 
   package var accuracies: [Double] {
@@ -63,7 +66,10 @@ public struct MarkerInterventionResult: Codable, Sendable, Equatable {
     /// The fraction of the changed images whose predicted class changes too; `nil` if no image is changed.
     public var flipRate: Double?
 
-    public init(accuracy: Double, flipRate: Double?) { (self.accuracy, self.flipRate) = (accuracy, flipRate) }
+    public init(accuracy: Double, flipRate: Double?) {
+      self.accuracy = accuracy
+      self.flipRate = flipRate
+    }
   }
 
   public var outcomes: [MarkerIntervention: Outcome]

@@ -24,8 +24,13 @@ public struct TrialRecord: Codable, Sendable, Equatable {
     trial: Trial, state: State, result: TrialResult?, failure: String?, worker: String?, attempts: Int,
     difference: String? = nil
   ) {
-    (self.trial, self.state, self.result, self.failure) = (trial, state, result, failure)
-    (self.worker, self.attempts, self.difference) = (worker, attempts, difference)
+    self.trial = trial
+    self.state = state
+    self.result = result
+    self.failure = failure
+    self.worker = worker
+    self.attempts = attempts
+    self.difference = difference
   }
 
   public var hasKnownOutcome: Bool { state != .pending && state != .unreadable }

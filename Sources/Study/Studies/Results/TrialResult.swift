@@ -44,10 +44,16 @@ public struct TrialResult: Codable, Sendable, Equatable {
     robustness: Robustness? = nil, imageDigest: String = "", trainingSeconds: Double = 0, evaluationSeconds: Double = 0,
     featureSeconds: Double? = nil
   ) {
-    (self.divergence, self.hyperparameters, self.epochs) = (divergence, hyperparameters, epochs)
-    (self.test, self.testByClass, self.imageDigest) = (test, testByClass, imageDigest)
-    (self.markerInterventions, self.robustness) = (markerInterventions, robustness)
-    (self.trainingSeconds, self.evaluationSeconds) = (trainingSeconds, evaluationSeconds)
+    self.divergence = divergence
+    self.hyperparameters = hyperparameters
+    self.epochs = epochs
+    self.test = test
+    self.testByClass = testByClass
+    self.imageDigest = imageDigest
+    self.markerInterventions = markerInterventions
+    self.robustness = robustness
+    self.trainingSeconds = trainingSeconds
+    self.evaluationSeconds = evaluationSeconds
     self.featureSeconds = featureSeconds
   }
 
@@ -60,8 +66,12 @@ public struct TrialResult: Codable, Sendable, Equatable {
   /// The result without timings and machine: identical for every run of the trial with the same instruction set.
   public var reproduciblePart: TrialResult {
     var result = self
-    (result.trainingSeconds, result.evaluationSeconds, result.slowMethodSeconds) = (0, 0, nil)
-    (result.featureSeconds, result.imageSeconds, result.machine) = (nil, nil, nil)
+    result.trainingSeconds = 0
+    result.evaluationSeconds = 0
+    result.slowMethodSeconds = nil
+    result.featureSeconds = nil
+    result.imageSeconds = nil
+    result.machine = nil
     return result
   }
 }
@@ -77,7 +87,9 @@ public struct MachineInfo: Codable, Sendable, Equatable {
   public var gpu: String?
 
   public init(cpu: String, instructionSet: String, threads: Int) {
-    (self.cpu, self.instructionSet, self.threads) = (cpu, instructionSet, threads)
+    self.cpu = cpu
+    self.instructionSet = instructionSet
+    self.threads = threads
   }
 
   public static var current: MachineInfo {

@@ -23,7 +23,9 @@ public struct Study: Codable, Sendable, Equatable {
 
   /// Does not validate the values, unlike `StudyFile`. Neither do the initializers of its parts.
   public init(name: String, seed: UInt64, experiments: [Experiment]) {
-    (self.name, self.seed, self.experiments) = (name, seed, experiments)
+    self.name = name
+    self.seed = seed
+    self.experiments = experiments
   }
 }
 
@@ -66,9 +68,16 @@ public struct Experiment: Codable, Sendable, Equatable {
     weights: WeightsFile? = nil, trialsPerArm: Int, minValidationAccuracy: Double,
     evaluation: EvaluationPlan = .activationMaps, arms: [Arm]
   ) {
-    (self.name, self.source, self.images, self.augmentation) = (name, source, images, augmentation)
-    (self.model, self.weights, self.evaluation) = (model, weights, evaluation)
-    (self.trialsPerArm, self.minValidationAccuracy, self.arms) = (trialsPerArm, minValidationAccuracy, arms)
+    self.name = name
+    self.source = source
+    self.images = images
+    self.augmentation = augmentation
+    self.model = model
+    self.weights = weights
+    self.evaluation = evaluation
+    self.trialsPerArm = trialsPerArm
+    self.minValidationAccuracy = minValidationAccuracy
+    self.arms = arms
   }
 
   /// The pretrained weights of an arm; `nil` for random initialization.
@@ -88,7 +97,9 @@ public struct ImageCounts: Codable, Sendable, Equatable {
   public var test: Int
 
   public init(training: Int, validation: Int, test: Int) {
-    (self.training, self.validation, self.test) = (training, validation, test)
+    self.training = training
+    self.validation = validation
+    self.test = test
   }
 
   package subscript(split: DatasetSplit) -> Int {

@@ -16,7 +16,9 @@ public struct StudyDraft: Sendable {
     public var counterexamples: String?
 
     public init(model: String? = nil, epochs: Int? = nil, counterexamples: String? = nil) {
-      (self.model, self.epochs, self.counterexamples) = (model, epochs, counterexamples)
+      self.model = model
+      self.epochs = epochs
+      self.counterexamples = counterexamples
     }
 
     fileprivate var arguments: String {
@@ -51,7 +53,10 @@ public struct StudyDraft: Sendable {
     }
     survey = try DatasetSurvey(folder: folder.standardizedFileURL.path)
     self.name = name ?? Self.name(of: folder)
-    (self.folder, self.directory, self.options, self.architecture) = (folder, directory, options, architecture)
+    self.folder = folder
+    self.directory = directory
+    self.options = options
+    self.architecture = architecture
   }
 
   public static func name(of folder: URL) -> String {

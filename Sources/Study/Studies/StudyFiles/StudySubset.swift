@@ -5,7 +5,9 @@ public struct StudySubset: Codable, Sendable, Equatable {
   public var fullExperiments: [Experiment]
 
   public init(trialsPerArm: Int?, imagesPerSplit: Int?, fullExperiments: [Experiment]) {
-    (self.trialsPerArm, self.imagesPerSplit, self.fullExperiments) = (trialsPerArm, imagesPerSplit, fullExperiments)
+    self.trialsPerArm = trialsPerArm
+    self.imagesPerSplit = imagesPerSplit
+    self.fullExperiments = fullExperiments
   }
 
   /// A phrase such as `the first 2 trials of each arm, at most 400 images per split`.

@@ -32,9 +32,16 @@ public struct Trial: Codable, Sendable, Equatable {
     number: Int, id: String, replicate: Int, learningRate: Double, seed: UInt64, imageSeed: UInt64,
     experiment: Experiment, arm: Arm, instructionSet: InstructionSet? = nil, usesGPU: Bool? = nil
   ) {
-    (self.number, self.id, self.replicate, self.learningRate) = (number, id, replicate, learningRate)
-    (self.seed, self.imageSeed, self.experiment, self.arm) = (seed, imageSeed, experiment, arm)
-    (self.instructionSet, self.usesGPU) = (instructionSet, usesGPU)
+    self.number = number
+    self.id = id
+    self.replicate = replicate
+    self.learningRate = learningRate
+    self.seed = seed
+    self.imageSeed = imageSeed
+    self.experiment = experiment
+    self.arm = arm
+    self.instructionSet = instructionSet
+    self.usesGPU = usesGPU
   }
 }
 
@@ -83,9 +90,12 @@ extension Study {
         guard let trial = trials.first(where: { $0.arm.name == arm.name }) else { continue }
         experiment.arms[index].initialWeights = trial.arm.initialWeights
         // Their defaults depend on the number of images.
-        (experiment.arms[index].epochs, experiment.arms[index].batchSize) = (trial.arm.epochs, trial.arm.batchSize)
+        experiment.arms[index].epochs = trial.arm.epochs
+        experiment.arms[index].batchSize = trial.arm.batchSize
       }
-      (experiment.source, experiment.weights, experiment.model) = (stored.source, stored.weights, stored.model)
+      experiment.source = stored.source
+      experiment.weights = stored.weights
+      experiment.model = stored.model
       experiment.inputNormalization = stored.inputNormalization
       if !isFull {
         experiment.images = stored.images

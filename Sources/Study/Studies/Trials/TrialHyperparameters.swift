@@ -43,7 +43,8 @@ public struct TrialHyperparameters: Codable, Sendable, Equatable {
   public var mitigationWeight: Double?
 
   public init(learningRate: Double, mitigationWeight: Double?) {
-    (self.learningRate, self.mitigationWeight) = (learningRate, mitigationWeight)
+    self.learningRate = learningRate
+    self.mitigationWeight = mitigationWeight
   }
 
   /// - Parameter space: see `Arm.searchSpace`.

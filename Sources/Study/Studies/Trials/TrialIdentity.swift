@@ -18,13 +18,19 @@ extension Trial {
   private var training: Trial {
     var trial = self
     // Results on other devices differ only by rounding, and the report names the device.
-    (trial.number, trial.id, trial.usesGPU) = (0, "", nil)
-    (trial.experiment.name, trial.experiment.trialsPerArm, trial.experiment.arms) = ("", 0, [])
-    (trial.experiment.minValidationAccuracy, trial.experiment.minSelectionAccuracy) = (0, nil)
+    trial.number = 0
+    trial.id = ""
+    trial.usesGPU = nil
+    trial.experiment.name = ""
+    trial.experiment.trialsPerArm = 0
+    trial.experiment.arms = []
+    trial.experiment.minValidationAccuracy = 0
+    trial.experiment.minSelectionAccuracy = nil
     trial.experiment.evaluation = .activationMaps
     // Files are identified by their digests.
     trial.experiment.source.removePaths()
-    (trial.experiment.weights, trial.arm.initialWeights) = (weights, nil)
+    trial.experiment.weights = weights
+    trial.arm.initialWeights = nil
     trial.experiment.weights?.path = ""
     trial.arm.name = ""
     // The trial contains the sampled values, unless a search chooses them when the trial begins.
@@ -39,7 +45,8 @@ extension Trial {
   public func trainingChanges(since old: Trial) -> [String] {
     // All random numbers and sampled values depend on the seed.
     guard seed == old.seed else { return ["seed"] }
-    let (settings, oldSettings) = (training.settings, old.training.settings)
+    let settings = training.settings
+    let oldSettings = old.training.settings
     var changes: [(field: String, values: String?)] = []
     for path in Set(settings.keys).union(oldSettings.keys).sorted(by: { $0.lexicographicallyPrecedes($1) })
     where settings[path] != oldSettings[path] {
@@ -105,7 +112,8 @@ extension ImageSource {
       self = .solarCells(cells)
     case .custom(var dataset):
       // The settings and the seed determine the images, and thereby the digest.
-      (dataset.settings, dataset.seed) = (DatasetSettings(source: .folder(path: "")), 0)
+      dataset.settings = DatasetSettings(source: .folder(path: ""))
+      dataset.seed = 0
       self = .custom(dataset)
     }
   }

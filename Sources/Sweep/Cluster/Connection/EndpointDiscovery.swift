@@ -92,7 +92,8 @@ extension Endpoint {
     case .tcp(let host, let port):
       var hints = addrinfo()
       // ZeroMQ sockets use IPv4 by default.
-      (hints.ai_family, hints.ai_socktype) = (AF_INET, Int32(SOCK_STREAM.rawValue))
+      hints.ai_family = AF_INET
+      hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
       var found: UnsafeMutablePointer<addrinfo>?
       let code = getaddrinfo(host, "\(port)", &hints, &found)
       defer { freeaddrinfo(found) }

@@ -29,7 +29,9 @@ package struct HandshakeMonitor {
   /// An untrusted server is reported once until a handshake succeeds.
   package mutating func handle(_ event: SocketMonitor.Event) -> Problem? {
     switch event {
-    case .handshakeSucceeded: (hasSucceeded, failures) = (true, 0)
+    case .handshakeSucceeded:
+      hasSucceeded = true
+      failures = 0
     case .authenticationFailed: return .keyRejected
     // A single failure proves nothing, since a coordinator that stops also closes connections.
     case .protocolError, .handshakeIncomplete(isClosedByPeer: true):
@@ -47,7 +49,8 @@ extension Socket {
     atMost count: Int, bytes maxBytes: Int, warn: (String, ReceivedMessage?) -> Void,
     _ handle: (ReceivedMessage) throws -> Void
   ) throws {
-    var (count, bytes) = (count, maxBytes)
+    var count = count
+    var bytes = maxBytes
     while count > 0, bytes > 0 {
       count -= 1
       do {

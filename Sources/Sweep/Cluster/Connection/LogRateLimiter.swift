@@ -16,7 +16,10 @@ package struct LogRateLimiter {
       printedLines[line]?.suppressed += 1
       return nil
     }
-    if now >= minuteEnd { (minuteEnd, remainingLines) = (now + .seconds(60), Self.maxLinesPerMinute) }
+    if now >= minuteEnd {
+      minuteEnd = now + .seconds(60)
+      remainingLines = Self.maxLinesPerMinute
+    }
     guard remainingLines > 0 else {
       suppressedCount += 1
       return nil

@@ -19,7 +19,8 @@ package final class PartialFile {
 
   /// Throws `FileError`. `digest` is the BLAKE2b digest of the complete file.
   package init(path: String, digest: String, maxSize: Int) throws {
-    (self.path, self.digest) = (path, digest)
+    self.path = path
+    self.digest = digest
     let url = URL(filePath: path)
     let directory = url.deletingLastPathComponent().path
     let name = "\(directory)/.\(url.lastPathComponent.prefix(64)).\(digest)"

@@ -86,7 +86,8 @@ private struct CachedAllowList {
   private let localKey: AllowedKey?
 
   init(_ directory: KeyDirectory, localKey: AllowedKey?) throws {
-    (self.directory, self.localKey) = (directory, localKey)
+    self.directory = directory
+    self.localKey = localKey
     version = directory.version
     update(with: try directory.allowList()?.keys ?? [])
   }

@@ -29,7 +29,9 @@ public struct CoordinatorOptions: Sendable {
   public var maxStorePages: Int?
 
   public init(localWorkers: Int, workerCommand: [String], build: String) {
-    (self.localWorkers, self.workerCommand, self.build) = (localWorkers, workerCommand, build)
+    self.localWorkers = localWorkers
+    self.workerCommand = workerCommand
+    self.build = build
   }
 }
 
@@ -63,7 +65,8 @@ public final class Coordinator {
   /// Whether workers that were started by other processes wait for the next coordinator.
   private var keepsExternalWorkers = false
   private var drainDeadline: Duration?
-  private var (nextRefresh, nextStatus): (Duration, Duration) = (.zero, .zero)
+  private var nextRefresh: Duration = .zero
+  private var nextStatus: Duration = .zero
 
   public var endpoint: String { socket.lastEndpoint }
   /// Whether the study is complete, and all of it is stored.
@@ -77,7 +80,9 @@ public final class Coordinator {
     sweep: Sweep, directory: URL, options: CoordinatorOptions, observers: [any StudyObserver],
     launchers: [any Launcher] = []
   ) throws {
-    (self.directory, self.options, self.observers) = (directory, options, observers)
+    self.directory = directory
+    self.options = options
+    self.observers = observers
     // Checked before anything is written.
     try options.endpoint?.requirePrivate()
     try directory.makeDirectory()
@@ -137,7 +142,8 @@ public final class Coordinator {
     var configuration = CoordinatorStateMachine.Configuration(welcome: welcome, build: options.build)
     configuration.token = try store.tokenGenerator()
     configuration.maxFileSize = { [trials = sweep.trials] in options.maxFileSize(trials[$0], $1) }
-    (configuration.verification, configuration.deviceMatching) = (options.verification, options.deviceMatching)
+    configuration.verification = options.verification
+    configuration.deviceMatching = options.deviceMatching
     return configuration
   }
 
@@ -333,7 +339,11 @@ public final class Coordinator {
     do { return try write() } catch let error where error.isDiskFull && options.localWorkers == 0 {
       let line = "\(directory.path): no space left on the disk; the study continues as soon as there is some"
       if let line = logLimiters["", default: LogRateLimiter()].filter(line, at: now) {
-        try publish(Event(.notice) { ($0.time, $0.reason) = (time, line) })
+        try publish(
+          Event(.notice) {
+            $0.time = time
+            $0.reason = line
+          })
       }
       return nil
     }
@@ -381,7 +391,11 @@ public final class Coordinator {
     status.advance(to: time)
     status.end()
     let seconds = now / .seconds(1)
-    pendingActions.events.append(Event(.ended) { ($0.seconds, $0.reason) = (seconds, error?.description) })
+    pendingActions.events.append(
+      Event(.ended) {
+        $0.seconds = seconds
+        $0.reason = error?.description
+      })
     try applyActions()
   }
 
@@ -414,7 +428,8 @@ private final class OutputDirectory {
 
   /// The error if the path no longer leads to the directory.
   var moveError: HeatsweepError? {
-    var (opened, current) = (stat(), stat())
+    var opened = stat()
+    var current = stat()
     if stat(path, &current) == 0 {
       guard fstat(descriptor, &opened) == 0, (opened.st_dev, opened.st_ino) != (current.st_dev, current.st_ino) else {
         return nil

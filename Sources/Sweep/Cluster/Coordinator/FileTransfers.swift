@@ -35,7 +35,8 @@ final class FileTransfers: Sendable {
   private let checkedPeers = Mutex<Set<PeerIdentity>>([])
 
   init(directory: URL, options: CoordinatorOptions) throws {
-    (modelsDirectory, dataDirectory) = (directory.appending(path: "models"), directory.appending(path: "data"))
+    modelsDirectory = directory.appending(path: "models")
+    dataDirectory = directory.appending(path: "data")
     self.options = options
     events = try Mailbox()
   }
@@ -104,7 +105,8 @@ final class FileTransfers: Sendable {
     run(upload, from: identity) { [self, events] state in
       // The payload stays on disk: if this process exits before storing the result, the worker sends the result again.
       if var report = upload.result, let payload = try state.uploads.removeValue(forKey: identity)?.contents() {
-        (report.payload, report.payloadFile) = (payload, nil)
+        report.payload = payload
+        report.payloadFile = nil
         if check(report, of: trial, from: identity) { return }
       }
       let isIntact =

@@ -215,7 +215,8 @@ struct AgentConfiguration: Codable, Equatable {
     // Workers keep running if only their log has grown.
     configuration.workers[0].logOffset = 0
     // The agent applies these settings while workers are running.
-    (configuration.hours, configuration.isIdleOnly) = (nil, false)
+    configuration.hours = nil
+    configuration.isIdleOnly = false
     let encoder = JSONEncoder()
     encoder.outputFormatting = .sortedKeys
     return sha256(try encoder.encode(configuration) + Data(Self.programPath.utf8))
@@ -270,7 +271,8 @@ final class AgentWorker {
 
   /// - Parameter number: counts from 1; 0 for a process that will only be inspected or stopped.
   init(number: Int = 0, name: String, directory: URL, logOffset: UInt64 = 0) {
-    (self.number, self.directory) = (number, directory)
+    self.number = number
+    self.directory = directory
     slot = WorkerSlot(name: name, in: directory)
     log = LogFollower(path: slot.logPath, offset: logOffset)
     if let bytes = FileManager.default.contents(atPath: recordPath),
@@ -317,7 +319,8 @@ final class AgentWorker {
       configurationDigest: try configuration.digest(of: settings))
     try DurableFile.write(JSONEncoder().encode(record), to: recordPath)
     _ = "go\n".withCString { write(writeEnd, $0, strlen($0)) }
-    (self.record, isChild) = (record, true)
+    self.record = record
+    isChild = true
     slot.recordStart(of: process, as: identity, at: now)
   }
 
@@ -327,7 +330,8 @@ final class AgentWorker {
     let status = ChildProcess.exitStatus(of: record.processID)
     guard status != nil || !isChild && !record.isAlive else { return nil }
     let wasStopped = killTime != nil
-    (self.record, killTime) = (nil, nil)
+    self.record = nil
+    killTime = nil
     try? FileManager.default.removeItem(atPath: recordPath)
     return slot.recordExit(
       status, at: now, mayRestart: mayRestart && (wasStopped || status != .exited(0)), wasStopped: wasStopped)

@@ -90,7 +90,8 @@ public struct HostFile: Sendable {
       if let field = fields?["python"] {
         throw field.error("not allowed for `local`; its workers use the `python3` of the active environment")
       }
-      (host.environment, host.python) = ([:], LaunchHost.defaultPython)
+      host.environment = [:]
+      host.python = LaunchHost.defaultPython
     }
     return host
   }
@@ -129,7 +130,10 @@ public struct LaunchHost: Sendable, Equatable {
   public static let defaultDirectory = ".local/share/heatsweep"
   static let defaultPython = "python3"
 
-  public init(name: String, address: String) { (self.name, self.address) = (name, address) }
+  public init(name: String, address: String) {
+    self.name = name
+    self.address = address
+  }
   /// The name of a worker, its key and its log. Numbers count from 1.
   func workerName(_ number: Int) -> String { "\(name)-\(number)" }
   var isLocal: Bool { address == "local" }

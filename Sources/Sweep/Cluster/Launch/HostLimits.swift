@@ -54,7 +54,8 @@ public struct WorkingHours: Codable, Sendable, Equatable, CustomStringConvertibl
   }
 
   static var currentMinute: Int {
-    var (now, parts) = (time(nil), tm())
+    var now = time(nil)
+    var parts = tm()
     localtime_r(&now, &parts)
     return Int(parts.tm_hour) * 60 + Int(parts.tm_min)
   }

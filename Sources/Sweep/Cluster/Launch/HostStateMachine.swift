@@ -77,7 +77,9 @@ package struct HostStateMachine {
     host: LaunchHost, bundle: ProgramBundle, coordinatorAddress: (address: String, port: Int), seed: UInt64,
     mayHaveWorkers: Bool = false
   ) {
-    (self.host, self.bundle, self.coordinatorAddress) = (host, bundle, coordinatorAddress)
+    self.host = host
+    self.bundle = bundle
+    self.coordinatorAddress = coordinatorAddress
     self.mayHaveWorkers = mayHaveWorkers
     random = SplitMix64(seed: seed)
     remotePort = Self.randomPort(&random)
@@ -95,7 +97,9 @@ package struct HostStateMachine {
       }
     let seconds = phase == .waiting && !reason.isEmpty ? max(0, (nextAttempt - now) / .seconds(1)) : nil
     return Event(.hostChanged) { event in
-      (event.host, event.description, event.seconds) = (host.name, state, seconds)
+      event.host = host.name
+      event.description = state
+      event.seconds = seconds
       event.isRunning = phase == .running && restriction.isEmpty
     }
   }
@@ -246,9 +250,13 @@ package struct HostStateMachine {
       return [.startAgent(route, workers: 0)] + stopWorkers(at: now, within: Self.setupTimeout)
     }
     enter(.starting, deadline: now + Self.setupTimeout)
-    (runningWorkers, failedWorkers, dismissedWorkers, workerFailure) = ([], [], [], nil)
+    runningWorkers = []
+    failedWorkers = []
+    dismissedWorkers = []
+    workerFailure = nil
     workerCount = host.workers ?? facts?.defaultWorkers(host) ?? 1
-    (restriction, mayHaveWorkers) = ("", true)
+    restriction = ""
+    mayHaveWorkers = true
     return [.startAgent(route, workers: workerCount)]
   }
 
@@ -256,7 +264,10 @@ package struct HostStateMachine {
   private mutating func workerGivenUp(_ description: String, _ now: Duration) -> [HostAction] {
     guard failedWorkers.count + dismissedWorkers.count == workerCount else {
       // The copy of the program may be damaged, so the host is checked again soon. Meanwhile the other workers keep running.
-      if !failedWorkers.isEmpty, !isReconnecting { (isReconnecting, deadline) = (true, now + Self.failureDelay) }
+      if !failedWorkers.isEmpty, !isReconnecting {
+        isReconnecting = true
+        deadline = now + Self.failureDelay
+      }
       return []
     }
     isReconnecting = false
@@ -266,7 +277,8 @@ package struct HostStateMachine {
       enter(.failed, reason)
       return [.send(.stop), .statusChanged]
     }
-    (workerFailure, deadline) = (reason, now + Self.stopTimeout)
+    workerFailure = reason
+    deadline = now + Self.stopTimeout
     return [.send(.stop)]
   }
 
@@ -290,7 +302,8 @@ package struct HostStateMachine {
 
   private mutating func apply(_ new: LaunchHost) {
     if !new.hasSameLocation(as: host) { mayHaveWorkers = false }
-    (host, nextHost) = (new, nil)
+    host = new
+    nextHost = nil
   }
 
   private mutating func tryAgain(at now: Duration) -> [HostAction] {
@@ -309,7 +322,9 @@ package struct HostStateMachine {
   }
 
   private mutating func enter(_ phase: Phase, _ reason: String = "", deadline: Duration? = nil) {
-    (self.phase, self.reason, self.deadline) = (phase, reason, deadline)
+    self.phase = phase
+    self.reason = reason
+    self.deadline = deadline
   }
 
   /// A port below the range of ephemeral ports, which the system assigns to other connections.

@@ -53,14 +53,20 @@ final class WorkerSlot {
   /// `OutOfMemoryKiller.killCount` at the start of the process.
   private var earlierKills = 0
 
-  init(name: String, in logs: URL) { (self.name, logPath) = (name, logs.appending(path: "\(name).log").path) }
+  init(name: String, in logs: URL) {
+    self.name = name
+    logPath = logs.appending(path: "\(name).log").path
+  }
 
   func isStartDue(at now: Duration) -> Bool { nextStart.map { now >= $0 } ?? false }
   /// Other processes cannot guess it.
   func makeIdentity() -> PeerIdentity { PeerIdentity("\(name)-\(UInt64.random(in: 0...UInt64.max))") }
 
   func recordStart(of processID: pid_t, as identity: PeerIdentity, at now: Duration) {
-    (self.processID, self.identity, nextStart, startTime) = (processID, identity, nil, now)
+    self.processID = processID
+    self.identity = identity
+    nextStart = nil
+    startTime = now
     earlierKills = OutOfMemoryKiller.killCount
   }
 
@@ -105,7 +111,8 @@ public final class LocalLauncher: Launcher {
 
   /// - Parameter command: the worker's program and arguments; `--connect`, `--name`, `--identity` and `--supervised` are appended.
   public init(command: [String], count: Int, logs: URL) throws {
-    (self.command, logDirectory) = (command, logs)
+    self.command = command
+    logDirectory = logs
     lifeline = try makePipe()
     if count > 0 { try logs.makeDirectory() }
     slots = (0..<count).map { WorkerSlot(name: "\(Self.namePrefix)-\($0 + 1)", in: logs) }

@@ -66,7 +66,8 @@ public struct ProgramBundle: Sendable {
   private static func newestGlibcVersion(requiredBy file: Data) -> Int {
     let prefix = Array("GLIBC_2.".utf8)
     return file.withUnsafeBytes { bytes in
-      var (newest, next) = (0, 0)
+      var newest = 0
+      var next = 0
       // Foundation's search function would need a second for all libraries.
       while let start = bytes.baseAddress, next + prefix.count < bytes.count,
         let found = memchr(start + next, Int32(prefix[0]), bytes.count - next - prefix.count)

@@ -137,7 +137,8 @@ package struct HostFacts: Equatable {
     let requiredBytes = has(bundle) ? 10_000_000 : bundle.size + 200_000_000
     if let freeBytes, freeBytes < requiredBytes {
       // Checked before `writable`, which is also missing if the disk is full.
-      let (free, required) = (freeBytes / 1_000_000, requiredBytes / 1_000_000)
+      let free = freeBytes / 1_000_000
+      let required = requiredBytes / 1_000_000
       problems.append("\(directory) has \(free) MB free, but \(required) MB are required")
     } else if values["writable"] != "yes" {
       problems.append("it cannot write to \(directory); set another `directory` in the host file")

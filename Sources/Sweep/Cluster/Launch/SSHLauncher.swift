@@ -45,11 +45,15 @@ public final class SSHLauncher: Launcher {
   /// Whether an earlier launch of the study may have left workers on the hosts.
   private var isResumed = false
   private var events: [LauncherEvent] = []
-  private var (nextPoll, nextFileCheck): (Duration, Duration) = (.zero, .zero)
+  private var nextPoll: Duration = .zero
+  private var nextFileCheck: Duration = .zero
   private var isStopping = false
 
   public init(hostFile: HostFile, device: DeviceSetting, directory: URL, keys: KeyDirectory) throws {
-    (self.hostFile, self.device, self.directory, self.keyDirectory) = (hostFile, device, directory, keys)
+    self.hostFile = hostFile
+    self.device = device
+    self.directory = directory
+    self.keyDirectory = keys
     bundle = try ProgramBundle.current()
   }
 
@@ -198,7 +202,12 @@ public final class SSHLauncher: Launcher {
   private func notify(_ line: String, _ host: ManagedHost, _ now: Duration) {
     guard let line = host.noticeLimiter.filter(line, at: now) else { return }
     let name = host.settings.name
-    events.append(.notification(Event(.notice) { ($0.reason, $0.host) = ("\(name): \(line)", name) }))
+    events.append(
+      .notification(
+        Event(.notice) {
+          $0.reason = "\(name): \(line)"
+          $0.host = name
+        }))
   }
 
   private func notify(_ line: String) { events.append(.notification(Event(.notice) { $0.reason = line })) }

@@ -26,7 +26,9 @@ public func makeDisplay() -> any StudyObserver {
 extension StudyStatus {
   /// `nil` for events that only live displays show.
   func line(for event: Event) -> String? {
-    let (worker, trial, reason) = (event.worker ?? "", event.trial ?? "", event.reason ?? "")
+    let worker = event.worker ?? ""
+    let trial = event.trial ?? ""
+    let reason = event.reason ?? ""
     let count = "\(trials.finished)/\(trials.planned)"
     switch event.kind {
     case .began:
@@ -134,7 +136,8 @@ public final class TerminalDisplay: StudyObserver {
     // Running hosts are represented by their workers.
     let hostLines = (status.hosts ?? []).filter { !$0.isRunning }.map { $0.line(at: status.time) }
     let hostCount = status.hosts.map { hosts in "  \(hosts.count { $0.isRunning }) of \(hosts.count) hosts" } ?? ""
-    let (finished, planned) = (status.trials.finished, status.trials.planned)
+    let finished = status.trials.finished
+    let planned = status.trials.planned
     let left = status.secondsLeft.map { "\($0.formattedDuration) left" } ?? "estimating time left"
     let total =
       "\(finished)/\(planned) trials  \(progressBar(planned > 0 ? Double(finished) / Double(planned) : 1))  \(left)\(hostCount)"

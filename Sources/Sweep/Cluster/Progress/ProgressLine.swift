@@ -17,7 +17,9 @@ public final class ProgressLine: Sendable {
   private let state: Mutex<State>
 
   package init(isLive: Bool, write: @escaping @Sendable (String) -> Void, now: @escaping @Sendable () -> Duration) {
-    (self.isLive, self.write, self.now) = (isLive, write, now)
+    self.isLive = isLive
+    self.write = write
+    self.now = now
     state = Mutex(State(screen: Screen(size: { terminalSize(of: STDERR_FILENO) }, write: write)))
   }
 

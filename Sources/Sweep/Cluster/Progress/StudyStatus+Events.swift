@@ -8,8 +8,12 @@ extension StudyStatus {
     study: String, subset: String? = nil, generation: Int, trials: [SweepTrial],
     incidents: IncidentCounts = IncidentCounts(), time: Double
   ) {
-    (self.study, self.subset, self.generation, self.incidents) = (study, subset, generation, incidents)
-    (startTime, self.time) = (time, time.rounded(places: 3))
+    self.study = study
+    self.subset = subset
+    self.generation = generation
+    self.incidents = incidents
+    startTime = time
+    self.time = time.rounded(places: 3)
     storedTrials = trials
     self.trials.planned = trials.count
     for number in trials.indices {
@@ -33,8 +37,13 @@ extension StudyStatus {
   /// Called when the coordinator stops: trials that were running are pending again.
   mutating func end() {
     isRunning = false
-    (trials.pending, trials.running) = (trials.pending + trials.running, 0)
-    (workers, omittedWorkers, hosts, trialsPerHour, secondsLeft) = ([], 0, nil, nil, nil)
+    trials.pending = trials.pending + trials.running
+    trials.running = 0
+    workers = []
+    omittedWorkers = 0
+    hosts = nil
+    trialsPerHour = nil
+    secondsLeft = nil
   }
 
   public mutating func apply(_ event: Event) {
@@ -42,7 +51,11 @@ extension StudyStatus {
     switch event.kind {
     case .joined: add(Worker(event))
     case .lost, .left: removeWorker(event.worker)
-    case .suspect: update(event.worker) { ($0.isSilent, $0.lastSeen) = (true, event.time - (event.seconds ?? 0)) }
+    case .suspect:
+      update(event.worker) {
+        $0.isSilent = true
+        $0.lastSeen = event.time - (event.seconds ?? 0)
+      }
     case .recovered: update(event.worker) { $0.isSilent = false }
     case .assigned, .reattached:
       updateTrial(event, to: .leased)
@@ -170,7 +183,10 @@ extension StudyStatus.Worker {
   }
 
   fileprivate mutating func begin(_ event: Event) {
-    (trial, fraction, description, assignedAt) = (event.trial, nil, nil, event.time)
+    trial = event.trial
+    fraction = nil
+    description = nil
+    assignedAt = event.time
     // After a reconnect, the progress is unknown. With a start fraction of 1, none counts until the next report.
     startFraction = event.kind == .reattached ? 1 : 0
   }
@@ -178,12 +194,17 @@ extension StudyStatus.Worker {
   fileprivate mutating func recordProgress(_ event: Event) {
     // The first report shows where the trial resumed.
     if fraction == nil { startFraction = event.fraction ?? 0 }
-    (fraction, description) = (event.fraction, event.description)
+    fraction = event.fraction
+    description = event.description
   }
 
   /// Does nothing if the worker has another trial.
   fileprivate mutating func end(_ trial: String?) {
-    if self.trial == trial { (self.trial, fraction, description) = (nil, nil, nil) }
+    if self.trial == trial {
+      self.trial = nil
+      fraction = nil
+      description = nil
+    }
   }
 
   fileprivate mutating func advance(to time: Double) {
@@ -204,6 +225,9 @@ struct Throughput: Sendable, Equatable {
 
   mutating func add(trials newTrials: Double, seconds newSeconds: Double) {
     // If a result was finished before the coordinator started, its duration is unknown and 0 here.
-    if newTrials > 0, newSeconds > 0 { (trials, seconds) = (trials + newTrials, seconds + newSeconds) }
+    if newTrials > 0, newSeconds > 0 {
+      trials = trials + newTrials
+      seconds = seconds + newSeconds
+    }
   }
 }

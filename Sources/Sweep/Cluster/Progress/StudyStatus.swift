@@ -22,7 +22,9 @@ public struct StudyStatus: JSONRepresentable, Sendable, Equatable {
     mutating func adjustCount(of trial: SweepTrial, by change: Int) {
       switch trial.state {
       case .pending: pending += change
-      case .backoff: (pending, retrying) = (pending + change, retrying + change)
+      case .backoff:
+        pending = pending + change
+        retrying = retrying + change
       case .leased, .running: running += change
       case .done: if trial.isDiverged { diverged += change } else { done += change }
       case .failed: failed += change
@@ -59,7 +61,11 @@ public struct StudyStatus: JSONRepresentable, Sendable, Equatable {
     }
 
     package init(name: String, host: String, pid: Int, threads: Int, gpu: String? = nil) {
-      (self.name, self.host, self.pid, self.threads, self.gpu) = (name, host, pid, threads, gpu)
+      self.name = name
+      self.host = host
+      self.pid = pid
+      self.threads = threads
+      self.gpu = gpu
     }
   }
 
@@ -87,7 +93,8 @@ public struct StudyStatus: JSONRepresentable, Sendable, Equatable {
     }
   }
 
-  public static let (maxWorkers, maxFailures) = (1000, 100)
+  public static let maxWorkers = 1000
+  public static let maxFailures = 100
 
   public var study: String
   /// A description, if only a subset of a study is run.

@@ -124,7 +124,8 @@ public final class StudyReader {
         let trials = try database.rows(
           "SELECT number, checksum FROM trial WHERE number < (SELECT trials FROM study) ORDER BY number"
         ).compactMap { row in
-          let (number, checksum): (Int, String) = try (row["number"], row["checksum"])
+          let number: Int = try row["number"]
+          let checksum: String = try row["checksum"]
           return checksums.updateValue(checksum, forKey: number) == checksum
             ? nil : try database.trials(where: "number = ?", [number]).first
         }
@@ -146,8 +147,12 @@ extension StudyStatus {
     // The remaining values are known only to a running coordinator, which saves them.
     guard isRunning, let last = study.lastStatus.flatMap({ try? StudyStatus(json: $0) }), last.generation == generation
     else { return }
-    (time, elapsedSeconds) = (last.time, last.elapsedSeconds)
-    (trialsPerHour, secondsLeft) = (last.trialsPerHour, last.secondsLeft)
-    (workers, omittedWorkers, hosts) = (last.workers, last.omittedWorkers, last.hosts)
+    time = last.time
+    elapsedSeconds = last.elapsedSeconds
+    trialsPerHour = last.trialsPerHour
+    secondsLeft = last.secondsLeft
+    workers = last.workers
+    omittedWorkers = last.omittedWorkers
+    hosts = last.hosts
   }
 }

@@ -101,7 +101,8 @@ public final class StudyStore {
   /// With their files and compared results. The coordinator does not need their results, which may be large.
   public func trials() throws -> [SweepTrial] {
     try withReadableErrors(path: path) {
-      let (checkpoints, artifacts) = (try files(.checkpoint), try files(.artifact))
+      let checkpoints = try files(.checkpoint)
+      let artifacts = try files(.artifact)
       let comparedResults = try comparedResults()
       var trials = try database.trials(where: "number < (SELECT trials FROM study)", includesResults: false)
       for number in trials.indices {

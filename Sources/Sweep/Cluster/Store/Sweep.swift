@@ -23,7 +23,10 @@ public struct Sweep: Sendable {
       hash.update("\(trial.id) \(trial.payload.count)\n")
       hash.update(trial.payload)
     }
-    (self.name, self.studyText, self.analysisPlan, fingerprint) = (name, studyText, analysisPlan, hash.hexDigest)
+    self.name = name
+    self.studyText = studyText
+    self.analysisPlan = analysisPlan
+    fingerprint = hash.hexDigest
     self.trials = trials.enumerated().map { number, trial in
       SweepTrial(number: number, id: trial.id, payload: trial.payload, identity: trial.identity)
     }

@@ -17,8 +17,10 @@ public struct TrialOutcome: Sendable {
   public var artifacts: [String]
 
   public init(payload: Data, reproducible: Data, isDiverged: Bool, artifacts: [String] = []) {
-    (self.payload, self.reproducible) = (payload, reproducible)
-    (self.isDiverged, self.artifacts) = (isDiverged, artifacts)
+    self.payload = payload
+    self.reproducible = reproducible
+    self.isDiverged = isDiverged
+    self.artifacts = artifacts
   }
 }
 

@@ -38,7 +38,9 @@ public final class TrialSession: Sendable {
     _ assignment: Assignment, of study: Welcome, options: WorkerOptions, stateMachineCalls: Mailbox<StateMachineCall>,
     log: Logger
   ) {
-    (self.assignment, fingerprint, self.log) = (assignment, study.fingerprint, log)
+    self.assignment = assignment
+    fingerprint = study.fingerprint
+    self.log = log
     self.stateMachineCalls = stateMachineCalls
     usesSharedDirectory =
       options.directory == nil && !assignment.isIsolated
@@ -260,8 +262,10 @@ package struct PendingResultFile: Codable, Equatable {
   private let checksum: String
 
   package init(fingerprint: String, trialID: String, outcome: TrialOutcome, artifacts: [TrialFile] = []) {
-    (digest, isDiverged) = (sha256(outcome.reproducible), outcome.isDiverged)
-    (self.artifacts, payload) = (artifacts, outcome.payload)
+    digest = sha256(outcome.reproducible)
+    isDiverged = outcome.isDiverged
+    self.artifacts = artifacts
+    payload = outcome.payload
     checksum = Self.checksum(fingerprint, trialID, payload)
   }
 

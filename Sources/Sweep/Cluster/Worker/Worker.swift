@@ -23,7 +23,10 @@ public struct WorkerOptions: Sendable {
   public var build: String
   public var timing = Timing()
 
-  public init(endpoint: String, build: String) { (self.endpoint, self.build) = (endpoint, build) }
+  public init(endpoint: String, build: String) {
+    self.endpoint = endpoint
+    self.build = build
+  }
 
   var stateDirectory: URL { directory ?? UserDirectory.state }
 }
@@ -57,7 +60,9 @@ public final class Worker {
   private var now: Duration { .now - start }
 
   public init(options: WorkerOptions, runner: any TrialRunner, log: Logger) throws {
-    (self.options, self.runner, self.log) = (options, runner, log)
+    self.options = options
+    self.runner = runner
+    self.log = log
     let endpoint = options.endpoint.contains("://") ? try Endpoint(options.endpoint) : nil
     studyDirectory = endpoint == nil ? URL(filePath: options.endpoint) : nil
     var isDirectory: ObjCBool = false
@@ -77,7 +82,8 @@ public final class Worker {
     monitor = usesNetwork ? try SocketMonitor(socket, in: context) : nil
     stateMachineCalls = try Mailbox()
     crashLog = options.identity == nil ? CrashLog.acquire(in: options.stateDirectory.appending(path: "crashes")) : nil
-    let (host, process) = (ProcessInfo.processInfo.hostName, Int(getpid()))
+    let host = ProcessInfo.processInfo.hostName
+    let process = Int(getpid())
     var profile = Hello(
       build: options.build, threads: options.threads, gpu: options.gpu, name: options.name ?? "\(host)-\(process)",
       host: host, machineID: machineID, pid: process, crash: crashLog?.previousCrash)

@@ -23,8 +23,12 @@ package struct CueFile: Codable, Sendable, Equatable {
   package init(
     study: String, models: [String], classes: [String], learnedFraction: Double, cues: [Cue], groups: PatchGroups
   ) {
-    (self.study, self.models, self.classes, self.cues) = (study, models, classes, cues)
-    (self.learnedFraction, self.groups) = (learnedFraction, groups)
+    self.study = study
+    self.models = models
+    self.classes = classes
+    self.cues = cues
+    self.learnedFraction = learnedFraction
+    self.groups = groups
   }
 
   package init(contentsOf url: URL) throws {

@@ -29,7 +29,9 @@ package struct CuePageData: Encodable {
   private let cues: [Item]
 
   package init(_ file: CueFile, _ sets: ImageSets, command: String, isServed: Bool) throws {
-    (study, self.command, self.isServed) = (file.study, command, isServed)
+    study = file.study
+    self.command = command
+    self.isServed = isServed
     remark = file.remark
     let images = sets.test
     cues = try (file.remark == nil ? file.cues : []).map { cue in

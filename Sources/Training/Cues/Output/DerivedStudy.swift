@@ -39,7 +39,9 @@ package struct DerivedStudy {
       throw DocumentError(
         file: file, "has no experiment `\(experiment ?? "")`; it has \(names.joined(separator: ", "))\(hint)")
     }
-    (self.experiment, experimentFields, self.file) = (names[index], experiments[index], file)
+    self.experiment = names[index]
+    experimentFields = experiments[index]
+    self.file = file
     let arms = (field("arms", in: experimentFields) ?? field("arms", in: root))?.list?.map(fields) ?? []
     let inherited = field("mitigation", in: experimentFields) ?? field("mitigation", in: root)
     let plain =
@@ -73,9 +75,11 @@ package struct DerivedStudy {
   /// 40 characters.
   /// - Parameter command: replaces the files that it has written before, but no others.
   package func file(suffix: String, command: String) -> (name: String, path: String) {
-    var (stem, number) = (name, 1)
+    var stem = name
+    var number = 1
     if let match = name.wholeMatch(of: /(.+)-([a-z]+)(?:-(\d+))?/), match.2 == suffix {
-      (stem, number) = (String(match.1), (match.3.flatMap { Int($0) } ?? 1) + 1)
+      stem = String(match.1)
+      number = (match.3.flatMap { Int($0) } ?? 1) + 1
     }
     while true {
       let name = "\(stem.prefix(30))-\(suffix)" + (number > 1 ? "-\(number)" : "")

@@ -16,7 +16,10 @@ package struct MaskFiles {
     package var name: String
     package var value: UInt8
 
-    package init(name: String, value: UInt8) { (self.name, self.value) = (name, value) }
+    package init(name: String, value: UInt8) {
+      self.name = name
+      self.value = value
+    }
 
     package init(_ cue: Cue) {
       // 255 for the first cue, so that masks are white to the eye.
@@ -38,7 +41,9 @@ package struct MaskFiles {
   package init(
     directory: URL, sets: ImageSets, files: [String: URL]?, categories: [Category], marksObjects: Bool = false
   ) {
-    (self.directory, self.sets, self.categories) = (directory, sets, categories)
+    self.directory = directory
+    self.sets = sets
+    self.categories = categories
     self.marksObjects = marksObjects
     // The slices of a volume are not files of their own.
     let names = DatasetSplit.allCases.flatMap { sets[$0].names }

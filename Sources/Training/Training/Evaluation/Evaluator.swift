@@ -12,7 +12,9 @@ package struct Evaluator {
   package init(
     network: Network, classificationLoss: any ClassificationLoss, isCancelled: @escaping () -> Bool = { false }
   ) {
-    (self.network, self.classificationLoss, self.isCancelled) = (network, classificationLoss, isCancelled)
+    self.network = network
+    self.classificationLoss = classificationLoss
+    self.isCancelled = isCancelled
   }
 
   /// Needs no more memory than a training step.
@@ -23,7 +25,9 @@ package struct Evaluator {
     _ parameters: Parameters, _ input: ModelInput
   ) throws -> (loss: Double, accuracy: Double, balancedAccuracy: Double, logits: [Float]) {
     let images = input.images
-    var (lossSum, isCorrect, logits): (Double, [Bool], [Float]) = (0, [], [])
+    var lossSum: Double = 0
+    var isCorrect: [Bool] = []
+    var logits: [Float] = []
     try forEachBatch(input, parameters) { batch, outputs, predictedClasses in
       let classes = images.classIndices(batch)
       lossSum += Double(classificationLoss(logits: outputs.logits, classes: classes).scalar) * Double(batch.count)

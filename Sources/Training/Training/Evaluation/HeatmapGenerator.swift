@@ -14,7 +14,10 @@ struct HeatmapGenerator {
   private let upsamplings: [BilinearUpsampling]
 
   init(_ kind: AttributionMethodKind, network: Network, parameters: Parameters) {
-    (self.kind, method, self.network, explainer) = (kind, kind.method, network, Explainer(network, parameters))
+    self.kind = kind
+    method = kind.method
+    self.network = network
+    explainer = Explainer(network, parameters)
     let mapSizes =
       method is any ClassActivationMap
       ? network.attributionLayers.compactMap(network.mapSize(ofLayer:)) : [method.mapSize(of: network)]

@@ -13,8 +13,11 @@ import Synchronization
 package struct RelatedObjects {
   /// If misleading surroundings reduce the accuracy by more, models rely on them, whatever else they use.
   static let minDrop = 0.25
-  /// The fraction of the variance that related properties explain, and the images of a class that are needed to see it.
-  private static let (minExplained, minImages, maxImages) = (0.1, 100, 300)
+  /// The fraction of the variance that related properties explain.
+  private static let minExplained = 0.1
+  /// The number of images of a class that are needed to see a relation.
+  private static let minImages = 100
+  private static let maxImages = 300
 
   private let images: ImageDataset
 
@@ -76,9 +79,14 @@ package struct RelatedObjects {
 
   /// The color, contrast and sharpness of the pixels for which `region` has the value `included`; `nil` for a few pixels.
   private func appearance(_ pixels: [Float], _ region: [Bool], _ included: Bool) -> [Double]? {
-    let (channels, width) = (images.format.channels, images.format.width)
-    var (sums, squares) = ([Float](repeating: 0, count: channels), [Float](repeating: 0, count: channels))
-    var (count, pairs, slope, curvature): (Float, Float, Float, Float) = (0, 0, 0, 0)
+    let channels = images.format.channels
+    let width = images.format.width
+    var sums = [Float](repeating: 0, count: channels)
+    var squares = [Float](repeating: 0, count: channels)
+    var count: Float = 0
+    var pairs: Float = 0
+    var slope: Float = 0
+    var curvature: Float = 0
     let gray = Intensities.gray(pixels, channels: channels)
     for pixel in region.indices where region[pixel] == included {
       count += 1
@@ -88,7 +96,9 @@ package struct RelatedObjects {
         squares[channel] += value * value
       }
       guard pixel % width + 2 < width, region[pixel + 1] == included, region[pixel + 2] == included else { continue }
-      let (first, second, third) = (gray[pixel], gray[pixel + 1], gray[pixel + 2])
+      let first = gray[pixel]
+      let second = gray[pixel + 1]
+      let third = gray[pixel + 2]
       pairs += 1
       slope += abs(second - first)
       curvature += abs(third - 2 * second + first)
@@ -96,14 +106,17 @@ package struct RelatedObjects {
     guard count > 20 else { return nil }
     let means = sums.map { Double($0 / count) }
     let deviations = zip(squares, means).map { max(Double($0 / count) - $1 * $1, 0).squareRoot() }
-    let (detail, noise) = (log(Double(slope / max(pairs, 1)) + 1e-3), log(Double(curvature / max(pairs, 1)) + 1e-3))
+    let detail = log(Double(slope / max(pairs, 1)) + 1e-3)
+    let noise = log(Double(curvature / max(pairs, 1)) + 1e-3)
     return means + deviations.map { log($0 + 1e-2) } + [detail, noise, detail - noise]
   }
 
   /// The size and position of an object.
   private func placement(_ isIrrelevant: [Bool]) -> [Double] {
     let width = images.format.width
-    var (count, rows, columns) = (0, 0, 0)
+    var count = 0
+    var rows = 0
+    var columns = 0
     for pixel in isIrrelevant.indices where !isIrrelevant[pixel] {
       count += 1
       rows += pixel / width

@@ -120,7 +120,9 @@ extension RobustnessTest {
     case .exact: return images.irrelevantPixels(of: image)
     case .enlarged: return enlargedRegion(of: image)
     case .enlargedAndShifted:
-      let (region, height, width) = (enlargedRegion(of: image), images.format.height, images.format.width)
+      let region = enlargedRegion(of: image)
+      let height = images.format.height
+      let width = images.format.width
       return region.indices.map { pixel in
         region[(pixel / width + height / 2) % height * width + (pixel % width + width / 2) % width]
       }
@@ -131,9 +133,11 @@ extension RobustnessTest {
   /// an ellipse in the box counts as the object. Other object masks are not changed: without its edge, an object is
   /// harder to classify, and the model would rely more on the background even if the mask is exact.
   private func enlargedRegion(of image: Int) -> [Bool] {
-    let (region, format) = (images.irrelevantPixels(of: image), images.format)
+    let region = images.irrelevantPixels(of: image)
+    let format = images.format
     let marked = region.indices.filter { region[$0] == format.masksMarkIrrelevantRegion }
-    let (rows, columns) = (marked.map { $0 / format.width }, marked.map { $0 % format.width })
+    let rows = marked.map { $0 / format.width }
+    let columns = marked.map { $0 % format.width }
     guard let top = rows.min(), let bottom = rows.max(), let left = columns.min(), let right = columns.max() else {
       return region
     }
@@ -165,7 +169,8 @@ extension [Bool] {
         var counts = [0]
         for index in 0..<length { counts.append(counts[index] + (pixels[start + index * step] ? 1 : 0)) }
         for index in 0..<length {
-          let (first, end) = (Swift.max(0, index - margin), Swift.min(length, index + margin + 1))
+          let first = Swift.max(0, index - margin)
+          let end = Swift.min(length, index + margin + 1)
           result[start + index * step] = counts[end] > counts[first]
         }
       }

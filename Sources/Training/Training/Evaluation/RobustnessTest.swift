@@ -28,8 +28,12 @@ package struct RobustnessTest {
     let hasIrrelevantRegion = (0..<images.count).map(images.hasIrrelevantPixels)
     let known = (0..<images.count).filter { images.format.masksMarkIrrelevantRegion || hasIrrelevantRegion[$0] }
     guard hasIrrelevantRegion.contains(true), Set(known.map { images.classIndices[$0] }).count > 1 else { return nil }
-    (self.evaluator, self.parameters, self.images) = (evaluator, parameters, images)
-    (self.hasIrrelevantRegion, self.imagesWithKnownRegion, self.seed) = (hasIrrelevantRegion, known, seed)
+    self.evaluator = evaluator
+    self.parameters = parameters
+    self.images = images
+    self.hasIrrelevantRegion = hasIrrelevantRegion
+    self.imagesWithKnownRegion = known
+    self.seed = seed
     channels = evaluator.network.imageChannels
     editor = RegionEditor(images.format, channels: channels)
     let margins = margins(logits, Array(0..<images.count))

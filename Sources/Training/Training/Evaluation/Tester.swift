@@ -14,7 +14,9 @@ package struct Tester {
 
   package init(_ evaluator: Evaluator, _ parameters: Parameters, evaluation plan: EvaluationPlan) {
     let parameters = parameters.requiringGradients(for: [])
-    (self.evaluator, self.parameters, self.plan) = (evaluator, parameters, plan)
+    self.evaluator = evaluator
+    self.parameters = parameters
+    self.plan = plan
     generators = plan.methods.map { HeatmapGenerator($0, network: evaluator.network, parameters: parameters) }
   }
 
@@ -25,13 +27,15 @@ package struct Tester {
 
   /// - Parameter validation: the validation images, on which thresholds are tuned.
   package func run(_ input: ModelInput, validation: ModelInput, seed: UInt64) throws -> TrialResult {
-    let (images, classes) = (input.images, input.images.format.classes)
+    let images = input.images
+    let classes = input.images.format.classes
     var slowMethodTime = Stopwatch()
     let (thresholds, meanMapValues) = try tuneThresholds(validation, &slowMethodTime)
     var accumulators = [EvaluationAccumulator](repeating: EvaluationAccumulator(), count: classes.count)
     var imageMetrics: [AttributionMethodKind: ImageMetrics] = [:]
     var predictions: [Int] = []
-    var (logits, probabilities) = ([Float](), [Float]())
+    var logits = [Float]()
+    var probabilities = [Float]()
     try evaluator.forEachBatch(input, parameters) { batch, outputs, predicted in
       predictions += predicted
       logits += outputs.logits.array
@@ -39,7 +43,8 @@ package struct Tester {
       let losses = self.losses(outputs.logits, images.classIndices(batch))
       let mapsByMethod = maps(images, batch, outputs, predicted, &slowMethodTime)
       for (row, image) in batch.enumerated() {
-        let (trueClass, masks) = (images.classIndices[image], ImageMasks(images, image: image))
+        let trueClass = images.classIndices[image]
+        let masks = ImageMasks(images, image: image)
         var evaluation = Evaluation(
           imageCount: 1, accuracy: predicted[row] == trueClass ? 1 : 0, loss: losses[row], mapMetrics: [:])
         for (method, heatmaps) in mapsByMethod {
@@ -58,7 +63,8 @@ package struct Tester {
     var result = TrialResult(accumulators, classes: classes)
     result.iouThresholds = thresholds.mapValues(Double.init)
     result.imageMetrics = imageMetrics
-    (result.trueClasses, result.predictions) = (images.classIndices, predictions)
+    result.trueClasses = images.classIndices
+    result.predictions = predictions
     let groups = images.groupNames
     result.predictionMetrics = PredictionMetrics(
       trueClasses: images.classIndices, predictedClasses: predictions, probabilities: probabilities, classes: classes,
@@ -95,7 +101,8 @@ package struct Tester {
   ) -> [Metric.Quantity: Double] {
     let metrics = heatmap.metrics()
     guard isSlowMethodImage(image) else { return metrics }
-    let (explainer, channels) = (Explainer(network, parameters), network.imageChannels)
+    let explainer = Explainer(network, parameters)
+    let channels = network.imageChannels
     let pixels = images.tensor([image], channels: channels)
       .reshaped([images.format.height, images.format.width, channels])
     var explained = heatmap
@@ -159,7 +166,8 @@ package struct Tester {
   }
 
   private func losses(_ logits: Tensor, _ classes: [Int]) -> [Double] {
-    let (values, size) = (logits.array, network.classCount)
+    let values = logits.array
+    let size = network.classCount
     // In main memory, since a device would take longer for so few numbers.
     return DefaultDevice.$current.withValue(nil) {
       classes.indices.map { row in

@@ -36,7 +36,8 @@ public final class FeatureCache: Sendable {
   ///   - warn: receives a line for the first file that cannot be used, and no further ones.
   public init(directory: URL?, maxBytes: Int = defaultMaxBytes, warn: @escaping @Sendable (String) -> Void = { _ in }) {
     self.directory = directory.map { CacheDirectory(url: $0, fileExtension: "features") }
-    (self.maxBytes, self.warn) = (maxBytes, warn)
+    self.maxBytes = maxBytes
+    self.warn = warn
   }
 
   /// Receives a description of the progress, or `nil` if it is the same. Throws an error to cancel the computation.
@@ -122,7 +123,9 @@ public final class FeatureCache: Sendable {
       + digest(of: parameters, names)
     state.withLock { state in
       guard state.source != source else { return }
-      (state.source, state.sets, state.roundingDigest) = (source, [:], nil)
+      state.source = source
+      state.sets = [:]
+      state.roundingDigest = nil
     }
     return source
   }
@@ -246,7 +249,9 @@ package final class FeatureSet: Sendable {
   let areHeadInputs: Bool
 
   fileprivate init(_ storage: Storage, shape: Shape, areHeadInputs: Bool = false) {
-    (self.storage, self.shape, self.areHeadInputs) = (storage, shape, areHeadInputs)
+    self.storage = storage
+    self.shape = shape
+    self.areHeadInputs = areHeadInputs
   }
 
   func selecting(_ indices: [Int]) -> FeatureSet {

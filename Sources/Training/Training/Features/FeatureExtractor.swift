@@ -15,7 +15,8 @@ struct FeatureExtractor: Sendable {
   private let source: FeatureSource
 
   init(network: Network, parameters: Parameters, source: FeatureSource) {
-    (self.network, self.source) = (network, source)
+    self.network = network
+    self.source = source
     weights = parameters.names.map { ($0, parameters[$0].value) }
   }
 
@@ -71,7 +72,8 @@ struct FeatureSource: Sendable {
 
 extension FeatureSource {
   init(_ split: DatasetSplit, of images: ImageSets, for network: Network) {
-    let (images, channels) = (images[split], network.imageChannels)
+    let images = images[split]
+    let channels = network.imageChannels
     self.init(name: split.rawValue, imageCount: images.count) { images.tensor($0, channels: channels) }
   }
 }

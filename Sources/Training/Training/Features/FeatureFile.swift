@@ -9,7 +9,10 @@ final class FeatureFile: Sendable {
   private let descriptor: Int32
   private let path: String
 
-  init(descriptor: Int32, path: String) { (self.descriptor, self.path) = (descriptor, path) }
+  init(descriptor: Int32, path: String) {
+    self.descriptor = descriptor
+    self.path = path
+  }
 
   deinit { close(descriptor) }
 

@@ -11,7 +11,9 @@ package struct ModelInput {
   let resident: ResidentImages?
 
   package init(_ images: ImageDataset, features: FeatureSet? = nil, resident: ResidentImages? = nil) {
-    (self.images, self.features, self.resident) = (images, features, resident)
+    self.images = images
+    self.features = features
+    self.resident = resident
   }
 
   /// The network's outputs for the images at `indices`. With precomputed features, only the remaining layers are run,

@@ -5,7 +5,9 @@ package struct PropertyExchange {
   let height, width, channels: Int
 
   package init(height: Int, width: Int, channels: Int) {
-    (self.height, self.width, self.channels) = (height, width, channels)
+    self.height = height
+    self.width = width
+    self.channels = channels
   }
 
   /// Noise would become visible in images that have hardly any details of a size.
@@ -42,7 +44,8 @@ package struct PropertyExchange {
       return color
     }
     let count = rest.reduce(0) { $0 + $1.w }
-    var (details, properties): ([[SIMD4<Float>]], [SIMD4<Float>]) = ([], [])
+    var details: [[SIMD4<Float>]] = []
+    var properties: [SIMD4<Float>] = []
     for radius in [1, 2, 4, nil] {
       // Finally the sum of all pixels, whose last element is their number.
       var coarse =

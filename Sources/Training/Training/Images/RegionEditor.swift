@@ -12,7 +12,9 @@ package struct RegionEditor {
 
   /// - Parameter channels: those of the pixels to change. Gray images may be repeated in several channels.
   package init(_ format: ImageFormat, channels: Int) {
-    (height, width, self.channels) = (format.height, format.width, channels)
+    height = format.height
+    width = format.width
+    self.channels = channels
     marksArtefacts = format.masksMarkIrrelevantRegion
   }
 
@@ -73,12 +75,12 @@ package struct RegionEditor {
     /// The next coarser grid: the weighted mean of each block of 2 x 2 cells.
     func reduced(_ channels: Int) -> Level {
       let (rows, columns) = ((height + 1) / 2, (width + 1) / 2)
-      var (sums, weightSums) = (
-        [Float](repeating: 0, count: rows * columns * channels), [Float](repeating: 0, count: rows * columns)
-      )
+      var sums = [Float](repeating: 0, count: rows * columns * channels)
+      var weightSums = [Float](repeating: 0, count: rows * columns)
       for row in 0..<height {
         for column in 0..<width {
-          let (cell, target) = (row * width + column, row / 2 * columns + column / 2)
+          let cell = row * width + column
+          let target = row / 2 * columns + column / 2
           guard weights[cell] > 0 else { continue }
           weightSums[target] += weights[cell]
           for channel in 0..<channels {
@@ -96,11 +98,11 @@ package struct RegionEditor {
     mutating func fill(from coarse: Level, _ channels: Int) {
       for row in 0..<height {
         // The coarse row that contains this row, and the next nearest one, at 1/4 and 3/4 of a coarse row.
-        let (nearRow, farRow) = (row / 2, min(max(row / 2 + (row % 2 == 0 ? -1 : 1), 0), coarse.height - 1))
+        let nearRow = row / 2
+        let farRow = min(max(row / 2 + (row % 2 == 0 ? -1 : 1), 0), coarse.height - 1)
         for column in 0..<width where weights[row * width + column] < 1 {
-          let (nearColumn, farColumn) = (
-            column / 2, min(max(column / 2 + (column % 2 == 0 ? -1 : 1), 0), coarse.width - 1)
-          )
+          let nearColumn = column / 2
+          let farColumn = min(max(column / 2 + (column % 2 == 0 ? -1 : 1), 0), coarse.width - 1)
           let cell = row * width + column
           for channel in 0..<channels {
             func value(_ row: Int, _ column: Int) -> Float {

@@ -23,7 +23,9 @@ package final class ResidentImages: Sendable {
       }
     }
     guard let memory else { return nil }
-    (self.memory, self.stored, self.format) = (memory, stored, format)
+    self.memory = memory
+    self.stored = stored
+    self.format = format
   }
 
   func tensor(_ indices: some Collection<Int>, channels: Int) -> Tensor {
@@ -59,7 +61,8 @@ struct DeviceAugmentation {
   private static let normalNumberCount = 1 << 22
 
   init(_ augmentation: Augmentation, valuesPerImage: Int, bits: Int, seed: UInt64) {
-    (self.augmentation, white) = (augmentation, bits == 8 ? 255 : 65_535)
+    self.augmentation = augmentation
+    white = bits == 8 ? 255 : 65_535
     var random = RandomGenerator(seed: seed)
     let count = max(Self.normalNumberCount, 4 * valuesPerImage)
     normalNumbers = augmentation.noise > 0 ? Tensor([count], (0..<count).map { _ in Float(random.normal()) }) : nil
@@ -68,7 +71,10 @@ struct DeviceAugmentation {
   /// Changes images (batch x height x width x channels, from -1 to 1) like `Augmentation.apply`, but with other noise.
   func callAsFunction(_ images: Tensor, seeds: [UInt64]) -> Tensor {
     guard let device = DefaultDevice.current else { preconditionFailure("the images are not on a device") }
-    let (batch, height, width, channels) = (images.shape[0], images.shape[1], images.shape[2], images.shape[3])
+    let batch = images.shape[0]
+    let height = images.shape[1]
+    let width = images.shape[2]
+    let channels = images.shape[3]
     var generators = seeds.map { RandomGenerator(seed: $0) }
     let transforms = generators.indices.flatMap {
       GeometricTransform(augmentation, height: height, width: width, using: &generators[$0]).matrix

@@ -17,7 +17,9 @@ public struct TrialImages: Sendable {
   /// - Parameter separates: whether counterexamples are left out of the training and validation images.
   public init(_ sets: ImageSets, separatingCounterexamples separates: Bool = true) {
     let separated = separates ? sets.separatingCounterexamples : nil
-    (self.sets, counterexamples, digest) = (separated?.others ?? sets, separated?.balanced, sets.digest)
+    self.sets = separated?.others ?? sets
+    counterexamples = separated?.balanced
+    digest = sets.digest
   }
 
   public subscript<Value>(dynamicMember path: KeyPath<ImageSets, Value>) -> Value { sets[keyPath: path] }

@@ -39,7 +39,10 @@ public struct Classifier: Sendable {
   private init(
     _ network: Network, _ parameters: Parameters, classes: [String], preprocessing: Preprocessing, temperature: Double
   ) {
-    (self.network, self.classes, self.preprocessing, self.temperature) = (network, classes, preprocessing, temperature)
+    self.network = network
+    self.classes = classes
+    self.preprocessing = preprocessing
+    self.temperature = temperature
     weights = parameters.names.map { ($0, parameters[$0].value) }
   }
 
@@ -123,7 +126,8 @@ public struct Classifier: Sendable {
       let batch = Array(images[range])
       let pixels = batch.flatMap { $0.images.tensor([$0.index], channels: network.imageChannels).array }
       let outputs = network(Tensor(Shape([batch.count] + network.inputShape.sizes), pixels), parameters)
-      let (predicted, classCount) = (outputs.predictedClasses, classes.count)
+      let predicted = outputs.predictedClasses
+      let classCount = classes.count
       let probabilities = softmax(outputs.logits.detached * Float(1 / temperature)).array.map(Double.init)
       // This method uses only the outputs, not the images.
       let maps = generator?.maps(batch[0].images, Array(batch.indices), outputs: outputs, classes: predicted)

@@ -26,7 +26,8 @@ public struct TrainedModel {
       // By the weights file that the models have in common.
       var headInputs: [WeightsFile: Tensor] = [:]
       for (index, model) in models.enumerated() {
-        let (network, parameters) = (model.network, model.parameters.requiringGradients(for: []))
+        let network = model.network
+        let parameters = model.parameters.requiringGradients(for: [])
         let pixels = images.tensor(indices, channels: network.imageChannels)
         let batch: Network.Outputs
         if let file = model.trial.weights, model.trial.arm.trainableLayers == .head {
@@ -57,7 +58,8 @@ public struct TrainedModel {
       let indices = Array(start..<min(images.count, start + Self.batchSize))
       let outputs = network(
         images.tensor(indices, channels: network.imageChannels), parameters.requiringGradients(for: []))
-      let (predictedClasses, classCount) = (outputs.predictedClasses, network.classCount)
+      let predictedClasses = outputs.predictedClasses
+      let classCount = network.classCount
       let probabilities = softmax(outputs.logits).array.map(Double.init)
       let explainedClasses = predictedClasses.map { target ?? $0 }
       let mapsByMethod = generators.map { generator in

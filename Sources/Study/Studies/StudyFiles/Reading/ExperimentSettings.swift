@@ -29,7 +29,8 @@ extension Experiment {
 
   /// Finds errors in the settings of a study, even if all experiments and arms override them.
   static func check(_ fields: StudyFields) throws {
-    var (experiment, arm) = (defaults, Arm(name: ""))
+    var experiment = defaults
+    var arm = Arm(name: "")
     try fields.read(settings, into: &experiment)
     try fields.read(Arm.settings, into: &arm)
   }
@@ -86,7 +87,8 @@ extension Experiment {
 
   /// Returns the network, `nil` if it depends on files that are not read, and the model's own weights, if any.
   private mutating func readModel(_ fields: StudyFields, directory: URL?) throws -> (Network?, WeightsFile?) {
-    let (field, format) = (fields["model"], source.format)
+    let field = fields["model"]
+    let format = source.format
     do {
       var weights: WeightsFile?
       if let field { (model, weights) = try ModelSetting(field).model(for: format, directory: directory) }
@@ -106,14 +108,16 @@ extension Experiment {
   private mutating func readWeights(
     _ fields: StudyFields, _ armFields: [StudyFields], _ network: Network?, modelWeights: WeightsFile?, directory: URL?
   ) throws {
-    let (model, normalization) = (model, inputNormalization)
+    let model = model
+    let normalization = inputNormalization
     func initialWeights(_ field: StudyField?) throws -> InitialWeights {
       let file = try WeightsFile.named(by: field, for: model, network, directory: directory, modelWeights: modelWeights)
       let statedNormalization = network.flatMap { file?.statedNormalization(for: $0) }
       return InitialWeights(file: file, inputNormalization: normalization ?? statedNormalization)
     }
     let common = try initialWeights(fields["weights"])
-    (weights, inputNormalization) = (common.file, common.inputNormalization)
+    weights = common.file
+    inputNormalization = common.inputNormalization
     // If an arm has its own weights, those of the others are stated as well.
     guard armFields.contains(where: { $0["weights"] != nil }) else { return }
     for (index, ownFields) in armFields.enumerated() {
