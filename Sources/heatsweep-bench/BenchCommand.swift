@@ -19,8 +19,11 @@ struct NoOpWorkerCommand: ParsableCommand {
   static let configuration = CommandConfiguration(commandName: "worker", shouldDisplay: false)
 
   @Option var connect: String
+
   @Option var name: String
+
   @Option var identity: String
+
   @Flag var supervised = false
 
   func run() throws {
@@ -59,6 +62,7 @@ final class TemporaryDirectory {
   let url = FileManager.default.temporaryDirectory.appending(path: "heatsweep-bench-\(UUID().uuidString)")
 
   init() throws { try url.makeDirectory() }
+
   deinit { try? FileManager.default.removeItem(at: url) }
 }
 

@@ -30,9 +30,13 @@ package struct BenchStepCommand: ParsableCommand {
   var loss = BenchLoss.heatmap
 
   @Option(help: "Batch size.") var batchSize = 16
+
   @Option(help: "Number of threads.") var threads = 1
+
   @Option(help: "Number of measured steps.") var steps = 8
+
   @Option(help: "Device: cpu, torch-cpu (the CPU with the operators of PyTorch) or gpu.") var device = BenchDevice.cpu
+
   @Option(help: "Python interpreter that can import PyTorch, for torch-cpu and gpu.") var python = "python3"
 
   package init() {}
@@ -82,7 +86,9 @@ enum BenchDevice: String, ExpressibleByArgument, CaseIterable {
 /// An architecture with the input size used for comparisons with other frameworks.
 package struct BenchModel: ExpressibleByArgument, CustomStringConvertible, Sendable {
   package let name: String
+
   package var description: String { name }
+
   let network: Network
 
   package static let compact: BenchModel = {
@@ -120,6 +126,7 @@ package struct BenchLoss: ExpressibleByArgument, CustomStringConvertible, Sendab
   let objective: Objective
 
   package static let cce = BenchLoss("cce", Objective(classification: CrossEntropy(), heatmap: nil))
+
   /// Mean squared error, and `PaperLoss` on the HiResCAM map of the true class, with weight 1.
   package static let heatmap = BenchLoss(
     "heatmap",
@@ -147,6 +154,7 @@ package struct BenchLoss: ExpressibleByArgument, CustomStringConvertible, Sendab
   }
 
   package static var allValueStrings: [String] { all.map(\.name) }
+
   package var description: String { name }
 }
 
@@ -172,8 +180,10 @@ package struct BenchStep {
   private let objective: Objective
   private let images: Tensor
   private let classIndices: [Int]
+
   /// Random masks for the heatmap loss, at the resolution of the activation maps and at that of the images.
   private let mitigationMasks: [Tensor]
+
   private var parameters: Parameters
   private var optimizer = Adam()
   private let trainableNames: [String]
@@ -223,6 +233,7 @@ package struct BenchStep {
 /// What a step asks of a device.
 struct DeviceUsage: Encodable {
   private let operators, uploads: Int
+
   /// One is for the loss, which a benchmark reads after each step.
   private let synchronizations: Int
 
@@ -237,10 +248,13 @@ package struct StepTiming: Encodable {
   package let engine = "heatsweep"
   package let model, loss: String
   package let batchSize, threads: Int
+
   /// Of a step, divided by the batch size.
   package let medianMilliseconds, minimumMilliseconds: Double
+
   /// In MiB.
   package let peakMemory: Int
+
   /// `nil` for the CPU without PyTorch.
   var device: DeviceUsage?
 

@@ -24,7 +24,9 @@ package struct BenchSweepCommand: ParsableCommand {
   var trials: Int?
 
   @Option(help: "Without a study: number of worker processes (default: 2).") var workers: Int?
+
   @Option(help: "With a study: maximum number of images per split (default: 600).") var images: Int?
+
   @Option(help: "With a study: number of measurements with one worker, and with two (default: 1).") var rounds: Int?
 
   package init() {}
@@ -71,11 +73,15 @@ package struct BenchSweepCommand: ParsableCommand {
 /// Empty trials in real worker processes, with durable storage of all changes and results.
 struct SweepOverhead: Encodable {
   let trials, workers: Int
+
   /// From an empty directory to the end of the last worker.
   let seconds: Double
+
   let trialsPerSecond: Double
+
   /// CPU time per trial.
   let coordinatorMilliseconds, workerMilliseconds: Double
+
   /// For a small file: flushes the file and its directory. Each trial waits for this at the worker, and for two flushes at the coordinator.
   let durableWriteMilliseconds: Double
 
@@ -131,6 +137,7 @@ package struct SweepRun {
   let workers: Int
   let seconds: Double
   let records: [TrialRecord]
+
   /// The time from a worker's first trial to its last result, summed over all workers.
   let activeSeconds: Double
 
@@ -169,9 +176,12 @@ package struct SweepRun {
 
   /// In all training, validation and test passes.
   var processedImages: Int { records.reduce(0) { $0 + $1.trial.processedImages } }
+
   var imagesPerSecond: Double { Double(processedImages) / seconds }
+
   /// Without startup, image generation, idle workers at the end, and the report.
   var imagesPerBusySecond: Double { Double(processedImages * workers) / busySeconds }
+
   /// The time spent on training and evaluation, summed over all workers.
   var busySeconds: Double { records.compactMap(\.result).reduce(0) { $0 + $1.trainingSeconds + $1.evaluationSeconds } }
 
@@ -191,15 +201,21 @@ extension Trial {
 
 package struct StudyBenchmark: Encodable {
   let study: String
+
   /// Per run.
   let trials: Int
+
   /// In all training, validation and test passes of a run.
   package let images: Int
+
   let runs: [Run]
+
   /// The throughput of two busy workers relative to one; the median over all rounds.
   package let twoWorkerSpeedup: Double
+
   /// With two workers; the median over all rounds.
   package let fullStudySeconds: Double
+
   /// Over all runs.
   package let computeFraction: Double
 

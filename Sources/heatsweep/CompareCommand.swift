@@ -22,7 +22,9 @@ struct CompareCommand: ParsableCommand {
   enum Format: String, CaseIterable, ExpressibleByArgument { case text, csv }
 
   @Argument(help: .value("file", "CSV file with a header row, or output directory of a study.")) var file: String
+
   @Option(help: .value("column", "Column with the values to compare.")) var value: String
+
   @Option(help: .value("column", "Column with the group of each row.")) var group = "arm"
 
   @Option(help: .value("column", "Column that identifies matched pairs: rows with the same value are a pair."))
@@ -32,6 +34,7 @@ struct CompareCommand: ParsableCommand {
   var conditions: [RowCondition] = []
 
   @Option(help: .value("format", "text (rounded numbers in aligned columns) or csv.")) var format = Format.text
+
   @Flag(help: "Print JSON, which also contains means, quartiles and effect sizes.") var json = false
 
   func validate() throws {
@@ -82,8 +85,10 @@ struct CompareCommand: ParsableCommand {
   /// same name.
   private func compareExperiments(in table: CSVTable) throws -> [[Comparison]] {
     let isStudy = Set(["experiment", "included"]).isSubset(of: table.columns)
+
     /// Options override the rules for studies.
     func isUnused(_ column: String) -> Bool { group != column && !conditions.contains { $0.column == column } }
+
     var rowConditions = conditions
     if isStudy, isUnused("included") { rowConditions.append(RowCondition(column: "included", value: "true")) }
     guard isStudy, isUnused("experiment") else {

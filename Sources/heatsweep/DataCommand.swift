@@ -151,6 +151,7 @@ struct CheckCommand: ParsableCommand {
       """)
 
   @OptionGroup var study: StudyArgument
+
   @OptionGroup var draft: DraftOptions
 
   @Option(help: .value("directory", "Output directory (default: heatsweep-data-NAME)."), completion: .directory)

@@ -24,10 +24,15 @@ struct DoctorCommand: ParsableCommand {
       """)
 
   @Option(help: .value("directory", "Output directory to check."), completion: .directory) var output = "."
+
   @Option(help: .value("endpoint", "Coordinator address to check.")) var bind = "tcp://*:5555"
+
   @Flag(help: "Print JSON.") var json = false
+
   @OptionGroup var pythonOption: PythonOption
+
   @OptionGroup var cache: CacheOptions
+
   @OptionGroup var keys: KeysOption
 
   func run() throws {
@@ -210,14 +215,17 @@ struct DoctorCommand: ParsableCommand {
 struct CheckResult: Encodable {
   enum Status: String, Encodable {
     case ok
+
     /// Studies run, but slower or less securely.
     case warning
+
     case error
   }
 
   let name: String
   let status: Status
   let message: String
+
   /// `nil` if the status is `ok`.
   let fix: String?
 

@@ -53,6 +53,7 @@ struct ExplainCommand: ParsableCommand {
   var target: String?
 
   @Option(help: .value("directory", "Output directory."), completion: .directory) var output = "heatsweep-explain"
+
   @Flag(help: "Print the table as JSON.") var json = false
 
   func validate() throws {
@@ -200,20 +201,27 @@ struct ExplanationRow: Encodable {
   }
 
   let trial: String
+
   /// Index of the image in `--image` or in the test images.
   let image: Int
+
   /// The source file; `nil` for a synthetic image.
   let name: String?
+
   /// `nil` for files given by `--image`.
   let trueClass: String?
+
   let predicted, explained: String
   let probabilities: [String: Double]
   let method: String
   let inside: Double?
+
   /// `inside` relative to the mask's fraction of the image.
   let lift: Double?
+
   /// Whether the maximum of the heatmap is inside the mask (the metric "pointing game").
   let isPointingHit: Bool?
+
   /// Paths relative to the output directory; `nil` if the heatmap has no positive value.
   let overlay, map: String?
 

@@ -43,6 +43,7 @@ struct KeysMakeCommand: ParsableCommand {
     discussion: "An existing key with the same name is replaced and revoked.")
 
   @Argument(help: .value("name", "Names of the keys, such as host names.")) var names: [String]
+
   @OptionGroup var options: KeysOption
 
   func validate() throws {
@@ -62,6 +63,7 @@ struct KeysListCommand: ParsableCommand {
   static let configuration = CommandConfiguration(commandName: "list", abstract: "List accepted keys.")
 
   @Flag(help: "Print JSON.") var json = false
+
   @OptionGroup var options: KeysOption
 
   func run() throws {
@@ -87,6 +89,7 @@ struct KeysRevokeCommand: ParsableCommand {
       """)
 
   @Argument(help: .value("name", "Name of the key.")) var name: String
+
   @OptionGroup var options: KeysOption
 
   func run() throws { try options.directory.revoke(name: name) }

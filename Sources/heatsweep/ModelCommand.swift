@@ -32,6 +32,7 @@ struct ModelExportCommand: ParsableCommand {
       """)
 
   @OptionGroup var results: ResultsArgument
+
   @OptionGroup var choice: ModelChoice
 
   @Flag(

@@ -127,8 +127,10 @@ struct PredictCommand: ParsableCommand {
 /// The prediction for an image, with the names of the columns in `images.csv`.
 private struct PredictionRow: Encodable {
   let file, predicted: String
+
   /// The calibrated probability of the predicted class.
   let probability: Double
+
   let probabilities: [String: Double]
   let heatmap: String?
 }

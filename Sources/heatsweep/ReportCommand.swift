@@ -102,6 +102,7 @@ struct StatusCommand: ParsableCommand {
   @Argument(help: .value("directory", "Output directory of the study.")) var source: String
 
   @Flag(help: "Print JSON; with --watch, one object per line.") var json = false
+
   @Flag(help: "Update every second until the study ends.") var watch = false
 
   func run() throws {

@@ -130,6 +130,7 @@ struct DraftOptions: ParsableArguments {
 struct SubsetOptions: ParsableArguments {
   // Unconditional parsing, so that `--trials -1` is reported as out of range and not as a missing value.
   @Option(parsing: .unconditional, help: .value("n", "Use only the first n trials per arm.")) var trials: Int?
+
   @Option(parsing: .unconditional, help: .value("n", "Use at most n images per split.")) var images: Int?
 
   func validate() throws {
@@ -162,11 +163,13 @@ extension StudyDirectory {
       throw HeatsweepError("\(path): no such file or directory")
     }
     if let advice = ImportedNetwork.exportAdvice(for: path) { throw HeatsweepError("\(path): \(advice)") }
+
     // The files that the study names may be missing.
     func parseFile() throws -> Study {
       let text = try DocumentFile.text(path: path, expected: "a study file", maxBytes: StudyFile.maxBytes)
       return try StudyFile.parse(text: text, name: path)
     }
+
     let output = Self.defaultURL(study: try isFolder.boolValue ? StudyDraft.name(of: url) : parseFile().name)
     guard Self.containsStudy(output) else {
       throw HeatsweepError(
@@ -179,7 +182,9 @@ extension StudyDirectory {
 /// The options that choose a trained model of a study.
 struct ModelChoice: ParsableArguments {
   @Option(help: .value("id", "ID or number of a trained trial, as in results.csv.")) var trial: String?
+
   @Option(help: .value("name", "Use the best model of this arm.")) var arm: String?
+
   @Option(help: .value("name", "Use the best model of this experiment.")) var experiment: String?
 
   /// The model of `--trial`. Without this option, the best model, with the record and epoch by which it was chosen.

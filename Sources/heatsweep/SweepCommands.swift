@@ -24,13 +24,16 @@ struct RunCommand: ParsableCommand {
       """)
 
   @OptionGroup var study: StudyArgument
+
   @OptionGroup var draft: DraftOptions
+
   @OptionGroup var workers: WorkersOption
 
   @Option(help: .value("directory", "Output directory (default: heatsweep-output-NAME)."), completion: .directory)
   var output: String?
 
   @OptionGroup var subset: SubsetOptions
+
   @OptionGroup var options: SweepOptions
 
   func run() throws {
@@ -48,7 +51,9 @@ struct ResumeCommand: ParsableCommand {
     discussion: "Uses the copy of the study file in the output directory.")
 
   @OptionGroup var results: ResultsArgument
+
   @OptionGroup var workers: WorkersOption
+
   @OptionGroup var options: SweepOptions
 
   func run() throws {
@@ -69,10 +74,15 @@ struct CoordinatorCommand: ParsableCommand {
       """)
 
   @OptionGroup var study: StudyArgument
+
   @Option(help: .value("endpoint", "Address to listen on: tcp://HOST:PORT or ipc://PATH.")) var bind: String
+
   @Option(help: .value("directory", "Output directory."), completion: .directory) var output: String
+
   @Option(help: .value("n", "Number of local worker processes.")) var workers = 0
+
   @OptionGroup var subset: SubsetOptions
+
   @OptionGroup var options: SweepOptions
 
   func validate() throws { try requireOption("--workers", workers, in: 0...1024) }
@@ -103,6 +113,7 @@ struct LaunchCommand: ParsableCommand {
       """)
 
   @OptionGroup var study: StudyArgument
+
   @Option(help: .value("file", "Host file (YAML).")) var hosts: String
 
   @Option(help: .value("directory", "Output directory (default: heatsweep-output-NAME)."), completion: .directory)
@@ -112,7 +123,9 @@ struct LaunchCommand: ParsableCommand {
   var bind: String?
 
   @Option(help: .value("n", "Number of additional local worker processes.")) var workers = 0
+
   @OptionGroup var subset: SubsetOptions
+
   @OptionGroup var options: SweepOptions
 
   func validate() throws { try requireOption("--workers", workers, in: 0...1024) }
@@ -147,8 +160,11 @@ struct RetryCommand: ParsableCommand {
   var trial: [String] = []
 
   @Flag(help: "Run all failed trials again.") var failed = false
+
   @Flag(help: "Run the trials in the next run of the study instead of now.") var queueOnly = false
+
   @OptionGroup var workers: WorkersOption
+
   @OptionGroup var options: SweepOptions
 
   func validate() throws {

@@ -14,6 +14,7 @@ import Training
 struct SweepOptions: ParsableArguments {
   // Single-threaded workers give a sweep the highest throughput; more threads speed up a single model.
   @Option(help: .value("n", "Threads per worker.")) var threads = 1
+
   @OptionGroup var device: DeviceOptions
 
   @Option(
@@ -22,6 +23,7 @@ struct SweepOptions: ParsableArguments {
   var workersPerGPU = 1
 
   @OptionGroup var cache: CacheOptions
+
   @OptionGroup var keys: KeysOption
 
   @Option(
@@ -75,8 +77,10 @@ struct SweepOptions: ParsableArguments {
 /// The worker processes on this machine.
 struct LocalWorkers {
   let count: Int
+
   /// The path of the program and its first arguments.
   let command: [String]
+
   /// A line for the user; `nil` without workers.
   let deviceDescription: String?
 }
@@ -171,6 +175,7 @@ struct DeviceOptions: ParsableArguments {
   var device = DeviceSetting.auto
 
   @OptionGroup var pythonOption: PythonOption
+
   var python: String { pythonOption.python }
 
   /// Throws `HeatsweepError` if the option contradicts the study file.

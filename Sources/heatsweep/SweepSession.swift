@@ -14,17 +14,22 @@ import ZeroMQ
 /// A run of a study from coordinator to report, shared by all commands that train models.
 struct SweepSession {
   let studyRun: StudyRun
+
   /// `nil` for a private endpoint that only local workers can use.
   var endpoint: Endpoint?
+
   /// `nil` for the default, which depends on the device.
   let workers: Int?
+
   let options: SweepOptions
   var hostFile: HostFile?
   var printsConclusion = true
+
   /// Whether results of other images or settings are moved to another directory instead of causing an error.
   var movesOldResults = false
 
   private var study: Study { studyRun.study }
+
   private var directory: URL { studyRun.directory }
 
   /// Runs the study, writes the report and exits: with 0 if all trials finished, 1 if some failed, and 130 after Ctrl-C.
@@ -70,6 +75,7 @@ struct SweepSession {
     func target(_ number: Int) -> URL {
       directory.deletingLastPathComponent().appending(path: "\(directory.lastPathComponent).\(number)")
     }
+
     let number = (1...).first { !FileManager.default.fileExists(atPath: target($0).path) } ?? 1
     try FileManager.default.moveItem(at: directory, to: target(number))
     Self.log(
@@ -87,12 +93,14 @@ struct SweepSession {
     var observers: [any StudyObserver] = [makeDisplay()]
     if let dashboard { observers.append(dashboard) }
     if options.writesTensorBoard { observers.append(TensorBoardObserver(directory: directory)) }
+
     func makeCoordinator(at endpoint: Endpoint?) throws -> Coordinator {
       coordinatorOptions.endpoint = endpoint
       return try Coordinator(
         sweep: studyRun.sweep, directory: directory, options: coordinatorOptions, observers: observers,
         launchers: launcher.map { [$0] } ?? [])
     }
+
     guard launcher != nil, endpoint == nil else { return try makeCoordinator(at: endpoint) }
     // Reuses the last port if possible, so that running workers can reconnect. 0 selects any free port.
     var port = 0

@@ -15,6 +15,7 @@ struct TensorBoardDirectory {
   let url: URL
   private let results: StudyDirectory
   private var heatmaps = ModelMaps()
+
   /// For each running trial, by ID, the checkpoint whose epochs were written last.
   private var latestCheckpoints: [String: URL] = [:]
 

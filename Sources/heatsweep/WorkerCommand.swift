@@ -30,16 +30,19 @@ struct WorkerCommand: ParsableCommand {
   var key: String?
 
   @Option(help: .value("n", "Number of threads.")) var threads = 1
+
   @Option(help: .value("name", "Worker name (default: host name and process ID).")) var name: String?
 
   @Option(help: .value("directory", "Directory for checkpoints (default: the output directory, if it is accessible)."))
   var directory: String?
 
   @OptionGroup var device: DeviceOptions
+
   @OptionGroup var cache: CacheOptions
 
   // Launchers pass this option and the next one; see `WorkerOptions`.
   @Option(help: .hidden) var identity: String?
+
   @Flag(help: .hidden) var supervised = false
 
   func validate() throws {

@@ -27,10 +27,12 @@ import Testing
     let (network, parameters, images) = try sample()
     let outputs = network(images, parameters, training: TrainingMode(seed: 1))
     let first = outputs.logits.gathered(at: ElementIndices([1], for: outputs.logits.buffer), shape: [1]).sum()
+
     func others(_ constants: [Tensor]) -> [Float] {
       let slope = gradient(of: first, wrt: [outputs.attributionActivations[0]], constants: constants)[0].array
       return Array(slope[(slope.count / 3)...])
     }
+
     #expect(others(outputs.batchStatistics).allSatisfy { $0 == 0 })
     #expect(others([]).contains { $0 != 0 })
     // Maps treat the statistics as constants.

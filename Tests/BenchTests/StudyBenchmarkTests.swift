@@ -6,6 +6,7 @@ import heatsweep_bench
 @Suite struct StudyBenchmarkTests {
   /// 2 of 10 trials per arm, with 20 of 40 training, 20 of 20 validation and 4 of 4 test images.
   private let study: Study
+
   /// Trials of the arm `cce` were trained for 2 seconds, those of `mse` for 4; evaluation took 1 second.
   private let records: [TrialRecord]
 

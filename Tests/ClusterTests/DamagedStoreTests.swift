@@ -9,7 +9,9 @@ import Testing
 /// A damaged `study.sqlite` is rejected with a single-line error and left unchanged, unless the damage does not affect its content.
 final class DamagedStoreTests {
   private let directory = FileManager.default.temporaryDirectory.appending(path: "damage-\(UUID().uuidString)")
+
   private var file: URL { directory.appending(path: StudyStore.fileName) }
+
   private let sweep: Sweep
   private let originalBytes: Data
   private let content: [String]

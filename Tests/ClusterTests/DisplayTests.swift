@@ -56,11 +56,13 @@ struct DisplayTests {
   @Test func `backup and verification are shown as trials of their workers`() throws {
     var status = sweep(workers: 5)
     func trials() -> [String?] { status.workers.map(\.trial) }
+
     func line(for event: Event) -> String? {
       var lines: [String] = []
       PlainDisplay { lines.append($0) }.handle(event, status: status)
       return lines.first
     }
+
     // The fourth worker also gets the first trial.
     let backup = Self.event(.assigned, trial: 0, worker: 3) { $0.reason = "worker-0 does not respond" }
     status.apply(backup)
@@ -105,9 +107,11 @@ struct DisplayTests {
 
   @Test func `trial counts follow the events`() {
     var status = sweep()
+
     func failed(_ isFinal: Bool) -> Event {
       Self.event(.failed, trial: 1, at: 11) { $0.isFinal = isFinal }
     }
+
     status.apply(failed(false))
     #expect(status.trials.finished == 0 && status.trials.retrying == 1 && status.trials.pending == 2)
     status.apply(failed(true))
@@ -184,10 +188,12 @@ struct DisplayTests {
 
   @Test func `worker throughput includes the running trial`() {
     var status = sweep()
+
     func throughput(at time: Double) -> Double? {
       status.advance(to: time)
       return status.workers[0].trialsPerHour
     }
+
     #expect(throughput(at: 30) == 60)
     status.apply(Self.finished(0, 100, at: 100))
     status.apply(Self.event(.assigned, trial: 1, at: 100))
@@ -203,10 +209,12 @@ struct DisplayTests {
     var lines: [String] = []
     let display = PlainDisplay { lines.append($0) }
     var status = sweep()
+
     func handle(_ event: Event) {
       status.apply(event)
       display.handle(event, status: status)
     }
+
     handle(Event(.began))
     display.refresh(status)
     handle(Self.finished(0, 12, at: 12))

@@ -8,6 +8,7 @@ import Testing
 @Suite struct RandomKillTests {
   /// One trial waits until nothing is killed any more.
   private static let trials = ["diverges", "waits"] + Array(repeating: "slow", count: 30)
+
   private static let kills = 30
 
   /// The processes of a sweep, restarted after being killed.

@@ -9,6 +9,7 @@ import Testing
   enum WorkerDirectory: CaseIterable, Sendable {
     /// The coordinator's directory.
     case shared
+
     /// The worker's own directory, as on another machine, so that files are uploaded.
     case separate
   }

@@ -29,6 +29,7 @@ final class FixtureSweep {
     }
 
     var output: String { (try? String(contentsOf: standardOutput, encoding: .utf8)) ?? "" }
+
     var errors: String { (try? String(contentsOf: standardError, encoding: .utf8)) ?? "" }
 
     func signal(_ number: Int32) { kill(process.processIdentifier, number) }
@@ -42,10 +43,14 @@ final class FixtureSweep {
   }
 
   let root: URL
+
   var directory: URL { root.appending(path: "output") }
+
   /// A fixed socket path, so that workers find restarted coordinators.
   var endpoint: String { "ipc://\(root.path)/socket" }
+
   private var study: URL { root.appending(path: "study") }
+
   private var runs: [Run] = []
   private var workerDirectories: [URL] = []
 
@@ -140,12 +145,15 @@ func hasExited(_ process: pid_t) -> Bool {
 /// A fault to inject into a fixture process.
 struct Fault: Sendable, CustomStringConvertible {
   enum Role: String, CaseIterable, Sendable { case coordinator, worker }
+
   enum Action: String, Sendable { case kill, stop }
 
   var role: Role
   var point: FaultPoint
+
   /// 1 for the first time that the process reaches the fault point.
   var occurrence = 1
+
   var action = Action.kill
 
   var description: String { "\(role) \(point) \(occurrence)" }
@@ -206,6 +214,7 @@ extension FixtureSweep.Run {
 final class FixtureNetwork {
   let sweep: FixtureSweep
   let keys: KeyDirectory
+
   /// On the loopback interface, with a port that was free.
   let endpoint: String
 

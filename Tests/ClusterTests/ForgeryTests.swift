@@ -149,6 +149,7 @@ import ZeroMQ
     let socket = try Socket(.router, in: Context())
     try socket.bind("ipc://\(path)")
     let worker = try sweep.startWorker("ipc://\(path)", environment: ["FIXTURE_LEASE": "2"])
+
     func next() throws -> [Data] {
       var frames: [Data] = []
       try eventually("the worker sends a message; it wrote: \(worker.errors)") {
@@ -157,6 +158,7 @@ import ZeroMQ
       }
       return frames
     }
+
     func receive<Value>(_ match: (WorkerMessage) -> Value?) throws -> (identity: Data, value: Value) {
       let deadline = ContinuousClock.now + testTimeout
       while true {
@@ -168,8 +170,10 @@ import ZeroMQ
         }
       }
     }
+
     let (identity, _) = try receive { if case .hello = $0 { true } else { nil } }
     func send(_ frames: [Data]) throws { #expect(try socket.send([identity] + frames) == .sent) }
+
     func welcome(_ fingerprint: String) throws -> [Data] {
       try MessageCodec.encode(
         .welcome(
@@ -177,6 +181,7 @@ import ZeroMQ
             generation: 1, study: "s", fingerprint: fingerprint, host: "elsewhere", directory: "/../../etc",
             nonce: "../../etc/passwd")))
     }
+
     for fingerprint in ["../../../escape", "/tmp/escape", ".."] { try send(welcome(fingerprint)) }
     try send(welcome("f"))
     let (_, request) = try receive {

@@ -178,9 +178,11 @@ import Testing
     let words = SSHCommand.arguments(for: host, remote: "do it", forward: (20_001, "127.0.0.1:5555"))
     #expect(words.first == "ssh")
     #expect(words.suffix(3) == ["--", "lab1.example.org", "do it"])
+
     func follows(_ option: String, _ value: String) -> Bool {
       zip(words, words.dropFirst()).contains { $0 == option && $1 == value }
     }
+
     #expect(follows("-l", "alice") && follows("-p", "2222") && follows("-J", "gate") && follows("-i", "/keys/a b"))
     #expect(follows("-o", "BatchMode=yes"))
     #expect(follows("-R", "127.0.0.1:20001:127.0.0.1:5555") && follows("-o", "ExitOnForwardFailure=yes"))

@@ -395,6 +395,7 @@ import ZeroMQ
     host.tunnel = true
     var machine = HostStateMachine(
       host: host, bundle: try Self.bundle.get(), coordinatorAddress: ("0.0.0.0", 5555), seed: 1)
+
     func port(_ errors: String?) throws -> Int? {
       if let errors { _ = machine.processExited(.exited(255), output: "", errors: errors, at: .zero) }
       _ = machine.tick(at: machine.nextAttempt)
@@ -404,6 +405,7 @@ import ZeroMQ
       else { return nil }
       return route.forwardedPort
     }
+
     let first = try #require(try port(nil))
     #expect(try port("") == first)
     #expect(try port("Error: remote port forwarding failed for listen port \(first)") != first)

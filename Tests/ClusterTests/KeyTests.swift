@@ -10,6 +10,7 @@ struct KeyDirectoryTests {
   /// A temporary key directory.
   private final class Sandbox {
     let root = FileManager.default.temporaryDirectory.appending(path: "keys-test-\(UUID().uuidString)")
+
     var keys: KeyDirectory { KeyDirectory(root.appending(path: "deep/keys")) }
 
     deinit { try? FileManager.default.removeItem(at: root) }

@@ -8,6 +8,7 @@ import Testing
 final class PartialFileTests {
   private let directory = FileManager.default.temporaryDirectory.appending(path: "partial-\(UUID().uuidString)")
   private let contents = Data("the first part, the second part".utf8)
+
   private var path: String { directory.appending(path: "weights").path }
 
   init() throws { try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true) }

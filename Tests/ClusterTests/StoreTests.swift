@@ -8,6 +8,7 @@ import Testing
 /// Persistence, and rejection of damaged and unrelated files.
 final class StoreTests {
   private let directory = FileManager.default.temporaryDirectory.appending(path: "store-\(UUID().uuidString)")
+
   private var file: URL { directory.appending(path: StudyStore.fileName) }
 
   init() throws { try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true) }
@@ -247,6 +248,7 @@ final class IncidentTests {
     do {
       let store = try store()
       try store.apply([.leased(first, worker: "a"), .leased(TrialAttempt(trialNumber: 1, number: 1), worker: "b")])
+
       func event(_ kind: Event.Kind, attempt: Int? = 1) -> Event {
         Event(kind) { event in
           event.time = 1
@@ -257,6 +259,7 @@ final class IncidentTests {
           event.isFenced = true
         }
       }
+
       let events = [event(.requeued), event(.resultMismatch), event(.lost), event(.duplicate), event(.progressed)]
       #expect(try store.apply([.requeued(trial: 0), .mismatched(other, worker: "a")], events: events) == events)
       // A repeated result is not recorded again.

@@ -106,9 +106,11 @@ final class StudyUpdateTests {
     try update(to: sweep("b=1 a=2"))
     // Restores the state in between.
     let models = directory.appending(path: "models")
+
     func rename(_ source: String, _ target: String) throws {
       try FileManager.default.moveItem(at: models.appending(path: source), to: models.appending(path: target))
     }
+
     try rename("a", ".a")
     if !isSecondPhase { try rename("b", "a") }
     do {
@@ -139,9 +141,11 @@ final class StudyUpdateTests {
   @Test func `attempts from before an edit are not accepted`() throws {
     try create(sweep("a=1 b=2"), finished: [])
     let attempt = TrialAttempt(trialNumber: 0, number: 1)
+
     func token() throws -> String {
       try StudyStore(directory: directory, sweep: StoredStudy(directory: directory).sweep).tokenGenerator()(0, 1, "")
     }
+
     try StudyStore(directory: directory, sweep: sweep("a=1 b=2")).apply([.leased(attempt, worker: "w")])
     let old = try token()
     // The question alone does not change the trials.

@@ -65,6 +65,7 @@ struct BackupTests {
     var lab = CoordinatorLab(trials: 1)
     let names = ["a", "b", "c"]
     for name in names { lab.join(name, keyName: name) }
+
     func wait(_ seconds: Int) {
       for _ in 0..<seconds {
         lab.wait(1, heartbeats: names, reportsProgress: false)
@@ -74,6 +75,7 @@ struct BackupTests {
         }
       }
     }
+
     wait(62)
     #expect(lab.attempt("a") != nil && lab.attempt("b") != nil && lab.attempt("c") == nil)
     wait(1800)

@@ -327,12 +327,14 @@ struct CoordinatorStateMachineTests {
     var machine = machine()
     _ = join(&machine, a)
     let attempt = TrialAttempt(trialNumber: 0, number: 1)
+
     func sendHeartbeats(_ machine: inout CoordinatorStateMachine, from start: Int, to end: Int) -> CoordinatorActions {
       (start..<end).map { second in
         machine.receive(.heartbeat(WorkerStatus(requestNumber: 1, attempt: attempt)), from: a, at: .seconds(second))
           + machine.tick(at: .seconds(second))
       }.combined
     }
+
     let cancel = OutgoingMessage(.cancel(Cancellation(attempt: attempt)), to: a)
     #expect(!sendHeartbeats(&machine, from: 1, to: 1000).messages.contains(cancel))
     let progress = ProgressReport(attempt: attempt, fraction: 0.1, description: "")

@@ -161,9 +161,11 @@ struct FileTransferTests {
       _ = machine.receive(.heartbeat(WorkerStatus(requestNumber: 1, attempt: attempt)), from: a, at: .zero)
       let file = file("1", size: 2000)
       _ = machine.receive(offer(file), from: a, at: .zero)
+
       func transfer(_ number: Int) -> WorkerMessage {
         isUpload ? chunk(file, number, 1) : .chunkRequest(ChunkRequest(digest: file.digest, offset: number))
       }
+
       // For longer than a trial may go without progress.
       for number in 0..<1000 {
         _ = machine.receive(transfer(number), from: a, at: .seconds(3 * number))

@@ -13,8 +13,10 @@ struct HistoryCheckerTests {
   private static let other = TrialAttempt(trialNumber: 1, number: 1)
   private static let digest = trials[0].digest(of: 0) ?? ""
   private static let checkpoint = "checkpoint-0001"
+
   private static let weights = HistoryEvent.fileWritten(
     trial: 0, "weights", digest: TrialFile.digest(TrialFile.weights(of: digest)))
+
   private static let trials = [
     SimulatedTrial(seconds: 1, behavior: .succeeds), SimulatedTrial(seconds: 1, behavior: .fails(times: 3)),
   ]
@@ -206,6 +208,7 @@ struct HistoryCheckerTests {
 
   @Test func `failuresHaveCauses detects endless retries`() throws {
     let attempts = (1...9).map { TrialAttempt(trialNumber: 1, number: $0) }
+
     func history(isFinal: Bool) -> [Step] {
       let failures = attempts.flatMap { attempt -> [Step] in
         let second = Double(attempt.number)
@@ -216,6 +219,7 @@ struct HistoryCheckerTests {
       }
       return [(0, .coordinatorStarted(generation: 1))] + failures
     }
+
     #expect(!violatedInvariants(history(isFinal: true)).contains(.failuresHaveCauses))
     #expect(violatedInvariants(history(isFinal: false)).contains(.failuresHaveCauses))
   }
@@ -227,6 +231,7 @@ struct HistoryCheckerTests {
       let comparison = HistoryEvent.compared(trial: 0, hosts: hosts, results: results, difference: difference)
       return Set(violatedInvariants(try adding((35, comparison), after: accepted)))
     }
+
     #expect(try violated(["a", "b"], ["1", "1"], nil).isEmpty)
     #expect(try violated(["a", "b", "c"], ["1", "2", "1"], "b differs").isEmpty)
     for (hosts, results, difference) in [

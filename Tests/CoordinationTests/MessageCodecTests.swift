@@ -5,9 +5,11 @@ import Testing
 
 struct MessageCodecTests {
   private static let attempt = TrialAttempt(trialNumber: 3, number: 2)
+
   private static let hello = Hello(
     build: "b", threads: 2, name: "n", host: "h", pid: 7,
     status: WorkerStatus(requestNumber: 4, attempt: attempt))
+
   private static let workerMessages: [WorkerMessage] = [
     .hello(hello), .heartbeat(WorkerStatus(requestNumber: 1, attempt: nil)),
     .heartbeat(WorkerStatus(requestNumber: 1, attempt: nil)),
@@ -17,6 +19,7 @@ struct MessageCodecTests {
     .failure(FailureReport(attempt: attempt, requestNumber: 4, cause: .worker, reason: "r")),
     .bye(Reason("r")),
   ]
+
   private static let coordinatorMessages: [CoordinatorMessage] = [
     .welcome(Welcome(generation: 2, study: "s", fingerprint: "f", host: "h", directory: "/d")),
     .reject(Reason("r")), .resync,
@@ -89,6 +92,7 @@ struct MessageCodecTests {
       let header = Data("heatsweep \(MessageCodec.protocolVersion) assign".utf8)
       return try MessageCodec.decodeCoordinatorMessage([header, Data(json.utf8), Data()])
     }
+
     #expect(throws: MalformedMessage.self) { try decode(id) }
     // The same message with a valid ID.
     #expect(throws: Never.self) { try decode("a.b-c_d") }

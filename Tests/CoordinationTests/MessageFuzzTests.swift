@@ -24,6 +24,7 @@ struct MessageFuzzTests {
     .chunk(FileChunk(digest: digest, offset: 0, payload: Data([1]))),
     .bye(Reason("r")),
   ]
+
   private static let fromCoordinators: [CoordinatorMessage] = [
     .welcome(Welcome(generation: 2, study: "s", fingerprint: "f", host: "h", directory: "/d", nonce: "p")),
     .reject(Reason("r")), .resync,

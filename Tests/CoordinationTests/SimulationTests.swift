@@ -9,8 +9,10 @@ import Testing
 /// `SIMULATION_SEED=N scripts/test --filter SimulationTests` simulates only the cluster with this seed and prints its history.
 struct SimulationTests {
   private static let seeds: Range<UInt64> = 0..<(isThorough ? 10_000 : 1000)
+
   /// The seed requested by the environment.
   private static let requestedSeed = ProcessInfo.processInfo.environment["SIMULATION_SEED"]
+
   private static let runsAllSeeds = requestedSeed == nil
 
   @Test(.enabled(if: runsAllSeeds)) func `random clusters violate no invariant`() async throws {
@@ -126,8 +128,10 @@ private struct EventCounts {
   var faults = [
     "killed coordinators": 0, "killed workers": 0, "pauses": 0, "lost leases": 0, "crashes": 0, "failures": 0,
   ]
+
   var mismatches = 0
   var verifications = 0
+
   /// Trials that failed although they can succeed.
   var mistakes = 0
 

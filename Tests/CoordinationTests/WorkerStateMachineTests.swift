@@ -160,9 +160,11 @@ struct WorkerStateMachineTests {
     let profile = Hello(
       build: "b", threads: 1, name: "n", host: "h", pid: 1, crash: crash)
     var machine = WorkerStateMachine(profile: profile, timing: Timing(), seed: 1, now: .zero)
+
     func crashes(_ actions: [WorkerAction]) -> [CrashReport?] {
       actions.compactMap { if case .send(.hello(let hello)) = $0 { hello.crash } else { nil } }
     }
+
     #expect(crashes(machine.tick(at: .zero)) == [crash])
     #expect(crashes(machine.tick(at: .seconds(1))) == [crash])
     #expect(machine.receive(.welcome(welcome), at: .seconds(1)).first == .clearCrashReport)

@@ -41,10 +41,12 @@ import Testing
 
   @Test func `model that depends on nothing has no cues`() throws {
     let planted = try PlantedCue(moves: true)
+
     // Without white squares, all images are of class `a` to the model.
     func plain(_ images: ImageDataset) -> ImageDataset {
       images.subset((0..<images.count).map { $0 / 2 * 2 })
     }
+
     let sets = ImageSets(
       training: plain(planted.sets.training), validation: plain(planted.sets.validation), test: plain(planted.sets.test)
     )

@@ -51,9 +51,11 @@ import Testing
       let study = try Self.study("{folder: photos, size: [32, 40]}", in: folder)
       guard case .custom(let dataset) = study.experiments[0].source else { return }
       let sets = try ImageSets(ImageSets.Source(of: study.trials()[0]))
+
       func region(_ split: DatasetSplit, _ index: Int) -> [Bool] {
         (0..<32 * 40).map { sets[split].classIndices[index] == 0 && Self.isMarked($0) }
       }
+
       let files = try #require(try dataset.settings.imageFiles())
       let output = folder.appending(path: "output")
       let (data, imageCounts) = try MaskFiles(directory: output, sets: sets, files: files, categories: [Self.cue])

@@ -60,6 +60,7 @@ import Testing
     func isInside(_ row: Int, _ column: Int, _ start: Int) -> Bool {
       (start..<start + 4).contains(row) && (start..<start + 4).contains(column)
     }
+
     let kinds = (0..<64).map { isInside($0 / 8, $0 % 8, 0) ? 1 : isInside($0 / 8, $0 % 8, 4) ? 2 : 0 }
     var values: [Float] = []
     for image in 0..<count {
@@ -89,9 +90,11 @@ import Testing
     let scene = Self.scene(12)
     let masks = ObjectMasks(scene.features)
     #expect(Self.overlap(masks.mask(3, scene.pixels, Self.format), scene.white) > 0.9)
+
     func click(_ image: Int, _ row: Double, _ column: Double, _ isObject: Bool) -> ObjectMasks.Click {
       ObjectMasks.Click(image: image, row: row, column: column, isObject: isObject)
     }
+
     let mistakes = [click(0, 0.25, 0.25, false), click(1, 0.25, 0.25, false)]
     let corrected = ObjectMasks(scene.features, clicks: mistakes)
     #expect(Self.overlap(corrected.mask(11, scene.pixels, Self.format), scene.white) > 0.9)

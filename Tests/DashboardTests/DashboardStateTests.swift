@@ -71,12 +71,14 @@ struct SyntheticSweep {
           .init(name: "test_accuracy", title: "Test accuracy"),
         ])
     })
+
   private(set) var trials = (0..<trialCount).map { number in
     DashboardTrial(
       number: number,
       id: "\(number < 100 ? "size" : "marker")-\(number % 100 < 50 ? "cce" : "heatmap")-\(number % 50)",
       experiment: number < 100 ? "size" : "marker", arm: number % 100 < 50 ? "cce" : "heatmap")
   }
+
   private(set) var step = 0
 
   var finished: Int { trials.count { ![.waiting, .running, .retrying].contains($0.state) } }

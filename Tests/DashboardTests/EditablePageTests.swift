@@ -53,11 +53,13 @@ import Testing
     let token = AccessToken()
     let (server, changes) = try Self.serve(token: token)
     defer { server.close() }
+
     func change(_ target: String) throws -> Int {
       try RawHTTPClient.request(
         server.port, target, method: "POST", host: "lab1", headers: ["Origin: http://lab1"]
       ).status
     }
+
     #expect(try change("/?decision=relevant") == 401 && changes.all.withLock { $0.isEmpty })
     #expect(try change("/?decision=relevant&token=\(token.text)") == 200)
   }

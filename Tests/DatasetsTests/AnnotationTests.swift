@@ -149,10 +149,12 @@ import Testing
   @Test func `unknown images and categories are reported`() throws {
     try inTemporaryDirectory { url in
       let folder = try AnnotatedFolder(url)
+
       func message(_ objects: [(String, String, [Int])], _ yaml: String = "") throws -> String? {
         try folder.write(coco(objects.map { ($0.0, $0.1, $0.2) }), to: "coco.json")
         return folder.message("annotations: coco.json\n\(yaml)")
       }
+
       let box = [4, 4, 20, 20]
       #expect(
         try message([("x.jpg", "ruler", box)])

@@ -211,6 +211,7 @@ private func expectEqual(
       let dataset = try CachedFolder(url).prepare().dataset
       let cache = url.appending(path: "other")
       let environment = DatasetEnvironment(cache: DatasetCache(url: cache) { "1" })
+
       /// Transfers up to `end`, then fails. Returns the position at which the transfer began.
       func start(upTo end: Int) throws -> Int? {
         var start: Int?
@@ -226,6 +227,7 @@ private func expectEqual(
         }
         return start
       }
+
       #expect(try start(upTo: 10) == 0)
       #expect(try start(upTo: 25) == 10)
       // All bytes have arrived, but are rejected.

@@ -55,9 +55,11 @@ import Testing
     let paths = ["train", "val", "test"].flatMap { ["\($0)/a/0.png", "\($0)/b/0.png"] }
     try inTemporaryDirectory { url in
       let folder = try ImageFolder(url, paths)
+
       func duplicates() throws -> [[String]] {
         try folder.prepare("folder: .").summary.duplicates.map { [$0.first, $0.second] }
       }
+
       var copy = speckles(32 * 32)
       copy[500] ^= 128
       try folder.write(copy, to: "test/b/0.png")

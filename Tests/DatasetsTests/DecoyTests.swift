@@ -11,6 +11,7 @@ import Testing
     func header(_ sizes: [Int]) -> Data {
       Data([0, 0, 8, UInt8(sizes.count)] + sizes.flatMap { [0, 0, UInt8($0 >> 8), UInt8($0 & 255)] })
     }
+
     let pixels = (0..<count).flatMap { image in (0..<784).map { UInt8($0 < 392 ? 0 : 2 * image) } }
     try (header([count, 28, 28]) + Data(pixels)).write(to: folder.appending(path: images))
     let classes = (0..<count).map { UInt8($0 % 10) }

@@ -97,6 +97,7 @@ import Testing
       let golden = try Golden.url("").standardizedFileURL.path + "/"
       return message { _ = try settings(yaml).prepare(seed: 1) }?.replacingOccurrences(of: golden, with: "")
     }
+
     #expect(
       try errorMessage("npz: arrays/renamed.npz")
         == "arrays/renamed.npz: no array `images`; the archive contains `x`, `y`, `m`")
@@ -229,9 +230,11 @@ import Testing
       }
       return result
     }
+
     func replacing(_ text: String, _ other: String) -> (String) -> String {
       { $0.replacingOccurrences(of: text, with: other) }
     }
+
     #expect(try errorMessage { $0 } == nil)
     #expect(
       try errorMessage(replacing("volume-mask.nii,2", "volume-mask.nii,3"))

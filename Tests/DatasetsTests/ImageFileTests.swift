@@ -136,6 +136,7 @@ private func colorMask(_ colors: [[UInt8]], noise: Bool = false) throws -> Data 
       }
       return message
     }
+
     let start = "images.csv line 2: mask `m0.png`: expected a mask of the image's size, 32 x 40, found "
     #expect(try message(16, 21) == start + "16 x 21")
     #expect(try message(40, 32) == start + "40 x 32. Rotate the mask like the image, as it is displayed")
@@ -193,6 +194,7 @@ private func colorMask(_ colors: [[UInt8]], noise: Bool = false) throws -> Data 
   /// A DICOM file of 12 bits in which 0 is white, as in chest X-rays.
   private func invertedDICOM(_ values: [UInt16], frames: Int = 1, rows: Int, columns: Int) -> Data {
     func bytes(_ number: Int) -> Data { Data([UInt8(number & 255), UInt8(number >> 8)]) }
+
     func element(_ group: Int, _ element: Int, _ type: String, _ value: Data) -> Data {
       // Values have an even length.
       var padded = value
@@ -201,6 +203,7 @@ private func colorMask(_ colors: [[UInt8]], noise: Bool = false) throws -> Data 
         type == "OW" ? bytes(0) + bytes(padded.count & 0xFFFF) + bytes(padded.count >> 16) : bytes(padded.count)
       return bytes(group) + bytes(element) + Data(type.utf8) + length + padded
     }
+
     let meta =
       element(2, 2, "UI", Data("1.2.840.10008.5.1.4.1.1.7".utf8))
       + element(2, 16, "UI", Data("1.2.840.10008.1.2.1".utf8))
@@ -253,6 +256,7 @@ private func colorMask(_ colors: [[UInt8]], noise: Bool = false) throws -> Data 
     func file(_ frames: [[UInt16]]) -> Data {
       invertedDICOM(frames.flatMap(\.self), frames: frames.count, rows: 32, columns: 40)
     }
+
     try inTemporaryDirectory { url in
       var table = "image,label,mask\n"
       for number in 0..<6 {

@@ -9,6 +9,7 @@ import Testing
 @Suite struct CropTests {
   /// 3 x 4 pixels, 1 to 12.
   private let image = (1...12).map { UInt8($0) }
+
   private let size = PixelSize(rows: 3, columns: 4)
 
   private func window(_ rows: Int, _ columns: Int, around box: (Range<Int>, Range<Int>)? = nil) -> CropWindow {
@@ -58,6 +59,7 @@ import Testing
     var codes, resizedCodes: [UInt8]
 
     var from: PixelSize { PixelSize(rows: rows, columns: columns) }
+
     var to: PixelSize { PixelSize(rows: toRows, columns: toColumns) }
   }
 

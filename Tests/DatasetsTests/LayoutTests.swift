@@ -10,9 +10,12 @@ private struct Expected: Decodable {
   var name: String
   var label: String
   var hasMask: Bool
+
   /// Digests of mask values and 8-bit intensities.
   var mask: String?
+
   var bytes: String?
+
   /// Every seventh 16-bit intensity, in base64.
   var words: String?
 
@@ -107,6 +110,7 @@ private struct Expected: Decodable {
       let prepared = try settings("acdc: acdc\nsize: [32, 32]\n\(yaml)").prepare(seed: 1)
       return prepared.splits.reduce(0) { $0 + $1.images.count }
     }
+
     #expect(try count("slices: all") == 90)
     #expect(try count("slices: middle") == 30)
     #expect(try count("frames: [ED]") == 30)

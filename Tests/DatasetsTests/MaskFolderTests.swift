@@ -52,11 +52,13 @@ import Testing
     try inTemporaryDirectory { url in
       let folder = try AnnotatedFolder(url)
       let other = PixelBox(left: 30, top: 14, right: 44, bottom: 34)
+
       func write(_ colors: [[UInt8]], to path: String) throws {
         let pixels = AnnotatedFolder.mask([(box, 1), (other, 2)]).flatMap { colors[Int($0)] }
         try folder.write(
           PNGWriter.encode(pixels, width: AnnotatedFolder.columns, height: AnnotatedFolder.rows, as: .rgb), to: path)
       }
+
       for number in 0..<12 {
         try write([[0, 0, 0], [250, 50, 83], [36, 179, 83]], to: "export/SegmentationClass/image\(number).png")
         try write([[0, 0, 0], [128, 0, 0], [0, 128, 0]], to: "export/SegmentationObject/image\(number).png")

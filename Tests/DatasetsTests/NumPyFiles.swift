@@ -3,7 +3,9 @@ import Images
 
 extension NumPyWriter {
   static func npy(shape: [Int], uint8 values: [UInt8]) -> Data { npy(shape: shape, type: "|u1", Data(values)) }
+
   static func npy(shape: [Int], uint16 values: [UInt16]) -> Data { npy(shape: shape, type: "<u2", bytes(values)) }
+
   static func npy(shape: [Int], int64 values: [Int64]) -> Data { npy(shape: shape, type: "<i8", bytes(values)) }
 
   /// An archive of arrays, not compressed, as specified by PKWARE's APPNOTE 6.3.

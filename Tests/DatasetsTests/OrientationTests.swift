@@ -6,17 +6,22 @@ import Testing
 /// A NIfTI-1 file of 16-bit integers.
 private struct SmallVolume {
   var extents: [Int]
+
   /// In file order: i is the fastest axis.
   var values: [Int16]
+
   /// The steps along i, j and k, and the position of the first voxel; `nil` for no position.
   var affine: [SIMD3<Float>]?
+
   var slope: Float = 1
 
   var file: Data {
     var data = Data(count: 352)
+
     func set<Number>(_ start: Int, _ number: Number) {
       data.replaceSubrange(start..<start + MemoryLayout<Number>.size, with: withUnsafeBytes(of: number) { Data($0) })
     }
+
     set(0, Int32(348))
     for (index, extent) in ([3] + extents + [1, 1, 1, 1]).enumerated() { set(40 + 2 * index, Int16(extent)) }
     set(70, Int16(4))

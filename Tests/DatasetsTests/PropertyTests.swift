@@ -80,6 +80,7 @@ import Testing
       }
       return classes
     }
+
     #expect(try classes(["abnormal", "normal"]) == ["normal", "abnormal"])
     #expect(try classes(["Covid-19", "No_findings"]) == ["No_findings", "Covid-19"])
     #expect(try classes(["healthy", "ill"]) == ["healthy", "ill"])

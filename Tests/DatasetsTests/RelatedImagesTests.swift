@@ -16,14 +16,17 @@ import Testing
         (random.uniform() * maxFrequency, random.uniform() * maxFrequency, random.uniform() * 6)
       }
     }
+
     let common = patient.map { waves("patient", $0, count: 1, maxFrequency: 0.2) } ?? []
     let own = waves("image", number, count: 12, maxFrequency: 0.9)
     return (0..<Self.side * Self.side).map { pixel in
       let row = Double(pixel / Self.side)
       let column = Double(pixel % Self.side)
+
       func value(_ waves: [(Double, Double, Double)]) -> Double {
         waves.reduce(0) { $0 + sin($1.0 * row + $1.1 * column + $1.2) }
       }
+
       return 128 + 9 * value(own) + 35 * value(common)
     }
   }
@@ -110,14 +113,17 @@ import Testing
   @Test func `changed copies are kept in one split, and other images are independent`() throws {
     try inTemporaryDirectory { url in
       let folder = try ImageFolder(url, [])
+
       func draw(_ original: [Double], border: Double, side: Int) -> [Double] {
         (0..<side * side).map { pixel in
           func position(_ index: Int) -> Int {
             Int(border + (Double(index) + 0.5) * (Double(Self.side) - 2 * border) / Double(side))
           }
+
           return 0.9 * original[position(pixel / side) * Self.side + position(pixel % side)] + 10
         }
       }
+
       for number in 0..<40 {
         let image = texture(number)
         let label = ["a", "b"][number % 2]

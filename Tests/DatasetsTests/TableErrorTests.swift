@@ -32,6 +32,7 @@ private struct TableFolder {
 
 @Suite struct TableErrorTests {
   private static let header = "image,label,mask\n"
+
   private static let good =
     header + (0..<6).map { "i\($0).npy,\($0 % 2 == 0 ? "a" : "b"),m\($0).npy" }.joined(separator: "\n") + "\n"
 
@@ -114,11 +115,13 @@ private struct TableFolder {
       try FileManager.default.createSymbolicLink(at: folder.file("up"), withDestinationURL: outer.url)
       try FileManager.default.createSymbolicLink(at: folder.file("in.npy"), withDestinationURL: folder.file("i1.npy"))
       try FileManager.default.createDirectory(at: folder.file("d.npy"), withIntermediateDirectories: true)
+
       func errorMessage(_ path: String) -> String? {
         let prefix = "images.csv line 3: column `image`: "
         let message = folder.message(changed("i1.npy", to: path))
         return message?.hasPrefix(prefix) == true ? message.map { String($0.dropFirst(prefix.count)) } : message
       }
+
       let below = "expected a relative path inside the dataset's folder, without `..`, found "
       let advice = ". To allow it, set `root` to the folder where the table's paths begin"
       #expect(errorMessage("../i1.npy") == below + "`../i1.npy`" + advice)
@@ -147,6 +150,7 @@ private struct TableFolder {
             "i\($0).npy,\($0 % 2 == 0 ? "a" : "b"),m\($0).npy,\($1),\(patients?[$0] ?? "")"
           }.joined(separator: "\n")
       }
+
       let good = ["train", "training", "val", "Validation", "test", "TEST"]
       #expect(folder.message(table(good)) == nil)
       #expect(
@@ -229,6 +233,7 @@ private struct TableFolder {
         let table = image == nil ? changed("m1.npy", to: "y.npy") : changed("i1.npy", to: "x.npy")
         return folder.message(table)
       }
+
       var pixels = [Float](repeating: 3, count: 32 * 32)
       pixels[70] = .nan
       #expect(

@@ -33,6 +33,7 @@ import Testing
     try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: folder) }
     for name in ["lesions.yaml", "images.csv"] { try Data("a: 1".utf8).write(to: folder.appending(path: name)) }
+
     func message(_ name: String) -> String {
       do {
         return try DocumentFile.text(path: folder.appending(path: name).path, expected: "a study file", maxBytes: 100)
@@ -40,6 +41,7 @@ import Testing
         return "\(error)".replacing("\(folder.path)/", with: "")
       }
     }
+
     for name in ["lesion.yaml", "lesions.yml", "lesions"] {
       #expect(message(name) == "\(name): expected a study file, found no such file; did you mean `lesions.yaml`?")
     }

@@ -18,8 +18,10 @@ struct BuiltZip {
   var flags: UInt16 = 0
   var contents: Data
   var checksum: UInt32?
+
   /// Sizes in the directory; `nil` for the correct ones.
   var size: UInt32?
+
   var compressedSize: UInt32?
   var start: UInt32 = 0
   var extra = Data()
@@ -56,8 +58,10 @@ struct BuiltPNG {
   var height: UInt32 = 2
   var depth: UInt8 = 8
   var color: UInt8 = 0
+
   /// Chunks between the header and the samples.
   var before: [(type: String, body: Data)] = []
+
   /// The rows, each after its filter byte.
   var rows = Data([0, 1, 2, 3, 0, 4, 5, 6])
 

@@ -7,6 +7,7 @@ import Testing
 @Suite struct DICOMDecoderTests {
   /// A file for which GDCM writes beyond its buffers.
   private let damaged: URL
+
   private let intact: URL
   private let values: [Float]
 

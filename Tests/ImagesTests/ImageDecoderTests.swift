@@ -9,15 +9,21 @@ import Testing
 private struct GoldenImage: Decodable, Sendable {
   var file: String
   var height, width, channels: Int
+
   /// The value of white; `nil` for measurements.
   var white: Int?
+
   /// The maximum difference between decoders.
   var tolerance: Float?
+
   var window: [Double]?
+
   /// The number of images; `nil` for one.
   var frames: Int?
+
   /// The height and width to which the image will be resized, and those in the file if it is reduced.
   var target, full: [Int]?
+
   /// Integers of 8 or 16 bits or single-precision numbers, depending on `white`.
   var values: Data
 
@@ -29,6 +35,7 @@ private struct GoldenImage: Decodable, Sendable {
         convert(Stored(littleEndian: values.bytes.unsafeLoadUnaligned(fromByteOffset: start, as: Stored.self)))
       }
     }
+
     return switch white {
     case 255?: numbers { (stored: UInt8) in Float(stored) }
     case 65_535?: numbers { (stored: UInt16) in Float(stored) }

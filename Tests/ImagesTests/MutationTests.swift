@@ -37,6 +37,7 @@ enum Format: String, CaseIterable {
       for index in 0..<(array.shape.first ?? 0) where index < 100 { _ = try array.numbers(at: index) }
       return try array.numbers().count
     }
+
     switch self {
     case .png: return try ImageDecoder.read(data, file: "file").values.count
     case .pngPalette:

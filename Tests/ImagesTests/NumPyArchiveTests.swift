@@ -43,6 +43,7 @@ import Testing
         expectError(reason, file: file) { _ = try read(zip) }
       }
     }
+
     expectRejection("the checksum does not match") { $0.checksum = 7 }
     expectRejection("unsupported compression method 12") { $0.method = 12 }
     expectRejection("expected ") { $0.size = 10 }
@@ -79,9 +80,11 @@ import Testing
     let whole = try BuiltZip(contents: contents).file()
     let body = whole.dropLast(22)
     let start = body.count - 51
+
     func expectRejection(_ reason: String, _ end: Data) {
       expectError(reason) { _ = try NumPyArchive(data: body + end, file: "file") }
     }
+
     #expect(try NumPyArchive(data: body + BuiltZip.end(count: 1, size: 51, start: start), file: "x").names == ["a"])
     expectRejection("does not fit before its end", BuiltZip.end(count: 65534, size: 51, start: start))
     expectRejection("does not fit before its end", BuiltZip.end(count: 1, size: 4_000_000_000, start: start))

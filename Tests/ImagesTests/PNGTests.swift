@@ -57,12 +57,14 @@ import Testing
 
   @Test func `damaged files are rejected`() throws {
     let good = try BuiltPNG().file()
+
     func expectRejection(_ reason: String, _ change: (inout BuiltPNG) -> Void) throws {
       var png = BuiltPNG()
       change(&png)
       let file = try png.file()
       expectError(reason) { _ = try ImageDecoder.read(file, file: "file") }
     }
+
     expectError("found other contents") { _ = try ImageDecoder.read(Data(), file: "file") }
     try expectRejection("damaged") { $0.width = 0 }
     try expectRejection("damaged") { $0.height = 0 }

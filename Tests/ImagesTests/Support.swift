@@ -81,5 +81,6 @@ func checksum(_ data: Data) -> UInt32 {
 
 extension FixedWidthInteger {
   var littleEndianBytes: Data { withUnsafeBytes(of: littleEndian) { Data($0) } }
+
   var bigEndianBytes: Data { withUnsafeBytes(of: bigEndian) { Data($0) } }
 }

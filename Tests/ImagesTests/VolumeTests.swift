@@ -52,6 +52,7 @@ import Testing
       let zipped = try compressed(file, window: 31)
       expectError(reason) { _ = try Volume(data: zipped, file: "file") }
     }
+
     for count in [-1, 0, 1, 8, .max] as [Int16] {
       try expectRejection("expected 2 to 4 dimensions (dim[0]), found \(count)") { $0.dimensions[0] = count }
     }
@@ -95,6 +96,7 @@ import Testing
       let file = BuiltNIfTI(slope: slope, intercept: intercept).file()
       return Array(try Volume(data: file, file: "file").slice(0, frame: 0).prefix(3))
     }
+
     #expect(try first(2, 1) == [1, 3, 5])
     #expect(try first(1, 1) == [1, 2, 3])
     #expect(try first(-0.5, 0) == [0, -0.5, -1])
@@ -104,9 +106,11 @@ import Testing
   @Test func `positions equal nibabel's`() throws {
     struct Case: Decodable {
       var file: String
+
       /// Columns of the affine matrix; empty if the file states no position.
       var columns: [[Double]]
     }
+
     let cases: [Case] = try Golden.cases("orientations")
     #expect(cases.count == 7)
     for golden in cases {

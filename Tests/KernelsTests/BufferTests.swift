@@ -82,12 +82,14 @@ import Testing
     let input = Buffer((0..<shape.inputCount).map { Float($0 % 7) - 3 })
     let weights = Buffer((0..<shape.weightCount).map { Float($0 % 5) - 2 })
     let cotangent = Buffer((0..<shape.outputCount).map { Float($0 % 3) - 1 })
+
     func results() -> [[Float]] {
       let output = ConvolutionDispatch.forward(input: input, weights: weights, shape: shape)
       let gradients = ConvolutionDispatch.gradients(
         input: input, weights: weights, cotangent: cotangent, poolingIndices: nil, shape: shape)
       return [output.array, gradients.input?.array ?? [], gradients.weights?.array ?? []]
     }
+
     let expected = results()
     // Each capacity of the pool up to four megabytes.
     let poisoner = MemoryPoisoner(sizes: (4..<20).flatMap { power in (4..<8).map { $0 << power } })

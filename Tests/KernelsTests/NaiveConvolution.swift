@@ -19,6 +19,7 @@ struct NaiveConvolution {
   }
 
   private var groupInputs: Int { shape.inputChannels / shape.groups }
+
   private var groupOutputs: Int { shape.outputChannels / shape.groups }
 
   /// One element of the output.

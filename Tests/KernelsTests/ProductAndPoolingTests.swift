@@ -62,6 +62,7 @@ import Testing
           .filter((0..<size).contains)
       }
     }
+
     return (0..<shape.batch).flatMap { image in
       pixels(shape.window.rows, shape.height).flatMap { rows in
         pixels(shape.window.columns, shape.width).flatMap { columns in

@@ -20,6 +20,7 @@ struct ExportedModelTests {
 
     /// The errors of each output, relative to its largest magnitude.
     let onnxruntime: [String: Double]
+
     let pytorch: [String: Double]
     let model: Model
   }

@@ -13,6 +13,7 @@ private let python = Python.withModules("numpy", "onnx", "safetensors")
   struct Case: Decodable {
     let name: String
     let `operator`: String
+
     /// The reason if the test cannot be run.
     let skipped: String?
   }

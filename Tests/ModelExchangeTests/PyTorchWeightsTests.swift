@@ -38,6 +38,7 @@ import Testing
 
   @Test func `export is deterministic`() throws {
     let sample = try ExchangeSample(.compact)
+
     func bytes() throws -> Data {
       try ONNXModel(
         sample.network, sample.parameters, classNames: sample.classes, preprocessing: "pixels",
@@ -45,6 +46,7 @@ import Testing
       )
       .encoded()
     }
+
     let first = try bytes()
     for _ in 0..<5 { #expect(try bytes() == first) }
   }

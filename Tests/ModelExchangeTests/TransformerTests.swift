@@ -15,9 +15,12 @@ import Testing
     let images: TensorRecipe
     let classes: [Int]
     let logits: GoldenTensor
+
     /// By method.
     let maps: [String: GoldenTensor]
+
     let loss: Double
+
     /// The norm of the gradient with respect to each parameter, by its name in PyTorch.
     let gradientNorms: [String: Double]
 

@@ -6,6 +6,7 @@ import Testing
 /// Problems that only GPUs have.
 @Suite(.needsSimulatedGPU) struct SimulatedGPUTests {
   private let gpu: SimulatedGPU
+
   private var device: TorchDevice { gpu.device }
 
   init() throws { gpu = try SimulatedGPU() }

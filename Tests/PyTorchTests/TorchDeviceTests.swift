@@ -77,6 +77,7 @@ struct TorchDeviceTests {
     let x = sequence(shape.inputCount)
     let weights = sequence(shape.weightCount)
     let cotangent = sequence(shape.outputCount)
+
     func results(_ buffer: ([Float]) -> Buffer) -> [[Float]] {
       let x = buffer(x)
       let weights = buffer(weights)
@@ -91,6 +92,7 @@ struct TorchDeviceTests {
         values, MaxPooling.gather(x, indices), MaxPooling.scatter(values, indices),
       ].map { $0?.array ?? [] }
     }
+
     for (index, pair) in zip(results(Buffer.init(_:)), results(buffer)).enumerated() {
       #expect(relativeError(pair.1, pair.0.map(Double.init)) < 1e-5, "result \(index)")
     }

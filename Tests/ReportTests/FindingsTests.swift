@@ -174,9 +174,11 @@ import Testing
       }
     }
     #expect(try study.report().html().contains(">vs. "))
+
     func panels() throws -> Int {
       try study.report().html().components(separatedBy: "difference from reference</text>").count - 1
     }
+
     #expect(try panels() == 2)
     // Metrics without any difference are left out.
     for index in study.records.indices { study.records[index].result?.test?.accuracy = 1 }

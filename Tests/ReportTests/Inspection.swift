@@ -19,25 +19,36 @@ enum Medium: String, CaseIterable, Sendable {
 struct Inspection: Decodable {
   /// Available width and width of the page, in pixels.
   var viewport: Double
+
   var width: Double
   var figures: Int
   var drawings: Int
+
   /// Number of tables of the statistical evidence.
   var tables: Int
+
   /// Drawings and pictures without a visible size.
   var emptyDrawings: [String]
+
   /// Texts that extend beyond their drawing or overlap.
   var clippedTexts: [String]
+
   var overlappingTexts: [String]
+
   /// Tick labels outside the possible range, and charts with a single marker.
   var invalidTicks: [String]
+
   var singlePointCharts: [String]
+
   /// Lower edges of the title and of the first figure's drawings, in pixels.
   var headlineBottoms: [Double]
+
   /// Width by which the first table of the statistical evidence must be scrolled, in pixels.
   var tableOverflow: Double
+
   /// Texts with a contrast below 4.5.
   var lowContrastTexts: [String] = []
+
   /// Errors of scripts and resources.
   var errors: [String]
 

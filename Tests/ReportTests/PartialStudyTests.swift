@@ -153,8 +153,10 @@ import Testing
     #expect(html.contains(line) && study.report().warnings.contains(line))
     #expect(html.contains("16 trials in 2 experiments, 14 included, 1 below the accuracy threshold, 1 unreadable"))
     #expect(!html.contains("The study is unfinished"))
+
     // It doesn't count as a failure of its arm.
     func exclusionCount(_ html: String) -> Int { html.matches(of: /1 of 4 trials of arm cce excluded/).count }
+
     study.records[1].state = .failed
     #expect(try exclusionCount(self.html(study)) > exclusionCount(html))
   }

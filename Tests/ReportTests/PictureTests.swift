@@ -80,6 +80,7 @@ import Testing
       }
       return 0.2126 * parts[0] + 0.7152 * parts[1] + 0.0722 * parts[2]
     }
+
     let a = luminance(first)
     let b = luminance(second)
     return (max(a, b) + 0.05) / (min(a, b) + 0.05)

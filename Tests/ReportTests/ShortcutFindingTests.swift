@@ -291,11 +291,13 @@ import Testing
 
   @Test func `accuracies are sorted by intervention`() throws {
     var study = Self.study(try Self.stamps(), [("plain", Models(robust: 0.02)), ("cured", Models(robust: 0.97))])
+
     func columns() throws -> [String] {
       // Without the markup, a table's header is a list of words.
       let page = try study.report().html().replacing(/<[^>]*>/, with: "|").replacing(/\|+/, with: "|")
       return page.split(separator: "|").map(String.init)
     }
+
     #expect(try columns().contains(["arm", "misleading", "unchanged"]))
     for index in study.records.indices {
       study.records[index].result?.robustness?.accuracyRegionRemoved = 0.6

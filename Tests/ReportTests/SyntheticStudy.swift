@@ -162,6 +162,7 @@ struct SyntheticStudy {
   private struct HeatmapProfile {
     let isMarker: Bool
     let isGuided: Bool
+
     /// Attribution method that the loss optimizes.
     let method: AttributionMethodKind?
 

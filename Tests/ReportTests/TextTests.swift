@@ -26,6 +26,7 @@ import Testing
       let texts = MetricUnit.fraction.texts(a, b)
       return "\(texts.0), \(texts.1)".replacingOccurrences(of: "\u{A0}", with: " ")
     }
+
     #expect(texts(0.3671, 0.829) == "37 %, 83 %")
     #expect(texts(0.2412, 0.2438) == "24.1 %, 24.4 %")
     #expect(texts(0.996, 1) == "99.6 %, 100.0 %")

@@ -4,9 +4,12 @@ import Testing
 
 @Suite struct BayesianSamplerTests {
   static let space: [SearchDimension] = [.logarithmic(low: 1e-5, high: 1e-2), .choices([16, 32])]
+
   /// Only the positions matter.
   static let line: [SearchDimension] = [.logarithmic(low: 1, high: 10)]
+
   let sampler = BayesianSampler(space: Self.space, seed: 11)
+
   /// Twelve trials of a smooth function with its maximum at (0.3, 0.25), the midpoint of the first of two choices.
   let observed: [Observation]
 
@@ -70,6 +73,7 @@ import Testing
     func point(_ value: Double?) -> [Double] {
       sampler.point(12, observed: observed + [Observation(point: [0.9, 0.75], value: value)])
     }
+
     let worst = observed.compactMap(\.value).min()
     #expect(point(nil) == point(worst) && point(nil) != point(2))
   }

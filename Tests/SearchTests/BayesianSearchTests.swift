@@ -83,8 +83,10 @@ struct TestFunction: Sendable {
   var name: String
   var space: [SearchDimension]
   var maximum: Double
+
   /// Standard deviation of the observation noise.
   var noise = 0.0
+
   /// Value at a point of the unit cube, without noise; `nil` if the trial fails.
   var value: @Sendable ([Double]) -> Double?
 

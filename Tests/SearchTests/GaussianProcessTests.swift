@@ -35,6 +35,7 @@ import Testing
         points: [[0.1], [0.6], [0.8], [0.85]], values: [1, -1], runningCount: runningCount,
         kernel: .init(lengthScales: [0.1], noise: 0.01))
     }
+
     let without = process(runningCount: 0)
     let with = process(runningCount: 1)
     #expect(with.means == without.means && with.logLikelihood == without.logLikelihood)

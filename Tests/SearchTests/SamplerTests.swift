@@ -42,6 +42,7 @@ import Testing
 @Suite struct SobolSamplerTests {
   struct Case: Decodable {
     var index: Int
+
     /// Coordinates times 2^30.
     var numerators: [Double]
   }

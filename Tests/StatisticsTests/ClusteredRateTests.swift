@@ -15,6 +15,7 @@ import Testing
       let interval = try #require(try clusteredRate(rates, trialsPerCluster: 4).interval)
       return interval.upper - interval.lower
     }
+
     // Each cluster of four trials has the same result in all of them, or the mean of all clusters.
     let dependent = try width((0..<40).map { $0.isMultiple(of: 2) ? 1 : 0 })
     let independent = try width((0..<40).map { $0.isMultiple(of: 2) ? 0.55 : 0.45 })

@@ -5,8 +5,10 @@ import Testing
 @Suite struct TieTests {
   let baseline = [0.94, 0.98, 0.94, 0.94, 0.87, 0.84, 0.95, 0.96]
   let treated = [0.95, 1.00, 0.93, 0.93, 0.89, 0.87, 0.96, 0.98]
+
   /// 0.3 and a number that differs from it by a rounding error.
   let exact = 0.3
+
   let rounded = 0.1 + 0.2
 
   @Test func `signed-rank test ignores rounding errors`() throws {
@@ -23,6 +25,7 @@ import Testing
       let b = treated.map { ($0 * scale).rounded() }
       return try compareGroups(a, b, pairs: Array(zip(a, b)))
     }
+
     let fractions = try compareGroups(baseline, treated, pairs: Array(zip(baseline, treated)))
     for scale in [100.0, 10_000] {
       let other = try comparison(scale)

@@ -217,6 +217,7 @@ import Training
     var trial = TrainingSamples.trial(TrainingSamples.arm(epochs: 1))
     trial.experiment.images = ImageCounts(training: 32, validation: 24, test: 8)
     let images = try ImageCache().images(for: trial)
+
     func train(_ directory: TrialDirectory, cancelAfter steps: Int) throws -> TrialResult {
       var trainer = TrialTrainer(trial: trial, images: images, directory: directory.url)
       var asked = 0
@@ -226,6 +227,7 @@ import Training
       }
       return try trainer.run().reproduciblePart
     }
+
     let undisturbed = try TrialDirectory()
     let disturbed = try TrialDirectory()
     let result = try train(undisturbed, cancelAfter: .max)

@@ -58,6 +58,7 @@ import Training
     try network.add("conv", Convolution(filters: 1, window: Window(1)))
     try network.add("flatten", Reshaping([784]))
     try network.add("dense", Dense(2))
+
     func accuracy(_ column: Int) throws -> Double? {
       let weights: [Float] = (0..<1568).map { $0 / 2 % 28 == column ? ($0 % 2 == 0 ? -1 : 1) : 0 }
       let parameters = Parameters([
@@ -70,6 +71,7 @@ import Training
       return try RobustnessTest(evaluator, parameters, on: Self.images, logits: plain.logits, seed: 1)?
         .withMisleadingRegions().accuracy
     }
+
     #expect(try accuracy(0) == 0)
     #expect(try accuracy(5) == 0.5)
   }
@@ -113,6 +115,7 @@ import Training
     let images = Self.artefacts
     #expect(images.format.masksMarkIrrelevantRegion && !Self.images.format.masksMarkIrrelevantRegion)
     let editor = RegionEditor(images.format, channels: 1)
+
     func exchanged(_ image: Int, with other: Int) -> [UInt8] {
       var pixels = images.tensor([image], channels: 1).array
       editor.exchange(
@@ -120,6 +123,7 @@ import Training
         with: (images.tensor([other], channels: 1).array, images.irrelevantPixels(of: other)))
       return pixels.map { UInt8((($0 + 1) * 127.5).rounded()) }
     }
+
     for (image, other) in [(0, 1), (1, 0), (2, 0), (0, 2), (2, 1)] {
       #expect(exchanged(image, with: other) == images.bytes(of: other), "\(image) with \(other)")
     }
@@ -127,6 +131,7 @@ import Training
 
   @Test func `object gets the color and contrast of another, whatever is around them`() {
     let isOutside = (0..<4096).map { !(12..<52).contains($0 / 64) || !(12..<52).contains($0 % 64) }
+
     /// An object with stripes on a plain background. The three channels differ in brightness.
     func image(_ brightness: Float, contrast: Float, background: Float) -> [Float] {
       (0..<4096 * 3).map { value in
@@ -134,6 +139,7 @@ import Training
         return isOutside[value / 3] ? background : brightness * Float(value % 3 + 1) + contrast * stripe
       }
     }
+
     let exchange = PropertyExchange(height: 64, width: 64, channels: 3)
     for background: Float in [-0.8, 0, 0.8] {
       var pixels = image(-0.1, contrast: 0.3, background: 0.5)
@@ -167,10 +173,12 @@ import Training
 
   @Test func `larger mask fraction includes the masks of a smaller one`() {
     let all = (0..<12).map { $0 }
+
     func imagesWithMask(_ fraction: Double?) -> Set<Int> {
       let hasMask = MitigationMasks(.inside, of: Self.drawn, fraction: fraction, seed: 1).masks(of: all).hasMask
       return Set(all.filter { hasMask?[$0] ?? true })
     }
+
     #expect(imagesWithMask(nil).count == 12 && imagesWithMask(1).count == 12 && imagesWithMask(0).isEmpty)
     #expect(imagesWithMask(0.25).count == 3 && imagesWithMask(0.5).count == 6)
     #expect(imagesWithMask(0.25).isSubset(of: imagesWithMask(0.5)))
@@ -179,9 +187,11 @@ import Training
   @Test func `half keeps half of the irrelevant region`() {
     let rows = ImageFormat.cardiac.height
     let columns = ImageFormat.cardiac.width
+
     func penalty(_ kind: MaskKind) -> [Float] {
       MitigationMasks(kind, of: Self.drawn, seed: 1).masks(of: [0]).tensor(rows: rows, columns: columns).array
     }
+
     let full = penalty(.inside)
     let half = penalty(.half)
     let all: Float = full.reduce(0, +)
@@ -209,6 +219,7 @@ import Training
       let images = TrialImages(ImageSets(training: set, validation: set, test: set))
       return MitigationMasks(.inside, of: images, seed: 1).meanSquaredRegionDistance(channels: 1, seed: 1)
     }
+
     let one = difference(side: 4, shade: 100)
     #expect(one > 0)
     #expect(abs(difference(side: 8, shade: 100) / one - 4) < 1e-4)
@@ -226,6 +237,7 @@ import Training
     }
     let set = ImageDataset(
       format: format, intensities: drawn.intensities, masks: Array(drawn.masks), classIndices: drawn.classIndices)
+
     func loss(_ fill: RegionFill) throws -> Double {
       var trial = TrainingSamples.trial()
       trial.experiment.images = ImageCounts(training: 12, validation: 12, test: 12)
@@ -237,6 +249,7 @@ import Training
       let result = try TrialTrainer(trial: trial, images: TrialImages(images), directory: directory.url).run()
       return try #require(result.epochs.first).trainingLoss
     }
+
     #expect(try (loss(.exchange) == loss(.exchangeAll)) == marksArtefacts)
   }
 
@@ -258,6 +271,7 @@ import Training
       defer { try? FileManager.default.removeItem(at: directory) }
       return try TrialTrainer(trial: trial, images: ImageCache().images(for: trial), directory: directory).run()
     }
+
     let plain = try robust(nil)
     let mitigated = try robust(.recommended)
     let last = try #require(plain.epochs.last)

@@ -211,6 +211,7 @@ import Training
   @Test func `least recently used files are evicted`() throws {
     let size = 128 + 4 * 32 * 6 * 8 * 64
     let requests = (0..<4).map { FeatureRequest(parameters: Network.compact.initialParameters(seed: $0)) }
+
     func use(_ number: Int) throws -> Bool {
       let computed = try requests[number].batchesComputed(by: sandbox.cache(limit: 3 * size)) > 0
       // File times have a low resolution, so that earlier files get an earlier time.
@@ -221,6 +222,7 @@ import Training
       }
       return computed
     }
+
     for number in 0..<3 { #expect(try use(number)) }
     #expect(try !use(0))
     #expect(try use(3))

@@ -58,6 +58,7 @@ import Training
       #expect(study.experiments[0].trialsPerArm == 3)
       return study.experiments[0].arms[0]
     }
+
     let scratch = try arm("model: compact")
     #expect(scratch.epochs == 20 && scratch.batchSize == 8 && scratch.learningRate == .grid([1e-3]))
     #expect(scratch.learningRateSchedule.decay == .linear)
@@ -151,6 +152,7 @@ import Training
       let trained = try Safetensors(data: directory.weights(), name: "weights")
       return Dictionary(uniqueKeysWithValues: trained.tensors.map { ($0.name, $0.tensor.array) })
     }
+
     let plain = try biases(nil)
     let multiplied = try biases([
       LearningRateMultiplier(layers: .head, factor: 3), LearningRateMultiplier(layers: .from("conv3"), factor: 100),

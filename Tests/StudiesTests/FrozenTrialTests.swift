@@ -107,6 +107,7 @@ import Training
     var format = source.format
     format.segments = []
     let file = Data((0..<source.count).flatMap(source.bytes)) + Data(count: pixelCount)
+
     func images(_ folds: Range<Int>) -> ImageDataset {
       let indices = (0..<source.count).filter { folds.contains($0 % 4) }
       return ImageDataset(
@@ -117,6 +118,7 @@ import Training
           classIndices: indices.map { source.classIndices[$0] }, hasMask: indices.map { _ in false },
           names: indices.map { "\($0)" }, groupIndices: [], foldIndices: indices.map { $0 % 4 }))
     }
+
     return ImageSets(training: images(2..<4), validation: images(1..<2), test: images(0..<1))
   }
 
@@ -130,6 +132,7 @@ import Training
       settings: DatasetSettings(source: .folder(path: "images")), seed: 1, format: sets.training.format,
       counts: counts, digest: "")
     dataset.foldCounts = [counts, counts]
+
     func weights(_ trial: Trial, _ sets: ImageSets) throws -> [Float] {
       let directory = try TrialDirectory()
       let result = try TrialTrainer(trial: trial, images: TrialImages(sets), directory: directory.url).run()
@@ -137,6 +140,7 @@ import Training
       let file = directory.url.appending(path: TrialResult.weightsFileName)
       return try Safetensors(contentsOf: file).tensors.flatMap(\.tensor.array)
     }
+
     func largestDifference(_ a: [Float], _ b: [Float]) -> Float { zip(a, b).map { abs($0 - $1) }.max() ?? .infinity }
     trial.experiment.source = .custom(dataset)
     let refit = try weights(trial, sets)

@@ -49,12 +49,14 @@ import Training
     let result = changed(augmentation)
     for image in 0..<4 {
       #expect(result.bytes(of: image) != Self.images.bytes(of: image))
+
       func median(_ images: ImageDataset, _ code: UInt8) -> Double {
         let bytes = images.bytes(of: image)
         let labels = images.mask(of: image)
         let own = zip(bytes, labels).filter { $1 == code }.map { Double($0.0) }.sorted()
         return own.isEmpty ? -1 : own[own.count / 2]
       }
+
       for tissue in [Tissue.leftCavity, .rightCavity] {
         // The median ignores interpolated edges.
         #expect(abs(median(result, tissue.rawValue) - median(Self.images, tissue.rawValue)) < 4)

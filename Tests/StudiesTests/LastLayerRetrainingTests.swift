@@ -23,6 +23,7 @@ import Training
     }
     // All images without a mask share a mask of zeros.
     let file = Data(bytes) + Data(count: size)
+
     func images(_ range: Range<Int>) -> ImageDataset {
       ImageDataset(
         format: format, file: file,
@@ -31,6 +32,7 @@ import Training
           classIndices: range.map { $0 % 2 }, hasMask: range.map { _ in false }, names: range.map { "\($0)" },
           groupIndices: range.map { groups[$0] }))
     }
+
     return ImageSets(training: images(0..<48), validation: images(48..<72), test: images(72..<96))
   }()
 

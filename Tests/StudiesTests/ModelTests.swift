@@ -68,6 +68,7 @@ import Training
     let undisturbed = try TrialDirectory()
     let disturbed = try TrialDirectory()
     let images = TrainingSamples.drawn(trial)
+
     func train(_ directory: TrialDirectory, cancelAfter steps: Int) throws -> TrialResult {
       var trainer = TrialTrainer(trial: trial, images: images, directory: directory.url)
       var asked = 0
@@ -77,6 +78,7 @@ import Training
       }
       return try trainer.run().reproduciblePart
     }
+
     let result = try train(undisturbed, cancelAfter: .max)
     for steps in [1, 2] {
       #expect(throws: TrialTrainer.Cancelled.self) { try train(disturbed, cancelAfter: steps) }

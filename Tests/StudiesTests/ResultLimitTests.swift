@@ -107,7 +107,9 @@ struct ResultLimitTests {
 /// Weights files and checkpoints of other machines.
 final class TrialFileLimitTests {
   private let directory = FileManager.default.temporaryDirectory.appending(path: "weights-\(UUID().uuidString)")
+
   private var file: URL { directory.appending(path: "weights.safetensors") }
+
   private let trial = TrainingSamples.trial()
 
   init() throws { try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true) }

@@ -44,6 +44,7 @@ struct ResultSummaryTests {
         $0.test?.loss = 9
       }
     }
+
     #expect(other(0.91).difference(from: summary()) == nil)
     #expect(other(0.5).difference(from: summary()) == "test_accuracy is 0.5 instead of 1.0")
   }

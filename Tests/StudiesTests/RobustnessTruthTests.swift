@@ -15,6 +15,7 @@ import Training
 @Suite(.serialized) struct RobustnessTruthTests {
   /// The maximum difference between the reported accuracy and the truth.
   private static let tolerance = 0.05
+
   /// Twice the standard error of the difference of two accuracies near 0.1 on 360 images. The models depend on the rounding of the CPU.
   private static let samplingError = 0.045
 
@@ -22,13 +23,18 @@ import Training
     var testDescription: String
     var shortcut = Shortcut.ruler
     var annotation = Annotation.exact
+
     /// The fraction of images with the shortcut in each class.
     var frequencies = [0.05, 0.95]
+
     /// The fraction of each class.
     var shares = [0.5, 0.5]
+
     var epochs = 8
+
     /// Whether the masks suffice to report an accuracy for a plain and for a cured model.
     var isTold = true
+
     /// Whether a cured model is always tested, and not only with `--thorough`.
     var isCured = false
 
@@ -40,15 +46,21 @@ import Training
   enum Annotation {
     /// The artefact where it is, or the object if the shortcut is the background.
     case exact
+
     /// The artefact's place in every image.
     case everywhere
+
     /// A box that is too large.
     case loose
+
     case upperHalf, leftHalf
+
     /// The artefact in one image of ten that have it.
     case few
+
     /// Somewhere else.
     case shifted
+
     /// The object, and not the artefact.
     case object
   }
@@ -175,6 +187,7 @@ extension RobustnessTruthTests.Scenario {
         ]
         : [Segment(value: 1, name: "object", region: .inside)])
     var reversed: [[Float]] = []
+
     func draw(_ part: DatasetSplit, _ count: Int) -> ImageDataset {
       var pixels = [UInt8]()
       var labels = [UInt8]()
@@ -195,6 +208,7 @@ extension RobustnessTruthTests.Scenario {
       }
       return ImageDataset(format: format, intensities: .uint8(pixels), masks: labels, classIndices: classes)
     }
+
     let sets = ImageSets(training: draw(.training, 400), validation: draw(.validation, 40), test: draw(.test, 360))
     let truth = ImageDataset(
       format: format, intensities: .uint8(reversed.flatMap(bytes)), masks: Array(sets.test.masks),

@@ -182,6 +182,7 @@ enum TrainingSamples {
 /// A temporary directory for a trial.
 final class TrialDirectory {
   let url = FileManager.default.temporaryDirectory.appending(path: "trial-\(UUID().uuidString)")
+
   /// The latest checkpoint.
   var checkpoint: URL { Checkpoints(directory: url).all.first?.url ?? url.appending(path: "none") }
 

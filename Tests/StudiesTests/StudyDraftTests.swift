@@ -223,6 +223,7 @@ import Testing
           return "\(error)"
         }
       }
+
       let advice = " needs masks, and no image has one. Add `masks`, `annotations` or `ignore` to `data`, or remove "
       #expect(message("") == nil)
       #expect(

@@ -305,6 +305,7 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
           replacing: "scenario: size",
           by: "scenario: \(scenario)\n    images: {training: \(count), validation: 20, test: 20}"))
     }
+
     let error =
       "study.yaml:11: experiments[0].images.training: expected a multiple of \(classCount), for balanced classes"
     #expect(failure(trainingImages: 9 * classCount + 1) == "\(error), found `\(9 * classCount + 1)`")

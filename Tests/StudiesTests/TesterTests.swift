@@ -11,7 +11,9 @@ import Training
 /// Evaluations are compared with a direct implementation of their definitions.
 @Suite struct TesterTests {
   private static let network = Network.compact
+
   private static var parameters: Parameters { network.initialParameters(seed: 3) }
+
   /// More than one batch.
   private static let images = TrialImages(
     ImageSets(
@@ -21,8 +23,10 @@ import Training
     let truth: Int
     let predicted: Int
     let loss: Double
+
     /// The fraction of HiResCAM's and Grad-CAM's map in each region; `nil` for an empty map.
     let fractions: [[Region: Double]?]
+
     let hasMarker: Bool
   }
 
@@ -276,9 +280,11 @@ import Training
 
   @Test func `overall metrics are means of the classes`() throws {
     var accumulators = [EvaluationAccumulator](repeating: EvaluationAccumulator(), count: 4)
+
     func add(_ number: Int, _ map: [Float], loss: Double, _ isCorrect: Bool, _ masks: ImageMasks) {
       accumulators[number].add(evaluation(map, loss: loss, isCorrect, masks))
     }
+
     add(0, [1, 0], loss: 1, true, plain)
     add(0, [1, 0], loss: 2, true, plain)
     add(0, [1, 1], loss: 3, false, marked)

@@ -24,6 +24,7 @@ import Testing
       return Dictionary(
         uniqueKeysWithValues: trials.map { ("\($0.experiment.name) \($0.arm.name) \($0.replicate)", $0.identity) })
     }
+
     let few = try identities(3)
     let many = try identities(150)
     #expect(few.count == 9 && Set(few.values).count == 9 && many.count == 450)
@@ -35,6 +36,7 @@ import Testing
       try trials(replacing: "{sampler: random, low: 1e-4, high: 1e-2}", by: "{sampler: grid, values: \(values)}")
         .prefix(3).map(\.identity)
     }
+
     let short = try identities("[1e-3, 1e-4]")
     let long = try identities("[1e-3, 1e-4, 1e-5]")
     #expect(short.prefix(2) == long.prefix(2) && short[2] != long[2])

@@ -10,7 +10,9 @@ import Training
 @Suite final class WeightsFileTests {
   private let directory = FileManager.default.temporaryDirectory.appending(
     path: "weights-\(UUID().uuidString)", directoryHint: .isDirectory)
+
   private let trained = Network.compact.initialParameters(seed: 99)
+
   private var file: URL { directory.appending(path: "trained.safetensors") }
 
   init() throws {
@@ -88,9 +90,11 @@ import Training
       "scenario: marker\n    arms:\n      - name: a\n", with: "scenario: marker\n" + arms)
     try FileManager.default.copyItem(at: self.file, to: directory.appending(path: "model.safetensors"))
     let trials = try StudyFile.parse(text: study, name: "study.yaml", directory: directory).trials()
+
     func weights(_ arm: String) -> WeightsFile? {
       trials.first { $0.experiment.name == "two" && $0.arm.name == arm }?.weights
     }
+
     #expect(weights("a") == nil && weights("b") == file)
     #expect(weights("c")?.digest == file.digest)
     #expect(weights("c")?.title == directory.lastPathComponent)

@@ -155,21 +155,26 @@ struct RunReport: Decodable {
         let type: String
         let domainDiscrete: [String]?
       }
+
       struct Metric: Decodable {
         let name: [String: String]
       }
+
       let name: String
       let hparamInfos: [Column]
       let metricInfos: [Metric]
     }
+
     struct Start: Decodable {
       let hparams: [String: Value]
       let startTimeSecs: Double
     }
+
     struct End: Decodable {
       let status: String
       let endTimeSecs: Double
     }
+
     let experiment: Experiment?
     let sessionStartInfo: Start?
     let sessionEndInfo: End?
@@ -192,8 +197,10 @@ struct RunReport: Decodable {
 
   /// Step, value and time by tag. Infinite values and NaN are `nil`.
   let scalars: [String: [[Double?]]]
+
   /// Step, width and height by tag, followed by the size of the PNG.
   let images: [String: [[Int]]]
+
   let hparams: [String: Hyperparameters]
   let events: Int
 

@@ -3,6 +3,7 @@ import Networks
 extension Network {
   /// The networks for the synthetic cardiac images: 105 x 135 pixels, four classes.
   public static let compact = builtIn("compact")
+
   public static let vgg16 = builtIn("vgg16")
 
   /// A built-in architecture. The input must be large enough for it.

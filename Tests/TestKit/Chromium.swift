@@ -12,6 +12,7 @@ package final class Chromium: Sendable {
 
   package struct Failure: Error, CustomStringConvertible {
     package let description: String
+
     /// Whether the page was left before an expression was evaluated. These are Chromium's error messages.
     var isCausedByNavigation: Bool {
       ["navigated or closed", "context was destroyed", "Cannot find context"].contains { description.contains($0) }
@@ -25,6 +26,7 @@ package final class Chromium: Sendable {
     var output: Int32
     var received: [UInt8] = []
     var lastIdentifier = 0
+
     /// Errors by session ID.
     var consoleErrors: [String: [String]] = [:]
   }

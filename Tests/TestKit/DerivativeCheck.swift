@@ -9,11 +9,14 @@ import Randomness
 /// input. This detects any error up to the checked order, including mixed derivatives, with probability 1.
 public struct DerivativeCheck {
   public var maxOrder = 2
+
   /// The step of the finite differences; inputs change by up to two steps. The truncation error is proportional to the fourth power of the
   /// step, the Float32 rounding error to its inverse.
   public var step: Float = 1 / 32
+
   /// The maximum difference relative to the norm of the gradient.
   public var tolerance = 1e-3
+
   public var directionsPerInput = 2
   public var seed: UInt64 = 1
 
@@ -88,6 +91,7 @@ public struct DerivativeCheck {
       moved[index] = inputs[index] + direction * (steps * step)
       return Double(scalar(moved).scalar)
     }
+
     return (8 * (value(1) - value(-1)) - (value(2) - value(-2))) / (12 * Double(step))
   }
 

@@ -94,6 +94,7 @@ public struct TinyNetwork: Decodable, Sendable {
   private let classes: Int
   private let parameters: [NamedRecipe]
   private let images: TensorRecipe
+
   /// The true class of each image.
   public let labels: [Int]
 

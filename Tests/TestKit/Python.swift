@@ -26,6 +26,7 @@ public struct Python: Sendable {
   public struct Outcome {
     /// The exit code.
     public let status: Int32
+
     public let output: Data
     public let errors: String
 

@@ -85,8 +85,10 @@ package final class RawHTTPClient {
 
   package struct Response {
     package let status: Int
+
     /// Header values by lower-case name.
     package let headers: [String: String]
+
     package let body: String
 
     init(_ text: String) throws {

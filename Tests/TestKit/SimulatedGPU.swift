@@ -10,8 +10,10 @@ public struct SimulatedGPU: @unchecked Sendable {
   /// What has happened on a GPU so far.
   public struct Counts: Sendable {
     public let operators, uploads, downloads: Int
+
     /// Requests for memory that was not reserved before.
     public let allocations: Int
+
     /// The memory of all tensors in bytes, now and at most.
     public let usedMemory, peakMemory: Int
 
@@ -24,8 +26,10 @@ public struct SimulatedGPU: @unchecked Sendable {
   }
 
   public let device: TorchDevice
+
   /// `SharedState` in `gpu.cpp`.
   private let state: UnsafeMutablePointer<Int64>
+
   private static let lastIndex = Atomic(0)
 
   /// Each call returns another GPU, so that tests do not disturb each other.
@@ -50,6 +54,7 @@ public struct SimulatedGPU: @unchecked Sendable {
 
   /// Limits the memory that can be reserved from now on.
   public func limitMemory(to size: Int) { state[0] = Int64(size) }
+
   /// All calls fail after some more operators.
   public func stopWorking(afterOperators count: Int = 0) { state[1] = state[2] + Int64(count) }
 }

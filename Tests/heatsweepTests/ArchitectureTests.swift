@@ -10,6 +10,7 @@ struct ArchitectureTests {
   }
 
   private static let sources = repositoryRoot.appending(path: "Sources")
+
   /// Compiled for several register sizes; part of `Kernels` in the documentation.
   private static let microkernelVariants: Set = ["MicrokernelSources", "Microkernels8", "Microkernels16"]
 

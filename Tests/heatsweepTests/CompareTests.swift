@@ -130,10 +130,12 @@ import Testing
       "diet,x\n" + (1...8).map { "no_fat,\($0)\nfat,\($0 + 100)\nlow_fat,\(Double($0) + 0.5)\n" }.joined()
     let outcome = try compare(text, "--value", "x", "--group", "diet", "--format", "csv")
     let table = try CSVTable(parsing: Data(outcome.output.utf8), file: "output")
+
     func column(_ name: String) throws -> [String] {
       let index = try table.index(ofColumn: name)
       return table.rows.map { $0.cells[index] }
     }
+
     #expect(try column("a") == ["no_fat", "no_fat", "fat"] && column("b") == ["fat", "low_fat", "low_fat"])
     #expect(try column("median_a") == ["4.5", "4.5", "104.5"] && column("shift") == ["100.0", "0.5", "-99.5"])
     #expect(try column("experiment") == ["", "", ""] && column("pairs") == ["", "", ""])

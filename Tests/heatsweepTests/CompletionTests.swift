@@ -51,6 +51,7 @@ extension EndToEndTests {
 
     @Test func `bash completes commands, options and study files`() throws {
       try sandbox.write(try sandbox.run("--generate-completion-script", "bash").output, to: "completion.bash")
+
       func completions(_ words: String) throws -> Set<String> {
         let script = """
           source completion.bash
@@ -63,6 +64,7 @@ extension EndToEndTests {
           """
         return Set(try bash(script).split(separator: "\n").map { $0.trimmingCharacters(in: .whitespaces) })
       }
+
       #expect(try completions("heatsweep re") == ["resume", "retry", "report"])
       #expect(try completions("heatsweep run --work").contains("--workers"))
       #expect(try completions("heatsweep run ti").contains("tiny.yaml"))

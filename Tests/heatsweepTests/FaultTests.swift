@@ -133,6 +133,7 @@ struct WorkerProcess {
     func trial() -> String? {
       TinyStudy.keys.first { !sandbox.checkpoints($0).isEmpty && !sandbox.exists("models/\($0)/weights.safetensors") }
     }
+
     var found: String?
     try eventually("the worker is training; it wrote: \(worker.errors)") {
       try #require(worker.isRunning, "the process ended too early: \(worker.errors)")

@@ -11,6 +11,7 @@ extension EndToEndTests {
     private static let directory = repositoryRoot.appending(path: "cluster/kubernetes")
 
     private let sandbox: StudySandbox
+
     private var kube: URL { sandbox.root.appending(path: "kube") }
 
     init() throws {
@@ -46,9 +47,11 @@ extension EndToEndTests {
       let run = try submit("tiny", "tiny.yaml", "2", "lab/heatsweep:1")
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       let pod = kube.appending(path: "pods/tiny-workers-0-0")
+
       func log(_ pod: String) -> String {
         (try? String(contentsOf: kube.appending(path: "pods/\(pod).log"), encoding: .utf8)) ?? ""
       }
+
       try eventually("a worker is training; the coordinator wrote: \(log("tiny-coordinator-0-0"))") {
         log("tiny-workers-0-0").contains("starting ")
       }

@@ -106,9 +106,11 @@ extension EndToEndTests {
           log: sandbox.root.appending(path: "worker\(machine.number).log"))
       }
       defer { for worker in workers where worker.isRunning { worker.terminate() } }
+
       func log(_ number: Int) -> String {
         (try? String(contentsOf: sandbox.root.appending(path: "worker\(number).log"), encoding: .utf8)) ?? ""
       }
+
       for number in 1...3 {
         try eventually("worker\(number) trains: \(log(number))") { log(number).contains("starting ") }
       }
@@ -145,9 +147,11 @@ extension EndToEndTests {
         let names = try FileManager.default.subpathsOfDirectory(atPath: base.path).filter { $0.hasSuffix(".key") }
         for name in names {
           let url = base.appending(path: name)
+
           func mode(_ url: URL) throws -> Int? {
             try FileManager.default.attributesOfItem(atPath: url.path)[.posixPermissions] as? Int
           }
+
           #expect(try mode(url) == 0o600)
           #expect(try mode(url.deletingLastPathComponent()) == 0o700)
           let secret = try #require(

@@ -21,18 +21,22 @@ extension EndToEndTests {
     private struct ExternalTest: Decodable {
       struct Metrics: Decodable {
         struct Value: Decodable { let value: Double }
+
         let overall: [String: Value]
       }
+
       let metrics: [String: Metrics]
     }
 
     @Test(arguments: datasets)
     func `robust accuracy is that on images without the shortcut, or undefined`(dataset: URL) throws {
       let sandbox = try StudySandbox()
+
       func run(_ arguments: String...) throws {
         let run = try sandbox.start(arguments)
         try #require(try run.waitForExit(timeout: .seconds(1200)) == 0, "\(run.errors)")
       }
+
       try run("masks", dataset.appending(path: "train").path)
       let study = try String(contentsOf: sandbox.root.appending(path: "train-masked.yaml"), encoding: .utf8)
       #expect(study.contains("trials_per_arm: 10\n"))

@@ -9,7 +9,9 @@ final class NetworkLab {
   struct Machine {
     /// 1, 2, ... for the host names `lab1`, `lab2`, ...
     let number: Int
+
     let address: String
+
     /// The address of the test machine on the connecting network interface.
     let localAddress: String
   }
@@ -18,14 +20,18 @@ final class NetworkLab {
   enum Cut: String {
     /// Outgoing traffic of the machine.
     case out
+
     /// Incoming traffic of the machine.
     case `in`
+
     case both
   }
 
   let machines: [Machine]
+
   /// For programs that run `ssh`, so that it knows the keys of the machines.
   let environment: [String: String]
+
   private let directory: URL
 
   /// Whether network namespaces can be created, which requires root.

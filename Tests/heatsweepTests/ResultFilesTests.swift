@@ -70,9 +70,11 @@ extension EndToEndTests {
       let experiment = try column("experiment")
       let arm = try column("arm")
       let value = try column("hirescam_inside")
+
       func values(_ names: (String?, String)) -> [Double] {
         rows.filter { $0[experiment] == names.0 && $0[arm] == names.1 }.compactMap { Double($0[value]) }
       }
+
       let page = String(decoding: try #require(finished.files["report.html"]), as: UTF8.self)
       for comparison in compared {
         let differences = pairedDifferences(
@@ -117,6 +119,7 @@ extension EndToEndTests {
   /// Studies with pretrained weights.
   @Suite struct WeightsTests {
     private let sandbox: StudySandbox
+
     private var file: URL { sandbox.root.appending(path: "start.safetensors") }
 
     init() throws {
@@ -141,9 +144,11 @@ extension EndToEndTests {
       let repository = hub.appending(path: "timm/tiny.test/resolve/main")
       try FileManager.default.createDirectory(at: repository, withIntermediateDirectories: true)
       func write(_ contents: Data, to name: String) throws { try contents.write(to: repository.appending(path: name)) }
+
       func start(_ arguments: String...) throws -> ProgramRun {
         try sandbox.start(arguments, environment: ["HF_ENDPOINT": "file://\(hub.path)", "XDG_DATA_HOME": data.path])
       }
+
       try sandbox.write("weights: timm/tiny.test\n" + TinyStudy.text, to: "tiny.yaml")
       try expectSingleLineError(
         try start("run", "tiny.yaml"),

@@ -9,8 +9,10 @@ import Testing
 /// A temporary directory with the tiny study.
 final class StudySandbox {
   let root = FileManager.default.temporaryDirectory.appending(path: "heatsweep-test-\(UUID().uuidString)")
+
   /// The output directory, which does not exist initially.
   var output: URL { root.appending(path: "output") }
+
   private var runs: [ProgramRun] = []
 
   init() throws {
@@ -120,6 +122,7 @@ struct FinishedStudy {
 
   /// The contents of all files by path.
   let files: [String: Data]
+
   /// `results.csv` without columns that differ between runs.
   let results: [[String]]
 
@@ -196,9 +199,13 @@ final class ProgramRun {
   }()
 
   var identifier: pid_t { process.processIdentifier }
+
   var isRunning: Bool { process.isRunning }
+
   var output: String { (try? String(contentsOf: standardOutput, encoding: .utf8)) ?? "" }
+
   var errors: String { (try? String(contentsOf: standardError, encoding: .utf8)) ?? "" }
+
   var errorLines: [Substring] { errors.split(separator: "\n") }
 
   func signal(_ number: Int32) { kill(identifier, number) }

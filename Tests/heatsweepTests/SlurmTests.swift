@@ -17,8 +17,10 @@ final class SlurmCluster {
 
   let sandbox: StudySandbox
   private let daemons = Process()
+
   /// The daemons exit when this pipe is closed, even if this process is killed.
   private let lifeline = Pipe()
+
   private let environment: [String: String]
 
   init(in sandbox: StudySandbox) throws {
@@ -83,8 +85,10 @@ final class SlurmCluster {
 /// A study submitted to Slurm.
 struct SlurmStudy {
   let cluster: SlurmCluster
+
   /// The job ID of the coordinator.
   let coordinator: String
+
   /// The ID of the workers' job array.
   let array: String
 
@@ -153,6 +157,7 @@ extension EndToEndTests {
       if: SlurmCluster.unavailableReason == nil, "no Slurm can be run here: \(SlurmCluster.unavailableReason ?? "")"))
   struct SlurmTests {
     private let cluster: SlurmCluster
+
     private var sandbox: StudySandbox { cluster.sandbox }
 
     init() throws { cluster = try SlurmCluster(in: StudySandbox()) }

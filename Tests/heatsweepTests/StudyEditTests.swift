@@ -8,6 +8,7 @@ extension EndToEndTests {
     /// Parts of `TinyStudy.text`.
     private static let heatmapArm =
       "  - name: heatmap\n    classification_loss: mse\n    mitigation: {type: paper, weight: 1}\n"
+
     private static let markerExperiment = "  - name: marker\n    scenario: marker\n"
 
     /// Runs a version of the tiny study.

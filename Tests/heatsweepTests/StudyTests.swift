@@ -193,6 +193,7 @@ extension EndToEndTests {
   @Suite(.enabled(if: InstructionSet.widest == .avx512, "needs a CPU with AVX-512"))
   struct InstructionSetTests {
     private let sandbox: StudySandbox
+
     /// Disables AVX-512.
     private let avx2Only = ["HEATSWEEP_MAX_CPU_ISA": "AVX2"]
 

@@ -107,6 +107,7 @@ extension EndToEndTests {
         let images: Int
         let study: String
       }
+
       let script = """
         import json, sys
         sys.path.insert(0, sys.argv[1])

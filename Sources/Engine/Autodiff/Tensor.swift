@@ -4,10 +4,13 @@ import Synchronization
 /// An immutable Float32 array that records how it was computed: a node of the autodiff graph.
 public final class Tensor {
   public let value: Value
+
   /// `nil` for constants and leaf variables.
   let origin: Origin?
+
   /// Whether gradients flow to or through this tensor.
   public let requiresGradient: Bool
+
   /// Increases with every tensor, so that sorting by it gives a topological order.
   let sequenceNumber: UInt64
 
@@ -31,6 +34,7 @@ public final class Tensor {
   }
 
   public convenience init(_ shape: Shape, _ values: [Float]) { self.init(shape, Buffer(values)) }
+
   public convenience init(_ scalar: Float) { self.init(.scalar, [scalar]) }
 
   public convenience init(repeating value: Float, _ shape: Shape) {
@@ -41,7 +45,9 @@ public final class Tensor {
   }
 
   public var shape: Shape { value.shape }
+
   public var buffer: Buffer { value.buffer }
+
   public var array: [Float] { buffer.array }
 
   /// The element of a tensor that has exactly one.
@@ -52,7 +58,9 @@ public final class Tensor {
 
   /// A leaf variable with the same elements, for gradients with respect to it.
   public var asVariable: Tensor { Tensor(value: value, origin: nil, requiresGradient: true) }
+
   public var detached: Tensor { requiresGradient ? Tensor(value: value, origin: nil, requiresGradient: false) : self }
+
   /// The same tensor if it requires a gradient, otherwise `asVariable`.
   public var requiringGradient: Tensor { requiresGradient ? self : asVariable }
 }

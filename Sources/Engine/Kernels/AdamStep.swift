@@ -5,12 +5,16 @@ import Foundation
 public struct AdamStep: Sendable {
   /// Counted from 1.
   public let number: Int
+
   public let learningRate: Double
   public let beta1, beta2, epsilon: Float
   public let weightDecay: Double
+
   /// The factor of the old parameter: 1 - learningRate * weightDecay.
   private let retained: Float
+
   private let stepSize: Float
+
   /// 1 / sqrt(biasCorrection2), so that each element takes one division and one square root.
   private let inverseRootCorrection: Float
 

@@ -5,8 +5,10 @@ import Microkernels
 /// A row-major matrix in the caller's memory, optionally read as its transpose.
 struct MatrixView {
   let pointer: UnsafePointer<Float>
+
   /// Floats from one stored row to the next.
   let stride: Int
+
   var isTransposed = false
 
   init(_ pointer: UnsafePointer<Float>, stride: Int, isTransposed: Bool = false) {

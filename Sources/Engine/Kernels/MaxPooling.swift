@@ -3,8 +3,10 @@ import CProcessor
 /// The sizes of a max-pooling: the input is batch x height x width x channels.
 public struct PoolingShape: Hashable, Sendable {
   public let batch, height, width, channels: Int
+
   /// Must overlap the image at every position. Padding is never the maximum.
   public let window: Window
+
   public let outputHeight, outputWidth: Int
 
   /// The default window leaves out an odd last row or column, as in PyTorch.
@@ -19,7 +21,9 @@ public struct PoolingShape: Hashable, Sendable {
   }
 
   public var inputCount: Int { batch * height * width * channels }
+
   public var outputCount: Int { batch * outputHeight * outputWidth * channels }
+
   /// Of each image.
   var pixels: IndexedAxis { IndexedAxis(outer: batch, size: height * width, inner: channels) }
 }
@@ -29,6 +33,7 @@ public enum MaxPooling {
   /// The index of each maximum in its window, by which other values can be gathered and scattered.
   public struct Indices: Sendable {
     public let shape: PoolingShape
+
     /// In reading order. Stored as floats, so that vector code can compare them without conversion while it processes the values. In the memory of a
     /// device, the indices that `Device.maximum` returns.
     let buffer: Buffer
@@ -149,6 +154,7 @@ extension MaxPooling {
   private struct Tap {
     /// Of the pixel's first channel.
     let sourceOffset: Int
+
     /// In reading order.
     let elementIndex: Int
   }
@@ -195,8 +201,10 @@ extension MaxPooling {
 // 2 x 2 windows with stride 2, by pairs of rows. Rows are counted over the whole batch.
 extension PoolingShape {
   fileprivate var hasRowPairs: Bool { window == Window(2, stride: 2) }
+
   /// In the whole batch, one per row of the output.
   var rowPairCount: Int { batch * outputHeight }
+
   /// Of the input, in floats.
   fileprivate var rowStride: Int { width * channels }
 

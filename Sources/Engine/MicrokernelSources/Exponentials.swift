@@ -5,8 +5,11 @@ import Microkernels
   /// Replace Swift's own operations, which LLVM does not always compile to single instructions on 16 lanes.
   extension Lanes {
     @inline(__always) fileprivate static func + (a: Self, b: Self) -> Self { heatsweep_sum(a, b) }
+
     @inline(__always) fileprivate static func - (a: Self, b: Self) -> Self { heatsweep_difference(a, b) }
+
     @inline(__always) fileprivate static func * (a: Self, b: Self) -> Self { heatsweep_product(a, b) }
+
     @inline(__always) fileprivate static func / (a: Self, b: Self) -> Self { heatsweep_quotient(a, b) }
   }
 #endif
@@ -29,6 +32,7 @@ extension SIMDMicrokernels {
       rest = formula(rest)
       for lane in 0..<count - index { result[index + lane] = rest[lane] * (factors?[index + lane] ?? 1) }
     }
+
     switch function {
     case .exponential(let offset): map { exponential($0 - Lanes(repeating: offset)) }
     case .sigmoid: map { one / (one + exponential(Lanes(repeating: 0) - $0)) }

@@ -50,6 +50,7 @@ extension SIMDMicrokernels {
             func store(_ row: Int, _ column: Int, _ element: Lanes) {
               element.store(to: to + lane + (row * T.To.length + column) * frequencyStride)
             }
+
             if isInsideImage {
               transform2D(
                 T.self, scratch: scratch,

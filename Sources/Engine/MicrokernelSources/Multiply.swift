@@ -59,11 +59,13 @@ public enum SIMDMicrokernels: MicrokernelSet {
       _: Layout.Type, _ product: PanelProduct, _ operands: Operands
     ) {
       let strides = (right: product.right.panelStride, result: product.result.panelStride)
+
       @inline(__always) func multiply<let rows: Int, let vectors: Int, let sumCount: Int>(
         _ tile: MatrixTile<rows, vectors, sumCount>.Type, _ panel: Int, _ row: inout Int, before end: Int
       ) {
         tile.multiply(Layout.self, product, operands, panel: panel, &row, before: end, vectorStride: strides)
       }
+
       let rows = product.rows
       var panel = 0
       while panel + 4 <= product.panels, rows >= 8 {
@@ -103,6 +105,7 @@ public enum SIMDMicrokernels: MicrokernelSet {
       ) {
         tile.multiply(Layout.self, product, operands, panel: panel, &row, before: end, vectorStride: (8, 8))
       }
+
       let rows = product.rows
       for panel in 0..<product.panels {
         var row = 0
@@ -142,7 +145,9 @@ protocol LeftLayout {
 enum Addressing {
   /// In floats, along rows and along the inner dimension.
   case constantStrides(row: Int, inner: Int)
+
   case runtimeStrides
+
   /// One per run and row.
   case indirect
 }

@@ -6,7 +6,9 @@ typealias Line<let count: Int> = InlineArray<count, Lanes>
 /// A `Line` of any length.
 protocol TileLine {
   static var length: Int { get }
+
   init(loading load: (_ index: Int) -> Lanes)
+
   func visit(_ body: (_ index: Int, Lanes) -> Void)
 }
 
@@ -30,6 +32,7 @@ extension InlineArray: TileLine where Element == Lanes {
 protocol Transform1D {
   associatedtype From: TileLine
   associatedtype To: TileLine
+
   static func apply(_ line: From) -> To
 }
 

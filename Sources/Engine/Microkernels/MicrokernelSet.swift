@@ -45,6 +45,7 @@ public let panelWidth = 16
 /// An operation on a convolution's output while it is still in registers.
 public enum Epilogue {
   case identity
+
   /// max(x + bias, 0), with one bias per channel; NaN stays NaN.
   case biasRelu(UnsafePointer<Float>)
 }

@@ -2,14 +2,19 @@
 public struct PanelProduct {
   /// Of A and C.
   public var rows: Int
+
   /// Of B and C.
   public var panels: Int
+
   public var left: LeftOperand
   public var right: RightOperand
   public var result: ResultMatrix
+
   /// Whether the product is added to C instead of replacing it.
   public var accumulates: Bool
+
   public var batch = StridedBatch.single
+
   /// In each product of `batch`.
   public var nestedBatch = StridedBatch.single
 
@@ -43,11 +48,15 @@ public struct PanelProduct {
     public var pointer: UnsafePointer<Float>
     public var rowStride: Int
     public var runs = 1
+
     /// From one run to the next, in floats; with `offsets`, the number of rows.
     public var runStride = 0
+
     public var runLength: Int
+
     /// From one element of a run to the next, in floats.
     public var innerStride: Int
+
     /// Of each run from `pointer`, runs x rows; `nil` if the strides determine it.
     public private(set) var offsets: UnsafePointer<Int>?
 

@@ -8,15 +8,21 @@
 public struct TileGrid: Sendable {
   public let tile: TileSize
   public let height, width: Int
+
   /// Images side by side.
   public let imagesAcross: Int
+
   public let imagesDown: Int
+
   /// From the top of one image to the top of the next.
   public let rowPitch: Int
+
   /// From the left of one image to the left of the next.
   public let columnPitch: Int
+
   /// Whether a tile may cover two images that are one below the other.
   public let sharesTilesVertically: Bool
+
   public let tilesPerRow, count: Int
 
   /// - Parameter isPooled: whether 2 x 2 windows of the output are pooled.
@@ -35,6 +41,7 @@ public struct TileGrid: Sendable {
   private init(_ tile: TileSize, imagesAcross: Int, imagesDown: Int, height: Int, width: Int, isPooled: Bool) {
     /// Of images that are separated by empty pixels.
     func pitch(_ size: Int) -> Int { isPooled && size.isMultiple(of: 2) ? size + 2 : size + 1 }
+
     func tileCount(_ size: Int) -> Int { (size + tile.outputSize - 1) / tile.outputSize }
     self.tile = tile
     self.height = height

@@ -6,8 +6,10 @@ public enum TileSize: Int, Sendable, CaseIterable {
 
   /// Rows, and columns, of a tile of outputs.
   @inlinable public var outputSize: Int { rawValue }
+
   /// Rows, and columns, of the input pixels that a tile of outputs depends on, and of their transform.
   @inlinable public var inputSize: Int { rawValue + 2 }
+
   /// Elements of a tile's transform, called frequencies as in convolutions by Fourier transform.
   @inlinable public var frequencyCount: Int { inputSize * inputSize }
 }
@@ -19,9 +21,12 @@ public enum TileSize: Int, Sendable, CaseIterable {
 public struct WinogradMatrices {
   /// Unsafe so that loops vectorise without bounds checks.
   public let pointer: UnsafeMutablePointer<Float>
+
   public let tile: TileSize
+
   /// Allocated rows.
   public let rows: Int
+
   public let panels: Int
 
   public init(_ pointer: UnsafeMutablePointer<Float>, _ tile: TileSize, rows: Int, panels: Int) {
@@ -33,6 +38,7 @@ public struct WinogradMatrices {
 
   /// In floats.
   @inlinable public var panelStride: Int { rows * panelWidth }
+
   /// In floats. Includes a cache line of padding: otherwise, frequencies would often share a cache set.
   @inlinable public var frequencyStride: Int { panels * panelStride + panelWidth }
 
@@ -55,9 +61,12 @@ public struct WinogradMatrices {
 public struct WeightPanels {
   /// Unsafe so that loops vectorise without bounds checks.
   public var pointer: UnsafeMutablePointer<Float>
+
   public var inputChannels, outputChannels: Int
+
   /// Input channels.
   public var rows: Range<Int>
+
   /// Output channels, in panels of 16.
   public var panels: Range<Int>
 

@@ -73,9 +73,11 @@ enum ConstantFolding {
 
   static func shape(of sizes: [Int], _ op: ONNXFile.Operator) -> Constant {
     guard op.opType == "Shape" else { return Constant(sizes: [], integers: [sizes.reduce(1, *)]) }
+
     func position(_ name: String, default value: Int) -> Int {
       op.integer(name).map { min(max($0 < 0 ? $0 &+ sizes.count : $0, 0), sizes.count) } ?? value
     }
+
     let start = position("start", default: 0)
     let end = position("end", default: sizes.count)
     let selected = Array(sizes[start..<max(start, end)])
@@ -175,6 +177,7 @@ enum ConstantFolding {
 
   private static func cumulativeSums(_ x: Constant, axis: Int) -> Constant {
     let stride = Shape(x.sizes).strides[axis]
+
     func sums<Element>(_ elements: [Element], _ add: (Element, Element) -> Element) -> [Element] {
       var result = elements
       for index in result.indices where index / stride % x.sizes[axis] > 0 {
@@ -182,6 +185,7 @@ enum ConstantFolding {
       }
       return result
     }
+
     return Constant(sizes: x.sizes, floats: sums(x.floats, +), integers: sums(x.integers, &+))
   }
 
@@ -214,7 +218,9 @@ enum ConstantFolding {
 
 extension ONNXConstant {
   var count: Int { max(floats.count, integers.count) }
+
   var asFloats: Self { floats.isEmpty ? Self(sizes: sizes, floats: integers.map { Float($0) }) : self }
+
   fileprivate var doubles: [Double] { floats.isEmpty ? integers.map { Double($0) } : floats.map { Double($0) } }
 
   fileprivate func asIntegers(isBoolean: Bool) -> Self {

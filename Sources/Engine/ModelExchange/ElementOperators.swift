@@ -87,11 +87,13 @@ extension ONNXImporter {
       throw mismatch(main.sizes, other.sizes)
     }
     var main = main.with(view: expanded)
+
     func view(of main: LayerView) -> StridedView? {
       let shape = shape(of: main.layer)
       guard main.covers(shape) else { return nil }
       return repeated.transposed(main.memoryOrder).reshaped(to: shape.sizes)
     }
+
     var aligned = view(of: main)
     if aligned == nil {
       let order = main.storageOrder(shape(of: main.layer))

@@ -6,6 +6,7 @@ import Networks
 /// A network imported from an ONNX file, with its weights.
 public struct ImportedNetwork {
   public let network: Network
+
   /// By parameter name, with the parameters' shapes.
   public let weights: [String: Tensor]
 

@@ -5,12 +5,16 @@ import Networks
 struct LayerView {
   /// The index of the layer; -1 for the images.
   let layer: Int
+
   /// The elements in the order of the tensor.
   var view: StridedView
+
   /// The sizes of the tensor if they differ from those of the view. The elements must then be copied, unless a later operator restores the sizes.
   private var pendingSizes: [Int]?
+
   /// The name of the operator that rearranged the elements, if any.
   var name: String?
+
   init(layer: Int, view: StridedView, name: String? = nil) {
     self.layer = layer
     self.view = view
@@ -24,7 +28,9 @@ struct LayerView {
   }
 
   var sizes: [Int] { pendingSizes ?? view.sizes }
+
   var count: Int { view.count }
+
   /// Whether the elements must be copied before an operator other than a reshape can use them.
   var isPending: Bool { pendingSizes != nil }
 
@@ -77,8 +83,10 @@ struct LayerView {
 /// A constant of the file.
 struct ImportedConstant {
   let constant: ONNXConstant
+
   /// Whether training updates the constant if it is an operand of a layer.
   let isTrainable: Bool
+
   /// The name of the parameter in PyTorch and its sizes there; `nil` if the constant was computed.
   let parameter: (name: String, sizes: [Int])?
 

@@ -5,6 +5,7 @@ struct LayerNames {
     "Conv", "Gemm", "MatMul", "BatchNormalization", "LayerNormalization", "GroupNormalization", "InstanceNormalization",
     "PRelu",
   ]
+
   /// Operators without a layer of their own.
   private static let rearranging: Set<String> = [
     "Cast", "Constant", "Expand", "Flatten", "Gather", "GatherND", "Identity", "Reshape", "Shape", "Slice", "Split",
@@ -13,8 +14,10 @@ struct LayerNames {
 
   /// The names of all values that do not depend on the images.
   private let constants: Set<String>
+
   /// The number of operators with weights in each module.
   private var weightedCounts: [String: Int] = [:]
+
   /// The number of other layers in each module. Modules that contain modules count as having several.
   private var otherCounts: [String: Int] = [:]
 

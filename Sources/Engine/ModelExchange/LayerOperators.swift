@@ -282,11 +282,13 @@ extension ONNXImporter {
         if room >= 0, missing > 0, room + missing < image[axis] + pads[axis] { pads[axis + 2] += missing }
       }
     }
+
     func axis(_ index: Int) -> Window.Axis {
       Window.Axis(
         sizes[index], stride: strides[index], dilation: dilations[index], paddingBefore: pads[index],
         paddingAfter: pads[index + 2])
     }
+
     return Window(rows: axis(0), columns: axis(1))
   }
 
@@ -318,6 +320,7 @@ extension ImportedNetwork {
 // The inputs of an operator. Optional ones at the end can be missing in the file.
 extension [ONNXImporter.Value?] {
   func value(_ index: Int) -> ONNXImporter.Value? { index < count ? self[index] : nil }
+
   func constant(_ index: Int) -> ONNXConstant? { value(index)?.importedConstant?.constant }
 
   /// - Throws: `NetworkError` if the first input is a constant.
@@ -332,8 +335,11 @@ extension [ONNXImporter.Value?] {
 extension ONNXFile.Operator {
   // The value of an attribute; `nil` if it is missing or has another type.
   func integer(_ name: String) -> Int? { if case .integer(let value)? = attributes[name] { value } else { nil } }
+
   func integers(_ name: String) -> [Int]? { if case .integers(let values)? = attributes[name] { values } else { nil } }
+
   func float(_ name: String) -> Float? { if case .float(let value)? = attributes[name] { value } else { nil } }
+
   func text(_ name: String) -> String? { if case .text(let value)? = attributes[name] { value } else { nil } }
 
   /// Returns an axis of the input, which a file can also count from the end.

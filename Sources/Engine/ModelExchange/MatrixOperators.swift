@@ -138,9 +138,11 @@ extension ONNXImporter {
     // An ellipsis stands for the axes that have no letter. They are named by digits, which are aligned at the end.
     let omitted = zip(terms, operands).map { $1.sizes.count - $0.replacing("...", with: "").count }.max() ?? 0
     guard (0...9).contains(omitted) else { throw unsupported }
+
     func labels(_ term: Substring, _ count: Int) -> [Character] {
       Array(term.replacing("...", with: String("0123456789".prefix(omitted).suffix(max(0, count)))))
     }
+
     let named = zip(terms, operands).map { term, value in
       labels(term, value.sizes.count - term.replacing("...", with: "").count)
     }
@@ -156,6 +158,7 @@ extension ONNXImporter {
     let free = named.map { labels in labels.filter { !shared.contains($0) } }
     guard Set(batch + free[0] + free[1]) == Set(result), result.count == Set(result).count else { throw unsupported }
     func count(_ labels: [Character]) -> Int { labels.reduce(1) { $0 * (sizes[$1] ?? 1) } }
+
     /// Returns an operand as a batch of matrices.
     func matrices(_ index: Int, _ rows: [Character], _ columns: [Character]) throws -> LayerView {
       let axes = (batch + rows + columns).compactMap { named[index].firstIndex(of: $0) }
@@ -165,6 +168,7 @@ extension ONNXImporter {
           to: batch.map { value.sizes[named[index].firstIndex(of: $0) ?? 0] } + [count(rows), count(columns)],
           name: name(of: op)))
     }
+
     let product = try multiply(op, .layer(try matrices(0, free[0], inner)), .layer(try matrices(1, inner, free[1])))
     let order = batch + free[0] + free[1]
     let unmerged = try resolved(product.reshaped(to: order.map { sizes[$0] ?? 1 }, name: name(of: op)))

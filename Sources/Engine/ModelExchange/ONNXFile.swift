@@ -7,8 +7,10 @@ import Networks
 /// A constant in ONNX's layout: channels before rows and columns.
 struct ONNXConstant {
   let sizes: [Int]
+
   /// The elements of a tensor of floating-point type, otherwise empty.
   var floats: [Float] = []
+
   /// The elements of a tensor of integer type, otherwise empty.
   var integers: [Int] = []
 
@@ -25,8 +27,10 @@ struct ONNXFile {
     let inputs: [String]
     let outputs: [String]
     var attributes: [String: ONNXOperator.Attribute] = [:]
+
     /// The PyTorch module, such as `layer1.0.conv1`; empty for the network itself, `nil` if it is unknown.
     var module: String?
+
     /// The value of a `Constant` or `ConstantOfShape` operator.
     var constant: ONNXConstant?
   }
@@ -36,10 +40,13 @@ struct ONNXFile {
 
   private(set) var operators: [Operator] = []
   private(set) var constants: [String: ONNXConstant] = [:]
+
   /// Without constants.
   private(set) var inputs: [ValueInfo] = []
+
   /// The output with the logits or probabilities of the classes.
   private(set) var output = ""
+
   /// The version of the standard operators.
   private(set) var opsetVersion = 1
 

@@ -8,26 +8,36 @@ import Networks
 struct ONNXImporter {
   let file: ONNXFile
   private(set) var network: Network
+
   /// The operators, whose attributes change if an operator is merged into the next one.
   var operators: [ONNXFile.Operator]
+
   /// The number of images that the file was exported for, or 1 if it can be any.
   let batch: Int
+
   /// The values computed so far, by their names in the file.
   private(set) var values: [String: Value]
+
   /// The indices of the operators that use a value.
   private(set) var consumers: [String: [Int]] = [:]
+
   /// Operators that were merged into an earlier one. Their output is the earlier one's.
   var mergedOperators: Set<Int> = []
+
   /// The sizes of values for images of the file's own size; `nil` if the images have this size.
   let originalSizes: [String: [Int]]?
+
   private let layerNames: LayerNames
   private var usedNames: Set<String> = []
 
   /// Weights by parameter name, in PyTorch's layout.
   private var storedWeights: [String: Tensor] = [:]
+
   var hasWeights: Bool { !storedWeights.isEmpty }
+
   /// Other parameters by name, in the network's layout.
   private var constants: [String: Tensor] = [:]
+
   private var copies: [Copy: Int] = [:]
 
   private struct Copy: Hashable {
@@ -41,6 +51,7 @@ struct ONNXImporter {
     case constant(ImportedConstant)
 
     var layerView: LayerView? { if case .layer(let view) = self { view } else { nil } }
+
     var importedConstant: ImportedConstant? { if case .constant(let constant) = self { constant } else { nil } }
   }
 

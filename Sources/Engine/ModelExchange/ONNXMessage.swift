@@ -25,6 +25,7 @@ struct ONNXMessage {
   }
 
   func texts(_ number: Int) -> [String] { data(number).map { String(decoding: $0, as: UTF8.self) } }
+
   func text(_ number: Int) -> String { texts(number).last ?? "" }
 
   /// `StringStringEntryProto` messages.

@@ -4,6 +4,7 @@ import Foundation
 public struct ONNXMetadata {
   /// The texts in the file's `metadata_props` by key, such as `mean` and `std`.
   public private(set) var properties: [String: String] = [:]
+
   /// The number of layers that contain a batch normalization. PyTorch's exporters combine them by default.
   public private(set) var foldedNormalizationCount = 0
 

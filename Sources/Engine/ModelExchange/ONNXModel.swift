@@ -66,8 +66,10 @@ private struct ONNXGraph {
 
   /// A `GraphProto`.
   private(set) var message: ProtobufMessage
+
   /// The names of the values that have been added in another layout.
   private var transposed: [String: String] = [:]
+
   private var hasBatchSize = false
 
   init(_ network: Network, _ parameters: Parameters, preprocessing: String) {
@@ -87,11 +89,13 @@ private struct ONNXGraph {
       network.layers[index].shape.rank == 3 && Self.layout(of: index, network) == .channelsFirst
     }
     let input = addNormalization(network)
+
     func outputName(_ index: Int) -> String {
       if index < 0 { return input }
       if index == attributionIndex, isImage == true { return "activations" }
       return index == network.layers.count - 1 ? "logits" : "\(network.layers[index].name)/output"
     }
+
     for (index, layer) in network.layers.enumerated() {
       let layout = Self.layout(of: index, network)
       let inputs = zip(layer.inputs, layer.inputShapes).map { input, shape in

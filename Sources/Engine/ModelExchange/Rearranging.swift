@@ -53,7 +53,9 @@ struct Rearranging {
   struct Selection {
     /// The sizes of the operator's input, in which `GatherND` merges several axes.
     let sizes: [Int]
+
     let axis: Int
+
     /// Their axes replace the selected one.
     let indices: ONNXConstant
 

@@ -46,6 +46,7 @@ public struct CrossEntropy: ClassificationLoss {
 /// The cross-entropy of sigmoid outputs that are divided by their sum, as in Keras, which also clips probabilities.
 public struct SigmoidCrossEntropy: ClassificationLoss {
   private let classWeights: [Float]?
+
   public init(classWeights: [Float]? = nil) { self.classWeights = classWeights }
 
   public func callAsFunction(logits: Tensor, classes: [Int]) -> Tensor {
@@ -60,6 +61,7 @@ public struct SigmoidCrossEntropy: ClassificationLoss {
 /// The mean of the squared differences between sigmoid(logits) and the one-hot label, as in the paper (`README.md`).
 public struct SigmoidMeanSquaredError: ClassificationLoss {
   private let classWeights: [Float]?
+
   public init(classWeights: [Float]? = nil) { self.classWeights = classWeights }
 
   public func callAsFunction(logits: Tensor, classes: [Int]) -> Tensor {

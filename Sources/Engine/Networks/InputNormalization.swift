@@ -8,6 +8,7 @@ import Kernels
 public struct InputNormalization: Codable, Sendable, Equatable {
   /// One value per channel, or a single one for all.
   public let mean: [Double]
+
   /// Positive; one value per channel, or a single one for all.
   public let standardDeviation: [Double]
 
@@ -19,10 +20,13 @@ public struct InputNormalization: Codable, Sendable, Equatable {
   /// That of torchvision's weights and of most of timm's.
   public static let imagenet = InputNormalization(
     mean: [0.485, 0.456, 0.406], standardDeviation: [0.229, 0.224, 0.225])
+
   /// That of Inception and other weights from TensorFlow: images range from -1 to 1.
   public static let inception = InputNormalization(mean: [0.5], standardDeviation: [0.5])
+
   /// Pixels from 0 to 255, for networks that normalize images themselves.
   public static let pixelValues = InputNormalization(mean: [0], standardDeviation: [1 / 255])
+
   /// Pixels from 0 to 1.
   public static let unitRange = InputNormalization(mean: [0], standardDeviation: [1])
 
@@ -63,9 +67,11 @@ extension InputNormalization {
       self = .unitRange
       return
     }
+
     func numbers(_ key: String) -> [Double]? {
       metadata[key].flatMap { try? JSONDecoder().decode([Double].self, from: Data($0.utf8)) }
     }
+
     guard let mean = numbers("mean"), let standardDeviation = numbers("std"), !mean.isEmpty, !standardDeviation.isEmpty
     else { return nil }
     self.init(mean: mean, standardDeviation: standardDeviation)

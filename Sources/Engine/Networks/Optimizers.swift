@@ -22,8 +22,10 @@ extension Optimizer {
 public struct OptimizerState {
   /// The number of steps so far.
   public var steps: Int
+
   /// Running sums such as Adam's moments, by kind and parameter: `adam_m/conv1/kernel`.
   public var slots: [String: Tensor]
+
   public init(steps: Int = 0, slots: [String: Tensor] = [:]) {
     self.steps = steps
     self.slots = slots
@@ -34,7 +36,9 @@ public struct OptimizerState {
 public struct Adam: Optimizer {
   /// Each step also multiplies the updated parameters by 1 - rate * weightDecay, as `torch.optim.AdamW`.
   public var weightDecay: Double
+
   public var state = OptimizerState()
+
   public init(weightDecay: Double = 0) { self.weightDecay = weightDecay }
 
   public mutating func update(
@@ -67,8 +71,10 @@ public struct Adam: Optimizer {
 /// Stochastic gradient descent with momentum, as in PyTorch: v = momentum v + g + weightDecay p, p = p - rate v (Polyak, 1964).
 public struct SGD: Optimizer {
   public var momentum: Double
+
   /// The factor of the L2 penalty's gradient.
   public var weightDecay: Double
+
   public var state = OptimizerState()
 
   public init(momentum: Double = 0.9, weightDecay: Double = 0) {

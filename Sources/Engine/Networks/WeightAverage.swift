@@ -4,8 +4,10 @@ import Autodiff
 /// by min(decay, (1 + t) / (10 + t)), as in TensorFlow, so that the initial weights do not dominate early on.
 public struct WeightAverage {
   public let decay: Double
+
   /// By parameter name; the initial weights at first.
   public var values: [String: Tensor]
+
   public init(decay: Double, values: [String: Tensor]) {
     self.decay = decay
     self.values = values

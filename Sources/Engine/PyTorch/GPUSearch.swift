@@ -7,6 +7,7 @@ public enum GPUSearch {
   public struct Failure: Error, Equatable, CustomStringConvertible {
     /// One clause, such as `no GPU found`.
     public let description: String
+
     /// What to do about it; `nil` if this machine has no GPU.
     public let fix: String?
   }
@@ -17,9 +18,11 @@ public enum GPUSearch {
   /// For a PyTorch that cannot be loaded.
   public static let installFix =
     "install PyTorch \(minVersion) or newer (pip install --force-reinstall torch), or set --python to its interpreter"
+
   /// For a PyTorch that cannot compute on the GPU.
   public static let driverFix =
     "install the PyTorch build for the GPU's driver (https://pytorch.org/get-started/locally), or update the driver"
+
   private static let minVersion = "2.10"
 
   /// Takes some seconds if the machine has any GPU, and no time otherwise.
@@ -58,6 +61,7 @@ public enum GPUSearch {
     func names(_ directory: String) -> [String] {
       (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
     }
+
     return names(devices).contains { $0.contains(/^(nvidia\d+|nvhost-gpu|kfd|dxg)$/) }
       || names("/sys/bus/pci/drivers/xe").contains { $0.contains(":") }
   }

@@ -6,16 +6,20 @@ import Synchronization
 /// A processor on which PyTorch's operators compute: a GPU, to whose queue calls only add work, or the CPU for tests.
 public final class TorchDevice: Device {
   public let type: DeviceType
+
   /// The index among the devices of the same type.
   public let index: Int
+
   /// The maximum number of bytes that `store` uses for a set of images.
   let maxDatasetSize: Int
+
   let library: TorchLibrary
   private let state = Mutex(State())
 
   private struct State {
     var statistics = Statistics()
     var error: DeviceError?
+
     /// Scalars and channels of equal values that operators need, so that they are created once.
     var constants: [Constant: TorchTensor] = [:]
   }
@@ -28,10 +32,13 @@ public final class TorchDevice: Device {
   public struct Statistics: Sendable, Equatable {
     /// Calls of PyTorch's operators. Views, which only describe memory, do not count.
     public var operators = 0
+
     /// Copies from main memory.
     public var uploads = 0
+
     /// Copies to main memory, which wait until all earlier operators have finished.
     public var synchronizations = 0
+
     public init() {}
 
     public static func - (a: Statistics, b: Statistics) -> Statistics {
@@ -113,8 +120,10 @@ extension TorchDevice {
     case bools([Bool])
     case string(StaticString)
     case elementType(ElementType)
+
     /// Optional arguments.
     case none
+
     indirect case some(Argument)
 
     fileprivate var isValid: Bool {
@@ -157,6 +166,7 @@ extension TorchDevice {
       for element in elements { _ = library.append(list!, encode(element)) }
       return UInt64(UInt(bitPattern: list))
     }
+
     switch argument {
     case .tensor(let tensor):
       var copy: TensorHandle?
@@ -311,6 +321,7 @@ extension TorchDevice {
   }
 
   func buffer(_ tensor: TorchTensor) -> Buffer { Buffer(tensor, count: tensor.count) }
+
   func delete(_ handle: TensorHandle?) { if let handle { _ = library.deleteTensor(handle) } }
 
   public func buffer(copying values: UnsafeBufferPointer<Float>) -> Buffer {

@@ -7,12 +7,16 @@ public struct TorchInstallation: Codable, Sendable, Equatable {
   public struct GPU: Codable, Sendable, Equatable {
     public let type: DeviceType
     public let index: Int
+
     /// Identifies the GPU in all processes.
     public let id: String
+
     /// Such as `NVIDIA GeForce RTX 4090`.
     public let name: String
+
     /// In bytes.
     public let totalMemory: Int
+
     /// In bytes.
     public let freeMemory: Int
 
@@ -28,10 +32,13 @@ public struct TorchInstallation: Codable, Sendable, Equatable {
 
   /// Such as `2.13.0+cu126`.
   public let version: String
+
   /// Contains `libtorch.so`.
   public let libraryDirectory: String
+
   public let supportsGPUs: Bool
   public internal(set) var gpus: [GPU]
+
   /// Why a GPU cannot be used.
   private(set) var problem: String?
 

@@ -11,38 +11,49 @@ typealias TensorHandle = OpaquePointer
 final class TorchLibrary: @unchecked Sendable {
   typealias Status = Int32
   typealias NewTensor = UnsafeMutablePointer<TensorHandle?>
+
   /// A value on the stack of `callOperator`: a number, or a pointer to a tensor, a list or an optional value.
   typealias StackValue = UInt64
 
   let interfaceVersion: UInt64
+
   /// Calls an operator by the name and overload name of its schema. The arguments on the stack are replaced by the
   /// results. The call deletes the arguments, and the caller must delete the results.
   let callOperator:
     @convention(c) (UnsafePointer<CChar>, UnsafePointer<CChar>, UnsafeMutablePointer<StackValue>, UInt64) -> Status
+
   let newList: @convention(c) (Int, UnsafeMutablePointer<OpaquePointer?>) -> Status
   let append: @convention(c) (OpaquePointer, StackValue) -> Status
   let newString: @convention(c) (UnsafePointer<CChar>, Int, UnsafeMutablePointer<OpaquePointer?>) -> Status
+
   /// C++'s `operator new`, for memory that PyTorch deletes.
   let allocate: @convention(c) (Int) -> UnsafeMutableRawPointer
 
   let copyHandle: @convention(c) (TensorHandle, NewTensor) -> Status
   let deleteTensor: @convention(c) (TensorHandle) -> Status
   let strides: @convention(c) (TensorHandle, UnsafeMutablePointer<UnsafePointer<Int64>?>) -> Status
+
   /// Creates an uninitialized tensor: number of axes, sizes, strides, element type, device type, device index.
   let emptyStrided:
     @convention(c) (Int64, UnsafePointer<Int64>, UnsafePointer<Int64>, Int32, Int32, Int32, NewTensor) -> Status
+
   /// Creates a tensor that shares another one's memory: number of axes, sizes, strides, offset in elements.
   let view: @convention(c) (TensorHandle, Int64, UnsafePointer<Int64>, UnsafePointer<Int64>, Int64, NewTensor) -> Status
+
   /// Creates a tensor on the caller's memory: as `emptyStrided`, with an offset after the strides.
   let fromMemory:
     @convention(c) (
       UnsafeMutableRawPointer, Int64, UnsafePointer<Int64>, UnsafePointer<Int64>, Int64, Int32, Int32, Int32, NewTensor
     ) -> Status
+
   /// Copies the second tensor to the first one. With a third argument of 1, the call may return before.
   let copy: @convention(c) (TensorHandle, TensorHandle, Int32) -> Status
+
   /// a - factor * b.
   let subtract: @convention(c) (TensorHandle, TensorHandle, Double, NewTensor) -> Status
+
   let fill: @convention(c) (TensorHandle, Double) -> Status
+
   /// Pads with a constant: pairs of sizes before and after, starting with the last axis; their number; the mode `constant`; the value.
   let pad:
     @convention(c) (
@@ -51,6 +62,7 @@ final class TorchLibrary: @unchecked Sendable {
 
   /// The last error of this thread; `nil` before PyTorch 2.13.
   private let lastError: (@convention(c) () -> UnsafePointer<CChar>?)?
+
   /// Sets the number of threads for the calling thread; `nil` if PyTorch was built without OpenMP.
   private let setThreadCount: (@convention(c) (Int32) -> Void)?
 
@@ -64,15 +76,18 @@ final class TorchLibrary: @unchecked Sendable {
     guard let library = dlopen(path, RTLD_NOW | RTLD_LOCAL) else {
       throw HeatsweepError("cannot load PyTorch: \(String(cString: dlerror()))")
     }
+
     func optional<Function>(_ name: String, as _: Function.Type = Function.self) -> Function? {
       dlsym(library, name).map { unsafeBitCast($0, to: Function.self) }
     }
+
     func function<Function>(_ name: String, as _: Function.Type = Function.self) throws -> Function {
       guard let function = optional(name, as: Function.self) else {
         throw HeatsweepError("\(path): the function \(name) is missing; PyTorch 2.10 or newer is required")
       }
       return function
     }
+
     callOperator = try function("torch_call_dispatcher")
     interfaceVersion = try function("aoti_torch_abi_version", as: (@convention(c) () -> UInt64).self)()
     newList = try function("torch_new_list_reserve_size")
@@ -91,6 +106,7 @@ final class TorchLibrary: @unchecked Sendable {
     lastError = optional("torch_exception_get_what_without_backtrace")
     setThreadCount = optional("omp_set_num_threads")
     allocate = try function("_Znwm")
+
     func constants<Key: CaseIterable & RawRepresentable & Hashable>(_ prefix: String) throws -> [Key: Int32]
     where Key.RawValue == String {
       Dictionary(
@@ -98,6 +114,7 @@ final class TorchLibrary: @unchecked Sendable {
           (key, try function("\(prefix)_\(key.rawValue)", as: (@convention(c) () -> Int32).self)())
         })
     }
+
     // Lets cuDNN compute convolutions in a fixed order. Not part of the C interface, so it may be missing later.
     if let context = optional("_ZN2at13globalContextEv", as: (@convention(c) () -> UnsafeMutableRawPointer).self),
       let setDeterministic = optional(
@@ -126,8 +143,10 @@ enum ElementType: String, CaseIterable { case float32, int64, uint8, int16 }
 /// The kinds of processors that PyTorch supports and heatsweep uses, with PyTorch's names.
 public enum DeviceType: String, CaseIterable, Codable, Sendable {
   case cpu
+
   /// NVIDIA and AMD GPUs.
   case cuda
+
   /// Intel GPUs.
   case xpu
 }

@@ -5,17 +5,22 @@ import Synchronization
 /// Most tensors are contiguous. The others save copies: weight gradients in PyTorch's own order, and broadcast values.
 final class TorchTensor: DeviceMemory {
   let torch: TorchDevice
+
   /// `nil` after an error; operators then have no effect. Safe to share, since PyTorch's functions can be called on any thread.
   nonisolated(unsafe) let handle: TensorHandle?
+
   let sizes: [Int]
   let strides: [Int]
   let elementType: ElementType
+
   /// Whether the elements are in memory in the order of the indices, without gaps.
   let isContiguous: Bool
+
   /// The same elements as weights in PyTorch's order.
   let cachedWeights = Mutex<TorchTensor?>(nil)
 
   var device: any Device { torch }
+
   var count: Int { sizes.reduce(1, *) }
 
   /// - Parameter strides: the distance between neighbours along each axis; `nil` if the tensor is contiguous.

@@ -47,6 +47,7 @@ package enum ACDCLayout {
         throw DatasetError(infoPath, "missing line `\(phase.rawValue): FRAME`")
       }
       let name = "\(patient)_frame\(frame < 10 ? "0" : "")\(frame)"
+
       func file(_ suffix: String) throws -> URL? {
         for ending in [".nii.gz", ".nii"].map({ suffix + $0 }) {
           // `attributesOfItem` also finds broken links. They are an error, whereas a missing mask is allowed.
@@ -57,6 +58,7 @@ package enum ACDCLayout {
         }
         return nil
       }
+
       guard let image = try file("") else {
         throw DatasetError(
           directory.appendingPathComponent(name + ".nii.gz").path,
@@ -76,6 +78,7 @@ struct ACDCInfo {
 
   /// One of `diagnoses`: the field `Group`.
   let diagnosis: String
+
   /// The frame number of each cardiac phase, from 1.
   private(set) var frames: [CardiacPhase: Int] = [:]
 

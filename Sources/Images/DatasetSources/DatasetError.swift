@@ -6,7 +6,9 @@ import Images
 public struct DatasetError: Error, Equatable, Sendable, CustomStringConvertible, LocalizedError {
   /// The file, and the line or entry in it.
   public let location: String
+
   public let problem: String
+
   /// The path of an image file that cannot be read. Reading then continues, so that an error can name all such files.
   package private(set) var damagedFile: String?
 
@@ -34,6 +36,7 @@ public struct DatasetError: Error, Equatable, Sendable, CustomStringConvertible,
   }
 
   public var description: String { "\(location): \(problem)" }
+
   public var errorDescription: String? { description }
 }
 

@@ -5,12 +5,16 @@ import Images
 package struct DatasetManifest {
   /// In the order in which the files list them, except that entries of one volume are adjacent.
   package var entries: [ManifestEntry]
+
   /// The splits to which entries without a split are randomly assigned.
   package var randomSplits: [DatasetSplit]
+
   /// The class order if the study file gives none; `nil` to sort the classes.
   package var classOrder: [String]?
+
   /// The column of a table that probably contains the patient, although the study file does not say so.
   package var suspectedPatientColumn: String?
+
   /// Remarks for the user, such as unused columns.
   package var notes: [String] = []
 
@@ -22,16 +26,23 @@ package struct DatasetManifest {
 package struct ManifestEntry {
   package var pixels: PixelSource
   package var mask: MaskSource?
+
   /// The slice of a volume; `nil` to select slices by the settings.
   package var slice: Int?
+
   package var label: String
+
   /// All images of a patient are in one split.
   package var patient: Patient
+
   /// `nil` to assign it randomly.
   package var split: DatasetSplit?
+
   package var group: String?
+
   /// The file, line or entry that lists the image, for errors.
   package var location: String
+
   package var name: String
 
   package init(
@@ -54,9 +65,12 @@ package struct ManifestEntry {
 package enum PixelSource: Hashable {
   /// A file of a format that `ImageDecoder` reads.
   case image(URL)
+
   /// A `.npy` file that contains a single image.
   case array(URL)
+
   case volume(URL)
+
   /// An entry along the first axis of an array of images.
   case arrayEntry(ImageArray, index: Int)
 
@@ -76,8 +90,10 @@ package enum PixelSource: Hashable {
 /// The patient whom an image shows.
 package enum Patient: Hashable {
   case named(String)
+
   /// A patient or a series that was recognized by the names of its files or by its images (see `RelatedImages`).
   case recognized(String)
+
   /// The unknown patient of a file, or of an entry of an array. All slices of a file belong to one patient.
   case unknown(file: String)
 

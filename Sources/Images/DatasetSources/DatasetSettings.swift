@@ -6,38 +6,56 @@ import Images
 public struct DatasetSettings: Codable, Sendable, Equatable {
   public var source: DatasetSource
   public var slices = SliceSelection.masked
+
   /// The cardiac phases to read from the ACDC layout: the field `frames`.
   public var phases = CardiacPhase.allCases
+
   /// In this order, without other classes; `nil` for all, in the order of `ACDCInfo.diagnoses` or sorted.
   public var classes: [String]?
+
   /// The class of two to which sensitivity and AUROC refer; `nil` to choose it by the names of the classes.
   public var positive: String?
+
   public var maskValues = MaskValues()
+
   /// A folder with a mask file per image: the field `masks`. `nil` for the masks that the source lists.
   public var maskFolder: String?
+
   /// A folder of further images per class, in which a shortcut is absent or misleads: the field `counterexamples`.
   public var counterexampleFolder: String?
+
   /// A file or folder of annotated objects, from which masks are drawn; `nil` for none.
   public var annotations: String?
+
   /// Boxes that are irrelevant in every image, whatever masks mark: the field `ignore`.
   public var ignoredBoxes: [PixelBox]?
+
   /// Millimeters per pixel to which volumes are resampled; `nil` to keep their spacing.
   public var spacing: Double?
+
   public var crop: Crop?
   public var size: PixelSize?
+
   /// The longer side to which images are reduced before they get their `size`, without masks; `nil` to keep all detail.
   public var resolution: Int?
+
   /// `nil` for the window that a DICOM file states, else `full` for files of 8 bits, else percentiles 0.5 and 99.5.
   public var intensities: IntensityScaling?
+
   /// `nil` for RGB if any image has three channels, else gray.
   public var color: ColorMode?
+
   /// The fractions of splits that the files do not define; `nil` for the default.
   public var splitFractions: SplitFractions?
+
   /// The number of folds of a cross-validation, in which each model is tested on another one; `nil` for one test set.
   public var folds: Int?
+
   /// How patients are recognized if the dataset does not name them; `nil` for the names and contents of files.
   public var patients: PatientRule?
+
   public var balance = ClassBalance.none
+
   /// `true` to leave out image files that cannot be read, as the option `--skip-damaged` says; otherwise `nil`.
   public var skipsDamagedFiles: Bool?
 
@@ -145,8 +163,10 @@ public struct DatasetSettings: Codable, Sendable, Equatable {
 
 public enum SliceSelection: String, Codable, Sendable, CaseIterable {
   case all
+
   /// Slices with a relevant region in their mask; the middle slice of a volume without a mask.
   case masked
+
   case middle
 }
 
@@ -159,6 +179,7 @@ public enum CardiacPhase: String, Codable, Sendable, CaseIterable {
 public enum ColorMode: String, Codable, Sendable, CaseIterable {
   /// One channel. RGB images are converted by ITU-R BT.601's luma: 0.299 red + 0.587 green + 0.114 blue.
   case gray
+
   /// Three channels. Gray images are repeated in all three.
   case rgb
 }
@@ -166,8 +187,10 @@ public enum ColorMode: String, Codable, Sendable, CaseIterable {
 /// The handling of unbalanced classes in training.
 public enum ClassBalance: String, Codable, Sendable, CaseIterable {
   case none
+
   /// Repeats images of smaller classes until all classes are as large as the largest.
   case oversample
+
   /// Drops images of larger classes until all classes are as small as the smallest.
   case undersample
 }
@@ -175,6 +198,7 @@ public enum ClassBalance: String, Codable, Sendable, CaseIterable {
 /// The rules for class names.
 package enum ClassName {
   static let requirement = "a class name of 1 to 60 characters on one line"
+
   /// ImageNet has 1000.
   package static let allowedCount = 2...1000
 
@@ -204,6 +228,7 @@ extension DocumentField {
 /// The fraction of images in each split.
 public struct SplitFractions: Codable, Sendable, Equatable {
   public var training, validation: Double
+
   /// `nil` if the dataset defines the test set.
   public var test: Double?
 

@@ -6,9 +6,12 @@ import Images
 public enum DatasetSource: Codable, Sendable, Equatable {
   /// A folder per class, or folders `train`, `val` and `test` that contain such folders.
   case folder(path: String)
+
   case table(path: String, format: TableFormat)
+
   /// A NumPy archive, and the names of its arrays if they differ from the default names.
   case archive(path: String, names: ArrayNames)
+
   case arrays(ArrayNames)
   case acdc(directory: String)
 
@@ -29,6 +32,7 @@ public enum DatasetSource: Codable, Sendable, Equatable {
 
   /// Exactly one of these fields is required.
   private static let sourceNames = ["folder", "table", "npz", "npy", "acdc"]
+
   static let fieldNames = sourceNames + ["arrays"] + TableFormat.fieldNames
 
   package init(_ fields: DocumentFields, directory: URL?) throws {

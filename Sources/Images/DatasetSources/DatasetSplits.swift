@@ -60,6 +60,7 @@ extension DatasetManifest {
       let found = Set(entries.lazy.filter { $0.split == split }.map(\.label))
       return classes.first { !found.contains($0) }
     }
+
     for split in [DatasetSplit.training, .test] {
       guard let name = missingClass(in: split) else { continue }
       throw DatasetError(

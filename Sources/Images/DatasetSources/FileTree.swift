@@ -16,8 +16,10 @@ package struct FileTree {
 
   /// Relative paths, sorted by folder and name, also in linked folders, but not in hidden and ignored ones.
   package private(set) var files: [String] = []
+
   /// Without hidden files, which macOS adds to archives, for example.
   var visibleFiles: [String] { files.filter { !($0.split(separator: "/").last?.hasPrefix(".") ?? true) } }
+
   private(set) var emptyFolders: [String] = []
   private let skipsUnreadable: Bool
 
@@ -71,10 +73,12 @@ package struct FileTree {
 /// The name or path of a file, divided before the extension of an image format.
 package struct ImageFileName {
   private static let fileExtensions = Set(imageFileFormats.flatMap { $0.fileExtensions })
+
   /// For errors.
   package static let formats = imageFileFormats.map { $0.name }.list("or")
 
   package private(set) var stem: Substring
+
   /// In lower case; `nil` if it is not that of an image.
   private(set) var fileExtension: String?
 

@@ -12,14 +12,17 @@ struct FolderLayout {
   private let folder: DatasetFolder
   private let images: [Image]
   private let unsupportedImages: [Image]
+
   /// The classes that files such as `val/val_annotations.txt` in Tiny ImageNet list, by the path without `images`.
   private var listedClasses: [String: String] = [:]
+
   private var notes: [String] = []
 
   private struct Image {
     let path: String
     let name: Substring
     private let allFolders: [Substring]
+
     /// Those in the path, outermost first, without folders such as `images`.
     let folders: [Substring]
 
@@ -77,9 +80,11 @@ struct FolderLayout {
     }
     // Folders such as `masks` beside `images` contain no images.
     let parents = Set(allImages.compactMap { $0.parents(of: ImagePath.imageFolders) })
+
     func isMask(_ image: Image) -> Bool {
       image.parents(of: ImagePath.annotationFolders).map(parents.contains) ?? false
     }
+
     allImages.removeAll(where: isMask)
     unsupported.removeAll(where: isMask)
     let maskFolders = Self.maskFolders(allImages)
@@ -166,6 +171,7 @@ struct FolderLayout {
       while hasPatientFolders(level: classLevel) { classLevel += 1 }
       splitLevel = splits.isEmpty ? classLevel + 1 : 0
     }
+
     // The class and the split of an image; `nil` for an image outside the folders of classes.
     func position(_ image: Image) -> (label: String, split: DatasetSplit?)? {
       let split = image.folders.dropFirst(splitLevel).first.flatMap { splits[$0] }
@@ -175,6 +181,7 @@ struct FolderLayout {
         ?? listedClasses[image.neighbor(image.name)]
       return label.map { ($0, split) }
     }
+
     var entries: [ManifestEntry] = []
     var ignored: [String] = []
     for image in images {
@@ -229,9 +236,11 @@ struct FolderLayout {
     }
     let outer = names.prefix(2)
     let inner = common.sorted().prefix(2)
+
     func list(_ names: some Sequence<Substring>) -> String {
       names.map { quoted(String($0)) }.joined(separator: " and ")
     }
+
     guard !names.contains(where: { DatasetSplit(name: String($0)) != nil }) else {
       throw DatasetError(
         path,
@@ -263,9 +272,11 @@ struct FolderLayout {
       }
       for entry in matcher.images[index].entryIndices { categories[entry].formUnion(found) }
     }
+
     func names(where isIgnored: (Int) -> Bool) -> [String] {
       entries.indices.filter { isIgnored(categories[$0].count) }.map { entries[$0].name }
     }
+
     note(ignored: names { $0 == 0 }, "images without annotated objects")
     note(ignored: names { $0 > 1 }, "images with objects of several categories, since an image has one class")
     let classes = Set(categories.filter { $0.count == 1 }.joined())

@@ -64,6 +64,7 @@ extension DatasetSettings {
         return separator == "|" ? parts.contains(where: labels.contains) : parts.allSatisfy(labels.contains)
       }
     }
+
     guard let entry = manifest.entries.first(where: { isList($0.label) }) else { return }
     let classes = ClassName.sorted(labels.filter { !isList($0) }).prefix(2).map(YAMLText.scalar)
     throw DatasetError(

@@ -4,8 +4,10 @@ import Foundation
 package enum MaskSource: Hashable {
   /// A file or an array with a value per pixel.
   case pixels(PixelSource)
+
   /// Several files, each with one of the objects in an image. Each pixel gets its highest value in these files.
   case files([PixelSource])
+
   case shapes([MaskShape])
 }
 
@@ -13,6 +15,7 @@ package enum MaskSource: Hashable {
 package struct MaskShape: Hashable, Sendable {
   package var value: UInt8
   package var outline: Outline
+
   /// The size of the image in the units of the coordinates: 1 x 1 if they are fractions, `nil` if they are pixels.
   package var imageSize: PixelSize?
 
@@ -43,8 +46,10 @@ package enum Outline: Hashable, Sendable {
   }
 
   case box(left: Double, top: Double, right: Double, bottom: Double)
+
   /// The parts of an object, each enclosed by a polygon.
   case polygons([[Point]])
+
   case runs(RunLengths)
 
   /// The corners of a polygon, from its coordinates x1, y1, x2, y2, ...
@@ -105,6 +110,7 @@ package enum Outline: Hashable, Sendable {
 /// A mask as run lengths in COCO's order: column by column, pixels outside and inside an object alternate.
 package struct RunLengths: Hashable, Sendable {
   package let size: PixelSize
+
   /// The index after the last pixel of each run, in column-major order. Runs with an odd index are inside the object.
   package let ends: [Int]
 

@@ -5,16 +5,22 @@ import Images
 public struct MaskValues: Codable, Sendable, Equatable {
   /// The relevant region, where a model should look; `nil` for all values except 0 and the values of other regions.
   public var relevant: [UInt8]?
+
   /// Body fat in cardiac images. The fraction of a heatmap on body fat is a separate metric.
   public var fat: [UInt8] = []
+
   /// A marker that correlates with the class.
   public var marker: [UInt8] = []
+
   /// Whether masks mark only what models should ignore, with the values in `marker`, and everything else is relevant.
   public var marksIrrelevantRegion: Bool?
+
   /// The names that stand for mask values in the study file or the annotations; `nil` for none.
   public var labels: [MaskLabel]?
+
   /// The color of each name in RGB masks, such as `#ff0000`; `nil` until the masks of images are known.
   public var colors: [String: String]?
+
   /// The value of `DatasetSettings.ignoredBoxes`, in the region `marker`; `nil` until the masks of images are known.
   public var ignoredValue: UInt8?
 
@@ -100,8 +106,10 @@ public struct MaskLabel: Codable, Sendable, Equatable {
 struct MaskValueParser {
   /// Whether masks are drawn from annotations. The lists then contain only categories, even `1`.
   private let hasAnnotations: Bool
+
   /// Whether the masks are files in a folder, whose colors can have names.
   private let hasMaskFolder: Bool
+
   private var unusedValues: [UInt8]
   private var parsedLabels: [MaskLabel] = []
 

@@ -6,6 +6,7 @@ enum NumPyLayout {
   /// Lists the images of an archive, which can have `train_images`, `val_images` and `test_images` instead of `images`.
   static func manifest(archive path: String, names: ArrayNames) throws -> DatasetManifest {
     let archive = try withErrorLocation(path) { try NumPyArchive(contentsOf: URL(fileURLWithPath: path)) }
+
     func array(_ name: String) throws -> NumPyArray {
       guard archive.names.contains(name) else {
         let names = archive.names.prefix(20).map(quoted).joined(separator: ", ")
@@ -13,7 +14,9 @@ enum NumPyLayout {
       }
       return try withErrorLocation("\(path): \(name)") { try archive.array(name) }
     }
+
     func existing(_ name: String) -> String? { archive.names.contains(name) ? name : nil }
+
     func manifest(prefix: String) throws -> DatasetManifest {
       var found = names
       found.masks = names.masks ?? existing(prefix + "masks")
@@ -24,6 +27,7 @@ enum NumPyLayout {
       return try self.manifest(
         images: array(images), labels: array(names.labels ?? prefix + "labels"), found, namePrefix: images, array)
     }
+
     guard names == ArrayNames(), !archive.names.contains("images"), archive.names.contains("train_images") else {
       return try manifest(prefix: "")
     }
@@ -42,6 +46,7 @@ enum NumPyLayout {
     func array(_ path: String) throws -> NumPyArray {
       try withErrorLocation(path) { try NumPyArray(contentsOf: URL(fileURLWithPath: path)) }
     }
+
     guard let images = files.images, let labels = files.labels else {
       throw DatasetError("npy", "missing file of images or labels")
     }
@@ -60,9 +65,11 @@ enum NumPyLayout {
   ) throws -> DatasetManifest {
     let images = try ImageArray(imageValues, location: imageValues.file, allowsColor: true)
     let masks = try names.masks.map(array).map { try ImageArray($0, location: $0.file, allowsColor: false) }
+
     func shape(_ array: ImageArray) -> String {
       ImageArray.description(of: [array.count, array.size.rows, array.size.columns])
     }
+
     if let masks, shape(masks) != shape(images) {
       throw DatasetError(masks.location, expected: "masks of the images' shape \(shape(images))", found: shape(masks))
     }
@@ -122,10 +129,13 @@ extension NumPyArray {
 /// An array of images or masks. A class, so that thousands of manifest entries share one array.
 package final class ImageArray: Sendable, Hashable {
   package let array: NumPyArray
+
   /// The file, and the array in it, for errors.
   package let location: String
+
   package let count, channels: Int
   package let size: PixelSize
+
   package var isUInt8: Bool { array.isUInt8 }
 
   /// - Parameter allowsColor: whether three channels are valid, too.

@@ -5,6 +5,7 @@ import Images
 public enum PatientRule: Codable, Sendable, Equatable {
   /// Each file counts as a patient.
   case none
+
   /// A regular expression that finds the patient in an image's path: its first group or, without groups, the match.
   case pattern(String)
 
@@ -20,6 +21,7 @@ public enum PatientRule: Codable, Sendable, Equatable {
 package struct ImageNameParts {
   /// Without that of the class.
   private let folderCount: Int
+
   /// The letters and digits between other characters, in lower case. A folder is one part.
   private var parts: [String]
 

@@ -12,9 +12,12 @@ public struct PixelSize: Codable, Sendable, Equatable, Hashable, CustomStringCon
 
   /// The numbers of rows and columns that networks support.
   static let allowedSides = 28...512
+
   package static let allowedSidesDescription = "\(allowedSides.lowerBound) to \(allowedSides.upperBound)"
+
   /// Of rows or columns in memory.
   package static let maxSourceSide = 16_384
+
   /// Of rows or columns in a file, as in JPEG files. Panoramas are reduced while they are decoded.
   package static let maxFileSide = 65_535
 
@@ -51,11 +54,13 @@ public struct Crop: Codable, Sendable, Equatable {
   public enum Center: String, Codable, Sendable, CaseIterable {
     /// That of the relevant region in all slices of a volume. The crop of a test image then depends on its mask.
     case mask
+
     case image
   }
 
   /// In pixels, after volumes are resampled.
   public var size: PixelSize
+
   public var center: Center
 
   public init(size: PixelSize, center: Center = .image) {
@@ -75,8 +80,10 @@ public struct Crop: Codable, Sendable, Equatable {
 public enum IntensityScaling: Codable, Sendable, Equatable {
   /// The range of 8 bits, or of 16 bits for image files. For other types, the extremes of each image or volume.
   case full
+
   /// Percentiles of each image or volume, 0 to 100, interpolated linearly.
   case percentiles(low: Double, high: Double)
+
   case range(low: Double, high: Double)
 
   package init(_ field: DocumentField) throws {

@@ -135,9 +135,11 @@ extension CSVTable {
       }
     }
     guard format.columns[.label] == nil, TableColumns.suggestion(for: .label, among: columns) == nil else { return }
+
     func isMember(_ cell: String) -> Bool? {
       decimalNumber(trimmed(cell)).flatMap { $0 == 0 || $0 == 1 ? $0 == 1 : nil }
     }
+
     let classes = columns.indices.filter { column in
       !columns[column].isEmpty && rows.allSatisfy { isMember($0.cells[column]) != nil }
     }
@@ -168,15 +170,19 @@ public struct TableFormat: Codable, Sendable, Equatable {
   /// The columns that are read, with their default names.
   public enum Column: String, Codable, CodingKeyRepresentable, CaseIterable, Sendable {
     case image, label, mask
+
     /// An annotated object: left, top, right and bottom in pixels.
     case box
+
     case split, patient, slice, group
   }
 
   /// The names of columns in the table, or their numbers from 1. Contains only columns without the default name.
   public var columns: [Column: String] = [:]
+
   /// The folder in which the table's paths begin, which may then be absolute or links; `nil` for that of the table.
   public var root: String?
+
   /// Divides numeric labels into two classes, below the threshold and others; `nil` if every label is a class.
   public var labelThreshold: Double?
 

@@ -14,6 +14,7 @@ package struct TableLayout {
   private var files: TableFileFinder
   private let splits: [String: DatasetSplit]
   private var entries: [ManifestEntry] = []
+
   /// For each file, the indices of its entries and the lines that list them.
   private var rowsByFile: [PixelSource: [(index: Int, line: Int)]] = [:]
 
@@ -222,6 +223,7 @@ func trimmed(_ cell: String) -> String { cell.trimmingCharacters(in: .whitespace
 /// with it, also without the extension or in another case or Unicode form.
 struct TableFileFinder {
   private let folder: DatasetFolder
+
   /// The image files below the folder by name without extension, in any Unicode form; `nil` until they are needed.
   private var filesByName: [Substring: [String]]?
 
@@ -264,11 +266,13 @@ struct TableFileFinder {
     let candidates = (filesByName?[name.stem] ?? []).filter { candidate in
       name.fileExtension == nil || Self.name(of: candidate).fileExtension == name.fileExtension
     }
+
     // The number of folders, from the innermost one, that a file has in common with the path in the table.
     func agreement(_ candidate: String) -> Int {
       let folders = candidate.split(separator: "/").dropLast().reversed()
       return zip(folders, components.dropLast().reversed()).prefix { $0 == $1 }.count
     }
+
     let minAgreement = isAbsolute ? candidates.map(agreement).max() ?? 0 : components.count - 1
     return candidates.filter { agreement($0) >= minAgreement }
   }

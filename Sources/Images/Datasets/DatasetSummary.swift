@@ -8,10 +8,13 @@ public struct DatasetSummary: Codable, Sendable, Equatable {
   /// The counts of a split.
   public struct Split: Codable, Sendable, Equatable {
     public var split: DatasetSplit
+
     /// Images per class, after and before balancing.
     public var imageCounts, imageCountsBeforeBalancing: [Int]
+
     public var patientCount: Int
     public var withoutMaskCount: Int
+
     /// Images without a relevant region in their mask. They are used like images without a mask, but not among these.
     public var emptyMaskCount: Int
   }
@@ -36,34 +39,48 @@ public struct DatasetSummary: Codable, Sendable, Equatable {
   public struct PropertyAccuracy: Codable, Sendable, Equatable {
     /// Such as `file format` or `sharpness`.
     public var property: String
+
     /// The mean accuracy over the classes, 0 to 1.
     public var accuracy: Double
+
     /// The 95 % confidence interval over the patients, or over the images if these are independent.
     public var interval: ConfidenceInterval?
   }
 
   public var classes: [String]
+
   /// Training, validation and test.
   public var splits: [Split]
+
   /// Images or volumes whose class the study file does not list.
   public var excludedCount: Int
+
   /// Sorted by frequency, most frequent first.
   public var sourceSizes: [SourceSize]
+
   /// For each class, the fraction of an image, 0 to 1, that the relevant region covers; `nil` if no image has one.
   public var insideFractions: [Spread?]
+
   /// In the files.
   public var minIntensity, maxIntensity: Double
+
   /// Of the prepared images.
   public var rows, columns, channels, bits: Int
+
   /// Images that also occur in another split, and the first of them.
   public var duplicateCount: Int
+
   public var duplicates: [Duplicate]
+
   /// How related images were recognized and kept in one split; `nil` if there are none, or if patients are named.
   public var grouping: String?
+
   /// The number of folds of a cross-validation, of which `splits` describes the first.
   public var foldCount: Int?
+
   /// Best first; without properties that all images have in common.
   public var properties: [PropertyAccuracy]
+
   public var warnings: [DatasetWarning]
 }
 
@@ -71,8 +88,10 @@ public struct DatasetSummary: Codable, Sendable, Equatable {
 public struct DatasetWarning: Codable, Sendable, Equatable {
   /// One or two sentences.
   public var text: String
+
   /// Whether the problem can invalidate a study's conclusion, such as test images among the training images.
   public var canOverturnConclusion: Bool
+
   /// A clause that says why test images do not represent new images, such as `color alone reveals the class`, or `nil`.
   public var doubt: String?
 
@@ -120,6 +139,7 @@ extension DatasetSummary {
         let shown = hasManyClasses ? [imageCounts.min() ?? 0, imageCounts.max() ?? 0] : imageCounts
         return [name] + (shown + [imageCounts.reduce(0, +)] + otherCounts).map(String.init)
       }
+
       let otherCounts = [counts.patientCount, counts.withoutMaskCount, counts.emptyMaskCount]
       guard counts.imageCounts != counts.imageCountsBeforeBalancing else {
         return [row(counts.split.rawValue, counts.imageCounts, otherCounts)]
@@ -170,5 +190,6 @@ extension DatasetSummary {
   }
 
   private func percent(_ fraction: Double) -> String { String(format: "%.1f %%", 100 * fraction) }
+
   private func number(_ value: Double) -> String { String(format: "%.6g", value) }
 }

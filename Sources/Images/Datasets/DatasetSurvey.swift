@@ -7,20 +7,27 @@ import Images
 public struct DatasetSurvey: Sendable {
   /// The images, and the masks or annotations if there are any beside them.
   public let settings: DatasetSettings
+
   public let classes: [String]
   public let imageCount: Int
+
   /// Whether the files define the splits.
   public let definesSplits: Bool
+
   /// The median height and width of the images.
   public let size: PixelSize
+
   /// The median longer side for the class with the smallest images, and for that with the largest ones.
   public let sides: (smallest: Int, largest: Int)
+
   public let hasMasks: Bool
+
   /// Why masks or annotations beside the images cannot be used.
   public let notes: [String]
 
   /// The size of the sample of all images.
   private static let sampleSize = 60
+
   /// The smallest sample of a class for `sides`.
   private static let minClassSample = 5
 

@@ -4,6 +4,7 @@ package func boxMean(_ pixels: [SIMD4<Float>], rows: Int, columns: Int, radius: 
   func scales(_ count: Int) -> [Float] {
     (0..<count).map { 1 / Float(min($0 + radius + 1, count) - max($0 - radius, 0)) }
   }
+
   let rowScales = scales(rows)
   let columnScales = scales(columns)
   var means = pixels

@@ -49,10 +49,12 @@ extension ImageDataset {
   public init?(encoded bytes: Data, _ format: ImageFormat, hasMarkers: Bool, count: Int) {
     guard count >= 0, bytes.count == Self.encodedSize(format, hasMarkers: hasMarkers, count: count) else { return nil }
     var rest = bytes[...]
+
     func read(_ length: Int) -> [UInt8] {
       defer { rest = rest.dropFirst(length) }
       return Array(rest.prefix(length))
     }
+
     let encodedCount: Int = read(8).reversed().reduce(0) { $0 << 8 | Int($1) }
     guard encodedCount == count else { return nil }
     let size = count * format.valuesPerImage * (format.bits / 8)

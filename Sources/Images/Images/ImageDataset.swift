@@ -3,13 +3,18 @@ import Foundation
 /// The properties that all images of a dataset share.
 public struct ImageFormat: Codable, Sendable, Equatable {
   public var height, width: Int
+
   /// 1 (gray) or 3 (red, green, blue).
   public var channels: Int
+
   /// 8 or 16. 0 is black, the maximum is white.
   public var bits: Int
+
   public var classes: [String]
+
   /// Pixels with other mask values belong to no region.
   public var segments: [Segment]
+
   /// Subgroups within classes, such as the background behind a bird; `nil` if the dataset has none.
   public var groups: [String]?
 
@@ -30,7 +35,9 @@ public struct ImageFormat: Codable, Sendable, Equatable {
   public static let counterexampleGroups = ["counterexamples", "ordinary"]
 
   public var pixelsPerImage: Int { height * width }
+
   public var valuesPerImage: Int { pixelsPerImage * channels }
+
   public var regions: Set<Region> { Set(segments.compactMap(\.region)) }
 
   /// Whether masks mark artefacts that models should ignore, such as a ruler, instead of the relevant objects. Unmarked
@@ -49,6 +56,7 @@ public struct ImageFormat: Codable, Sendable, Equatable {
 public struct Segment: Codable, Sendable, Equatable {
   /// 0 stands for all pixels that are not marked.
   public var value: UInt8
+
   public var name: String
   public var region: Region?
 
@@ -63,8 +71,10 @@ public struct Segment: Codable, Sendable, Equatable {
 public enum Region: String, CaseIterable, Codable, Sendable {
   /// Where a model should look. In the synthetic cardiac images, the heart, its cavities and its muscle.
   case inside
+
   /// In the synthetic cardiac images, the bar of body fat above the heart.
   case fat
+
   /// A marker that correlates with the class: a shortcut.
   case marker
 }
@@ -73,24 +83,34 @@ public enum Region: String, CaseIterable, Codable, Sendable {
 /// memory: all processes of a machine, and all copies and subsets, share them.
 public struct ImageDataset: Sendable {
   public private(set) var format: ImageFormat
+
   /// See `valueRange(of:)`: images may be in any order, with other data between them.
   public internal(set) var intensities: Intensities
+
   /// 0 for images without a mask. See `pixelRange(of:)`: images may share a mask.
   public private(set) var masks: Data
+
   var metadata: SplitMetadata
+
   /// `nil` if the images have no markers that can be changed.
   public var markers: MarkerData?
 
   public var count: Int { metadata.classIndices.count }
+
   public var classIndices: [Int] { metadata.classIndices }
+
   /// Images without a mask get no mitigation and no metric that needs one.
   public var hasMask: [Bool] { metadata.hasMask }
+
   /// Such as files; empty for synthetic images.
   public var names: [String] { metadata.names }
+
   /// Empty if the dataset has no groups.
   public var groupIndices: [Int] { metadata.groupIndices }
+
   /// In a cross-validation; otherwise empty.
   public var foldIndices: [Int] { metadata.foldIndices }
+
   /// A number that all images of the same patient or series have in common; empty if all images are independent.
   public var patientIndices: [Int] { metadata.patientIndices }
 

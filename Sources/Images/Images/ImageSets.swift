@@ -12,6 +12,7 @@ public enum DatasetSplit: String, Codable, Sendable, CaseIterable {
 /// The training, validation and test images of an experiment, all in one format.
 public struct ImageSets: Sendable {
   public let training, validation, test: ImageDataset
+
   /// `nil` unless these are the sets of a later fold of a cross-validation.
   public private(set) var origin: Origin?
 
@@ -19,6 +20,7 @@ public struct ImageSets: Sendable {
   public final class Origin: Sendable {
     public let sets: ImageSets
     fileprivate let fold: Int
+
     /// For each split, the positions of its images in the list of all training, validation and test images of `sets`.
     public let positions: [DatasetSplit: [Int]]
 

@@ -4,6 +4,7 @@ import Foundation
 public enum Intensities: Sendable {
   case uint8([UInt8])
   case uint16([UInt16])
+
   /// Little-endian, for example in a file that is mapped into memory.
   case data(Data, bits: Int)
 
@@ -89,6 +90,7 @@ public enum Intensities: Sendable {
     func repeated<Value>(_ values: [Value]) -> [Value] {
       copies == 1 ? values : values.flatMap { repeatElement($0, count: copies) }
     }
+
     guard bits == 16 else { return .uint8(repeated(bytes(in: 0..<count))) }
     return withValues(
       uint8: { .uint16(repeated($0.map { UInt16($0) * 257 })) }, uint16: { .uint16(repeated(Array($0))) })
@@ -121,6 +123,7 @@ public enum Intensities: Sendable {
         }
       }
     }
+
     // Copies `data`, which may be a mapped file, to an array.
     if case .data = self { self = slice(0..<count) }
     // Releases the enum's reference, so that the array is changed in place.

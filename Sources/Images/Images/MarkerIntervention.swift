@@ -2,8 +2,10 @@
 /// well, the model relies on the marker.
 public enum MarkerIntervention: String, Codable, Sendable, CaseIterable, CodingKeyRepresentable {
   case removed
+
   /// Not available if each class has its own marker.
   case added
+
   /// Makes the marker point to a wrong class: the next one if each class has its own marker. Otherwise, the marker is
   /// removed from images that have it and added to all others.
   case swapped
@@ -23,8 +25,10 @@ public struct PixelRectangle: Sendable, Equatable {
 public struct MarkerData: Sendable {
   /// Laid out as `ImageDataset.intensities`.
   public var unmarked: Intensities
+
   /// For each available intervention, the rectangle of the marker in each image afterwards; `nil` for no marker.
   public var positions: [MarkerIntervention: [PixelRectangle?]]
+
   /// For each image, row by row, 0 to 255; empty for white markers.
   public var patterns: [[UInt8]] = []
 

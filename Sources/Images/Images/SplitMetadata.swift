@@ -2,14 +2,19 @@
 package struct SplitMetadata: Codable, Sendable {
   /// In bytes from the beginning of the file: height x width x channels. Values of 16 bits begin at an even position.
   package var intensityPositions: [Int]
+
   /// height x width. Images with equal masks, and those without a mask, share a position.
   package var maskPositions: [Int]
+
   package var classIndices: [Int]
   package var hasMask: [Bool]
   package var names: [String]
+
   /// Empty if the dataset has no groups.
   package var groupIndices: [Int]
+
   package var foldIndices, patientIndices: [Int]
+
   /// `nil` until it is computed.
   package var digest: String?
 
@@ -49,6 +54,7 @@ package struct SplitMetadata: Codable, Sendable {
     func areValid(_ positions: [Int], size: Int) -> Bool {
       positions.count == classIndices.count && positions.allSatisfy { $0 >= 0 && $0 <= pixelsEnd - size }
     }
+
     return areValid(intensityPositions, size: format.valuesPerImage * format.bits / 8)
       && areValid(maskPositions, size: format.pixelsPerImage)
       && classIndices.allSatisfy(format.classes.indices.contains) && hasMask.count == classIndices.count

@@ -12,6 +12,7 @@ public struct DataReport: Sendable {
     public var name: String
     public var source: ImageSource
     public var sets: ImageSets
+
     /// `nil` for synthetic images and built-in datasets.
     public var summary: DatasetSummary?
 

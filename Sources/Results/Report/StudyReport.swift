@@ -9,6 +9,7 @@ public struct StudyReport: Sendable {
   public enum Format: String, Sendable, CaseIterable {
     /// `report.html`, a self-contained page.
     case html
+
     /// Only `summary.json`, without figures.
     case json
   }
@@ -21,22 +22,30 @@ public struct StudyReport: Sendable {
 
   let study: Study
   let studyText: String
+
   /// What was planned before results were known; `nil` if everything was.
   let analysisPlan: AnalysisPlan?
+
   let analysis: Analysis
+
   /// Example images of each class and experiment.
   let images: [ExampleImage]
+
   /// Heatmaps of a model of each arm.
   let examples: [ExampleMap]
+
   let dataWarnings: [DataWarning]
   let externalTests: [ExternalTest]
+
   /// The test images, by experiment and fold.
   let imageDescriptions: [String: [ImageTable.ImageDescriptions]]
+
   let versions: SoftwareVersions
 
   /// The main finding in one to four sentences: title of the report, `finding` in `summary.json`, and the first line in
   /// the terminal and the dashboard.
   public private(set) var finding = ""
+
   private(set) var remarks: [Remark] = []
 
   /// - Parameter records: one per trial, in any order; trials without a record count as pending.
@@ -69,6 +78,7 @@ public struct StudyReport: Sendable {
     func write(_ text: String, to name: String) throws {
       try DurableFile.write(Data(text.utf8), to: directory.appending(path: name).path)
     }
+
     try write(ResultsTable(analysis.records).csv, to: "results.csv")
     let images = ImageTable(analysis.records, descriptions: imageDescriptions)
     if !images.isEmpty {

@@ -3,6 +3,7 @@ import Randomness
 public struct Resampling: Codable, Sendable, Equatable {
   public var count: Int
   public var confidence: Double
+
   /// The same seed gives the same interval on every machine.
   public var seed: UInt64
 
@@ -61,9 +62,11 @@ private func interval(
   let z = -NormalDistribution.quantile((1 - confidence) / 2)
   let denominators = (1 - acceleration * (bias - z), 1 - acceleration * (bias + z))
   guard denominators.0 > 0, denominators.1 > 0 else { return nil }
+
   func end(_ numerator: Double, _ denominator: Double) -> Double {
     quantile(sorted: sorted, NormalDistribution.upperTail(-(bias + numerator / denominator)))
   }
+
   return ConfidenceInterval(
     lower: end(bias - z, denominators.0), upper: end(bias + z, denominators.1), confidence: confidence)
 }

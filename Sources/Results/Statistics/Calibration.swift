@@ -10,6 +10,7 @@ public func calibrationTemperature(logits: [Float], classes: [Int]) -> Double {
   let classCount = logits.count / classes.count
   guard classCount > 1 else { return 1 }
   let otherClass = 1 / (Double(classes.count) + 2) / Double(classCount - 1)
+
   /// The first and second derivative of the loss with respect to the factor of the logits. The loss is convex.
   func derivatives(at factor: Double) -> (first: Double, second: Double) {
     var first = 0.0
@@ -33,6 +34,7 @@ public func calibrationTemperature(logits: [Float], classes: [Int]) -> Double {
     }
     return (first, second)
   }
+
   var low = 0.02
   var high = 50.0
   var factor = 1.0

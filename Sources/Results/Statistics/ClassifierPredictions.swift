@@ -6,6 +6,7 @@ public struct ClassifierPredictions: Sendable {
     /// With two classes, the metric of the second one, which is called positive. With more, the mean over the classes.
     /// `nil` unless at least two classes have observations.
     public let overall: Estimate?
+
     /// Each class against all others; `nil` for classes without observations, and if all observations are of one class.
     public let byClass: [Estimate?]
   }
@@ -47,9 +48,11 @@ public struct ClassifierPredictions: Sendable {
         isPositive: trueClasses.map { $0 == classIndex }
       ).map(metric)
     }
+
     func estimate(_ metric: LinearizedMetric) -> Estimate {
       metric.estimate(indicesByClass: indicesByClass, range: 0...1)
     }
+
     let overall = classCount == 2 ? metrics[1] : LinearizedMetric.mean(metrics.compactMap(\.self))
     return RankingMetric(overall: overall.map(estimate), byClass: metrics.map { $0.map(estimate) })
   }

@@ -2,8 +2,10 @@
 public struct Comparison: Codable, Sendable, Equatable {
   /// Experiment of a study; `nil` for data from elsewhere.
   public var experiment: String?
+
   /// Metric, by the name of its table column.
   public var metric: String
+
   public var a: String
   public var b: String
   public var statistics: GroupComparison
@@ -45,14 +47,17 @@ public struct GroupComparison: Codable, Sendable, Equatable {
   public enum Test: String, Codable, Sendable {
     /// Wilcoxon signed-rank test, for matched pairs.
     case signedRank = "wilcoxon_signed_rank"
+
     /// Mann-Whitney U test, for independent groups.
     case mannWhitney = "mann_whitney"
   }
 
   public var countA: Int
   public var countB: Int
+
   // Medians, quartiles, means and shifts are in the values' unit.
   public var medianA: Double?
+
   public var medianB: Double?
   public var lowerQuartileA: Double?
   public var upperQuartileA: Double?
@@ -60,26 +65,38 @@ public struct GroupComparison: Codable, Sendable, Equatable {
   public var upperQuartileB: Double?
   public var meanA: Double?
   public var meanB: Double?
+
   /// Number of matched pairs; `nil` for independent groups.
   public var pairs: Int?
+
   public var test: Test
+
   /// Two-sided p-value, exact or asymptotic by SciPy's rule.
   public var p: Double
+
   /// Hodges-Lehmann estimate of the shift from `a` to `b`, or the center of the pairs' differences.
   public var shift: Double?
+
   /// Ends of the shift's 95 % confidence interval; `nil` for too few values.
   public var lowerShift: Double?
+
   public var upperShift: Double?
+
   /// Mann-Whitney U of group `b`, see `MannWhitney.u`.
   public var u: Double
+
   /// Rank-biserial correlation (Cliff's delta), -1...1; positive if `b` tends to be higher.
   public var rankBiserial: Double
+
   /// Common-language effect size: probability that a value of `b` is higher than one of `a`.
   public var commonLanguage: Double
+
   /// Cohen's d with pooled standard deviation; `nil` if there is no variance or a value is infinite.
   public var cohenD: Double?
+
   /// Shapiro-Wilk test per group; `nil` for fewer than 3 or more than 5,000 values, and for constant or infinite ones.
   public var shapiroA: ShapiroWilk?
+
   public var shapiroB: ShapiroWilk?
 
   private enum CodingKeys: String, CodingKey {

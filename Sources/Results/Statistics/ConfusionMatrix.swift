@@ -38,6 +38,7 @@ public struct ConfusionMatrix: Sendable {
     guard sensitivities.count > 1 else { return nil }
     let count = Double(sensitivities.count)
     let value = sensitivities.reduce(0) { $0 + $1.value } / count
+
     func distance(_ end: (ConfidenceInterval) -> Double) -> Double {
       let squares = sensitivities.reduce(0) { sum, rate in
         let classDistance = rate.interval.map { end($0) - rate.value } ?? 0
@@ -45,6 +46,7 @@ public struct ConfusionMatrix: Sendable {
       }
       return squares.squareRoot() / count
     }
+
     return Estimate(
       value: value,
       interval: ConfidenceInterval(

@@ -1,6 +1,7 @@
 public struct ConfidenceInterval: Codable, Sendable, Equatable {
   public var lower: Double
   public var upper: Double
+
   /// Confidence level: 0.95 for 95 %.
   public var confidence: Double
 
@@ -14,6 +15,7 @@ public struct ConfidenceInterval: Codable, Sendable, Equatable {
 /// An estimate with its confidence interval.
 public struct Estimate: Codable, Sendable, Equatable {
   public var value: Double
+
   /// `nil` if the sample is too small or too uniform for an interval.
   public var interval: ConfidenceInterval?
 
@@ -29,6 +31,7 @@ public struct Estimate: Codable, Sendable, Equatable {
 /// For the AUROC of two classes, this is the variance of DeLong et al. (Biometrics 44, 1988).
 struct LinearizedMetric {
   var value: Double
+
   /// One per observation.
   var influences: [Double]
 

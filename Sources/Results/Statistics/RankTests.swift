@@ -3,14 +3,17 @@ public struct MannWhitney: Codable, Sendable, Equatable {
   public enum Method: String, Codable, Sendable {
     /// Exact distribution of U, for samples without ties.
     case exact
+
     /// Normal approximation with tie and continuity correction.
     case asymptotic
   }
 
   /// Number of pairs in which the first sample's value is higher, ties counting one half.
   public var u: Double
+
   /// Probability of a U at least this far from its mean if both samples have the same distribution.
   public var p: Double
+
   public var method: Method
 }
 

@@ -29,6 +29,7 @@ public func pairedDifferences(_ pairs: [(Double, Double)]) -> [Double] {
 /// Ranks of a sample, from 1; tied values get their mean rank. Infinities are ranked like other values.
 struct Midranks {
   private(set) var ranks: [Double]
+
   /// Sum of t^3 - t over the groups of t tied values; 0 without ties.
   private(set) var tieTerm = 0.0
 

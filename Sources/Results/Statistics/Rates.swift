@@ -1,8 +1,10 @@
 public struct RateInterval: Codable, Sendable, Equatable {
   /// Number of trials with the event, and number of trials.
   public var count: Int
+
   public var total: Int
   public var rate: Double
+
   /// Within 0...1 and never a single point: 0 of 10 doesn't prove that the event is impossible.
   public var interval: ConfidenceInterval
 }
@@ -35,6 +37,7 @@ func wilsonInterval(_ rate: Double, observations n: Double, confidence: Double =
 public struct RateDifference: Codable, Sendable, Equatable {
   /// First rate minus second rate.
   public var difference: Double
+
   public var interval: ConfidenceInterval
 }
 

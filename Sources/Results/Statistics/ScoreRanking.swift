@@ -4,15 +4,19 @@ struct ScoreRanking {
   private struct Tie {
     var positiveCount = 0.0
     var negativeCount = 0.0
+
     /// The number of observations of each kind with a higher score.
     var higherPositiveCount = 0.0
+
     var higherNegativeCount = 0.0
   }
 
   /// Highest score first.
   private var ties: [Tie] = []
+
   /// The index of each observation's tie.
   private var tieIndices: [Int]
+
   private let isPositive: [Bool]
   private let positiveCount: Double
   private let negativeCount: Double

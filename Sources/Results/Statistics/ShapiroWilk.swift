@@ -3,6 +3,7 @@ import Foundation
 public struct ShapiroWilk: Codable, Sendable, Equatable {
   /// 1 if the ordered values match those expected of a normal sample.
   public var w: Double
+
   /// Probability of a W this low or lower if the values are normally distributed.
   public var p: Double
 }

@@ -7,14 +7,17 @@ public struct StatisticsError: Error, Equatable, Sendable, CustomStringConvertib
     case tooMany(limit: Int, found: Int)
     case notANumber(position: Int)
     case infinite(position: Int)
+
     /// All values are equal, so there is no variance to divide by.
     case constant
+
     /// Any other invalid input; both texts become part of the message.
     case unexpected(expected: String, found: String)
   }
 
   /// Name of the input in the message: "first sample", "sample", "samples".
   public var subject: String
+
   public var problem: Problem
 
   public init(_ subject: String, _ problem: Problem) {

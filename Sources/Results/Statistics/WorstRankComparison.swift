@@ -3,13 +3,18 @@
 public struct WorstRankComparison: Codable, Sendable, Equatable {
   /// Failure rates; `count` is the number of failed trials.
   public var failuresA: RateInterval
+
   public var failuresB: RateInterval
+
   /// Failure rate of the first group minus that of the second.
   public var failureDifference: RateDifference
+
   /// Mann-Whitney test of all trials, with failures ranked worst.
   public var mannWhitney: MannWhitney
+
   /// Rank-biserial correlation, -1...1; positive if the first group tends to be higher.
   public var rankBiserial: Double
+
   /// Probability that a trial of the first group has a higher value than one of the second.
   public var commonLanguage: Double
 }

@@ -4,6 +4,7 @@ import Foundation
 public struct Observation: Sendable {
   /// In the unit cube; in a dimension with choices, the midpoint of one.
   public var point: [Double]
+
   /// To maximize; `nil` for a failed trial.
   public var value: Double?
 
@@ -28,8 +29,10 @@ public struct Observation: Sendable {
 public struct BayesianSampler: Sendable {
   private let space: [SearchDimension]
   private let sequence: SobolSampler
+
   /// Points from the Sobol sequence before the model is used.
   package var initialPointCount: Int { 2 * space.count + 2 }
+
   private static let candidateCount = 512
 
   /// - Parameter space: one or two dimensions, as the Sobol sequence supports.

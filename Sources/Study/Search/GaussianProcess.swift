@@ -6,6 +6,7 @@ package struct GaussianProcess {
   package struct Kernel {
     /// Per dimension: the distance over which correlation decays.
     package var lengthScales: [Double]
+
     /// The variance of a trial's noise, relative to the variance of the function.
     package var noise: Double
 
@@ -29,7 +30,9 @@ package struct GaussianProcess {
 
   /// The expected value of the function at each point.
   package private(set) var means: [Double]
+
   package private(set) var variances: [Double]
+
   /// The logarithm of the probability density of the values, given the kernel.
   package let logLikelihood: Double
 

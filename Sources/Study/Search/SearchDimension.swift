@@ -4,6 +4,7 @@ import Foundation
 public enum SearchDimension: Sendable {
   /// Equal steps are equal ratios, with 0 < low < high.
   case logarithmic(low: Double, high: Double)
+
   /// At least one, without duplicates. Choice k of m, counted from 0, covers k/m ..< (k + 1)/m and is represented by
   /// the midpoint. `BayesianSampler` assumes that neighbors in the list give similar results.
   case choices([Double])

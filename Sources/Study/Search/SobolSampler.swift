@@ -7,6 +7,7 @@ import Randomness
 /// covers the square evenly.
 public struct SobolSampler: Sendable {
   private let dimensions: Int
+
   /// Of the scrambling; `nil` for the plain sequence, whose first point is the origin.
   private let seed: UInt64?
 

@@ -3,6 +3,7 @@ enum CSVDelimiter: UInt8, CaseIterable {
   case comma = 0x2C
   case semicolon = 0x3B
   case tab = 0x09
+
   /// Any number of spaces and tabs.
   case spaces = 0x20
 
@@ -16,6 +17,7 @@ enum CSVDelimiter: UInt8, CaseIterable {
         var parser = CSVParser(bytes: bytes, file: "", delimiter: delimiter)
         return try? parser.rows(limit: rows).map(\.cells.count)
       }
+
       let isConsistent = cellCounts(rows: Self.sampleSize).map { Set($0).count == 1 } ?? false
       return (delimiter: delimiter, columns: cellCounts(rows: 1)?.first ?? 1, isConsistent: isConsistent)
     }.filter { $0.columns > 1 }

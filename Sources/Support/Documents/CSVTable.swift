@@ -10,10 +10,13 @@ package struct CSVTable: Equatable, Sendable {
   }
 
   package var file: String
+
   /// The names in the header, without surrounding spaces, and empty for columns without a name.
   package var columns: [String]
+
   /// Each with as many cells as there are columns.
   package var rows: [Row]
+
   package var encoding: TextEncoding
 
   /// - Throws: `DocumentError` if the file cannot be read; `CSVError` if it is not a table.
@@ -63,8 +66,10 @@ package struct CSVTable: Equatable, Sendable {
 /// An error in a CSV file, in one line.
 package struct CSVError: Error, Equatable, CustomStringConvertible, LocalizedError {
   package var file: String
+
   /// From 1; `nil` for the file as a whole.
   package var line: Int?
+
   package var column: String?
   package var expected, found: String
 
@@ -81,6 +86,7 @@ package struct CSVError: Error, Equatable, CustomStringConvertible, LocalizedErr
   }
 
   package var description: String { "\(location): expected \(expected), found \(found)" }
+
   package var errorDescription: String? { description }
 
   /// Text from a file for an error: quoted, on one line and truncated.

@@ -1,9 +1,12 @@
 /// A value in a document, with its path and line for errors.
 package struct DocumentField {
   package let node: YAMLNode
+
   /// Such as `experiments[0].arms[1].epochs`; `nil` for the whole document.
   package let path: String?
+
   package let file: String
+
   /// The line at which the field begins, from 1.
   let line: Int
 
@@ -68,6 +71,7 @@ extension DocumentField {
       guard text.utf8.allSatisfy("0123456789+-.eE".utf8.contains), let value = Double(text) else { return nil }
       return range.contains(value) ? value : nil
     }
+
     guard let value = plainText.flatMap(parse) else {
       throw error(
         expected: "a number from \(range.lowerBound) to \(range.upperBound)",

@@ -45,8 +45,10 @@ package enum DocumentFile {
   private static func fileSuggestion(for path: String) -> String {
     let missing = URL(fileURLWithPath: path)
     let names = (try? FileManager.default.contentsOfDirectory(atPath: missing.deletingLastPathComponent().path)) ?? []
+
     // Extensions would make all names similar.
     func stem(_ name: String) -> String { URL(fileURLWithPath: name).deletingPathExtension().lastPathComponent }
+
     let name = missing.lastPathComponent
     let nearest = SpellingSuggestion.nearest(to: stem(name), among: names.map(stem)) ?? stem(name)
     return names.sorted().first { $0 != name && stem($0) == nearest }.map { "; did you mean `\($0)`?" } ?? ""
@@ -96,10 +98,13 @@ extension DocumentField {
 /// An error in a document, in one line: `FILE:LINE: FIELD: PROBLEM`.
 public struct DocumentError: Error, Equatable, Sendable, CustomStringConvertible, LocalizedError {
   public let file: String
+
   /// From 1; `nil` for the file as a whole.
   public let line: Int?
+
   /// The path of the field, such as `experiments[0].arms[1].epochs`; `nil` if no single field is affected.
   public let field: String?
+
   public let problem: String
 
   package init(file: String, line: Int? = nil, field: String? = nil, _ problem: String) {

@@ -5,6 +5,7 @@ package struct GroupedColumn: Equatable, Sendable {
   package struct Group: Equatable, Sendable {
     package var name: String
     package var values: [Double]
+
     /// For each value, the ID that it shares with its match in other groups; empty for none.
     package var matchIDs: [String]
 
@@ -18,8 +19,10 @@ package struct GroupedColumn: Equatable, Sendable {
 
   /// In order of first appearance.
   package var groups: [Group] = []
+
   /// Includes skipped rows.
   package var selectedRowCount = 0
+
   /// Rows without a value or a group.
   package var skippedRowCount = 0
 

@@ -4,6 +4,7 @@ import Foundation
 package enum TextEncoding: String, Sendable {
   case utf8 = "UTF-8"
   case utf16 = "UTF-16"
+
   /// The encoding of Western European languages, which includes the printable characters of Latin-1.
   case windows1252 = "Windows-1252"
 

@@ -2,6 +2,7 @@
 struct YAMLDiagnosis {
   /// The line to correct, from 0, and what is wrong with it.
   typealias Mistake = (line: Int, description: String)
+
   /// From 0.
   typealias Position = (line: Int, column: Int)
 
@@ -71,6 +72,7 @@ extension YAMLDiagnosis {
 
   /// The column at which the text of a line begins, after spaces and the hyphens of list items.
   private func indentation(_ line: Int) -> Int { lines[line].prefixMatch(of: /\s*(?:- +)*/)?.output.count ?? 0 }
+
   /// The last line before `line` that is neither empty nor a comment.
   private func precedingLine(_ line: Int) -> Int? { lines[..<line].lastIndex { $0.contains(/^\s*[^\s#]/) } }
 }

@@ -5,16 +5,20 @@ package struct YAMLNode {
   package enum Content {
     /// A plain scalar has no quotes. Only plain scalars can be numbers.
     case text(String, isPlain: Bool)
+
     case list([YAMLNode])
     case fields([(name: YAMLNode, value: YAMLNode)])
   }
 
   package let content: Content
+
   /// From 1.
   package let line: Int
 
   package var text: String? { if case .text(let text, _) = content { text } else { nil } }
+
   package var list: [YAMLNode]? { if case .list(let items) = content { items } else { nil } }
+
   package var fields: [(name: YAMLNode, value: YAMLNode)]? {
     if case .fields(let fields) = content { fields } else { nil }
   }
@@ -24,6 +28,7 @@ package struct YAMLNode {
 struct YAMLParser: ~Copyable {
   /// The limit of nesting. Study files use fewer than ten levels.
   static let maxDepth = 100
+
   private let parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
   private let text, file: String
 

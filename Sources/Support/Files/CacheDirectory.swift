@@ -14,7 +14,9 @@ package struct CacheDirectory: Sendable {
   }
 
   package func path(_ key: String) -> String { url.appending(path: "\(key).\(fileExtension)").path }
+
   private func draftPath(_ key: String) -> String { url.appending(path: "\(key).partial").path }
+
   package func touch(_ path: String) { utimes(path, nil) }
 
   /// The exclusive right to write the file of a key; `nil` if another process holds it.

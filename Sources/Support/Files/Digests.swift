@@ -4,7 +4,9 @@ import Foundation
 /// A hash function that is updated with data in several parts.
 public protocol HashFunction {
   init()
+
   mutating func update(_ bytes: UnsafeRawBufferPointer)
+
   /// 32 bytes. Finishes the calculation: read once, after the last update.
   var digest: [UInt8] { get }
 }
@@ -49,6 +51,7 @@ public struct SHA256: HashFunction {
 /// BLAKE2b with 256 bits, like `b2sum -l 256`, for digests that only heatsweep compares. Faster than SHA-256.
 public final class BLAKE2b: HashFunction {
   private static let size = 32
+
   /// An opaque pointer, since Swift does not import C types with an alignment of 64 bytes.
   private let state = OpaquePointer(
     UnsafeMutableRawPointer.allocate(byteCount: crypto_generichash_statebytes(), alignment: 64))

@@ -5,8 +5,10 @@ import Synchronization
 /// the process ends, the next one starts over, unless `keep` was called.
 package final class DraftFile: Sendable {
   private let path: String
+
   /// The path in errors.
   private let errorPath: String
+
   private let descriptor: Int32
   private let isPublished = Mutex(false)
   private let isKept = Mutex(false)

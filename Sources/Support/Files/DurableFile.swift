@@ -61,8 +61,10 @@ public enum DurableFile {
 /// A failed operation on a file. Its description is one line with the path, and with what to do about a full disk.
 public struct FileError: Error, Equatable, CustomStringConvertible {
   public let path: String
+
   /// The operation as a verb, such as `write`.
   public let action: String
+
   public let code: Int32
 
   public init(path: String, action: String, code: Int32) {
@@ -70,6 +72,7 @@ public struct FileError: Error, Equatable, CustomStringConvertible {
     self.action = action
     self.code = code
   }
+
   public var reason: String { String(cString: strerror(code)) }
 
   public var description: String {
@@ -85,32 +88,42 @@ package enum FaultPoint: String, CaseIterable, Sendable {
   // Any durable file.
   /// The temporary file exists and is empty.
   case fileCreated
+
   /// The file is flushed, but not renamed.
   case fileFlushed
+
   /// The file is renamed, but its directory is not flushed.
   case fileRenamed
+
   /// The file and its name are durable.
   case fileDurable
 
   // The coordinator.
   /// The output directory is locked, but nothing was read.
   case directoryLocked
+
   /// Changes are written, but not committed, so a crash discards all of them.
   case transactionOpen
+
   /// Changes are committed, but no message about them was sent.
   case transactionDurable
+
   /// The messages about committed changes were sent.
   case messagesSent
 
   // The worker.
   /// An assignment was received, but the trial has not started.
   case trialAssigned
+
   /// The result is stored on the worker's disk, but was not sent.
   case resultSaved
+
   /// The result was sent, but not acknowledged.
   case resultSent
+
   /// The result was acknowledged, but is still on the worker's disk.
   case resultAcknowledged
+
   /// The result was removed from the worker's disk, but no other trial was requested.
   case resultRemoved
 

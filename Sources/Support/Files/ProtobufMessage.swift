@@ -6,6 +6,7 @@ package struct ProtobufMessage: ExpressibleByDictionaryLiteral, Sendable {
   package enum Value: Sendable {
     /// For enumerations and all integer types except `sint` and `fixed`.
     case integer(Int)
+
     case integers([Int])
     case float(Float)
     case double(Double)

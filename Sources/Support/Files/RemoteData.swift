@@ -8,8 +8,10 @@ public struct RemoteData {
 
   /// BLAKE2b, to find out whether this machine already has the same data.
   public let digest: String
+
   /// In bytes.
   public let size: Int
+
   /// The bytes are valid only if it throws no error.
   public let transfer: Transfer
 

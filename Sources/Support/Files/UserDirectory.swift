@@ -4,8 +4,11 @@ import Foundation
 package enum UserDirectory {
   /// For downloaded datasets and weights.
   package static var data: URL { directory("XDG_DATA_HOME", default: ".local/share") }
+
   package static var configuration: URL { directory("XDG_CONFIG_HOME", default: ".config") }
+
   package static var cache: URL { directory("XDG_CACHE_HOME", default: ".cache") }
+
   package static var state: URL { directory("XDG_STATE_HOME", default: ".local/state") }
 
   private static func directory(_ variable: String, default path: String) -> URL {

@@ -59,6 +59,7 @@ public final class FileLock: Sendable {
 
   // fcntl.h defines these commands only with _GNU_SOURCE.
   private static let getLock: Int32 = 36  // F_OFD_GETLK
+
   private static let setLock: Int32 = 37  // F_OFD_SETLK
   private static let setLockWaiting: Int32 = 38  // F_OFD_SETLKW
 }

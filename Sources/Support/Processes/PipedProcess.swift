@@ -8,11 +8,13 @@ package final class PipedProcess {
   private var unwritten = Data()
   private var outputBytes = Data()
   private var errorBytes = Data()
+
   /// `nil` until the process has exited and all its output was read. Updated by `read`.
   package private(set) var exitStatus: ExitStatus?
 
   /// The last 64 KB.
   package var outputText: String { String(decoding: outputBytes, as: UTF8.self) }
+
   /// The last 8 KB.
   package var errorText: String { String(decoding: errorBytes, as: UTF8.self) }
 

@@ -6,6 +6,7 @@ import Synchronization
 package final class SignalPipe {
   /// Used by signal handlers. Not changed while they are installed.
   nonisolated(unsafe) private static var writeEnd: Int32 = -1
+
   package let readEnd: Int32
   private let signals: [Int32]
 
@@ -65,6 +66,7 @@ package func makePipe(isBlocking: Bool = false) throws -> (readEnd: Int32, write
 package final class Mailbox<Item: Sendable>: Sendable {
   /// Readable if the queue has items.
   package let readEnd: Int32
+
   private let writeEnd: Int32
   private let items = Mutex<[Item]>([])
 

@@ -2,6 +2,7 @@
 /// "Scrambled linear pseudorandom number generators"). Its state can be encoded in checkpoints.
 public struct RandomGenerator: RandomNumberGenerator, Sendable, Equatable {
   private var s0, s1, s2, s3: UInt64
+
   /// The second number of the last pair from the polar method, for the next call of `normal()`.
   var spareNormal: Double?
 

@@ -4,6 +4,7 @@
   @usableFromInline var state: UInt64
 
   @inlinable public init(seed: UInt64) { state = seed }
+
   /// Creates independent generators from one seed. Streams may be consecutive numbers.
   public init(seed: UInt64, stream: Int) { state = Self.mix(Self.mix(seed) &+ UInt64(bitPattern: Int64(stream))) }
 

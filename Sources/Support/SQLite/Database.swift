@@ -7,6 +7,7 @@ package final class Database {
   package struct Failure: Error, Equatable, CustomStringConvertible {
     package let code: Int32
     package let description: String
+
     /// For content that the program cannot have written.
     package static let corrupted = Failure(SQLITE_CORRUPT)
 
@@ -21,6 +22,7 @@ package final class Database {
   package static var version: String { String(cString: sqlite3_libversion()) }
 
   private let handle: OpaquePointer
+
   /// By SQL text, since a sweep executes the same few statements many times.
   private var statements: [String: OpaquePointer] = [:]
 
@@ -63,6 +65,7 @@ package final class Database {
 
   /// Without parameters. Ignores rows.
   package func execute(_ sql: String) throws { try check(sqlite3_exec(handle, sql, nil, nil, nil)) }
+
   package func execute(_ sql: String, _ values: [(any Storable)?]) throws { try forEachRow(sql, values) { _ in } }
 
   package func rows(_ sql: String, _ values: [(any Storable)?] = []) throws -> [Row] {
@@ -165,10 +168,15 @@ package enum StoredValue: Equatable, Sendable {
 package protocol Storable { var stored: StoredValue { get } }
 
 extension StoredValue: Storable { package var stored: StoredValue { self } }
+
 extension Int: Storable { package var stored: StoredValue { .integer(Int64(self)) } }
+
 extension Bool: Storable { package var stored: StoredValue { .integer(self ? 1 : 0) } }
+
 extension Double: Storable { package var stored: StoredValue { .real(self) } }
+
 extension String: Storable { package var stored: StoredValue { .text(self) } }
+
 extension Data: Storable { package var stored: StoredValue { .blob(self) } }
 
 /// A row of a query's result. Subscripts throw `SQLITE_CORRUPT` if the column does not exist or its value has another type.

@@ -84,8 +84,10 @@ enum TFRecord {
   enum ReadResult {
     /// `end` is the offset of the next record.
     case record(Data, end: Int)
+
     /// The file ends here or within an incomplete record.
     case end
+
     case corrupted
   }
 

@@ -91,6 +91,7 @@ extension SummaryWriter {
   }
 
   public var hasHyperparameters: Bool { lastSteps[Self.startTag] != nil }
+
   public var hasEnded: Bool { lastSteps[Self.endTag] != nil }
 
   /// Writes the columns of the HParams table, if they do not exist yet, to the directory that contains the runs.

@@ -37,6 +37,7 @@ public struct CurveKeyPair: Sendable, Equatable, CustomStringConvertible {
 public enum Curve {
   /// A key of 32 bytes in Z85 (ZeroMQ RFC 32).
   static let textLength = 40
+
   static let byteLength = 32
 
   /// Throws `.curveUnavailable` if libzmq was built without CURVE, since network connections would not be secure.
@@ -75,8 +76,10 @@ public enum Curve {
 public final class Authenticator {
   private static let endpoint = "inproc://zeromq.zap.01"
   private static let version = Data("1.0".utf8)
+
   /// Readable if there are requests.
   public let socket: Socket
+
   private let domain: Data
 
   /// - Parameter domain: that of the server sockets. Clients of other sockets are rejected.
@@ -103,9 +106,11 @@ public final class Authenticator {
   /// A request has the frames version, request ID, domain, address, identity, mechanism, credentials.
   private func reply(to request: [Data], _ isAccepted: (_ key: String, _ address: String) -> Bool) -> [Data] {
     let identifier = request.count > 1 ? request[1] : Data()
+
     func answer(_ code: String, _ text: String, user: String = "") -> [Data] {
       [Self.version, identifier, Data(code.utf8), Data(text.utf8), Data(user.utf8), Data()]
     }
+
     guard request.count == 7, request[0] == Self.version, request[2] == domain, request[5] == Data("CURVE".utf8),
       let key = Curve.key(request[6]), isAccepted(key, String(decoding: request[3], as: UTF8.self))
     else { return answer("400", "rejected") }

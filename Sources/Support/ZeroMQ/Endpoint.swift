@@ -5,12 +5,14 @@ import Glibc
 public struct Endpoint: Sendable, Equatable, CustomStringConvertible {
   public enum Transport: Sendable, Equatable {
     case ipc(path: String)
+
     /// `host` is a name, an address, an interface, or `*` for all interfaces. Port 0 stands for any free port.
     case tcp(host: String, port: Int)
   }
 
   /// In bytes.
   public static let maxPathLength = 107
+
   public let transport: Transport
 
   public init(_ transport: Transport) { self.transport = transport }
@@ -19,6 +21,7 @@ public struct Endpoint: Sendable, Equatable, CustomStringConvertible {
     func invalid(_ expected: String) -> ZeroMQError {
       ZeroMQError(.invalidEndpoint, "endpoint '\(text)': expected \(expected)")
     }
+
     if text.hasPrefix("ipc://") {
       let path = String(text.dropFirst(6))
       guard (1...Self.maxPathLength).contains(path.utf8.count) else {
@@ -57,8 +60,10 @@ public struct Endpoint: Sendable, Equatable, CustomStringConvertible {
 public struct ZeroMQError: Error, Equatable, CustomStringConvertible {
   public enum Kind: Sendable, Equatable {
     case portInUse
+
     /// The endpoint has a syntax error, or its host is not an interface of this machine.
     case invalidEndpoint
+
     case oversizedMessage, curveUnavailable
     case other(code: Int32)
   }

@@ -40,13 +40,18 @@ public final class Socket {
   public struct Options: Sendable {
     /// Messages per peer and direction.
     public var queueLimit: Int32 = 1000
+
     /// Peers that send larger frames are disconnected.
     public var maxFrameBytes: Int64 = 16 * 1024 * 1024
+
     public var maxFrames = 16
+
     /// Identifies a dealer to its router: 1 to 255 bytes, of which the first is not 0.
     public var identity: Data?
+
     /// The time in milliseconds after which a connection without a completed handshake is closed.
     public var handshakeTimeout: Int32 = 10_000
+
     public var security = SocketSecurity.none
 
     public init() {}
@@ -54,6 +59,7 @@ public final class Socket {
 
   public enum SendResult: Sendable, Equatable {
     case sent, queueFull
+
     /// The recipient is not connected.
     case unreachable
   }
@@ -210,9 +216,12 @@ public final class Socket {
 public struct ReceivedMessage: Sendable, Equatable {
   /// At least one.
   public let frames: [Data]
+
   public let user: String?
+
   /// Without the port; `nil` for local connections.
   public let address: String?
+
   /// Of the connection, which may be closed by now.
   public let descriptor: Int32?
 
@@ -223,8 +232,10 @@ public struct ReceivedMessage: Sendable, Equatable {
 public enum SocketSecurity: Sendable {
   /// No encryption, for sockets that only this user can access.
   case none
+
   /// CURVE for a socket that listens. Without an `Authenticator`, which decides about each client, all are rejected.
   case server(CurveKeyPair, domain: String)
+
   /// CURVE for a socket that connects to the owner of the public key `serverKey` (Z85).
   case client(CurveKeyPair, serverKey: String)
 }

@@ -5,6 +5,7 @@ import Glibc
 /// Waits for several sockets and file descriptors at the same time.
 public struct Poller {
   private var items: [zmq_pollitem_t] = []
+
   /// Retained, so that they stay open.
   private var sockets: [Socket] = []
 
@@ -36,16 +37,21 @@ public final class SocketMonitor {
   public enum Event: Sendable, Equatable {
     /// `address` has no port, and is `nil` if the connection is closed already.
     case accepted(descriptor: Int32, address: String?)
+
     case handshakeSucceeded, authenticationFailed
+
     /// The peers use different protocols, or the client expected another server key.
     case protocolError
+
     /// The peer closed the connection, or there was a timeout.
     case handshakeIncomplete(isClosedByPeer: Bool)
+
     case disconnected(descriptor: Int32)
   }
 
   /// Readable if there are events.
   public let socket: Socket
+
   private let watched: Socket
 
   /// Must be called before the socket listens or connects.

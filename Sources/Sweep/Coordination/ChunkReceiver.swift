@@ -3,12 +3,15 @@
 struct ChunkReceiver: Sendable, Equatable {
   /// 16 KB, which take about two seconds at 64 kbit/s.
   private static let initialSize = 16 * 1024
+
   private static let targetDuration: Duration = .seconds(1)
 
   private let digest: String
   private let size: Int
+
   /// The number of bytes received so far.
   private var offset: Int
+
   private var chunkSize = initialSize
   private(set) var nextRequest: Duration = .zero
   private var firstRequest: Duration?
@@ -52,5 +55,6 @@ struct ChunkReceiver: Sendable, Equatable {
     requestAttempts = 0
     nextRequest = .zero
   }
+
   private mutating func resizeChunks(to size: Int) { chunkSize = min(max(size, 1024), MessageLimits.chunkSize) }
 }

@@ -2,16 +2,23 @@
 public enum FileTask: Sendable, Equatable {
   /// Reports back with `uploadOpened`. The temporary file may already contain a part, from an interrupted upload.
   case beginUpload(Upload, from: PeerIdentity)
+
   case write(FileChunk, from: PeerIdentity)
+
   /// Makes the file durable. Reports back with `uploadFinished` or, for a payload, with the complete result.
   case finishUpload(Upload, from: PeerIdentity)
+
   /// Closes the temporary file of an interrupted upload, which another upload of the same file may continue.
   case cancelUpload(Upload, from: PeerIdentity)
+
   /// Renames the artifacts of the accepted result, and removes those of other results. Repeated after a restart.
   case publish([TrialFile], trial: Int)
+
   case remove([String], trial: Int)
+
   /// Sends a chunk of a checkpoint or of training data, or `fileNotFound`.
   case sendChunk(ChunkRequest, trial: Int, to: PeerIdentity)
+
   case sendDataInfo(DataQuery, trial: Int, to: PeerIdentity)
   case answerQuery(Query, trial: Int, to: PeerIdentity)
 }
@@ -19,10 +26,13 @@ public enum FileTask: Sendable, Equatable {
 /// A file that a worker is sending to the coordinator.
 public struct Upload: Sendable, Equatable {
   public let offer: FileOffer
+
   /// The result whose payload the file is; `nil` for checkpoints and artifacts.
   public var result: ResultReport?
+
   /// `nil` until the temporary file is open, and for files in a shared directory.
   fileprivate var receiver: ChunkReceiver?
+
   /// If so, the digest of the file is being verified.
   fileprivate var isComplete: Bool { offer.isInSharedDirectory || receiver?.isComplete ?? false }
 }

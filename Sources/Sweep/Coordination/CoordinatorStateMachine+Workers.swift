@@ -58,6 +58,7 @@ extension CoordinatorStateMachine {
     func mismatch(_ name: String, _ found: some StringProtocol, _ expected: some StringProtocol) -> String {
       "the worker has \(name) \(found), the coordinator has \(expected); install the same build of heatsweep on both"
     }
+
     if hello.protocolVersion != MessageCodec.protocolVersion {
       return mismatch("protocol version", "\(hello.protocolVersion)", "\(MessageCodec.protocolVersion)")
     }

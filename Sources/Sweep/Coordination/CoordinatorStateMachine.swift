@@ -20,17 +20,24 @@
 public struct CoordinatorStateMachine: Sendable {
   public enum Input: Sendable {
     case start
+
     /// Expected several times per second, to check timeouts and to send heartbeats.
     case tick
+
     /// `keyName` is the name of the key that authenticated the message, empty without authentication.
     case message(WorkerMessage, from: PeerIdentity, keyName: String = "")
+
     /// The temporary file of an upload contains `offset` bytes from an interrupted upload.
     case uploadOpened(Upload, from: PeerIdentity, offset: Int)
+
     /// A damaged file is not stored, and the worker offers it again.
     case uploadFinished(Upload, from: PeerIdentity, isIntact: Bool)
+
     /// `crash` describes a crash caused by the trial; `nil` if the process was killed or exited by itself.
     case workerExited(PeerIdentity, description: String = "its process exited", crash: String?)
+
     case accessRevoked(PeerIdentity, reason: String)
+
     /// No more trials are assigned, and workers save their checkpoints and exit.
     case drain(reason: String)
   }
@@ -38,12 +45,16 @@ public struct CoordinatorStateMachine: Sendable {
   public struct Configuration: Sendable {
     public var welcome: Welcome
     public var build: String
+
     /// Computes the `TrialAttempt.token` for workers with this key. The same after a restart.
     public var token: @Sendable (_ trialNumber: Int, _ attempt: Int, _ keyName: String) -> String = { _, _, _ in "" }
+
     public var verification: ResultVerification?
     public var deviceMatching = DeviceMatching()
+
     /// In bytes. Larger files are not received.
     public var maxFileSize: @Sendable (_ trialNumber: Int, _ kind: FileOffer.Kind) -> Int = { _, _ in .max }
+
     public init(welcome: Welcome, build: String) {
       self.welcome = welcome
       self.build = build
@@ -52,18 +63,24 @@ public struct CoordinatorStateMachine: Sendable {
 
   let configuration: Configuration
   let timing: Timing
+
   /// The time that workers have to reconnect after a restart before their trials are requeued.
   let reattachmentTimeout: Duration
+
   public internal(set) var trials: [SweepTrial]
   public internal(set) var workers = WorkerTable()
   var uploads: [PeerIdentity: Upload] = [:]
   private(set) var drainReason: String?
   private var hasAnnouncedCompletion = false
+
   /// Of this process, such as a suspension of the machine.
   private(set) var lastPauseEnd: Duration = .zero
+
   var nextBackupCheck: Duration = .zero
+
   /// From the assignment of a trial to its result.
   var longestDuration: Duration = .zero
+
   var now: Duration = .zero
   var actions = CoordinatorActions()
 
@@ -245,16 +262,23 @@ public struct OutgoingMessage: Sendable, Equatable {
 public enum DurableChange: Sendable, Equatable {
   /// An attempt was assigned to a worker, or its worker has reconnected. A finished trial stays finished.
   case leased(TrialAttempt, worker: String)
+
   case requeued(trial: Int)
+
   /// All attempts at the trial are void, with their results and files.
   case restarted(trial: Int)
+
   case givenUp(TrialAttempt)
+
   /// `domains` are all in which the trial has failed so far. `state` is `leased` if another worker still trains it.
   case failed(TrialAttempt, failures: Int, reason: String, domains: [FailureDomain], state: TrialState)
+
   case accepted(ResultReport, worker: String)
   case fileStored(TrialAttempt, TrialFile, FileOffer.Kind)
+
   /// One such result is kept per trial.
   case mismatched(ResultReport, worker: String)
+
   /// Also stored when an attempt begins, without a result. `difference` names the hosts whose results differ.
   case compared(trial: Int, ComparedResult, difference: String?)
 }

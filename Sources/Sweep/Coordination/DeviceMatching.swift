@@ -2,8 +2,10 @@
 public struct DeviceMatching: Sendable {
   /// The trials that are compared with each other, this one included; empty if it may be trained on any device.
   public var matches: @Sendable (_ trialNumber: Int) -> [Int]
+
   /// Whether trials with a result were trained on a GPU, by number.
   public var usedGPU: [Int: Bool]
+
   public var requiresGPU: Bool
 
   public init(

@@ -2,7 +2,9 @@
 public enum DeviceSetting: String, Sendable, Codable, CaseIterable {
   /// A GPU if there is one that PyTorch can use, otherwise the CPU.
   case auto
+
   case cpu, gpu
+
   /// The CPU with PyTorch's operators, which are slower, to test the code for GPUs without one.
   case torchCPU = "torch-cpu"
 }

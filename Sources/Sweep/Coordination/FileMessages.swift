@@ -3,8 +3,10 @@ import Foundation
 /// A checkpoint of a trial, or an artifact of its result, such as the weights.
 public struct TrialFile: Codable, Sendable, Hashable {
   public var name: String
+
   /// BLAKE2b, 64 hexadecimal digits.
   public var digest: String
+
   public var size: Int
 
   public init(name: String, digest: String, size: Int) {
@@ -20,6 +22,7 @@ public struct TrialFile: Codable, Sendable, Hashable {
 
   /// The name once the result is accepted.
   public var publishedName: String { name.hasSuffix(".\(digest)") ? String(name.dropLast(digest.count + 1)) : name }
+
   var isValid: Bool { name.isSafeFileName && digest.isDigest && (1...MessageLimits.fileSize).contains(size) }
 }
 
@@ -31,6 +34,7 @@ public struct FileOffer: MessageBody, Equatable {
   public var attempt: TrialAttempt
   public var file: TrialFile
   public var kind: Kind
+
   /// Whether worker and coordinator share the trial's directory, so that the file need not be sent.
   public var isInSharedDirectory: Bool
 
@@ -43,6 +47,7 @@ public struct FileOffer: MessageBody, Equatable {
 
   /// Names of artifacts end in the digest, names of checkpoints do not.
   var hasValidName: Bool { (file.publishedName != file.name) == (kind == .artifact) }
+
   var isValid: Bool { attempt.isValid && file.isValid }
 }
 
@@ -107,6 +112,7 @@ public struct FileNotFound: MessageBody, Equatable {
   public var digest: String
 
   public init(digest: String) { self.digest = digest }
+
   var isValid: Bool { digest.isDigest }
 }
 
@@ -115,6 +121,7 @@ public struct DataQuery: MessageBody, Equatable {
   public var name: String
 
   public init(name: String) { self.name = name }
+
   var isValid: Bool { name.isPrintable() }
 }
 
@@ -129,6 +136,7 @@ public struct DataInfo: MessageBody, Equatable {
     self.digest = digest
     self.size = size
   }
+
   var isValid: Bool {
     name.isPrintable() && digest?.isDigest ?? true && (0...MessageLimits.fileSize).contains(size ?? 0)
   }

@@ -5,12 +5,16 @@ import Foundation
 public enum MessageCodec {
   /// Incremented whenever the meaning of a message changes.
   public static let protocolVersion = 7
+
   fileprivate static let magic = "heatsweep"
 
   public static func encode(_ message: WorkerMessage) throws -> [Data] { try frames(message.parts) }
+
   public static func encode(_ message: CoordinatorMessage) throws -> [Data] { try frames(message.parts) }
+
   /// Throws `MalformedMessage`.
   public static func decodeWorkerMessage(_ frames: [Data]) throws -> WorkerMessage { try decode(frames) }
+
   public static func decodeCoordinatorMessage(_ frames: [Data]) throws -> CoordinatorMessage { try decode(frames) }
 
   private static func frames(_ message: MessageParts) throws -> [Data] {
@@ -39,8 +43,11 @@ public struct MalformedMessage: Error, Equatable, CustomStringConvertible {
 /// `WorkerMessage` or `CoordinatorMessage`.
 protocol Message: Sendable {
   typealias BodyDecoder = @Sendable (Envelope) throws -> Self
+
   var parts: MessageParts { get }
+
   static var senderDescription: String { get }
+
   static var decoders: [String: BodyDecoder] { get }
 }
 
@@ -113,21 +120,28 @@ struct Envelope {
 public enum MessageLimits {
   public static let headerSize = 64
   public static let jsonSize = 64 * 1024
+
   /// For a trial, a result or the answer to a query.
   public static let payloadSize = 16 * 1024 * 1024
+
   /// Larger results are sent in chunks. Takes about two seconds at 64 kbit/s.
   public static let inlinePayloadSize = 16 * 1024
+
   /// On slow connections, `ChunkReceiver` requests smaller chunks.
   public static let chunkSize = 256 * 1024
+
   /// Any frame that workers send, with space for its encryption.
   public static let workerFrameSize = 257 * 1024
+
   /// Enough for a million color images, or a checkpoint of a billion weights.
   public static let fileSize = 256 << 30
+
   /// Includes the sender's identity, which ZeroMQ's ROUTER socket prepends.
   public static let frameCount = 4
 
   package static let shortTextLength = 256
   package static let longTextLength = 8192
+
   /// Of trials, attempts, processes and so on.
   package static let numberRange = 0...1_000_000_000
 }

@@ -3,8 +3,10 @@ import Foundation
 /// The type of each case's value documents the message.
 public enum WorkerMessage: Sendable, Equatable {
   case hello(Hello)
+
   /// Sent periodically. From a worker without a trial, the heartbeat is also a request for a trial.
   case heartbeat(WorkerStatus)
+
   case progress(ProgressReport)
   case result(ResultReport)
   case failure(FailureReport)
@@ -20,8 +22,10 @@ public enum WorkerMessage: Sendable, Equatable {
 public enum CoordinatorMessage: Sendable, Equatable {
   case welcome(Welcome)
   case reject(Reason)
+
   /// The worker is unknown, for example after a restart, and has to register again.
   case resync
+
   case assign(Assignment)
   case acknowledge(Acknowledgement)
   case cancel(Cancellation)
@@ -54,6 +58,7 @@ extension WorkerMessage: Message {
   }
 
   static let senderDescription = "a worker"
+
   static let decoders: [String: BodyDecoder] = [
     "hello": { .hello(try $0.body()) }, "heartbeat": { .heartbeat(try $0.body()) },
     "progress": { .progress(try $0.body()) }, "result": { .result(try $0.bodyWithPayload()) },
@@ -85,6 +90,7 @@ extension CoordinatorMessage: Message {
   }
 
   static let senderDescription = "a coordinator"
+
   static let decoders: [String: BodyDecoder] = [
     "welcome": { .welcome(try $0.body()) }, "reject": { .reject(try $0.body()) },
     "resync": { try $0.validateEmptyBody(returning: .resync) }, "assign": { .assign(try $0.bodyWithPayload()) },
@@ -100,8 +106,10 @@ extension CoordinatorMessage: Message {
 /// The number is stored before the trial is assigned, so that messages about earlier attempts are recognized.
 public struct TrialAttempt: Codable, Sendable, Hashable {
   public var trialNumber: Int
+
   /// From 1.
   public var number: Int
+
   /// A secret that only the coordinator can compute, so that workers cannot send messages about other attempts.
   public var token: String
 
@@ -133,14 +141,20 @@ public struct TrialAttempt: Codable, Sendable, Hashable {
 public struct Hello: MessageBody, Equatable {
   public var protocolVersion, threads, pid: Int
   public var build, host: String
+
   /// `nil` for the CPU.
   public var gpu: String?
+
   /// The widest one of the CPU.
   public var instructionSet: String?
+
   public var name: String
+
   /// Host names are not unique.
   public var machineID: String
+
   public var status: WorkerStatus
+
   /// Of the previous process, repeated until the coordinator has recorded it.
   public var crash: CrashReport?
 
@@ -205,6 +219,7 @@ public struct CrashReport: Codable, Sendable, Equatable {
 public struct Welcome: MessageBody, Equatable {
   public var generation: Int
   public var study, fingerprint, host, directory: String
+
   /// See `SharedDirectory`.
   public var nonce: String
 
@@ -230,6 +245,7 @@ public struct Reason: MessageBody, Equatable {
   public var reason: String
 
   public init(_ reason: String) { self.reason = reason }
+
   var isValid: Bool { reason.isPrintable(maxLength: MessageLimits.longTextLength) }
 }
 
@@ -238,6 +254,7 @@ public struct Notice: MessageBody, Equatable {
   public var text: String
 
   public init(text: String) { self.text = text }
+
   var isValid: Bool { text.isPrintable(maxLength: MessageLimits.longTextLength) }
 }
 

@@ -3,8 +3,10 @@ import Foundation
 /// Selects trials to be trained again on another host, and compares the results, to find faulty hosts and forgeries.
 public struct ResultVerification: Sendable {
   public var trialNumbers: Set<Int>
+
   /// Returns the part of a result that is compared, or `nil` if the result is invalid. `worker` is as registered.
   public var summary: @Sendable (ResultReport, _ worker: Hello) -> Data?
+
   /// Returns the difference, such as `test accuracy 0.5 instead of 0.9`, or `nil` if the results agree.
   public var difference: @Sendable (_ first: Data, _ second: Data) -> String?
 
@@ -20,8 +22,10 @@ public struct ResultVerification: Sendable {
   struct Outcome: Equatable {
     /// Names the hosts that differ; `nil` if all agree.
     var difference: String?
+
     /// The domains whose results differ from the majority's result, if there is a majority.
     var wrongDomains: [FailureDomain] = []
+
     /// Whether one more host is needed: for the comparison, or to find out which of two hosts is wrong.
     var needsOtherHost: Bool
   }
@@ -33,9 +37,11 @@ public struct ResultVerification: Sendable {
       results.removeAll { $0.domain == result.domain }
       results.append(result)
     }
+
     func agree(_ first: ComparedResult, _ second: ComparedResult) -> Bool {
       difference(first.summary, second.summary) == nil
     }
+
     func names(_ results: [ComparedResult]) -> String { results.map(\.domain.name).joined(separator: " and ") }
     let confirmed = results.first { result in 2 * results.count { agree(result, $0) } > results.count }
     guard results.count > 1, let reference = confirmed ?? results.first else {
@@ -61,8 +67,10 @@ public struct ComparedResult: Codable, Sendable, Equatable {
 
   public var attempt: Int
   public var domain: FailureDomain
+
   /// Empty if the result is not compared.
   public var summary: Data
+
   public var isVoid: Bool { summary == Self.void }
 
   public init(attempt: Int, domain: FailureDomain, summary: Data = Data()) {

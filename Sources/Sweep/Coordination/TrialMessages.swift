@@ -4,6 +4,7 @@ import Foundation
 public struct WorkerStatus: MessageBody, Equatable {
   /// Of the request that led to `attempt` or, if the worker is idle, of its current request.
   public var requestNumber: Int
+
   /// `nil` if the worker is waiting for a trial.
   public var attempt: TrialAttempt?
 
@@ -25,10 +26,13 @@ public struct Assignment: PayloadBody, Equatable {
   public var attempt: TrialAttempt
   public var requestNumber: Int
   public var trialID: String
+
   /// To resume from, latest first.
   public var checkpoints: [TrialFile]
+
   /// Whether no files of other attempts may be used except `checkpoints`, because another host may be faulty.
   public var isIsolated: Bool
+
   public var payload = Data()
 
   private enum CodingKeys: String, CodingKey {
@@ -58,8 +62,10 @@ public struct Assignment: PayloadBody, Equatable {
 /// Not repeated if lost.
 public struct ProgressReport: MessageBody, Equatable {
   public var attempt: TrialAttempt
+
   /// 0...1.
   public var fraction: Double
+
   /// For example `epoch 2/5, loss 0.31`.
   public var description: String
 
@@ -76,14 +82,20 @@ public struct ProgressReport: MessageBody, Equatable {
 public struct ResultReport: PayloadBody, Equatable {
   public var attempt: TrialAttempt
   public var requestNumber: Int
+
   /// SHA-256 of the reproducible part of the result.
   public var digest: String
+
   public var isDiverged: Bool
+
   /// Stored by the coordinator already.
   public var artifacts: [TrialFile]
+
   /// Describes a large payload, which is not in this message.
   public var payloadFile: TrialFile?
+
   public var payload = Data()
+
   /// Set by the coordinator, not part of the message.
   public var rejectionReason: String?
 
@@ -127,6 +139,7 @@ public struct FailureReport: MessageBody, Equatable {
   /// Only failures caused by the trial count toward `Timing.maxFailures`.
   public enum Cause: String, Codable, Sendable {
     case trial
+
     /// The worker's environment, such as a full disk; the worker exits afterwards.
     case worker
   }
@@ -159,10 +172,13 @@ public struct FailureReport: MessageBody, Equatable {
 public struct Acknowledgement: MessageBody, Equatable {
   public enum Status: String, Codable, Sendable {
     case accepted, duplicate
+
     /// A different result was accepted before, and the user is warned.
     case mismatch
+
     /// The worker reported a failure, or its result is invalid.
     case attemptFailed
+
     /// The worker has given up the attempt, or it was not assigned.
     case unknownTrial
   }
@@ -174,6 +190,7 @@ public struct Acknowledgement: MessageBody, Equatable {
     self.attempt = attempt
     self.status = status
   }
+
   var isValid: Bool { attempt.isValid }
 }
 
@@ -182,6 +199,7 @@ public struct Cancellation: MessageBody, Equatable {
   public var attempt: TrialAttempt
 
   public init(attempt: TrialAttempt) { self.attempt = attempt }
+
   var isValid: Bool { attempt.isValid }
 }
 
@@ -190,6 +208,7 @@ public struct Query: MessageBody, Equatable {
   public var text: String
 
   public init(text: String) { self.text = text }
+
   var isValid: Bool { text.isPrintable() }
 }
 
@@ -204,5 +223,6 @@ public struct QueryResult: PayloadBody, Equatable {
     self.query = query
     self.payload = payload
   }
+
   var isValid: Bool { query.isPrintable() }
 }

@@ -85,8 +85,10 @@ public enum TrainerRequest: Sendable, Equatable {
 /// The request whose response the trainer is waiting for.
 struct PendingRequest: Sendable {
   let kind: TrainerRequest
+
   /// `nil` if the request is not for a file.
   private var receiver: ChunkReceiver?
+
   /// Not used for files.
   private var timer = RetryTimer()
 
@@ -108,6 +110,7 @@ struct PendingRequest: Sendable {
 
   /// Returns whether this was the next chunk of the requested file.
   mutating func receive(_ chunk: FileChunk, at now: Duration) -> Bool { receiver?.receive(chunk, at: now) ?? false }
+
   var isComplete: Bool { receiver?.isComplete ?? false }
 
   /// Called after a restart of the coordinator.

@@ -6,8 +6,10 @@ public struct WorkerStateMachine: Sendable {
   enum Task: Sendable, Equatable {
     case idle
     case training(TrialAttempt)
+
     /// The trainer is still running.
     case stopping(TrialAttempt)
+
     /// After the artifacts are uploaded.
     case delivering(WorkerMessage, TrialAttempt, artifacts: [FileOffer])
   }
@@ -16,17 +18,23 @@ public struct WorkerStateMachine: Sendable {
   let timing: Timing
   var random: SplitMix64
   var task = Task.idle
+
   /// Incremented whenever the worker finishes a task.
   private var requestNumber = 1
+
   public private(set) var welcome: Welcome?
   private(set) var isRegistered = false
+
   /// After the current task.
   private var exitReason: WorkerExit?
+
   private var hasExited = false
   private var lastSeen, nextHello, nextHeartbeat: Duration
   private var helloAttempts = 0
+
   /// When the worker exits even if the trainer is still running.
   private var stopDeadline: Duration = .zero
+
   private var deliveryTimer = RetryTimer()
   private var pendingProgress: ProgressReport?
   private var nextProgress: Duration = .zero
@@ -250,22 +258,29 @@ public struct WorkerStateMachine: Sendable {
 /// Actions for the worker process, executed in order.
 public enum WorkerAction: Sendable, Equatable {
   case send(WorkerMessage)
+
   /// The trainer reports back with `didProgress`, `didFinish` or `didFail`.
   case start(Assignment)
+
   /// Asks the trainer to stop. It still reports back with `didStop`, `didFinish` or `didFail`.
   case cancel(TrialAttempt)
+
   /// Sends a chunk of a local file, or of the result's payload.
   case sendChunk(ChunkRequest, FileOffer)
+
   case sendPayloadChunk(ChunkRequest)
   case receivedChunk(FileChunk)
   case downloaded(digest: String)
   case fileNotFound(digest: String)
   case dataInfo(DataInfo)
   case queryResult(QueryResult)
+
   /// The coordinator has stored the result.
   case deleteResult(TrialAttempt)
+
   /// The coordinator has recorded the crash of the previous process.
   case clearCrashReport
+
   case log(String)
   case exit(WorkerExit)
 }
@@ -274,8 +289,10 @@ public enum WorkerAction: Sendable, Equatable {
 public enum WorkerExit: Sendable, Equatable {
   case drained(reason: String)
   case rejected(reason: String)
+
   /// The coordinator was silent for `Timing.coordinatorTimeout`.
   case coordinatorLost
+
   /// This machine has a problem, such as a full disk.
   case fault(reason: String)
 }

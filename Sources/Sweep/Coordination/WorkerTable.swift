@@ -6,6 +6,7 @@ public struct PeerIdentity: Sendable, Hashable, Comparable, CustomStringConverti
   public let bytes: Data
 
   public init(bytes: Data) { self.bytes = bytes }
+
   public init(_ text: String) { bytes = Data(text.utf8) }
 
   public static func < (left: PeerIdentity, right: PeerIdentity) -> Bool {
@@ -25,22 +26,31 @@ public struct WorkerEntry: Sendable {
   public internal(set) var hello: Hello
   public let domain: FailureDomain
   var lastSeen, nextHeartbeat: Duration
+
   /// Of the worker's current request for a trial; messages about earlier requests are outdated.
   var requestNumber: Int
+
   /// Whether the worker has been silent for `Timing.suspectTimeout`.
   var isSuspect = false
+
   /// Changed only together with `SweepTrial.leases`.
   public internal(set) var trialNumber: Int?
+
   /// Their leases ended because the worker was silent or made no progress. It may still be training.
   var formerAttempts: [TrialAttempt] = []
+
   /// To recognize repeated requests.
   var lastDownload: ChunkRequest?
+
   package internal(set) var isWaiting = false
+
   /// When the worker finished its last trial. `nil` after `Timing.suspectTimeout`.
   var lastFinished: Duration?
+
   var joinOrder = 0
 
   var usesGPU: Bool { hello.gpu != nil }
+
   /// No trial is reserved for workers that request none.
   fileprivate var isActive: Bool { isWaiting || trialNumber != nil || lastFinished != nil }
 }
@@ -49,24 +59,33 @@ public struct WorkerEntry: Sendable {
 public struct WorkerTable: Sendable, Sequence {
   /// Trials that have to fail in a domain, without a success in between, before it is quarantined.
   private static let quarantineThreshold = 3
+
   /// The time in which a domain without workers still counts as available, since they may be restarted or reconnect.
   private static let returnTimeout: Duration = .seconds(30)
 
   private var entries: [PeerIdentity: WorkerEntry] = [:]
   private var joinedCount = 0
+
   /// The workers that wait for a trial, longest waiting first.
   private var queue: [PeerIdentity] = []
+
   /// When the last worker with or without a GPU left.
   private var lossTimesByDevice: [Bool: Duration] = [:]
+
   /// The last workers that became inactive or were lost, and when.
   private var lostWorkers: [FailureDomain: (worker: WorkerEntry, time: Duration)] = [:]
+
   /// Numbers of the trials that failed in a domain since its last success.
   private var failedTrials: [FailureDomain: Set<Int>] = [:]
+
   private var quarantineEnds: [FailureDomain: Duration] = [:]
+
   /// Domains that have finished a trial since several others failed there.
   private var provenDomains: Set<FailureDomain> = []
+
   /// Domains that have returned wrong results. They get no more trials.
   private var unreliableDomains: Set<FailureDomain> = []
+
   var now: Duration = .zero
 
   /// Sorted by registration order.
@@ -75,7 +94,9 @@ public struct WorkerTable: Sendable, Sequence {
   }
 
   public var isEmpty: Bool { entries.isEmpty }
+
   var isAnyWaiting: Bool { !queue.isEmpty }
+
   public subscript(identity: PeerIdentity) -> WorkerEntry? { entries[identity] }
 
   /// Updates a worker, if it exists, and what depends on it.
@@ -126,6 +147,7 @@ public struct WorkerTable: Sendable, Sequence {
 public struct FailureDomain: Codable, Sendable, Hashable {
   /// Empty without authentication. Cannot be forged, unlike the other two properties.
   public var keyName: String
+
   public var host, machineID: String
 
   public init(keyName: String = "", host: String, machineID: String = "") {
@@ -135,9 +157,12 @@ public struct FailureDomain: Codable, Sendable, Hashable {
   }
 
   public var name: String { keyName.isEmpty || keyName == host ? host : "\(keyName) (\(host))" }
+
   /// Without an ID, two machines may have the same name.
   private var identity: [String] { [machineID.isEmpty ? keyName : "", host, machineID] }
+
   public static func == (left: FailureDomain, right: FailureDomain) -> Bool { left.identity == right.identity }
+
   public func hash(into hasher: inout Hasher) { hasher.combine(identity) }
 }
 
@@ -173,6 +198,7 @@ extension WorkerTable {
   }
 
   mutating func recordWrongResult(in domain: FailureDomain) { unreliableDomains.insert(domain) }
+
   func isUnreliable(_ domain: FailureDomain) -> Bool { unreliableDomains.contains(domain) }
 
   /// Whether a domain gets no trials now. After failures, always `false` if there is no other domain.

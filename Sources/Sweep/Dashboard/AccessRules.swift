@@ -5,8 +5,10 @@ import Glibc
 package struct AccessRules: Sendable {
   /// `nil` if every request to a loopback address is allowed.
   let token: AccessToken?
+
   /// Contains the port, since browsers share cookies between the ports of a host.
   let cookieName: String
+
   /// Whether POST requests are allowed, if they come from the page itself.
   private let acceptsChanges: Bool
 
@@ -89,6 +91,7 @@ package struct AccessToken: Sendable, Equatable {
 package struct WebAddress: Sendable, Equatable, CustomStringConvertible {
   /// An IPv4 address or `localhost`.
   package let host: String
+
   package let port: Int
 
   /// A port alone means the loopback interface. Throws `HeatsweepError`.
@@ -109,6 +112,7 @@ package struct WebAddress: Sendable, Equatable, CustomStringConvertible {
   }
 
   package var isLoopback: Bool { Self.isLoopback(host) }
+
   package var description: String { "\(host):\(port)" }
 
   /// Whether a host always stands for this machine (127.0.0.0/8, RFC 6890). Any other name may resolve to any address.

@@ -5,28 +5,37 @@ import Foundation
 final class ClientConnection {
   private enum Stage: Equatable {
     case awaitingRequest
+
     /// Sends events. The client has the state with this `DashboardHub.updateNumber`; 0 if it has none.
     case streaming(Int)
+
     /// Sends the response, then waits until the client closes the connection.
     case closing
+
     case closed
   }
 
   private static let requestTimeout = Duration.seconds(10)
   private static let responseTimeout = Duration.seconds(60)
+
   /// For reading the next part of an event, and for closing the connection after the response.
   private static let stallTimeout = Duration.seconds(30)
+
   /// Sent if there are no events, so that both sides notice a lost connection.
   private static let heartbeatInterval = Duration.seconds(10)
 
   /// Unowned: the hub owns all connections.
   private unowned let hub: DashboardHub
+
   private let descriptor: Int32
+
   /// Whether the client has sent an allowed request.
   private(set) var hasAccess = false
+
   private var stage = Stage.awaitingRequest
   private var parser = HTTPRequestParser()
   private var output = Data()
+
   /// Of the next heartbeat, or of the client's next action.
   private(set) var deadline = ContinuousClock.now + requestTimeout
 
@@ -35,10 +44,15 @@ final class ClientConnection {
     self.descriptor = descriptor
     self.hub = hub
   }
+
   deinit { Glibc.close(descriptor) }
+
   var isStreaming: Bool { if case .streaming = stage { true } else { false } }
+
   var isClosed: Bool { stage == .closed }
+
   var hasOutput: Bool { !output.isEmpty && !isClosed }
+
   var pollDescriptor: pollfd { pollfd(fd: descriptor, events: Int16(output.isEmpty ? POLLIN : POLLOUT), revents: 0) }
 
   func socketReady() {
@@ -135,8 +149,10 @@ final class ClientConnection {
 
 package struct HTTPRequest {
   var method: String
+
   /// Path and query as sent.
   var target: String
+
   /// All values by lower-case name.
   var headers: [String: [String]]
 
@@ -150,8 +166,10 @@ package struct HTTPRequest {
 /// Parses an HTTP/1.1 request (RFC 9112). Requests with a body are rejected, since the page never sends any.
 struct HTTPRequestParser {
   private static let badRequest = HTTPError(status: 400, reason: "not an HTTP request")
+
   /// Browsers send about a thousand bytes.
   private static let maxRequestBytes = 16 << 10
+
   private var received = Data()
 
   mutating func append(_ bytes: some Sequence<UInt8>) { received.append(contentsOf: bytes) }
@@ -206,8 +224,10 @@ package struct HTTPError: Error, Equatable {
 struct HTTPResponse {
   var status: Int
   var contentType: String
+
   /// `nil` if a stream follows.
   var body: Data?
+
   /// Additional fields, which override those that every response has.
   var headers: [String: String] = [:]
 

@@ -5,6 +5,7 @@ import Foundation
 package struct DashboardStudy: Codable, Sendable {
   package struct Arm: Codable, Sendable {
     package var name: String
+
     /// Colors in light and dark mode, `#RRGGBB`.
     package var lightColor, darkColor: String
 
@@ -18,6 +19,7 @@ package struct DashboardStudy: Codable, Sendable {
   package struct Metric: Codable, Sendable {
     /// The name in `results.csv` and in `DashboardTrial.metrics`.
     package var name: String
+
     package var title: String
 
     package init(name: String, title: String) {
@@ -40,8 +42,10 @@ package struct DashboardStudy: Codable, Sendable {
 
   package var name: String
   package var question: String?
+
   /// A description of the subset that is run; `nil` for a full study.
   package var subset: String?
+
   package var experiments: [Experiment]
 
   package init(name: String, question: String? = nil, subset: String? = nil, experiments: [Experiment]) {
@@ -56,30 +60,42 @@ package struct DashboardStudy: Codable, Sendable {
 package struct DashboardTrial: Codable, Sendable, Equatable {
   package enum State: String, Codable, Sendable {
     case waiting, running
+
     /// Failed, and will be run again.
     case retrying
+
     case done
+
     /// Finished, but not accurate enough to be compared.
     case excluded
+
     case diverged
+
     /// Failed too often to be run again.
     case failed
   }
 
   /// From 0.
   package var number: Int
+
   package var id, experiment, arm: String
   package var state: State
   package var attempts = 0
+
   /// The worker that returned the result.
   package var worker: String?
+
   /// Seconds of training and evaluation.
   package var seconds: Double?
+
   /// Why the trial failed or was excluded, in one line.
   package var reason: String?
+
   package var metrics: [String: Double] = [:]
+
   /// After each epoch. Accuracies are fractions in 0...1.
   package var validationLoss: [Double] = []
+
   package var validationAccuracy: [Double] = []
 
   package init(
@@ -100,8 +116,10 @@ package struct DashboardTrial: Codable, Sendable, Equatable {
 package struct DashboardHeatmap: Codable, Sendable {
   package var trial: String
   package var experiment, arm, className: String
+
   /// The fraction of the heatmap inside the mask, 0...1; `nil` if the heatmap or the mask is empty.
   package var fractionInside: Double?
+
   package var width, height: Int
   package var png: Data
 
@@ -124,7 +142,9 @@ package struct DashboardHeatmap: Codable, Sendable {
 package struct DashboardConclusion: Codable, Sendable {
   /// One to three sentences.
   package var finding: String
+
   package var caveats: [String]
+
   /// An HTML document.
   package var report: String
 
@@ -138,8 +158,10 @@ package struct DashboardConclusion: Codable, Sendable {
 package enum DashboardUpdate: Sendable {
   case status(StudyStatus, DashboardState.RunState)
   case trials([DashboardTrial])
+
   /// Heatmaps of the model that was finished last.
   case heatmaps([DashboardHeatmap])
+
   case conclusion(DashboardConclusion)
 }
 
@@ -147,24 +169,30 @@ package enum DashboardUpdate: Sendable {
 package struct DashboardState: JSONRepresentable, Sendable {
   /// The maximum number of trials that are listed; browsers are slow with longer tables.
   package static let maxTrials = 2000
+
   /// With heatmaps.
   package static let maxModels = 6
 
   package enum RunState: String, Codable, Sendable {
     case running
     case complete
+
     /// Stopped by a signal; the same command resumes the study.
     case interrupted
+
     case failed
   }
 
   package let study: DashboardStudy
   package private(set) var status: StudyStatus?
   package private(set) var runState = RunState.running
+
   /// By number.
   package private(set) var trials: [DashboardTrial] = []
+
   /// Newest first.
   package private(set) var heatmaps: [DashboardHeatmap] = []
+
   package private(set) var conclusion: DashboardConclusion?
 
   package init(study: DashboardStudy) { self.study = study }

@@ -6,8 +6,10 @@ import Foundation
 package struct EditablePage: Sendable {
   /// Called for each request.
   let html: @Sendable () -> String
+
   /// The contents of all `<style>` and `<script>` elements, which are the only ones that the browser allows.
   let styles, scripts: [String]
+
   let change: @Sendable ([String: String]) throws(HTTPError) -> String
 
   /// - Parameter change: receives the fields of a POST request's query, on the server's thread. Returns a line for the user.
@@ -26,21 +28,27 @@ package struct EditablePage: Sendable {
 final class DashboardHub {
   /// The maximum number of connections of clients with access. Others receive status 503.
   private static let maxClients = 64
+
   /// The maximum number of connections without an allowed request. New ones replace the oldest, so that nobody is kept out.
   private static let maxPendingConnections = 128
 
   private let onViewerCountChange: (Int) -> Void
+
   /// `nil` until a study is opened.
   var state: DashboardState?
+
   var rules: AccessRules?
   var reportStyle = ""
   var page: EditablePage?
   private(set) var connections: [ClientConnection] = []
+
   /// The number of updates that were sent, from 1: clients with a lower number get the state again.
   private(set) var updateNumber = 1
+
   private var lastUpdate = ContinuousClock.now
   private var isUpdateScheduled = false
   private var encodedState: (updateNumber: Int, event: Data) = (0, Data())
+
   /// The time at which clients that are still reading are disconnected; `nil` before `finish`.
   private var shutdownDeadline: ContinuousClock.Instant?
 
@@ -108,6 +116,7 @@ final class DashboardHub {
   }
 
   var hasRoom: Bool { connections.count(where: \.hasAccess) < Self.maxClients }
+
   func viewersChanged() { onViewerCountChange(connections.count(where: \.isStreaming)) }
 
   /// `ClientConnection` itself responds to GET requests for the event stream.
@@ -141,6 +150,7 @@ final class DashboardHub {
         return "'sha256-\(Data(hash.digest).base64EncodedString())'"
       }.joined(separator: " ")
     }
+
     let policy = [
       "default-src 'none'", "script-src \(digests(scripts))", "style-src \(digests(styles))", "img-src data:",
       "connect-src 'self'", "base-uri 'none'", "form-action 'none'", "frame-ancestors 'none'",

@@ -7,8 +7,10 @@ import Synchronization
 package final class DashboardServer: Sendable {
   package let port: Int
   private let address: WebAddress
+
   /// Called on the server's thread.
   private let jobs: Mailbox<@Sendable (DashboardHub) -> Void>
+
   private let viewerCount = Atomic(0)
   private let isClosed = Atomic(false)
   private let exitSemaphore = DispatchSemaphore(value: 0)
@@ -46,6 +48,7 @@ package final class DashboardServer: Sendable {
   }
 
   package func publish(_ update: DashboardUpdate) { jobs.post { $0.apply(update) } }
+
   package var hasViewers: Bool { viewerCount.load(ordering: .relaxed) > 0 }
 
   /// Sends the final state within a few seconds, then stops the server.

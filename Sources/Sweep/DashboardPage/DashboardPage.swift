@@ -4,6 +4,7 @@
 package enum DashboardPage {
   /// The contents of the `<style>` element. A content security policy allows it by its digest.
   package static let style = text(PackageResources.style_css)
+
   /// The contents of the `<script>` elements, allowed in the same way.
   package static var scripts: [String] { scriptsByName.map(\.value) }
 

@@ -91,8 +91,10 @@ package struct HeatmapRenderer {
   private let results: StudyDirectory
   private let heatmapProvider: HeatmapProvider?
   private var generator = ModelMaps()
+
   /// Newest last.
   private var latestModels: [(trial: Trial, isRendered: Bool)] = []
+
   private var nextStart = ContinuousClock.now
 
   init(_ server: DashboardServer, _ results: StudyDirectory, _ heatmapProvider: HeatmapProvider?) {

@@ -154,6 +154,7 @@ package struct StudyDirectory: Sendable {
       let message = "\(url.path): has no \(option) '\(name)'; it has \(Set(names).sorted().joined(separator: ", "))"
       throw HeatsweepError(message + SpellingSuggestion.text(for: name, among: names))
     }
+
     try check("experiment", experiment, among: study.experiments.map(\.name))
     let chosen = study.experiments.filter { experiment == nil || $0.name == experiment }
     try check("arm", arm, among: chosen.flatMap(\.arms).map(\.name))
@@ -187,8 +188,10 @@ package struct StudyDirectory: Sendable {
     package let record: TrialRecord
     package let network: Network
     package let parameters: Parameters
+
     /// See `calibrationTemperature`.
     package let temperature: Double
+
     /// The number of models of which this is the mean.
     package let count: Int
   }

@@ -40,8 +40,10 @@ package struct StudyEdit {
   private let edited: StudyRun
   private let stored: StoredStudy
   private let matching: TrialMatching
+
   /// For each trial of the edited study, the stored trial that matches it; `nil` for new trials.
   private let storedTrials: [Trial?]
+
   /// The finished models that are evaluated again, since the field `evaluation` has changed.
   private let evaluations: [Evaluation]
 
@@ -49,12 +51,14 @@ package struct StudyEdit {
   package struct Conflict: Error {
     /// The fields of the study file, with short values: `epochs (3, now 5)`.
     package let changes: [String]
+
     package let message: String
   }
 
   private struct Evaluation {
     /// In the edited study.
     let trial: Trial
+
     let storedNumber: Int
     let result: TrialResult
   }

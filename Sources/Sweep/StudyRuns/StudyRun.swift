@@ -11,9 +11,12 @@ import Training
 package struct StudyRun: Sendable {
   package let study: Study
   package let directory: URL
+
   /// The trials in the form in which the cluster stores and sends them.
   package let sweep: Sweep
+
   let trials: [Trial]
+
   /// The study file, for commands in messages.
   package var file = "STUDY"
 

@@ -17,11 +17,13 @@ package final class StudyWatcher: Sendable {
     let thread = Thread {
       let handle = makeHandler()
       var reader: StudyReader?
+
       func changes() -> [SweepTrial] {
         // Errors are ignored: the coordinator reports them, and the next call tries again.
         if reader == nil { reader = try? StudyReader(directory: directory) }
         return (try? reader?.changedTrials()) ?? []
       }
+
       repeat { handle(changes(), nil) } while self.finishSemaphore.wait(timeout: .now() + 1) == .timedOut
       handle(changes(), self.deadline.withLock(\.self))
       self.exitSemaphore.signal()

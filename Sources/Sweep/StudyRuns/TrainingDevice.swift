@@ -10,8 +10,10 @@ import PyTorch
 package struct TrainingDevice: Sendable {
   /// `nil` for the CPU with heatsweep's own kernels.
   private let torch: TorchDevice?
+
   private let slot: GPUSlots.Slot?
   private static let slots = GPUSlots()
+
   /// `nil` for the CPU.
   package let gpu: String?
 

@@ -6,10 +6,13 @@ import Statistics
 package struct Cue: Codable, Sendable, Equatable {
   /// Counted from 1.
   package var number: Int
+
   /// Whether a person has decided that predictions must not depend on it.
   package var isIrrelevant: Bool
+
   /// In `PatchGroups`.
   package var group: Int
+
   package var effect: CueEffect
 
   package init(number: Int, isIrrelevant: Bool = false, group: Int, effect: CueEffect) {
@@ -25,6 +28,7 @@ package struct CueEffect: Codable, Sendable, Equatable {
   /// Fractions of predictions over all models, with intervals over the images.
   package struct Rate: Codable, Sendable, Equatable {
     package var overall: Estimate
+
     /// In the order of the classes; `nil` for a class without images.
     package var byClass: [Estimate?]
 
@@ -35,14 +39,19 @@ package struct CueEffect: Codable, Sendable, Equatable {
   }
 
   package var imageCount, modelCount: Int
+
   /// The images of each class that have the cue.
   package var frequencies: [Double]
+
   /// The predictions that change if the cue is replaced by the same region of an image of another class.
   package var exchanged: Rate
+
   /// The same if a region of equal size elsewhere in the image is replaced instead.
   package var elsewhere: Rate
+
   /// The predictions that change if the cue is removed, and replaced by a continuation of its surroundings.
   package var removed: Rate
+
   /// The predictions that become the class of another image if its cue is copied in. `nil` if no image has the cue.
   package var added: Rate?
 
@@ -77,6 +86,7 @@ extension CueEffect {
       zip(classes, rate.byClass).compactMap { name, rate in rate.map { "\(Self.percent($0)) of \(name)" } }
         .prefix(10).joined(separator: ", ")
     }
+
     let frequencies = zip(classes, frequencies).enumerated().prefix(10).map { index, item in
       "\(Int((item.1 * 100).rounded())) % of \(index == 0 ? "the images of " : "")\(item.0)"
     }

@@ -10,8 +10,10 @@ package struct CueMeasurement {
   private let images: ImageDataset
   private let seed: UInt64
   private let pixels: [[Float]]
+
   /// For each model, the predicted class of each unchanged image.
   private let original: [[Int]]
+
   /// For each image, one of another class; `nil` if there is none.
   private let donors: [Int?]
 
@@ -68,6 +70,7 @@ package struct CueMeasurement {
     func estimate(_ rates: [Double]) throws -> Estimate {
       try clusteredRate(rates, trialsPerCluster: ensemble.models.count)
     }
+
     return CueEffect.Rate(
       overall: try estimate(values),
       byClass: try images.format.classes.indices.map { classIndex in

@@ -7,12 +7,16 @@ package struct CueSearch {
   private static let minImages = 30
   private static let maxImages = 500
   private static let maxCues = 6
+
   /// In addition to the fraction of predictions that other parts of the same size change.
   private static let minExcess = 0.01
+
   /// Multiply-accumulate operations: about a minute on two cores.
   private static let operations = 3e12
+
   /// The approximate number of changed copies of an image that are classified.
   private static let testsPerImage = 16
+
   private let sets: ImageSets
   private let groups: PatchGroups
   private let measurement: CueMeasurement

@@ -9,8 +9,10 @@ import Training
 package struct ModelEnsemble {
   package let network: Network
   package let models: [Parameters]
+
   /// Whether the models differ only in their heads, so that all other layers are run once for all of them.
   private let sharesFeatures: Bool
+
   /// Large enough for efficient matrix products.
   private static let batchSize = 32
 

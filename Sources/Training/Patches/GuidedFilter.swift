@@ -6,9 +6,12 @@ import Images
 package struct GuidedFilter {
   /// The mean of the window around each pixel.
   private let mean: ([SIMD4<Float>]) -> [SIMD4<Float>]
+
   /// red, green, blue and 1, for the constant of the linear function: rows x columns.
   private let colors: [SIMD4<Float>]
+
   private let means: [SIMD4<Float>]
+
   /// The rows of the inverse of each window's covariance matrix.
   private let inverse: [(SIMD4<Float>, SIMD4<Float>, SIMD4<Float>)]
 

@@ -12,8 +12,10 @@ package struct ObjectMasks: Sendable {
   package struct Click: Codable, Sendable, Equatable {
     /// Among the images of all splits.
     package var image: Int
+
     /// Fractions of the image's height and width.
     package var row, column: Double
+
     package var isObject: Bool
 
     package init(image: Int, row: Double, column: Double, isObject: Bool) {
@@ -25,12 +27,16 @@ package struct ObjectMasks: Sendable {
   }
 
   private static let attendedFraction = 0.1
+
   /// The radius of the windows in which edges are found, in patches.
   private static let edgeRadius = 1.4
+
   /// The size below which regions are removed, in patches.
   private static let minArea = 0.75
+
   private let features: PatchFeatures
   private let classifier: PatchClassifier
+
   /// Added to the scores, since what is next to an object attracts attention as well.
   private let offset: Float
 

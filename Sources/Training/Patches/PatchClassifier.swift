@@ -7,6 +7,7 @@ package struct PatchClassifier: Sendable {
   package struct Example {
     /// The number of the patch, among those of all images.
     package var patch: Int
+
     package var isPositive: Bool
     package var weight: Double
 
@@ -28,9 +29,11 @@ package struct PatchClassifier: Sendable {
     let size = PatchFeatures.count + 1
     let inputs = Tensor([examples.count, size], examples.flatMap { features.features(ofPatch: $0.patch) + [1] })
     var weights = [Double](repeating: 0, count: size)
+
     func sums(_ tensor: Tensor) -> [Double] {
       matrixProduct(inputs, tensor, transposesLeft: true).array.map(Double.init)
     }
+
     // Newton's method, which needs few steps for so few weights.
     for _ in 0..<25 {
       let scores = matrixProduct(inputs, Tensor([size, 1], weights.map(Float.init)))

@@ -14,11 +14,15 @@ import Training
 package struct PatchFeatures: Sendable {
   /// Per patch. More of them do not improve masks.
   package static let count = 64
+
   package static let weights = "facebook/dinov2-small"
+
   /// Of the patches of each image.
   package let rows, columns: Int
+
   /// images x rows x columns x `count`. The training images come first, then those of the validation and test sets.
   let values: [Float]
+
   /// For some images, how much the transformer attends to each patch when it summarizes the image.
   let attention: [Int: [Float]]
 
@@ -38,6 +42,7 @@ package struct PatchFeatures: Sendable {
 
 extension PatchFeatures {
   private static let batchSize = 10
+
   /// The number of batches that the principal components are those of, and whose attention is known.
   private static let sampledBatches = 8
 
@@ -91,6 +96,7 @@ extension ImageSets {
 private struct PatchTransformer {
   /// Each patch is a square of this number of pixels.
   private static let patchSide = 14
+
   /// Of a square image. Smaller images are enlarged, since patches would be too coarse.
   private static let imageSide = 224.0
 
@@ -99,9 +105,12 @@ private struct PatchTransformer {
   private let patchLayer, attentionLayer: Int
   private let sets: ImageSets
   private let size: PixelSize
+
   /// By split; empty if the images are resized, and their features are not cached.
   private var cached: [DatasetSplit: FeatureSet] = [:]
+
   var rows: Int { size.rows / Self.patchSide }
+
   var columns: Int { size.columns / Self.patchSide }
 
   init(_ sets: ImageSets, cache: FeatureCache, report: @escaping (String) -> Void) throws {
@@ -181,6 +190,7 @@ private struct PatchTransformer {
 /// The directions in which vectors vary most.
 struct PrincipalComponents {
   private let mean: Tensor
+
   /// count x size.
   private let directions: Tensor
 

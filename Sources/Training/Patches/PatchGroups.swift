@@ -6,12 +6,16 @@ import Randomness
 /// Things that images have in common, such as grass, a hand or a timestamp: groups of patches with similar features.
 package struct PatchGroups: Codable, Sendable, Equatable {
   package static let count = 12
+
   /// Groups are merged from this number of clusters, so that small and rare things keep a group of their own.
   private static let clusterCount = 48
+
   private static let maxSampledPatches = 20_000
   private static let iterations = 20
+
   /// Of each image.
   package let rows, columns: Int
+
   /// images x rows x columns: the group of each patch.
   private let numbers: Data
 

@@ -12,6 +12,7 @@ package struct Checkpoint {
   private struct Metadata: Codable {
     /// Complete, so that a checkpoint of other settings is never resumed.
     let trial: Trial
+
     let optimizerSteps: Int
     let random: RandomGenerator
     let epochs: [EpochResult]
@@ -58,6 +59,7 @@ package struct Checkpoint {
     var state = TrainingState(of: trial, pretrained: weights)
     let initial = state.parameters
     let names = trial.arm.updatedParameterNames(of: trial.experiment.network)
+
     func tensors(prefix: String) throws -> [String: Tensor] {
       var tensors: [String: Tensor] = [:]
       for name in names {
@@ -68,6 +70,7 @@ package struct Checkpoint {
       }
       return tensors
     }
+
     state.parameters = initial.replacing(try tensors(prefix: ""))
     if file.tensors.contains(where: { $0.name.hasPrefix(Self.bestPrefix) }) {
       state.bestParameters = initial.replacing(try tensors(prefix: Self.bestPrefix))

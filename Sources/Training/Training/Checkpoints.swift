@@ -67,8 +67,10 @@ struct CheckpointScheduler {
   private static let intervalPerSaveTime = 100
 
   private let minInterval: Duration
+
   /// Of the latest save; at first, of the epoch.
   private(set) var start = ContinuousClock.now
+
   private var saveTime: Duration = .zero
 
   init(minInterval: Duration) { self.minInterval = minInterval }

@@ -8,14 +8,20 @@ import Synchronization
 /// a cell of the map is the fraction of its area outside the mask, 0...1.
 package struct MitigationMasks {
   private let kind: MaskKind
+
   /// In all members, `image` is an index of `images.training`.
   private let images: TrialImages
+
   private let seed: UInt64
+
   /// For `MaskKind.shuffled`, the image whose mask each image gets.
   private let shuffledSources: [Int]
+
   /// Whether the mask of each image exists and is used.
   private let isUsed: [Bool]
+
   private let imagesWithMask: [Int]
+
   /// By fold. An image is mixed only with those of its own fold, so that the result suits all models of a cross-validation.
   private let maskedImages, imagesWithIrrelevantRegion, allImages: [Int: [Int]]
 
@@ -24,6 +30,7 @@ package struct MitigationMasks {
     fileprivate let penalties = Mutex<[String: [Int: [Float]]]>([:])
     fileprivate let properties = Mutex<[String: [SIMD4<Float>]]>([:])
   }
+
   /// Larger maps are computed again for each step.
   private static let maxCachedCells = 16_000_000
 
@@ -152,6 +159,7 @@ package struct MitigationMasks {
     func outside(_ inside: [Bool], rolledBy offset: (rows: Int, columns: Int) = (0, 0)) -> [Float] {
       dataset.coverage(of: inside, rows: rows, columns: columns, rolledBy: offset).map { 1 - $0 }
     }
+
     var inside: [Bool] { dataset.mask(of: .inside, image: source) }
     switch kind {
     case .inside, .shuffled: return outside(inside)
@@ -176,6 +184,7 @@ package struct BatchMasks {
   private let masks: MitigationMasks
   private let batch: [Int]
   private let augmented: ImageDataset?
+
   /// `nil` if all images have a mask.
   package let hasMask: [Bool]?
 

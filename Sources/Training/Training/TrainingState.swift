@@ -6,17 +6,24 @@ import Studies
 /// The state of a training run between two steps, which determines all further steps.
 package struct TrainingState {
   package var parameters: Parameters
+
   /// `nil` before the first epoch, and if the last epoch is kept.
   package var bestParameters: Parameters?
+
   package var optimizer: any Optimizer
+
   /// `nil` if the arm uses the parameters of the last step.
   package var average: WeightAverage?
+
   package var random: RandomGenerator
   package var epochs: [EpochResult]
+
   /// `nil` between epochs.
   package var currentEpoch: EpochProgress?
+
   package var trainingSeconds: Double
   package var evaluationSeconds: Double
+
   /// See `TrialResult`. Not stored in checkpoints.
   var featureSeconds = 0.0
 
@@ -41,9 +48,11 @@ package struct TrainingState {
 package struct EpochProgress: Codable, Sendable, Equatable {
   /// The state before the images were shuffled. A resumed run shuffles them again, with the same result.
   package let random: RandomGenerator
+
   package var completedBatches = 0
   package var lossSum = 0.0
   package var correctCount = 0
+
   /// For the first batch, before its update; `nil` without a heatmap term.
   package var gradientNorms: GradientNorms?
 }

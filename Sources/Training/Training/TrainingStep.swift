@@ -17,10 +17,13 @@ struct TrainingStep {
   private let trainableNames: [String]
   private let learningRateFactors: [String: Double]
   private let augmentation: Augmentation?
+
   /// `nil` without augmentation, and if the images are in main memory.
   private let deviceAugmentation: DeviceAugmentation?
+
   /// See `Mitigation.scalesWeight`.
   private let weightScale: Double
+
   /// `nil` if all images have the same weight.
   private let classWeights: [Double]?
 
@@ -59,9 +62,12 @@ struct TrainingStep {
   struct Result {
     /// A constant scalar.
     fileprivate let loss: Tensor
+
     fileprivate let logitIndices: ElementIndices
+
     /// The class of each image.
     let classes: [Int]
+
     fileprivate let classCount: Int
 
     /// The mean loss before the update, and the number of correct predictions. Waits for the device.
@@ -189,6 +195,7 @@ struct TrainingStep {
     let isInMainMemory = pixels.buffer.deviceMemory == nil
     var values = isInMainMemory ? pixels.array : [Float](repeating: 0, count: pixels.shape.count)
     let imageSize = values.count / batch.count
+
     func original(_ position: Int) -> [Float] {
       let range = position * imageSize..<(position + 1) * imageSize
       guard !isInMainMemory else { return Array(values[range]) }
@@ -200,6 +207,7 @@ struct TrainingStep {
         of: [augmented == nil ? image : 0], channels: network.imageChannels
       ).array
     }
+
     let counterexamples = Threads.map(batch.count) { position in
       counterexample(of: batch[position], at: position, masks, epoch: epoch, weight: term.weight, fill) {
         original(position)

@@ -16,14 +16,20 @@ public struct TrialTrainer {
   private let weights: PretrainedWeights?
   private let directory: URL
   private let network: Network
+
   /// For the trained weights.
   public var artifactDirectory: URL
+
   public var featureCache = FeatureCache(directory: nil)
+
   /// Receives the completed fraction, and a phrase such as `epoch 2/4, loss 0.312`.
   public var reportProgress: (Double, String) -> Void = { _, _ in }
+
   public var isCancelled: () -> Bool = { false }
+
   /// Receives the file name of each new checkpoint, and of those that existed before.
   public var didSaveCheckpoint: (String) throws -> Void = { _ in }
+
   public var warn: (String) -> Void = { _ in }
   package var checkpointInterval: Duration = .seconds(30)
   private var savesCheckpoints = true
@@ -167,10 +173,12 @@ public struct TrialTrainer {
     let start = ContinuousClock.now
     defer { state.featureSeconds += (ContinuousClock.now - start) / .seconds(1) }
     let fraction = Double(state.epochs.count) / Double(trial.arm.epochs)
+
     func progress(_ text: String?) throws {
       if isCancelled() { throw Cancelled() }
       if let text { reportProgress(fraction, text) }
     }
+
     let isShared = trial.weights != nil
     let forHead = !needsHeatmaps && trial.arm.trainableLayers == .head
     guard forHead && split == .training && trial.hasStoredCounterexamples else {
@@ -330,9 +338,11 @@ private struct Divergence: Error {
 private struct RunningEpoch {
   /// Such as `epoch 2/4`.
   let title: String
+
   let batches: [[Int]]
   var progress: EpochProgress
   var scheduler: CheckpointScheduler
+
   /// Reading a result waits for the device, so that those of several steps are read at once.
   var unreadResults: [TrainingStep.Result] = []
 }

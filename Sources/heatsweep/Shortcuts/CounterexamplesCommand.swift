@@ -22,9 +22,11 @@ struct CounterexamplesCommand: ParsableCommand {
 
   /// As in the field `counterexamples`.
   private static let minPerClass = 3
+
   private static let maxPictures = 60
 
   @OptionGroup var study: StudyArgument
+
   @Option(help: .value("address", "Address of the page: PORT or ADDRESS:PORT; 0 selects a free port.")) var web = "8080"
 
   private struct Picture: Encodable, Sendable {

@@ -10,6 +10,7 @@ import Synchronization
 /// The output directory of `heatsweep shortcuts`: the cues as a file and as a page.
 struct CueDirectory: Sendable {
   let url: URL
+
   /// The command that reads the files again, without decisions.
   let command: String
 

@@ -17,6 +17,7 @@ final class MaskEditor: Sendable {
   private struct State {
     var clicks: [ObjectMasks.Click]
     var masks: ObjectMasks
+
     /// The number of pictures that were shown before.
     var firstPicture = 0
   }
@@ -56,6 +57,7 @@ final class MaskEditor: Sendable {
   }
 
   var masks: ObjectMasks { state.withLock { $0.masks } }
+
   var hasClicks: Bool { state.withLock { !$0.clicks.isEmpty } }
 
   func edit(at address: WebAddress) throws {

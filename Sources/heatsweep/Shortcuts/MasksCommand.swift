@@ -42,6 +42,7 @@ struct MasksCommand: ParsableCommand {
 
   @Option(help: .value("address", "Serve the page for corrections: PORT or ADDRESS:PORT, such as 8080.")) var web:
     String?
+
   @Option(help: .value("name", "Experiment whose images are used (default: the first one).")) var experiment: String?
 
   @Option(help: .value("directory", "Output directory (default: heatsweep-masks-NAME)."), completion: .directory)
@@ -108,6 +109,7 @@ struct MasksCommand: ParsableCommand {
       let text = study.text(name: "masks", heading: [], arms: [(name: "baseline", mitigation: "none")], data: data)
       return try StudyFile.parse(text: text, name: "masks", directory: study.directory).trials()[0]
     }
+
     var trial = try read(.original)
     let format = trial.experiment.source.format
     let scale = Double(size) / Double(format.pixelsPerImage).squareRoot()

@@ -50,6 +50,7 @@ struct ShortcutsCommand: ParsableCommand {
   var output: String?
 
   @OptionGroup var workers: WorkersOption
+
   @OptionGroup var options: SweepOptions
 
   func run() throws {
@@ -192,8 +193,10 @@ private struct ExaminedModels {
   let sets: ImageSets
   let ensemble: ModelEnsemble
   let trialIDs: [String]
+
   /// `nil` if masks cannot be written for the images; see `DatasetSettings.imageFiles`.
   let files: [String: URL]?
+
   let seed: UInt64
 
   init(_ records: [TrialRecord], from directory: URL) throws {

@@ -9,9 +9,12 @@ import Testing
 @Suite(.onAllDevices) struct ActivationDifferenceTests {
   private struct Case: Decodable {
     let network: TinyNetwork
+
     /// 1 for irrelevant pixels.
     let region: GoldenTensor
+
     let value: Double
+
     /// With respect to the parameters of the convolutions.
     let gradients: [String: GoldenTensor]
   }

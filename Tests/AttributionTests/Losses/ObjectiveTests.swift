@@ -88,12 +88,14 @@ import Testing
         layers: objective.layers,
         needsInputGradients: objective.needsInputGradients)
       let labels = one.network.labels
+
       func loss(_ hasMask: [Bool]?) -> Double {
         Double(
           objective(
             TrainingBatch(outputs, classes: labels, hasMask: hasMask, outside: one.outside(rows:columns:))
           ).scalar)
       }
+
       let classification = Double(objective.classification(logits: outputs.logits, classes: labels).scalar)
       #expect(loss(labels.map { _ in false }) == classification)
       #expect(loss(labels.map { _ in true }) == loss(nil))

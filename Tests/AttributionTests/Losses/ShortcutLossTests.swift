@@ -12,8 +12,10 @@ import Testing
     let loss: String
     let network: TinyNetwork
     let region: GoldenTensor
+
     /// The published code's value: the sum over the batch for losses on gradients, and the mean for losses on probabilities.
     let value: Double
+
     let gradients: [String: GoldenTensor]
 
     func explanationLoss() throws -> any ExplanationLoss {
@@ -63,8 +65,10 @@ import Testing
   private struct MapCase: Decodable {
     let loss: String
     let maps: TensorRecipe
+
     /// The irrelevant region for one loss, and the relevant one for the other.
     let mask: TensorRecipe
+
     let value: Double
   }
 

@@ -8,6 +8,7 @@ import Testing
 @Suite(.onAllDevices) struct UndefinedMapTests {
   /// Losses with a maximum, which no defined map can exceed.
   private let bounded: [any HeatmapLoss] = [PaperLoss(), EnergyLoss(), L1Loss(), DiceLoss()]
+
   private let losses: [any HeatmapLoss] = [PaperLoss(), EnergyLoss(), L1Loss(), DiceLoss(), MaskLoss()]
 
   /// Two of six cells are inside the mask, one of them partially.

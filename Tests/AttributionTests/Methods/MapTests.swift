@@ -17,7 +17,9 @@ import Testing
     let maps: GoldenTensor
 
     var name: String { "\(method) at \(layer), \(explained) class" }
+
     var explainer: Explainer { Explainer(network.network, network.weights, layer: layer) }
+
     var classes: [Int] { explained == "predicted" ? predicted : network.labels }
   }
 
@@ -62,11 +64,13 @@ import Testing
   @Test func `maps do not depend on which weights are trained`() throws {
     let example = try #require(try cases().first)
     let network = example.network.network
+
     func map(_ parameters: Parameters) -> [Float] {
       HiResCAM().maps(
         of: network(example.network.batch, parameters), classes: example.network.labels, isDifferentiable: false
       )[0].array
     }
+
     let weights = example.network.weights
     #expect(map(weights.requiringGradients(for: weights.names)) == map(weights))
     #expect(map(weights.requiringGradients(for: network.headParameterNames)) == map(weights))

@@ -25,6 +25,7 @@ import Testing
     let maps: GoldenTensor
 
     var name: String { "\(method) at \(layer), \(settings), by \(package)" }
+
     var explainer: Explainer { Explainer(network.network, network.weights, layer: layer) }
 
     func attributionMethod() throws -> any AttributionMethod {

@@ -4,6 +4,7 @@ import Testing
 /// Intersection over union, its threshold, and the pointing game.
 @Suite struct OverlapTests {
   private let same = BilinearUpsampling(rows: 2, columns: 3, height: 2, width: 3)
+
   private static let undefined: [[Float]] = [
     [0, 0, 0, 0, 0, 0], [-1, -2, -3, -4, -5, -6], [.nan, 1, 0, 0, 0, 0], [.infinity, 1, 0, 0, 0, 0],
   ]
@@ -57,9 +58,11 @@ import Testing
 
   @Test func `pointing game uses the first of equal maxima`() {
     let region = [false, false, true, false, true, false]
+
     func score(_ map: [Float]) -> Double? {
       Quantity.pointing.value?(MaskedHeatmap(UpsampledMap(map, upsampling: same), ImageMasks(inside: region)))
     }
+
     #expect(score([1, 2, 3, 0, 1, 2]) == 1)
     #expect(score([1, 4, 3, 0, 1, 2]) == 0)
     #expect(score([0, 1, 2, 0, 2, 2]) == 1)

@@ -18,6 +18,7 @@ import Testing
 
   /// 2 x 2 pixels of 2 channels.
   private let image = Tensor([2, 2, 2], [1, 5, 0, 5, 0.5, 5, 0, 5])
+
   private let black = Tensor(repeating: -1, [2, 2, 2])
 
   @Test func `pixels change in the order of the map`() {
@@ -44,6 +45,7 @@ import Testing
       func curve(_ first: Tensor, _ last: Tensor) -> [Double] {
         PerturbationCurve(from: first, to: last, map: map, steps: steps, batchSize: batch, score: score).probabilities
       }
+
       let deletion = curve(image, blank)
       let insertion = curve(blank, image)
       #expect(deletion.count == steps + 1 && insertion.count == steps + 1)
@@ -70,6 +72,7 @@ import Testing
         probabilities
       }.area
     }
+
     #expect(area([1, 0]) == 0.5)
     #expect(area([1, 1, 0, 0]) == 0.5)
     #expect(area([0, 1, 0]) == 0.5)

@@ -84,6 +84,7 @@ import Testing
 
   @Test func `pooling before scaling gives the same result`() {
     let window = Window(3, stride: 2, padding: 1)
+
     func pooled(_ isFirst: Bool) -> [[Float]] {
       let x = TensorRecipe([2, 9, 7, 19], seed: 1).tensor.asVariable
       let scale = TensorRecipe([19], seed: 2).tensor.asVariable
@@ -95,6 +96,7 @@ import Testing
       let slopes = gradient(of: result * result, wrt: [x, scale, offset])
       return [result.array] + (slopes + [gradient(of: slopes[0] * slopes[0], wrt: [x])[0]]).map(\.array)
     }
+
     for (first, last) in zip(pooled(true), pooled(false)) {
       #expect(zip(first, last).allSatisfy { abs($0 - $1) <= 1e-4 })
     }
@@ -127,11 +129,13 @@ import Testing
   @Test func `gradients are reproducible bit by bit`() {
     let x = TensorRecipe([2, 9, 7, 16], seed: 1).tensor
     let w = TensorRecipe([3, 3, 16, 16], seed: 2).tensor
+
     func slopes() -> [[Float]] {
       let x = Tensor(x.shape, x.array).asVariable
       let w = Tensor(w.shape, w.array).asVariable
       return gradient(of: relu(convolution(x, w)).sum(), wrt: [x, w]).map(\.array)
     }
+
     #expect(slopes() == slopes())
   }
 }

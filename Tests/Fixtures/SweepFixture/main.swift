@@ -16,6 +16,7 @@ import ZeroMQ
 // (`FaultInjection`), FIXTURE_OPEN_FILES (the limit of open files of the coordinator), FIXTURE_WORKER_EXIT (the exit code of workers that end at once).
 
 let environment = ProcessInfo.processInfo.environment
+
 let arguments = Array(CommandLine.arguments.dropFirst())
 
 func timing() -> Timing {

@@ -33,6 +33,7 @@ import Testing
   }
 
   private static let weights: [Float] = [0.5, 2, 1, 4]
+
   private let weightedLosses: [any ClassificationLoss] = [
     CrossEntropy(classWeights: weights), SigmoidCrossEntropy(classWeights: weights),
     SigmoidMeanSquaredError(classWeights: weights),

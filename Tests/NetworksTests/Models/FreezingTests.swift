@@ -40,10 +40,12 @@ import Testing
   @Test func `gradients of the head are the same with frozen convolutions`() {
     let parameters = network.initialParameters(seed: 3)
     let images = TensorRecipe([2, 12, 16, 1], seed: 4).tensor
+
     func headGradients(_ tracked: Parameters) -> [[Float]] {
       let loss = CrossEntropy()(logits: network(images, tracked).logits, classes: [1, 2])
       return gradient(of: loss, wrt: network.headParameterNames.map { tracked[$0] }).map(\.array)
     }
+
     let all = headGradients(parameters.requiringGradients(for: parameters.names))
     #expect(headGradients(parameters.requiringGradients(for: network.headParameterNames)) == all)
     #expect(all.joined().contains { $0 != 0 })

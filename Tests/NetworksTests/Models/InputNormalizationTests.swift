@@ -7,11 +7,13 @@ import Testing
 /// Networks normalize images by the statistics that their weights were trained with.
 @Suite struct InputNormalizationTests {
   private let plain = Network.builtIn("resnet18", height: 64, width: 64, classCount: 3)
+
   private var normalizing: Network {
     var network = plain
     network.inputNormalization = .imagenet
     return network
   }
+
   private let images = TensorRecipe([2, 64, 64, 3], seed: 3).tensor
 
   /// As torchvision's `Normalize` of images from 0 to 1.
@@ -32,10 +34,12 @@ import Testing
   /// Gradients are those with respect to pixels from -1 to 1, so that the weights of losses on them do not depend on the normalization.
   @Test func `input gradients refer to the images before normalization`() throws {
     let parameters = plain.initialParameters(seed: 1)
+
     func slope(_ network: Network, _ images: Tensor) throws -> [Float] {
       let outputs = network(images, parameters, needsInputGradients: true)
       return gradient(of: outputs.logits.sum(), wrt: [try #require(outputs.images)])[0].array
     }
+
     let expected = try slope(plain, normalizedImages).enumerated().map {
       Double($1) * 0.5 / [0.229, 0.224, 0.225][$0 % 3]
     }

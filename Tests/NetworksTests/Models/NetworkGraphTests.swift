@@ -88,6 +88,7 @@ import Testing
         return "\(error)"
       }
     }
+
     for size in [0, -1, .min, .max] {
       #expect(failure(Convolution(filters: size, window: .same3x3)) != nil)
       #expect(failure(Convolution(filters: 4, window: .same3x3, groups: size)) != nil)

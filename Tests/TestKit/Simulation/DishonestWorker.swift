@@ -5,8 +5,10 @@ import Foundation
 struct DishonestWorker {
   /// The attempts that it holds, by identity.
   private(set) var held: [PeerIdentity: TrialAttempt] = [:]
+
   /// The attempts that it has returned.
   private(set) var returned: [TrialAttempt] = []
+
   private var requests: [PeerIdentity: Int] = [:]
 
   mutating func receive(_ message: CoordinatorMessage, _ identity: PeerIdentity) {
@@ -30,9 +32,11 @@ extension SimulatedCluster {
     guard happens(faults.dishonesty), coordinator != nil, now >= coordinatorPausedUntil else { return }
     let identity = PeerIdentity("dishonest-\(random.integer(in: 0...2))")
     let request = dishonestWorker.request(identity)
+
     func send(_ message: WorkerMessage, _ cluster: inout SimulatedCluster) throws {
       try cluster.step(.message(message, from: identity, keyName: "dishonest"))
     }
+
     let hello = Hello(
       build: "b", threads: 1, name: identity.description, host: "dishonest", pid: 1,
       status: WorkerStatus(requestNumber: request, attempt: dishonestWorker.held[identity]))

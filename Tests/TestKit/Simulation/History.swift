@@ -18,58 +18,80 @@ public struct WorkerProcess: Hashable, Sendable, CustomStringConvertible {
 public enum HistoryEvent: Sendable, Equatable {
   case coordinatorStarted(generation: Int)
   case coordinatorKilled
+
   /// The process continued after a pause.
   case coordinatorResumed
+
   /// The coordinator received a message from a worker.
   case messageReceived(WorkerProcess)
 
   // Changes stored by the coordinator.
   case leased(TrialAttempt, WorkerProcess)
+
   /// A finished trial was leased again, to compare the results.
   case verifying(TrialAttempt, WorkerProcess)
+
   /// The lease of a worker ended although the trial is not requeued: another worker holds it, or it is finished.
   case stopped(TrialAttempt, WorkerProcess)
+
   case requeued(trial: Int)
+
   /// All attempts at a trial were voided, since a host that returned a wrong result has worked on it.
   case restarted(trial: Int)
+
   case failed(TrialAttempt, failures: Int, isFinal: Bool)
   case accepted(TrialAttempt, digest: String)
   case mismatched(TrialAttempt, digest: String)
+
   /// The results of a trial from different hosts were compared. `results` are their digests in order of arrival.
   case compared(trial: Int, hosts: [String], results: [String], difference: String?)
+
   /// A file was written into a trial's directory.
   case fileWritten(trial: Int, String, digest: String)
+
   /// A file was recorded in the store.
   case fileRecorded(TrialAttempt, String, digest: String)
+
   case fileRemoved(trial: Int, String)
 
   // Messages sent by the coordinator.
   case assigned(TrialAttempt, WorkerProcess)
+
   case acknowledged(TrialAttempt, Acknowledgement.Status, WorkerProcess)
+
   /// The coordinator confirmed that a file is stored.
   case receiptSent(trial: Int, digest: String, WorkerProcess)
 
   case workerStarted(WorkerProcess)
   case workerKilled(WorkerProcess)
+
   /// The process continued after a pause.
   case workerResumed(WorkerProcess)
+
   /// The worker exited by itself. `hasDelivered`: after everything was acknowledged.
   case workerExited(WorkerProcess, hasDelivered: Bool)
+
   /// Training started from a checkpoint with this number of steps.
   case trainingStarted(TrialAttempt, WorkerProcess, step: Int)
+
   /// A result was saved on the worker's machine.
   case resultStored(TrialAttempt, digest: String, WorkerProcess)
+
   /// The local result was deleted.
   case resultDeleted(TrialAttempt, WorkerProcess)
+
   /// The trial failed.
   case trainingFailed(TrialAttempt, WorkerProcess)
+
   /// The trial ended the worker's process.
   case trainingCrashed(TrialAttempt, WorkerProcess)
+
   /// All workers of a host are gone for good, and nobody reports it.
   case hostDisappeared(Int)
 
   /// The coordinator's state machine violated one of its documented invariants.
   case invariantViolated(String)
+
   /// Every trial is finished, and all workers have exited.
   case ended
 }

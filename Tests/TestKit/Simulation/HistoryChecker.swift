@@ -3,9 +3,12 @@ import Coordination
 /// A property that every history must have, regardless of faults.
 protocol HistoryInvariant {
   static var name: HistoryViolation.Invariant { get }
+
   /// Descriptions of the violations so far.
   var violations: [String] { get }
+
   mutating func observe(_ event: HistoryEvent, at time: Duration)
+
   /// Called after the last event.
   mutating func finish(at time: Duration)
 }
@@ -19,22 +22,30 @@ public struct HistoryViolation: Error, Equatable, CustomStringConvertible {
   public enum Invariant: String, Sendable, CaseIterable {
     /// Each trial finishes once, with the expected result, and the sweep completes. Wrong results are replaced.
     case everyTrialEndsOnce
+
     /// Acknowledged results are stored; deleted results were acknowledged; results of running workers are delivered.
     case noResultIsLost
+
     /// Attempt numbers increase, and no trial is held by two workers at a time, except if the first one makes no progress.
     case leasesAreExclusive
+
     /// A trial whose owner is silent is requeued within the lease duration plus a second.
     case leasesExpire
+
     /// Files with a receipt are stored and recorded; the last two checkpoints are kept until the trial finishes; trials resume from the latest
     /// checkpoint; results are accepted only with their files.
     case noFileIsLost
+
     /// The final weights of each trial belong to its accepted result.
     case weightsMatchResult
+
     /// The coordinator's state machine satisfies its documented invariants after every step.
     case invariantsHold
+
     /// Only failures, crashes and stalls of a trial count against it, once each, and a trial is retried a limited number of times. It does not fail
     /// because of faulty hosts.
     case failuresHaveCauses
+
     /// Verified results are from different hosts, and a host is reported if and only if its result differs.
     case verificationIsRight
   }

@@ -10,11 +10,14 @@ struct NoResultIsLost: HistoryInvariant {
   }
 
   private(set) var violations: [String] = []
+
   /// The accepted attempt of each trial.
   private var accepted: [Int: TrialAttempt] = [:]
+
   private var mismatched: Set<Int> = []
   private var restarted: Set<Int> = []
   private var acknowledged: Set<Delivery> = []
+
   /// Undelivered results of running processes.
   private var pending: Set<Delivery> = []
 
@@ -76,14 +79,19 @@ struct NoFileIsLost: HistoryInvariant {
 
   private struct Trial {
     var written: Set<String> = []
+
     /// Digests of recorded files.
     var recorded: Set<String> = []
+
     /// Steps of the recorded checkpoints, latest record first.
     var checkpoints: [Int] = []
+
     var hasWeights = false
     var hasResult = false
+
     /// The minimum number of steps that each leased attempt should resume from.
     var firstSteps: [Int: Int] = [:]
+
     var leasedAttempts: Set<Int> = []
   }
 
@@ -154,8 +162,10 @@ struct WeightsMatchResult: HistoryInvariant {
 
   private(set) var violations: [String] = []
   private let trials: [SimulatedTrial]
+
   /// Digests of the weights in the trials' directories.
   private var weights: [Int: String] = [:]
+
   private var results: [Int: String] = [:]
 
   init(_ trials: [SimulatedTrial]) { self.trials = trials }

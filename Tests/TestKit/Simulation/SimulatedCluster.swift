@@ -20,8 +20,10 @@ public struct SimulatedCluster {
     case workerTick(WorkerProcess)
     case workerResumes(WorkerProcess)
     indirect case toWorker(CoordinatorMessage, WorkerProcess)
+
     /// Looks for a checkpoint to resume from.
     case preparesTraining(TrialAttempt, WorkerProcess)
+
     case trains(TrialAttempt, WorkerProcess)
     case stopped(TrialAttempt, WorkerProcess)
   }
@@ -31,16 +33,21 @@ public struct SimulatedCluster {
 
   public internal(set) var history = History()
   let trials: [SimulatedTrial]
+
   /// The number of hosts; workers are assigned to them in turn.
   let hosts: Int
+
   let faults: SimulatedFaults
   let timing: Timing
   let verifiedTrials: Set<Int>
   private let faultsEnd: Duration
+
   /// Modifies the coordinator's actions, to test that the checker detects faulty state machines.
   public var faultInjector: (@Sendable (inout CoordinatorActions) -> Void)?
+
   /// Whether the coordinator accepts attempts without a valid token.
   public var acceptsAnyToken = false
+
   /// Whether messages are encoded and decoded. Slower.
   public var usesCodec = false
 
@@ -53,17 +60,22 @@ public struct SimulatedCluster {
   var coordinator: CoordinatorStateMachine?
   var coordinatorStarted: Duration = .zero
   var coordinatorPausedUntil: Duration = .zero
+
   /// The open temporary files of uploads.
   var uploads: [PeerIdentity: SimulatedUpload] = [:]
+
   public internal(set) var coordinatorActions = 0
 
   var workers: [SimulatedWorker]
   var processes: [PeerIdentity: WorkerProcess] = [:]
   public internal(set) var workerActions = 0
+
   /// The number of finished trainings.
   var trainingCount = 0
+
   /// The number of failures and crashes by trial.
   var failureCounts: [Int: Int] = [:]
+
   var dishonestWorker = DishonestWorker()
 
   public init(
@@ -220,11 +232,15 @@ struct SimulatedNetwork {
 
   private let faults: SimulatedFaults
   private let faultsEnd: Duration
+
   /// For each worker: the end of the interruption to and from the coordinator.
   private var interruptedToCoordinator: [Duration]
+
   private var interruptedToWorker: [Duration]
+
   /// For each line, to and from the coordinator: the time at which it has transferred all messages that were sent so far.
   private var busyToCoordinator: [Duration]
+
   private var busyToWorker: [Duration]
 
   init(faults: SimulatedFaults, slots: Int) {

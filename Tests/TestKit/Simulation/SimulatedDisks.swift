@@ -7,10 +7,13 @@ import Randomness
 struct SimulatedStore: Sendable {
   /// As a starting coordinator loads them.
   private(set) var trials: [SweepTrial]
+
   /// For each trial, the files in its directory, by name.
   private(set) var files: [[String: Data]]
+
   /// For each trial, the received parts of interrupted uploads, by the digest of the complete file.
   private var partialFiles: [[String: Data]]
+
   var generation = 0
   var fullUntil: Duration = .zero
 
@@ -55,6 +58,7 @@ struct SimulatedStore: Sendable {
   }
 
   mutating func write(_ bytes: Data, _ name: String, of trial: Int) { files[trial][name] = bytes }
+
   mutating func keepPartialFile(_ upload: SimulatedUpload) { partialFiles[upload.trial][upload.digest] = upload.bytes }
 
   /// Removes and returns the received part of a file; empty if there is none.
@@ -82,8 +86,10 @@ struct SimulatedStore: Sendable {
 /// A file that the coordinator is receiving.
 struct SimulatedUpload: Sendable {
   let trial: Int
+
   /// Digest of the complete file.
   let digest: String
+
   var bytes: Data
 }
 

@@ -7,11 +7,15 @@ public struct SimulatedScenario: Sendable, CustomStringConvertible {
   public let seed: UInt64
   public var trials: [SimulatedTrial]
   public var workers: Int
+
   /// The number of hosts that the workers run on.
   public var hosts = 1
+
   public var faults: SimulatedFaults
+
   /// The numbers of the trials that are trained on two hosts.
   public var verifiedTrials: Set<Int> = []
+
   public var timing: Timing
 
   /// Up to 8 trials on up to 4 workers, with all kinds of faults.
@@ -79,25 +83,32 @@ public struct SimulatedTrial: Sendable {
   public enum Behavior: Sendable, Equatable {
     case succeeds
     case diverges
+
     /// Fails this many times.
     case fails(times: Int)
+
     /// Crashes the worker's process this many times.
     case crashes(times: Int)
+
     /// Uses all memory, so that the worker's process is killed, as if by somebody else.
     case isKilled
+
     /// Stalls and ignores requests to stop, until a failure has been counted.
     case hangs
+
     /// Gives another result with every training, as on a faulty machine.
     case isNotReproducible
 
     /// Whether the trial ends the worker's process after this many earlier failures.
     func crashes(after failures: Int) -> Bool { if case .crashes(let times) = self { failures < times } else { false } }
+
     /// Whether the trial fails after this many earlier failures.
     func fails(after failures: Int) -> Bool { if case .fails(let times) = self { failures < times } else { false } }
   }
 
   public var seconds: Double
   public var behavior: Behavior
+
   /// The minimum size in bytes of its checkpoints, its weights and the payload of its result.
   public var fileSize: Int
 
@@ -161,12 +172,16 @@ public struct SimulatedTrial: Sendable {
 public enum HostFault: Sendable, Equatable {
   /// Every trial fails there.
   case failsTrials
+
   /// Every trial ends its worker there.
   case endsWorkers
+
   /// Every checkpoint and result is wrong, as with faulty memory.
   case returnsWrongResults
+
   /// Its workers start after this many seconds, as if the program were still being copied.
   case isLate(seconds: Double)
+
   /// All workers are gone after this many seconds, and nobody reports it.
   case disappears(after: Double)
 }
@@ -176,47 +191,69 @@ public enum HostFault: Sendable, Equatable {
 public struct SimulatedFaults: Sendable {
   /// Probability that a message is lost.
   public var loss = 0.0
+
   /// Probability that a message arrives twice.
   public var duplication = 0.0
+
   /// Maximum delay. Delays are random per message, which reorders messages.
   public var maxDelay = 0.01
+
   /// Bytes per second that the line of each worker transfers in each direction, also after `faultsEnd`; `nil` for no limit.
   public var bandwidth: Double?
+
   /// Whether all workers are connected through the same line.
   public var isLineShared = false
+
   /// Probability per worker and half second that its connection is interrupted, in one or both directions.
   public var interruption = 0.0
+
   public var maxInterruption = 60.0
+
   /// Probability per action of a worker that its process is killed before it.
   public var workerKill = 0.0
+
   /// Probability per action of the coordinator that its process is killed before it.
   public var coordinatorKill = 0.0
+
   /// Kills the coordinator or a worker before the action with this index, counted over all processes of the kind.
   public var coordinatorKillIndex: Int?
+
   public var workerKillIndex: Int?
+
   /// Probability per process and half second that it is paused, as by SIGSTOP.
   public var workerPause = 0.0
+
   public var coordinatorPause = 0.0
   public var maxPause = 90.0
+
   /// Probability per machine and half second that its disk is full for a while.
   public var workerDiskFull = 0.0
+
   public var coordinatorDiskFull = 0.0
   public var maxDiskFullTime = 60.0
+
   /// Probability that a chunk is damaged before the coordinator writes it.
   public var damage = 0.0
+
   /// Probability per half second that a malicious worker sends a false message.
   public var forgery = 0.0
+
   /// Probability per half second that a dishonest worker with a valid key takes a trial, returns one, or sends an invented result for one that it has
   /// returned.
   public var dishonesty = 0.0
+
   /// Permanent faults by host.
   public var hostFaults: [Int: HostFault] = [:]
+
   /// Maximum time until a process is restarted.
   public var maxRestartDelay = 40.0
+
   /// Probability that a supervisor immediately reports the exit of a worker process to the coordinator.
   public var exitReport = 0.5
+
   /// Maximum relative error of the workers' clocks, which also have different origins.
   public var clockRate = 0.0
+
   /// Virtual seconds after which there are no more faults.
   public var faultsEnd = 300.0
 

@@ -5,26 +5,35 @@ import Foundation
 struct SimulatedWorker {
   /// The running process, if any.
   var machine: WorkerStateMachine?
+
   var process: WorkerProcess
   var identity = PeerIdentity("none")
+
   /// The current training.
   var training: SimulatedTraining?
+
   /// Whether the machine no longer runs workers.
   var isGone = false
+
   /// The end of the current pause.
   var pausedUntil: Duration = .zero
 
   // Disk content.
   /// Unacknowledged results by directory.
   var pendingResults: [Int: ResultReport] = [:]
+
   /// Files by directory and name.
   var files: [Int: [String: Data]] = [:]
+
   /// Attempts that use none of the other files of their trials.
   var isolatedAttempts: Set<TrialAttempt> = []
+
   /// The file that is being uploaded. Its content remains available if it is deleted.
   var uploadedFile: (offer: FileOffer, bytes: Data)?
+
   /// The crash of the previous process.
   var crash: CrashReport?
+
   var diskFullUntil: Duration = .zero
 
   let clock: SimulatedClock
@@ -59,10 +68,13 @@ struct SimulatedClock {
 /// A trial that is being trained.
 struct SimulatedTraining {
   let attempt: TrialAttempt
+
   /// Checkpoints of the coordinator that were not tried yet, latest first.
   var candidates: ArraySlice<TrialFile>
+
   /// The received bytes of the first candidate.
   var fetched = Data()
+
   /// `nil` until training has started.
   var state: SimulatedState?
 }

@@ -7,8 +7,10 @@ struct EveryTrialEndsOnce: HistoryInvariant {
   private let trials: [SimulatedTrial]
   private var digests: [Int: String] = [:]
   private var failed: Set<Int> = []
+
   /// Trials that may fail although they need not, because their workers were killed again and again.
   private(set) var unlucky: Set<Int> = []
+
   private var losses = WorkerLosses()
   private var hasEnded = false
   private let timing: Timing
@@ -73,14 +75,17 @@ struct LeaseRecord {
     let attempt: TrialAttempt
     let worker: WorkerProcess
     let startTime: Duration
+
     /// Whether the trial is finished, and trained again to compare the results.
     var isVerification = false
+
     /// Whether the running coordinator knows the lease. After a restart, workers have to reconnect.
     var isConfirmed = true
   }
 
   /// By trial, in order of assignment.
   private(set) var leases: [Int: [Lease]] = [:]
+
   /// Trials that are held by each worker.
   private(set) var heldTrials: [WorkerProcess: Int] = [:]
 
@@ -159,8 +164,10 @@ struct LeasesAreExclusive: HistoryInvariant {
   private let timing: Timing
   private var record = LeaseRecord()
   private var lastAttempts: [Int: Int] = [:]
+
   /// The workers that attempts were assigned to.
   private var assignees: [TrialAttempt: WorkerProcess] = [:]
+
   private var lastSeen: [WorkerProcess: Duration] = [:]
 
   init(_ timing: Timing) { self.timing = timing }
@@ -211,6 +218,7 @@ struct LeasesExpire: HistoryInvariant {
   private let maxSilence: Duration
   private var record = LeaseRecord()
   private var lastSeen: [WorkerProcess: Duration] = [:]
+
   /// The time since which the coordinator has been able to notice silence; `nil` while it is not running.
   private var runningSince: Duration?
 
@@ -255,14 +263,19 @@ struct FailuresHaveCauses: HistoryInvariant {
 
   private struct Trial {
     var failures = 0
+
     /// The latest attempt that was counted as a failure.
     var lastFailedAttempt = 0
+
     var leases: [Int: (time: Duration, worker: WorkerProcess)] = [:]
     var failedAttempts: Set<Int> = []
+
     /// Processes that the trial ended, by attempt.
     var crashedProcesses: [Int: WorkerProcess] = [:]
+
     /// Hosts of the attempts that were counted as failures.
     var failedHosts: Set<Int> = []
+
     var hasFailedForGood = false
   }
 
@@ -270,8 +283,10 @@ struct FailuresHaveCauses: HistoryInvariant {
   private let timing: Timing
   private let hosts: Int
   private var trials: [Int: Trial] = [:]
+
   /// The hosts that have finished a trial.
   private var successfulHosts: Set<Int> = []
+
   private var losses = WorkerLosses()
 
   init(_ timing: Timing, hosts: Int) {
@@ -336,6 +351,7 @@ struct VerificationIsRight: HistoryInvariant {
   static let name = HistoryViolation.Invariant.verificationIsRight
 
   private(set) var violations: [String] = []
+
   /// Their hosts may have returned several results.
   private var restartedTrials: Set<Int> = []
 

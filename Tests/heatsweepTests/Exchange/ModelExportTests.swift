@@ -66,12 +66,14 @@ extension EndToEndTests {
       let models = try sandbox.results().values.filter {
         $0["experiment"] == "size" && (arm == nil || $0["arm"] == arm)
       }
+
       func rank(_ model: [String: String]) -> (Double, Double) {
         let accuracy = ["robust_validation_accuracy", "validation_accuracy"].lazy.compactMap {
           model[$0].flatMap(Double.init)
         }
         return (accuracy.first ?? 0, -(model["validation_loss"].flatMap(Double.init) ?? 0))
       }
+
       let best = try #require(models.max { rank($0) < rank($1) }?["trial_id"])
       let run = try sandbox.start(
         ["model", "export", "output", "--best", "--experiment", "size", "--output", "best.safetensors"]

@@ -9,19 +9,24 @@ private struct RunReport: Decodable {
     struct Start: Decodable {
       let hparams: [String: Value]
     }
+
     struct Experiment: Decodable {
       struct Named: Decodable {
         let name: String
       }
+
       struct Metric: Decodable {
         let name: [String: String]
       }
+
       let hparamInfos: [Named]
       let metricInfos: [Metric]
     }
+
     struct End: Decodable {
       let status: String
     }
+
     let experiment: Experiment?
     let sessionStartInfo: Start?
     let sessionEndInfo: End?
@@ -64,10 +69,12 @@ extension EndToEndTests {
         let run = try #require(runs[key])
         let row = try #require(results[key])
         #expect(run.scalars["loss/training"]?.map { $0[0] } == [1, 2, 3], "\(key)")
+
         func expect(_ tag: String, is column: String) throws {
           let expected = try Float(#require(Double(row[column] ?? "")))
           #expect(run.scalars[tag]?.last?[1].map { Float($0) } == expected, "\(key) \(tag)")
         }
+
         try expect("accuracy/validation", is: "validation_accuracy")
         try expect("loss/validation", is: "validation_loss")
         try expect("test/accuracy", is: "test_accuracy")
@@ -94,6 +101,7 @@ extension EndToEndTests {
       let run = try sandbox.run("export", "tensorboard", "output")
       #expect(try run.waitForExit() == 0 && run.output.hasSuffix("output/tensorboard\n") && run.errors == "")
       try expectWhole(sandbox)
+
       func bytes() throws -> [String: Data] {
         let root = sandbox.file("tensorboard")
         return Dictionary(
@@ -101,6 +109,7 @@ extension EndToEndTests {
             (try? Data(contentsOf: root.appending(path: path))).map { (path, $0) }
           })
       }
+
       let first = try bytes()
       #expect(first.count == TinyStudy.keys.count + 1)
       #expect(try sandbox.run("export", "tensorboard", "output").waitForExit() == 0)

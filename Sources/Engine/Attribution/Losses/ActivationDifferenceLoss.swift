@@ -7,14 +7,17 @@ import Networks
 public struct ActivationDifferenceLoss: ExplanationLoss, NamedLoss {
   public static let name = "activation_difference"
   public static let title = "activation-difference loss"
+
   public static let reference: String? =
     "Viviano, J. D., Simpson, B., Dutil, F., Bengio, Y., Cohen, J. P. (2021). Saliency is a possible red herring when "
     + "diagnosing poor generalization. ICLR."
+
   public static let definition =
     "the distance between the activations of the target layers for an image and for the same image with black pixels "
     + "outside the mask"
 
   public init() {}
+
   public var needsInputGradients: Bool { true }
 
   public func callAsFunction(_ batch: TrainingBatch, _ criterion: any ClassificationLoss, _ loss: Tensor) -> Tensor {

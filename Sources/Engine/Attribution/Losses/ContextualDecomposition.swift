@@ -9,6 +9,7 @@ import Networks
 public struct ContextualDecomposition {
   /// Added to magnitudes, so that a bias is divided equally between values near zero and no gradient overflows.
   private static let epsilon: Float = 1e-10
+
   private let network: Network
   private let parameters: Parameters
 
@@ -55,6 +56,7 @@ public struct ContextualDecomposition {
     func apply(_ operation: some LayerOperation, _ inputs: [Tensor], _ weights: [Tensor]) -> Tensor {
       operation(inputs, weights, ForwardContext())
     }
+
     switch operation {
     case var convolution as Convolution:
       convolution.hasBias = false
@@ -92,15 +94,18 @@ public struct ContextualDecomposition {
 public struct CDEPLoss: ExplanationLoss, NamedLoss {
   public static let name = "cdep"
   public static let title = "CDEP loss"
+
   public static let reference: String? =
     "Rieger, L., Singh, C., Murdoch, W. J., Yu, B. (2020). Interpretations are useful: Penalizing "
     + "explanations to align neural networks with prior knowledge. ICML, 8116–8126."
+
   public static let definition =
     "the mean over logits of exp(a) / (exp(a) + exp(b)), with a the contribution of the pixels outside the mask to a "
     + "logit by contextual decomposition, and b that of the other pixels"
 
   /// The value of a blank pixel; black by default.
   public var background: Float = -1
+
   public init() {}
 
   public static func unsupportedLayer(of network: Network) -> String? {

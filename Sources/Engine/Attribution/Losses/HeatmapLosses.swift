@@ -30,6 +30,7 @@ extension HeatmapLoss {
 public struct PaperLoss: HeatmapLoss {
   public static let name = "paper"
   public static let title = "paper’s loss"
+
   public static let definition =
     "the mean over all cells of the map’s positive part, divided by the map’s maximum, times the fraction of the "
     + "cell outside the mask (proposed in “Integrating feature attribution methods into the loss function of deep learning "
@@ -50,10 +51,13 @@ public struct PaperLoss: HeatmapLoss {
 public struct EnergyLoss: HeatmapLoss {
   public static let name = "energy"
   public static let title = "energy loss"
+
   public static let reference: String? =
     "Rao, S., Böhle, M., Parchami-Araghi, A., Schiele, B. (2023). Studying how to efficiently and effectively "
     + "guide models with explanations. ICCV."
+
   public static let definition = "the fraction of the map’s positive part outside the mask"
+
   public init() {}
 
   public func perSample(map: Tensor, outside: Tensor) -> Tensor {
@@ -71,6 +75,7 @@ public struct L1Loss: HeatmapLoss {
   public static let name = "l1"
   public static let title = "L1 loss"
   public static let reference = EnergyLoss.reference
+
   public static let definition =
     "the mean over all cells of the absolute difference between the map’s positive part, divided by the map’s "
     + "maximum, and the fraction of the cell inside the mask"
@@ -96,6 +101,7 @@ public struct L1Loss: HeatmapLoss {
 public struct DiceLoss: HeatmapLoss {
   public static let name = "dice"
   public static let title = "Dice loss"
+
   public static let definition =
     "one minus the Dice overlap of the mask and the map’s positive part, divided by the map’s maximum"
 
@@ -122,6 +128,7 @@ public struct MaskLoss: HeatmapLoss {
   public static let title = "mask loss"
   public static let reference: String? = HiResCAM.reference
   public static let definition = "the mean of softplus(map) over the area outside the mask"
+
   public init() {}
 
   public func perSample(map: Tensor, outside: Tensor) -> Tensor {
@@ -147,11 +154,14 @@ public struct MaskLoss: HeatmapLoss {
 public struct RightReasonsMapLoss: HeatmapLoss {
   public static let name = "right_reasons_map"
   public static let title = "right-reasons heatmap loss"
+
   public static let reference: String? =
     "Schramowski, P., Stammer, W., Teso, S., Brugger, A., Herbert, F., Shao, X., Luigs, H.-G., Mahlein, "
     + "A.-K., Kersting, K. (2020). Making deep neural networks right for the right scientific reasons by "
     + "interacting with their explanations. Nature Machine Intelligence 2, 476–486."
+
   public static let usesGradCAM = true
+
   public static let definition =
     "the sum of the squares of the map, scaled to values between 0 and 1, over the cells outside the mask"
 
@@ -169,10 +179,13 @@ public struct RightReasonsMapLoss: HeatmapLoss {
 public struct HINTLoss: HeatmapLoss {
   public static let name = "hint"
   public static let title = "HINT loss"
+
   public static let reference: String? =
     "Selvaraju, R. R., Lee, S., Shen, Y., Jin, H., Ghosh, S., Heck, L., Batra, D., Parikh, D. (2019). Taking "
     + "a HINT: Leveraging explanations to make vision and language models more grounded. ICCV, 2591–2600."
+
   public static let usesGradCAM = true
+
   public static let definition =
     "the sum over all cells of the squared difference between the map, scaled to values between 0 and 1, and the "
     + "fraction of the cell inside the mask"

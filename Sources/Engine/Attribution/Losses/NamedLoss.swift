@@ -4,25 +4,35 @@ import Networks
 public protocol NamedLoss: Sendable {
   /// In study files, such as `right_reasons`.
   static var name: String { get }
+
   /// In reports, such as `right-reasons loss`.
   static var title: String { get }
+
   /// The formula in words, for a methods section.
   static var definition: String { get }
+
   /// The publication: authors (year). Title. Journal. `nil` if there is none.
   static var reference: String? { get }
+
   /// Whether heatmaps are computed by Grad-CAM instead of HiResCAM by default, as in the publication.
   static var usesGradCAM: Bool { get }
+
   /// For losses on input gradients, the power of the distance between regions by which the weight is scaled; otherwise 0.
   static var weightScaleExponent: Int { get }
+
   /// The first layer that the loss does not support; `nil` if it supports all.
   static func unsupportedLayer(of network: Network) -> String?
+
   init()
 }
 
 extension NamedLoss {
   public static var reference: String? { nil }
+
   public static var usesGradCAM: Bool { false }
+
   public static var weightScaleExponent: Int { 0 }
+
   public static func unsupportedLayer(of network: Network) -> String? { nil }
 }
 

@@ -7,8 +7,10 @@ public struct Objective: Sendable {
   /// A heatmap loss and its weight. Here, every `ExplanationLoss` is called a heatmap loss, even if it uses no map.
   public struct WeightedLoss: Sendable {
     public let loss: any ExplanationLoss
+
     /// The factor of the loss, relative to the classification loss. With 0, the loss is not computed.
     public let weight: Double
+
     public init(_ loss: any ExplanationLoss, weight: Double) {
       self.loss = loss
       self.weight = weight
@@ -16,6 +18,7 @@ public struct Objective: Sendable {
   }
 
   public let classification: any ClassificationLoss
+
   /// `nil` if there is none or its weight is 0.
   public let heatmap: WeightedLoss?
 
@@ -25,6 +28,7 @@ public struct Objective: Sendable {
   }
 
   public var layers: [String] { heatmap?.loss.layers ?? [] }
+
   public var needsInputGradients: Bool { heatmap?.loss.needsInputGradients ?? false }
 
   /// - Parameter batch: the result of a forward pass with this objective's `layers` and `needsInputGradients`.
@@ -61,10 +65,13 @@ public struct TrainingBatch {
 
   public let outputs: Network.Outputs
   public let classes: [Int]
+
   /// Whether each sample has a mask; the heatmap loss skips samples without one. `nil` if all have one.
   public let hasMask: [Bool]?
+
   /// Only called by heatmap losses.
   public let fractionOutsideMask: FractionOutsideMask
+
   private let optionalModel: Model?
 
   /// - Parameter model: the network that computed the outputs; may be `nil` if the loss makes no further passes.
@@ -122,10 +129,13 @@ public typealias FractionOutsideMask = (_ rows: Int, _ columns: Int) -> Tensor
 public struct ActivationMapLoss: ExplanationLoss {
   public let loss: any HeatmapLoss
   public let method: any ClassActivationMap
+
   /// Whether maps explain the predicted class, as in the paper that heatsweep implements (see `README.md`), instead of the true class.
   public let explainsPredictedClass: Bool
+
   /// The layers to compute maps of; `Network.attributionLayers` if empty.
   public let layers: [String]
+
   public var needsInputGradients: Bool { false }
 
   public init(
@@ -160,6 +170,7 @@ public struct ActivationMapLoss: ExplanationLoss {
 /// The Euclidean norms of the gradients of an objective's two losses with respect to all trained parameters.
 public struct GradientNorms: Codable, Sendable, Equatable {
   public let classification: Double
+
   /// That of the weighted heatmap loss; 0 if there is none.
   public let heatmap: Double
 

@@ -7,14 +7,18 @@ import Networks
 public struct RightReasonsLoss: ExplanationLoss, NamedLoss {
   public static let name = "right_reasons"
   public static let title = "right-reasons loss"
+
   public static let reference: String? =
     "Ross, A. S., Hughes, M. C., Doshi-Velez, F. (2017). Right for the right reasons: Training differentiable "
     + "models by constraining their explanations. IJCAI, 2662–2670."
+
   public static let weightScaleExponent = 1
+
   public static let definition =
     "the sum of the squares of the gradient of all log probabilities with respect to the pixels outside the mask"
 
   public init() {}
+
   public var needsInputGradients: Bool { true }
 
   public func callAsFunction(_ batch: TrainingBatch, _ criterion: any ClassificationLoss, _ loss: Tensor) -> Tensor {
@@ -29,15 +33,19 @@ public struct RightReasonsLoss: ExplanationLoss, NamedLoss {
 public struct BetterReasonsLoss: ExplanationLoss, NamedLoss {
   public static let name = "better_reasons"
   public static let title = "better-reasons loss"
+
   public static let reference: String? =
     "Shao, X., Skryagin, A., Stammer, W., Schramowski, P., Kersting, K. (2021). Right for better reasons: "
     + "Training differentiable models by constraining their influence functions. AAAI, 9533–9540."
+
   public static let weightScaleExponent = 2
+
   public static let definition =
     "the sum of the squares, over the pixels outside the mask, of the gradient of all log probabilities times the gradient of the "
     + "summed weight gradients of the classification loss"
 
   public init() {}
+
   public var needsInputGradients: Bool { true }
 
   public func callAsFunction(_ batch: TrainingBatch, _ criterion: any ClassificationLoss, _ loss: Tensor) -> Tensor {

@@ -7,16 +7,20 @@ import Networks
 public struct WorstCaseLoss: ExplanationLoss, NamedLoss {
   public static let name = "worst_case"
   public static let title = "worst-case loss"
+
   public static let reference: String? =
     "Heo, J., Piratla, V., Wicker, M., Weller, A. (2023). Use perturbations when learning from explanations. "
     + "NeurIPS."
+
   public static let definition =
     "the classification loss after a bounded adversarial perturbation of the pixels outside the mask"
 
   /// The maximum change of a pixel; by default half the difference between black and white.
   public var epsilon: Float = 1
+
   /// Each step changes a pixel by up to `epsilon / steps`, and costs a forward and a backward pass.
   public var steps = 2
+
   public init() {}
 
   /// The first step uses the gradient of the training batch itself.

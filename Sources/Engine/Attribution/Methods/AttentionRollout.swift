@@ -7,13 +7,17 @@ import Networks
 public struct AttentionRollout: AttributionMethod {
   public static let name = "attention_rollout"
   public static let title = "attention rollout"
+
   public static let definition =
     "how much of a patch reaches the class token through the attention of all blocks; the same for all classes"
+
   public static let reference =
     "Abnar, S., Zuidema, W. (2020). Quantifying attention flow in transformers. ACL, 4190–4197."
+
   public static let requirement: String? = "a transformer whose attention relates all parts of an image"
 
   public init() {}
+
   public static func isSupported(by network: Network) -> Bool { network.attention != nil }
 
   public func mapSize(of network: Network) -> (rows: Int, columns: Int) {

@@ -6,17 +6,24 @@ import Networks
 public protocol AttributionMethod: Sendable {
   /// In study files, such as `input_gradient`.
   static var name: String { get }
+
   /// In reports, such as `input gradient`.
   static var title: String { get }
+
   /// The formula in words, for `cluster/studies/README.md`.
   static var definition: String { get }
+
   /// The publication: authors (year). Title. Journal.
   static var reference: String { get }
+
   /// Whether the method needs many passes through the network per image.
   static var isSlow: Bool { get }
+
   /// What a network must have, such as `a transformer`; `nil` if all networks are supported.
   static var requirement: String? { get }
+
   static func isSupported(by network: Network) -> Bool
+
   init()
 
   /// Computes the map of each sample's class, batch x rows x columns: of `explainer.layer` for a `ClassActivationMap`,
@@ -29,8 +36,11 @@ public protocol AttributionMethod: Sendable {
 
 extension AttributionMethod {
   public static var isSlow: Bool { false }
+
   public static var requirement: String? { nil }
+
   public static func isSupported(by network: Network) -> Bool { true }
+
   public func mapSize(of network: Network) -> (rows: Int, columns: Int) { (network.imageHeight, network.imageWidth) }
 }
 

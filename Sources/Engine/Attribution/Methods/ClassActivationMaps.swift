@@ -30,6 +30,7 @@ public struct HiResCAM: ClassActivationMap {
   public static let name = "hirescam"
   public static let title = "HiResCAM"
   public static let definition = "for each cell of the target layer, the sum over channels of activation times gradient"
+
   public static let reference =
     "Draelos, R. L., Carin, L. (2020). Use HiResCAM instead of Grad-CAM for faithful explanations of "
     + "convolutional neural networks. arXiv:2011.08891."
@@ -43,8 +44,10 @@ public struct HiResCAM: ClassActivationMap {
 public struct GradCAM: ClassActivationMap {
   public static let name = "gradcam"
   public static let title = "Grad-CAM"
+
   public static let definition =
     "for each cell of the target layer, the sum over channels of activation times the channel’s mean gradient"
+
   public static let reference =
     "Selvaraju, R. R., Cogswell, M., Das, A., Vedantam, R., Parikh, D., Batra, D. (2017). Grad-CAM: Visual "
     + "explanations from deep networks via gradient-based localization. ICCV, 618–626."
@@ -63,9 +66,11 @@ public struct GradCAM: ClassActivationMap {
 public struct GradCAMPlusPlus: ClassActivationMap {
   public static let name = "gradcam_plus_plus"
   public static let title = "Grad-CAM++"
+
   public static let definition =
     "for each cell of the target layer, the sum over channels of activation times a weighted sum of the channel’s "
     + "positive gradients"
+
   public static let reference =
     "Chattopadhay, A., Sarkar, A., Howlader, P., Balasubramanian, V. N. (2018). Grad-CAM++: Generalized "
     + "gradient-based visual explanations for deep convolutional networks. WACV, 839–847."

@@ -5,8 +5,10 @@ import Networks
 /// A trained network to be explained. Attribution methods use it to compute logits, activations and gradients.
 public struct Explainer {
   public let network: Network
+
   /// The layer from whose activations `ClassActivationMap` methods compute maps.
   public let layer: String
+
   let parameters: Parameters
 
   /// - Parameter layer: a layer whose output has rows and columns; the first of `network.attributionLayers` if `nil`.

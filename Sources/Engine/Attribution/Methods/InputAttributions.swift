@@ -7,6 +7,7 @@ public struct InputGradient: AttributionMethod {
   public static let name = "input_gradient"
   public static let title = "input gradient"
   public static let definition = "the magnitude of the gradient with respect to the pixel, summed over its channels"
+
   public static let reference =
     "Simonyan, K., Vedaldi, A., Zisserman, A. (2014). Deep inside convolutional networks: Visualising image "
     + "classification models and saliency maps. ICLR workshop."
@@ -23,6 +24,7 @@ public struct GradientTimesInput: AttributionMethod {
   public static let name = "gradient_times_input"
   public static let title = "gradient × input"
   public static let definition = "the gradient with respect to the pixel times its value, summed over its channels"
+
   public static let reference =
     "Shrikumar, A., Greenside, P., Kundaje, A. (2017). Learning important features through propagating "
     + "activation differences. ICML, 3145–3153."
@@ -39,17 +41,22 @@ public struct GradientTimesInput: AttributionMethod {
 public struct IntegratedGradients: AttributionMethod {
   public static let name = "integrated_gradients"
   public static let title = "integrated gradients"
+
   public static let definition =
     "the pixel’s difference from black times the mean gradient on the way from a black image to the image, in 32 "
     + "steps, summed over its channels"
+
   public static let reference =
     "Sundararajan, M., Taly, A., Yan, Q. (2017). Axiomatic attribution for deep networks. ICML, 3319–3328."
+
   public static let isSlow = true
 
   /// The value of all pixels of the baseline image.
   public var baseline: Float = -1
+
   /// Forward and backward passes.
   public var steps = 32
+
   public init() {}
 
   public func map(of explainer: Explainer, _ images: Tensor, classes: [Int]) -> Tensor {

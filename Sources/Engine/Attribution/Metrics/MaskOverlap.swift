@@ -32,8 +32,10 @@ extension UpsampledMap {
 /// images is not fitted to them.
 public struct ThresholdTuner: Sendable {
   public let candidates: [Float]
+
   /// The sum of the intersections over union for each candidate.
   private var sums: [Double]
+
   private var hasMaps = false
 
   /// - Parameter candidates: fractions of each map's maximum, above 0 and at most 1.

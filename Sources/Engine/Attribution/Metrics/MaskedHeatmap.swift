@@ -4,8 +4,10 @@ import Autodiff
 public struct ImageMasks: Sendable {
   /// The relevant region; `nil` without a mask, and if no pixel is irrelevant.
   public let inside: [Bool]?
+
   /// Body fat in cardiac images; `nil` for other images.
   let fat: [Bool]?
+
   /// `nil` if the image has none.
   let marker: [Bool]?
 
@@ -21,13 +23,18 @@ public struct MaskedHeatmap {
   /// `nil` if the heatmap has no positive value. Its fractions are then 0, since excluding such heatmaps would favor
   /// models with few meaningful ones.
   let map: UpsampledMap?
+
   let masks: ImageMasks
+
   /// The fractions of the heatmap in the regions that the image has.
   let fractions: (inside: Double?, onFat: Double?, onMarker: Double?)
+
   /// See `ThresholdTuner`; `nil` if unknown.
   let iouThreshold: Float?
+
   /// The mean of all pixels of the method's heatmaps of validation images; `nil` if unknown.
   let meanValue: Float?
+
   /// The image (height x width x channels), and a function that computes the probability of the explained class for
   /// each of a batch of changed images. `nil` to omit slow metrics.
   public var prediction: (image: Tensor, score: (Tensor) -> [Double])?

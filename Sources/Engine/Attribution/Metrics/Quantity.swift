@@ -3,23 +3,33 @@ public struct Quantity: Sendable, Hashable {
   /// In study files, `results.csv` and `summary.json`, such as `wrong_reasons`; for heatmaps, after the name of the
   /// attribution method.
   public let rawValue: String
+
   /// In reports, for heatmaps after the title of the method. `{target}` stands for the place where heatmaps should be,
   /// such as `in the heart`. Only fractions of the heatmap have a title that begins with `heatmap`.
   public let title: String
+
   public let axisTitle: String
+
   /// The formula in words, for a methods section and `cluster/studies/README.md`.
   public let definition: String
+
   /// The publication, as in `NamedLoss`.
   public let reference: String?
+
   /// The possible values. Those of heatmaps are also at most the number of pixels.
   public let range: ClosedRange<Double>
+
   public let isPercentage: Bool
+
   /// Excluded trials rank below all values in worst-rank comparisons if `true`, above them if `false`.
   public let higherIsBetter: Bool
+
   /// Whether the value of a single image is 0 or 1, and stored as a Boolean.
   public let isBoolean: Bool
+
   /// Whether predictions for changed images are needed instead of a mask. Only a few images are then evaluated.
   public let isSlow: Bool
+
   /// Computes the value of a heatmap, `nil` if it is undefined for the image. `nil` for quantities of predictions.
   public let value: (@Sendable (MaskedHeatmap) -> Double?)?
 
@@ -42,6 +52,7 @@ public struct Quantity: Sendable, Hashable {
   }
 
   public static func == (first: Self, second: Self) -> Bool { first.rawValue == second.rawValue }
+
   public func hash(into hasher: inout Hasher) { hasher.combine(rawValue) }
 
   /// All quantities of heatmaps, in the order of the columns of `results.csv`.

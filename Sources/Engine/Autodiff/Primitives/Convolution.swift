@@ -8,8 +8,10 @@ private struct TrilinearConvolution: DerivativeRule {
   enum Operand: Int, CaseIterable { case input, weights, output }
 
   let shape: ConvolutionShape
+
   /// The positions of the maxima; `nil` without pooling.
   var poolingIndices: MaxPooling.Indices?
+
   /// The operand that is computed from the other two.
   var resultOperand = Operand.output
 
@@ -80,7 +82,9 @@ extension ConvolutionShape {
   fileprivate var weightShape: Shape {
     [window.rows.size, window.columns.size, inputChannels / groups, outputChannels]
   }
+
   fileprivate var outputShape: Shape { [batch, outputHeight, outputWidth, outputChannels] }
+
   fileprivate var pooledOutputShape: Shape { [batch, outputHeight / 2, outputWidth / 2, outputChannels] }
 
   fileprivate init(_ x: Tensor, _ weights: Tensor, _ window: Window, groups: Int) {

@@ -61,5 +61,6 @@ public func averagePool(_ x: Tensor, window: Window, countsPadding: Bool) -> Ten
 
 extension PoolingShape {
   fileprivate var inputShape: Shape { [batch, height, width, channels] }
+
   fileprivate var outputShape: Shape { [batch, outputHeight, outputWidth, channels] }
 }

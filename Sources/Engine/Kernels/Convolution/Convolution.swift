@@ -4,8 +4,10 @@ public struct ConvolutionShape: Hashable, Sendable {
   public let batch, height, width, inputChannels: Int
   public let outputChannels: Int
   public let window: Window
+
   /// Each output channel depends only on the input channels of its group.
   public let groups: Int
+
   public let outputHeight, outputWidth: Int
 
   public init(
@@ -24,7 +26,9 @@ public struct ConvolutionShape: Hashable, Sendable {
   }
 
   public var inputCount: Int { batch * height * width * inputChannels }
+
   public var weightCount: Int { window.elementCount * inputChannels / groups * outputChannels }
+
   public var outputCount: Int { batch * outputHeight * outputWidth * outputChannels }
 
   public var poolingShape: PoolingShape {
@@ -99,6 +103,7 @@ public enum ConvolutionDispatch {
   enum Output {
     case full(UnsafeMutablePointer<Float>)
     case pooled(values: UnsafeMutablePointer<Float>, indices: UnsafeMutablePointer<Float>)
+
     /// The outputs at the given indices of an earlier pooling.
     case gathered(values: UnsafeMutablePointer<Float>, indices: UnsafeMutablePointer<Float>)
 

@@ -141,6 +141,7 @@ enum DepthwiseConvolution {
 private struct PixelTile {
   let column: Int
   let isWide: Bool
+
   /// The source pixels by which the window moves from one pixel to the next.
   let sourceStep: Int
 
@@ -154,6 +155,7 @@ private struct PixelTile {
       else { return nil }
       return nextFirst.sourceIndex - first.sourceIndex
     }
+
     var tiles: [PixelTile] = []
     var column = 0
     while column < width {

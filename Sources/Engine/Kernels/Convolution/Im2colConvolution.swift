@@ -129,12 +129,14 @@ enum Im2colConvolution {
     // Rows of the same image may add to the same pixels, so images are divided among threads.
     Threads.parallelFor(shape.batch) { images in
       let matrix = Im2colMatrix(shape: shape, rows: rowsPerBlock, holdsGradient: true)
+
       func add(_ rows: Range<Int>, _ cotangent: UnsafePointer<Float>) {
         for group in 0..<shape.groups {
           matrix.setProduct(of: cotangent, rows: rows.count, groupWeights[group], group: group)
           matrix.add(to: gradient, rows: rows, group: group)
         }
       }
+
       if let poolingIndices {
         let pooling = poolingIndices.shape
         let scattered = Buffer(repeating: 0, count: 2 * rowStride)

@@ -6,16 +6,22 @@ import Microkernels
 /// weights that are small enough for these microkernels, and at least eight contiguous floats under each row of the window.
 struct Im2colMatrix {
   let shape: ConvolutionShape
+
   /// The number of columns, one for each input channel of each element of the window. If the number is odd, a column of zeros makes it even: the
   /// gradient with respect to the weights has as many rows, and our microkernels process four or six rows at a time.
   let depth: Int
+
   /// Output pixels x `depth`; empty if the matrix is implicit.
   let storage: Buffer
+
   private let isImplicit: Bool
+
   /// With horizontal padding: all rows under the window if the matrix is implicit, otherwise one at a time.
   private let paddedRows: Buffer
+
   /// In floats.
   private let paddedRowLength: Int
+
   private let groupInputs, groupOutputs: Int
 
   /// - Parameter holdsGradient: whether the matrix is filled by `setProduct`, not from images.

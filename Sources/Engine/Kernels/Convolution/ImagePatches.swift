@@ -8,8 +8,10 @@ import Microkernels
 struct StridePhase {
   /// Positions are `first`, `first + step`, and so on.
   let first: Int
+
   let step: Int
   let elements: [Int]
+
   /// For each position and each of `elements`; -1 outside the image.
   let sourcePixels: [[Int]]
 
@@ -49,12 +51,16 @@ struct StridePhase {
 struct ImagePatches {
   let rows, columns: StridePhase
   let channels: Int
+
   /// Images x `rows.count` x `columns.count`.
   let count: Int
+
   /// Pixels per patch.
   let elementCount: Int
+
   let source: Buffer
   private let sourceSize: (height: Int, width: Int)
+
   /// Read outside the image.
   private let zeroPixel: Buffer
 
@@ -128,6 +134,7 @@ struct ImagePatches {
 /// A copy of some rows and columns of the im2col matrix, in panels of 16 columns: panel x position x 16.
 struct PackedIm2col {
   let buffer: Buffer
+
   /// In floats. Includes a cache line of padding: otherwise, panels would often share a cache set.
   let panelStride: Int
 

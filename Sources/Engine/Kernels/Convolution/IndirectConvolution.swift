@@ -108,17 +108,21 @@ enum IndirectConvolution {
 
   /// In positions.
   private static let maxBlockSize = 512
+
   /// Four panels of the weights then take at most 16 KiB, half of a first-level cache.
   private static let maxInnerSize = 64
+
   /// Panels that are copied and multiplied at once.
   private static let panelsPerProduct = 8
 
   /// The blocks do not depend on the number of threads.
   private static func visitBlocks(of positions: Int, isParallel: Bool = true, _ body: (Range<Int>) -> Void) {
     let blockCount = (positions + maxBlockSize - 1) / maxBlockSize
+
     func visit(_ blocks: Range<Int>) {
       for block in blocks { body(positions * block / blockCount..<positions * (block + 1) / blockCount) }
     }
+
     if isParallel { Threads.parallelFor(blockCount, visit) } else { visit(0..<blockCount) }
   }
 

@@ -46,6 +46,7 @@ enum PointwiseConvolution {
 
 extension ConvolutionShape {
   fileprivate var outputPixelCount: Int { batch * outputHeight * outputWidth }
+
   fileprivate var isStrided: Bool { window.rows.stride > 1 || window.columns.stride > 1 }
 
   /// Without those that the window skips.

@@ -2,10 +2,13 @@
 public struct Window: Codable, Hashable, Sendable {
   public struct Axis: Codable, Hashable, Sendable {
     public var size: Int
+
     /// From one position of the window to the next, in pixels.
     public var stride: Int
+
     /// From one element of the window to the next, in pixels.
     public var dilation: Int
+
     public var paddingBefore, paddingAfter: Int
 
     public init(_ size: Int, stride: Int = 1, dilation: Int = 1, paddingBefore: Int = 0, paddingAfter: Int = 0) {
@@ -60,6 +63,7 @@ public struct Window: Codable, Hashable, Sendable {
 struct WindowTaps {
   struct Tap {
     let elementIndex: Int
+
     /// The pixel under the element; if transposed, the position of the window.
     let sourceIndex: Int
   }

@@ -9,45 +9,61 @@ public protocol Device: AnyObject, Sendable {
   func throwPendingError() throws
 
   func buffer(copying values: UnsafeBufferPointer<Float>) -> Buffer
+
   func buffer(repeating value: Float, count: Int) -> Buffer
+
   func indices(copying values: [Int]) -> any DeviceMemory
 
   func apply(_ function: UnaryFunction, to x: Buffer) -> Buffer
+
   /// - Parameter b: as many elements as `a`, or one element per channel (the last axis) of `a`.
   func apply(_ function: BinaryFunction, to a: Buffer, _ b: Buffer) -> Buffer
+
   func sum(_ x: Buffer, from: Shape, to target: Shape) -> Buffer
 
   /// The indices refer to the middle axis of outer x size x inner elements.
   func gather(_ x: Buffer, at indices: any DeviceMemory, in axis: IndexedAxis, count: Int) -> Buffer
+
   /// The adjoint of `gather`: zeros to which each element of x is added at its index.
   func scatterAdd(_ x: Buffer, at indices: any DeviceMemory, in axis: IndexedAxis) -> Buffer
+
   /// The index of the first maximum of each row in this row.
   func argmax(_ x: Buffer, rowLength: Int) -> any DeviceMemory
+
   func concatenate(_ buffers: [Buffer], rowLengths: [Int]) -> Buffer
+
   func elements(of view: StridedView, in x: Buffer) -> Buffer
+
   /// Elements are repeated only along axes with a stride of 0.
   func add(_ values: Buffer, to x: Buffer, _ view: StridedView) -> Buffer
 
   func softmax(_ x: Buffer, rowLength: Int) -> Buffer
+
   func softmaxGradient(_ cotangent: Buffer, output: Buffer, rowLength: Int) -> Buffer
+
   func standardize(_ x: Buffer, rowLength: Int, epsilon: Float) -> Buffer
+
   func standardizeGradient(_ cotangent: Buffer, x: Buffer, rowLength: Int, epsilon: Float) -> Buffer
 
   /// One scale and offset per channel.
   func channelAffine(_ x: Buffer, scale: Buffer, offset: Buffer) -> Buffer
+
   /// The gradients with respect to the operands of `channelAffine`: cotangent * scale, and per channel the sums of cotangent * x and of the cotangent.
   /// - Parameter scale: `nil` if the gradient with respect to x is not needed.
   func channelAffineGradient(
     _ cotangent: Buffer, x: Buffer, scale: Buffer?, channels: Int
   ) -> (x: Buffer?, scale: Buffer, offset: Buffer)
+
   /// Batch normalization: (x - mean) / sqrt(variance + epsilon) * scale + shift, per channel.
   func normalize(
     _ x: Buffer, mean: Buffer, variance: Buffer, scale: Buffer, shift: Buffer, epsilon: Float
   ) -> Buffer
+
   /// The gradients with respect to x, scale and shift of `normalize`, if the mean and the variance are those of x.
   func normalizationGradient(
     _ cotangent: Buffer, x: Buffer, mean: Buffer, variance: Buffer, scale: Buffer, epsilon: Float
   ) -> (x: Buffer, scale: Buffer, shift: Buffer)
+
   /// Over all pixels, per channel.
   func channelMoments(_ x: Buffer, channels: Int) -> (mean: Buffer, variance: Buffer)
 
@@ -56,8 +72,10 @@ public protocol Device: AnyObject, Sendable {
   func store(
     _ images: StoredImages, copy: (_ index: Int, _ target: UnsafeMutableRawBufferPointer) -> Void
   ) -> (any DeviceMemory)?
+
   /// From -1 (black) to 1 (white).
   func images(_ memory: any DeviceMemory, _ images: StoredImages, at indices: [Int]) -> Buffer
+
   /// Images at transformed positions, interpolated bilinearly; 0 beyond the edges.
   /// - Parameter transforms: for each image, the 2 x 3 matrix that converts a position (x, y, 1) in the result to the position (x, y) in the original.
   ///   Positions range from -1 to 1, the outer edges of the image.
@@ -67,16 +85,20 @@ public protocol Device: AnyObject, Sendable {
 
   /// Indices are among the pixels of the image, in reading order. See `MaxPooling.maximum`.
   func maximum(_ input: Buffer, _ shape: PoolingShape) -> (values: Buffer, indices: any DeviceMemory)
+
   func matrixProduct(
     _ a: Buffer, isTransposed aTransposed: Bool, _ b: Buffer, isTransposed bTransposed: Bool, batch: Int, rows: Int,
     columns: Int, inner: Int
   ) -> Buffer
+
   /// The convolution, plus a bias per output channel unless it is `nil`.
   func convolution(_ input: Buffer, weights: Buffer, bias: Buffer?, shape: ConvolutionShape) -> Buffer
+
   /// At least one of `input` and `weights` is not `nil`.
   func convolutionGradients(
     input: Buffer?, weights: Buffer?, cotangent: Buffer, shape: ConvolutionShape
   ) -> (input: Buffer?, weights: Buffer?)
+
   func apply(
     _ step: AdamStep, to parameter: Buffer, gradient: Buffer, firstMoment: inout Buffer, secondMoment: inout Buffer
   ) -> Buffer
@@ -102,8 +124,10 @@ public enum UnaryFunction: Sendable {
 /// An element-wise function of two operands.
 public enum BinaryFunction: Sendable {
   case add, subtract, multiply, divide
+
   /// The first operand where the second one is positive, otherwise 0.
   case selectWherePositive
+
   /// Times the first operand.
   case geluGradient
 }
@@ -111,6 +135,7 @@ public enum BinaryFunction: Sendable {
 /// The number and size of images that a device stores.
 public struct StoredImages: Sendable, Hashable {
   public let count, valuesPerImage: Int
+
   /// 8 or 16 per value.
   public let bits: Int
 
@@ -132,6 +157,7 @@ public struct IndexedAxis: Sendable {
     self.size = size
     self.inner = inner
   }
+
   public var count: Int { outer * size * inner }
 }
 

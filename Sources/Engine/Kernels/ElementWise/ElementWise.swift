@@ -16,7 +16,9 @@ public enum ElementWise {
   }
 
   public static func subtract(_ a: Buffer, _ b: Buffer) -> Buffer { zip(.subtract, a, b) { $0 - $1 } }
+
   public static func multiply(_ a: Buffer, _ b: Buffer) -> Buffer { zip(.multiply, a, b) { $0 * $1 } }
+
   public static func divide(_ a: Buffer, _ b: Buffer) -> Buffer { zip(.divide, a, b) { $0 / $1 } }
 
   public static func affine(_ x: Buffer, scale: Float, offset: Float) -> Buffer {

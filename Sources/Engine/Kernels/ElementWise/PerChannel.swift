@@ -125,8 +125,10 @@ public enum PerChannel {
   /// How many floats ahead data is prefetched. The hardware prefetcher alone stops at the end of each page of 4 KiB. Loops call `heatsweep_prefetch`
   /// directly, since a common function for it made them slower.
   static let prefetchDistance = 512
+
   /// In Float32. Partial sums are added in Float64, so that rounding errors do not grow with the batch.
   private static let pixelsPerPartialSum = 64
+
   /// Constant, so that results do not depend on the number of threads.
   private static let partCount = 8
 

@@ -2,6 +2,7 @@
 public struct StridedView: Hashable, Sendable {
   public let offset: Int
   public let sizes: [Int]
+
   /// Between neighbours along each axis, at least 0; 0 repeats elements.
   public let strides: [Int]
 
@@ -139,8 +140,10 @@ extension Indexing {
 private struct Plane {
   /// Of the first element in the view.
   var position = 0
+
   /// Of the first element in the buffer.
   var index: Int
+
   let rows, columns, rowStride, columnStride: Int
 }
 

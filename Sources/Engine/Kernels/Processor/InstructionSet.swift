@@ -13,6 +13,7 @@ import Synchronization
 public enum InstructionSet: String, Codable, Sendable, CaseIterable {
   /// Registers of eight floats: AVX2 with fused multiply-add on x86-64, pairs of NEON registers on ARM.
   case avx2
+
   /// Registers of 16 floats: AVX-512 with its F, BW, CD, DQ and VL extensions.
   case avx512
 
@@ -28,6 +29,7 @@ public enum InstructionSet: String, Codable, Sendable, CaseIterable {
 
   /// The pinned set, or else the widest. It does not change after its first use.
   public static let current: InstructionSet = pinned.withLock { $0 } ?? widest
+
   private static let pinned = Mutex<InstructionSet?>(nil)
 
   /// Fixes the set for this process, so that results are identical on different CPUs. Must be called before any

@@ -39,6 +39,7 @@ public enum Threads {
       body(range)
       heatsweep_set_float_mode(mode)
     }
+
     let parts = max(1, min(Self.count, count / grainSize))
     guard parts > 1 else { return run(0..<count) }
     withoutActuallyEscaping(run) { run in

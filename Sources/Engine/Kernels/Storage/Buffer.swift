@@ -8,12 +8,16 @@ import Synchronization
 /// reference may overwrite it (`reusing`). `cache` is behind a lock.
 public final class Buffer: @unchecked Sendable {
   public let count: Int
+
   /// Valid for `count` floats; unsafe so that kernels vectorise without bounds checks. `invalidPointer` on a device.
   public let pointer: UnsafeMutablePointer<Float>
+
   /// `nil` if the elements are in main memory.
   public let deviceMemory: (any DeviceMemory)?
+
   /// In floats, of the block from the pool; 0 without one.
   private let capacity: Int
+
   private let cache = Mutex<[CacheKey: Buffer]>([:])
 
   /// The caller must write every element.
@@ -64,6 +68,7 @@ public final class Buffer: @unchecked Sendable {
   }
 
   public var inMainMemory: Buffer { deviceMemory == nil ? self : Buffer(copying: self) }
+
   public var array: [Float] { withBytes { Array($0.bindMemory(to: Float.self)) } }
 
   /// The bytes are valid only during the call.
@@ -120,6 +125,7 @@ enum CacheKey: Hashable {
 /// the widest vector register.
 enum BufferPool {
   private static let hugePageSize = 2 << 20
+
   /// From the system, in bytes. Unused bytes take no physical memory.
   private static let minAllocationSize = 32 << 20
 

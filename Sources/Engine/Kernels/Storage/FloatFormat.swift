@@ -1,6 +1,7 @@
 /// A format of floating-point numbers in files, which are little-endian.
 public enum FloatFormat {
   case float64, float32, float16
+
   /// The upper half of a Float32.
   case bfloat16
 

@@ -12,8 +12,11 @@ public struct Shape: Hashable, Sendable, CustomStringConvertible, ExpressibleByA
   public static let scalar = Shape([])
 
   public var count: Int { sizes.reduce(1, *) }
+
   public var rank: Int { sizes.count }
+
   public subscript(axis: Int) -> Int { sizes[axis] }
+
   public var description: String { "[" + sizes.map(String.init).joined(separator: ", ") + "]" }
 
   /// Between neighbours along each axis, in elements.

@@ -123,9 +123,12 @@ private struct ConvolutionContext {
 /// The weights of a 3 x 3 convolution and their transforms.
 struct WinogradWeights {
   let weights: Buffer
+
   /// Of the images that are convolved: the layer's input channels, or if `isTransposed`, its output channels.
   let inputChannels: Int
+
   let outputChannels: Int
+
   /// Rotated by 180 degrees and with swapped channels, for the gradient with respect to the input.
   let isTransposed: Bool
 

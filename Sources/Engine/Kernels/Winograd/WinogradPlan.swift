@@ -8,9 +8,12 @@ import Microkernels
 struct WinogradPlan {
   let grid: TileGrid
   let tilesPerBlock, panelsPerBlock: Int
+
   /// All of them, unless the weights are large and a single block holds all tiles.
   let inputChannelsPerBlock: Int
+
   private let inputChannels: Int
+
   /// Of output channels.
   private let panelCount: Int
 
@@ -54,20 +57,27 @@ struct WinogradPlan {
 
   /// In floats: 12 MiB, up to 256 x 256 channels with 4 x 4 tiles, and 128 x 256 with 6 x 6.
   private static let maxSizeOfSmallWeights = 3 << 20
+
   /// In floats, beside a block in the second-level cache: 640 KiB, up to 64 x 64 channels with 4 x 4 tiles.
   private static let maxSizeOfCachedWeights = 5 << 15
+
   /// In floats: 320 KiB beside cached weights, and 1 MiB if the weights stream through the cache.
   private static let blockSizeWithCachedWeights = 5 << 14
+
   private static let blockSizeWithStreamedWeights = 1 << 18
+
   /// For 512 channels, the transformed tiles take 19 MB, which fit the third-level cache.
   private static let tilesPerBlockForLargeWeights = 264
+
   /// As many as the AVX-512 microkernels multiply at once.
   private static let panelsPerBlockForLargeWeights = 4
+
   /// Input channels per block of large weights: so few that the block and its products stay in the second-level cache. For 512 x 512 channels, blocks
   /// of one panel and all input channels took 1.4 times as long on an Intel Xeon (Skylake).
   private static let inputChannelsPerBlockForLargeWeights = 64
 
   var tileBlockCount: Int { (grid.count + tilesPerBlock - 1) / tilesPerBlock }
+
   /// 1 if the weights are small, or have few output channels.
   var panelBlockCount: Int { (panelCount + panelsPerBlock - 1) / panelsPerBlock }
 

@@ -5,16 +5,22 @@ import Synchronization
 /// `all`.
 public struct Architecture: Sendable {
   public let name: String
+
   /// Such as `ResNet-18 (He et al., 2016)`.
   public let summary: String
+
   /// The publication: authors (year). Title. Journal. `nil` if there is none.
   public var reference: String?
+
   /// The repository with recommended pretrained weights on the Hugging Face Hub; `nil` if there is none.
   public var pretrainedWeights: String?
+
   /// The number of channels that images must have; `nil` for any. Gray images are repeated over the channels.
   var requiredChannels: Int? = 3
+
   /// The sides of images should be multiples of this number of pixels.
   public var sizeUnit = 32
+
   let addLayers: @Sendable (_ network: inout Network, _ classCount: Int) throws -> Void
 
   public static let all: [Architecture] = [

@@ -8,17 +8,21 @@ extension Architecture {
       + "networks. CVPR, 4700–4708.", pretrainedWeights: "timm/densenet121.tv_in1k"
   ) { network, classCount in
     let growthRate = 32
+
     // Torchvision's published file has names of an early version in its dense layers, such as `norm.1` for `norm1`.
     func aliases(_ name: String) -> [String] {
       name.contains("denselayer") ? [name, "\(name.dropLast()).\(name.suffix(1))"] : []
     }
+
     func normalize(_ name: String, _ inputIndex: Int? = nil, relu: String) throws {
       try network.add(name, BatchNormalization(), inputIndex.map { [$0] } ?? [], aliases: aliases(name))
       try network.add(relu, Activation.relu)
     }
+
     func convolve(_ name: String, _ filters: Int, _ window: Window) throws {
       try network.add(name, Convolution(filters: filters, window: window), aliases: aliases(name))
     }
+
     try convolve("features.conv0", 64, Window(7, stride: 2, padding: 3))
     try normalize("features.norm0", relu: "features.relu0")
     var inputIndex = try network.add("features.pool0", MaxPool(Window(3, stride: 2, padding: 1)))

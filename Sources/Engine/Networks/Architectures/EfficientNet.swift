@@ -5,13 +5,17 @@ import Kernels
 private struct InvertedResidualBuilder {
   /// A stage: expansion factor, kernel size, stride of the first block, output channels, number of blocks.
   typealias Stage = (expansion: Int, size: Int, stride: Int, channels: Int, blocks: Int)
+
   /// A layer's names in torchvision and timm. The network uses the first one; the other is an alias.
   typealias Names = [String]
+
   var network: Network
   let activation: Activation
   let naming: NamingScheme
+
   /// Whether every block has squeeze-and-excitation (Hu et al., 2018).
   var usesSqueezeExcitation = false
+
   private var lastIndex: Int { network.layers.count - 1 }
 
   /// `efficientnet` and `mobilenetV2` are torchvision's schemes for these networks, with the names of timm as aliases.

@@ -20,6 +20,7 @@ extension Architecture {
         try network.add(name, Convolution(filters: filters, window: window), [inputIndex])
         try network.add(norm, BatchNormalization())
       }
+
       try convolve("conv1", norm: "bn1", filters: 64, size: 7, stride: 2, inputIndex: Network.imagesIndex)
       try network.add("relu", Activation.relu)
       var inputIndex = try network.add("maxpool", MaxPool(Window(3, stride: 2, padding: 1)))

@@ -10,6 +10,7 @@ extension Network {
       func invalid() -> NetworkError { NetworkError("layer `\(specification)`: expected \(layerSyntax)") }
       guard !words.isEmpty else { throw invalid() }
       let kind = words.removeFirst()
+
       /// Removes an option and its value, and returns the value.
       func removeOption(_ name: String) throws -> Int? {
         guard let position = words.firstIndex(of: name) else { return nil }
@@ -19,6 +20,7 @@ extension Network {
         words.removeSubrange(position...position + 1)
         return value
       }
+
       counts[kind, default: 0] += 1
       let layerName = "\(kind)\(counts[kind] ?? 1)"
       let isLast = index == specifications.count - 1

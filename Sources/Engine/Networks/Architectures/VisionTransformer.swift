@@ -29,11 +29,13 @@ extension Architecture {
       return try network.add(
         "embeddings.\(name)", LearnedTensor(parameter), [Network.imagesIndex], aliases: ["embeddings"])
     }
+
     /// Adds a layer that reads the tokens from a position on.
     func addSlice(_ name: String, of input: Int, from start: Int, shape: [Int]) throws -> Int {
       let view = StridedView(offset: start * width, sizes: [shape.reduce(1, *) / width, width], strides: [width, 1])
       return try network.add(name, Rearrangement(view, shape: shape), [input])
     }
+
     let positions = try addParameter("position_embeddings", count: 1 + embeddedPatches * embeddedPatches)
     let grid = try addSlice(
       "embeddings.grid", of: positions, from: 1, shape: [embeddedPatches, embeddedPatches, width])
@@ -51,15 +53,18 @@ extension Architecture {
       try network.add(scaleName, Arithmetic(.multiply, constant: scale))
       x = try network.add("\(scaleName).sum", Arithmetic.add, [network.layers.count - 1, x])
     }
+
     for index in 0..<12 {
       let layer = "encoder.layer.\(index)"
       let normalized = try network.add("\(layer).norm1", LayerNormalization(epsilon: 1e-6), [x])
+
       /// Adds a projection of the tokens: heads x tokens x 64.
       func addProjection(_ name: String) throws -> Int {
         try network.add("\(layer).attention.attention.\(name)", Dense(width), [normalized])
         let view = StridedView(sizes: [heads, tokens, 64], strides: [64, width, 1])
         return try network.add("\(layer).attention.\(name)_heads", Rearrangement(view, shape: view.sizes))
       }
+
       let query = try addProjection("query")
       let key = try addProjection("key")
       let value = try addProjection("value")

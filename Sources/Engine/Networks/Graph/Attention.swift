@@ -6,6 +6,7 @@ extension Network {
   public struct Attention: Sendable {
     /// The layers that compute the weights: heads x tokens x tokens.
     let layerIndices: [Int]
+
     public let grid: PixelGrid
   }
 

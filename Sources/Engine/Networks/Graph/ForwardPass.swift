@@ -5,15 +5,20 @@ extension Network {
   public struct Outputs {
     /// batch x classes.
     public let logits: Tensor
+
     /// batch x height x width x channels, requiring a gradient; `nil` unless input gradients were requested.
     public let images: Tensor?
+
     /// The activations of each attribution layer, batch x rows x columns x channels, requiring a gradient.
     public let attributionActivations: [Tensor]
+
     /// The updated running statistics of batch normalization, by parameter name.
     public let runningStatistics: [(name: String, value: Tensor)]
+
     /// The means and variances that batch normalization computed from the batch. Attribution methods treat them as
     /// constants, so that a sample's gradient does not depend on the other samples.
     public let batchStatistics: [Tensor]
+
     private let activationsByLayer: [String: Tensor]
 
     fileprivate init(
@@ -111,6 +116,7 @@ extension Network {
   ) -> [Int: Tensor] {
     var results: [Int: Tensor] = [:]
     var returned: [Int: Tensor] = [:]
+
     func store(_ output: Tensor, of index: Int) {
       results[index] = output
       if exposed.contains(index) {
@@ -119,6 +125,7 @@ extension Network {
         returned[index] = output
       }
     }
+
     store(start == Self.imagesIndex ? normalized(x) : x, of: start)
     var computed: Set<Int> = []
     for index in layers.indices where index > start && index <= end {

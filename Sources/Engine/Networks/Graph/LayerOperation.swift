@@ -31,7 +31,9 @@ public protocol LayerOperation: Codable, Hashable, Sendable {
 
 extension LayerOperation {
   public func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] { [] }
+
   public func multiplyAccumulates(for inputs: [Shape]) -> Int { 0 }
+
   public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? { .channelsFirst }
 
   public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
@@ -53,6 +55,7 @@ public enum OperationRegistry {
 /// An invalid network, or a model file that is invalid or not supported. The description is one line.
 public struct NetworkError: Error, Equatable, CustomStringConvertible {
   public let description: String
+
   public init(_ description: String) { self.description = description }
 }
 
@@ -60,6 +63,7 @@ public struct NetworkError: Error, Equatable, CustomStringConvertible {
 public struct TrainingMode: Sendable {
   /// The seed for dropout; different in every step.
   public let seed: UInt64
+
   /// Whether batch normalization uses its running statistics and does not update them.
   public let freezesBatchNorm: Bool
 
@@ -73,9 +77,12 @@ public struct TrainingMode: Sendable {
 public final class ForwardContext {
   /// `nil` for inference.
   let training: TrainingMode?
+
   var layerName = ""
+
   /// The updated running statistics, by parameter name.
   private(set) var runningStatistics: [(name: String, value: Tensor)] = []
+
   /// See `Network.Outputs.batchStatistics`.
   private(set) var batchStatistics: [Tensor] = []
 

@@ -4,9 +4,12 @@ import Kernels
 /// An image classifier: a graph of layers from the images to the logits, without the weights (`Parameters`).
 public struct Network: Sendable {
   public let name: String
+
   /// The shape of an image: rows x columns x channels.
   public let inputShape: Shape
+
   public private(set) var layers: [Layer] = []
+
   /// The layers from whose activations heatmaps are computed. Default: the last one of at least 5 x 5 pixels that is
   /// not a pooling layer; if all are smaller, the last one with several pixels. Names can be shortened to their first
   /// components: `layer4` is the last layer whose name starts with `layer4.`.
@@ -14,11 +17,15 @@ public struct Network: Sendable {
     get { chosenAttributionLayers ?? [defaultAttributionLayer] }
     set { chosenAttributionLayers = newValue }
   }
+
   private var chosenAttributionLayers: [String]?
+
   /// The normalization of the images before the first layer; `nil` for none. The images range from -1 (black) to 1 (white).
   public var inputNormalization: InputNormalization?
+
   /// The index of the first layer that is trained; `nil` for that of the head.
   public var firstTrainedLayerIndex: Int?
+
   /// The indices of the layers that use each layer's output, ascending.
   private(set) var consumers: [[Int]] = []
 
@@ -26,9 +33,13 @@ public struct Network: Sendable {
     self.name = name
     self.inputShape = inputShape
   }
+
   public var imageHeight: Int { inputShape[0] }
+
   public var imageWidth: Int { inputShape[1] }
+
   public var imageChannels: Int { inputShape[2] }
+
   public var classCount: Int { layers.last?.shape.count ?? 0 }
 
   /// Maximum sizes, the last two per layer, since networks may come from untrusted files and peers.
@@ -84,13 +95,18 @@ public struct Network: Sendable {
     public let name: String
     public let aliases: [String]
     public let operation: any LayerOperation
+
     /// The indices of the layers whose outputs it uses, or `imagesIndex`.
     public let inputs: [Int]
+
     /// For one image: rows x columns x channels, or units.
     public let inputShapes: [Shape]
+
     public let shape: Shape
+
     /// The pixels that the positions of the output belong to; `nil` if it has none.
     public let grid: PixelGrid?
+
     /// The parameters with names that are unique within the layer, such as `kernel`.
     let localParameterDeclarations: [ParameterDeclaration]
 
@@ -107,6 +123,7 @@ public struct Network: Sendable {
 
 extension Network {
   public var parameterDeclarations: [ParameterDeclaration] { layers.flatMap(\.parameterDeclarations) }
+
   public var trainableParameterNames: [String] { trainableParameterNames(from: 0) }
 
   /// Returns `trained` and, unless batch normalization is frozen, the running statistics of the same layers.
@@ -277,6 +294,7 @@ extension Network {
               && feedsOnlyDenseLayers(consumer))
         }
     }
+
     return try replacingOperations { index, layer in
       guard var reshaping = layer.operation as? Reshaping, reshaping.sizes.count == 1 else { return layer.operation }
       let shape = layer.inputShapes[0]

@@ -13,24 +13,32 @@ public struct ONNXOperator: Sendable {
   public enum Constant: Sendable {
     case integers([Int])
     case float(Float)
+
     /// A tensor of two axes.
     case matrix(Value)
+
     /// The number of images, followed by the given sizes.
     case sizesWithBatch([Int])
   }
 
   public let opType: String
   public let attributes: KeyValuePairs<String, Attribute>
+
   /// The constant inputs, which follow the layer's inputs and parameters.
   public let constants: [Constant]
+
   /// Whether the operator also takes the layer's first input, such as the `Mul` in x sigmoid(x).
   public let alsoTakesLayerInput: Bool
+
   /// Whether parameters and constants precede the layer's inputs in the list of the operator's inputs.
   public let startsWithParameters: Bool
+
   /// The indices of the layer's parameters that the operator takes; `nil` for all if it is the first operator, and none otherwise.
   public let parameters: [Int]?
+
   /// Whether the operator takes the layer's inputs or the previous operator's output.
   public let takesInputs: Bool
+
   /// The lowest opset version that supports the operator as it is used here.
   public let opsetVersion: Int
 
@@ -54,6 +62,7 @@ public struct ONNXOperator: Sendable {
 public enum ONNXLayout: Sendable {
   /// The last axis of a layer's output precedes the others, as in PyTorch's images.
   case channelsFirst
+
   /// The axes have the same order as in the layer's output.
   case channelsLast
 }

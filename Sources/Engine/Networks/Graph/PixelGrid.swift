@@ -5,6 +5,7 @@ import Kernels
 public struct PixelGrid: Hashable, Sendable {
   public let rows: Int
   public let columns: Int
+
   /// The number of tokens without a pixel, which precede the others.
   public let leadingTokens: Int
 
@@ -48,6 +49,7 @@ extension Network {
   var layersWhosePixelsAffectLogits: [Bool] {
     /// The positions of a layer's output that the logits depend on.
     enum Positions: Int { case none, leadingTokens, all }
+
     var positions = [Positions](repeating: .none, count: layers.count)
     if let last = positions.indices.last { positions[last] = .all }
     for (index, layer) in layers.enumerated().reversed() where positions[index] != .none {

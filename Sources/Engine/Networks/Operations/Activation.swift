@@ -5,42 +5,60 @@ import Kernels
 public struct Activation: LayerOperation {
   public enum Function: Codable, Hashable, Sendable {
     case relu
+
     /// Clamps to the range from the first to the second bound, as in `relu6`.
     case clip(Float, Float)
+
     case sigmoid
+
     /// x sigmoid(x), also called Swish (Ramachandran et al., 2017).
     case silu
+
     /// x relu6(x + 3) / 6 (Howard et al., 2019).
     case hardSwish
+
     /// max(0, min(1, alpha x + beta)).
     case hardSigmoid(alpha: Float, beta: Float)
+
     /// x Φ(x), with Φ the cumulative distribution function of the standard normal distribution (Hendrycks and Gimpel, 2016).
     case gelu
+
     /// The approximation of `gelu` with the hyperbolic tangent.
     case tanhGelu
+
     case tanh
+
     /// x where it is positive, otherwise x times the slope.
     case leakyRelu(Float)
+
     /// x where it is positive, otherwise alpha (exp(x) - 1); multiplied by a scale, which is 1 for ELU and 1.0507 for SELU.
     case elu(alpha: Float, scale: Float)
+
     /// log(1 + exp(x)).
     case softplus
+
     /// x tanh(softplus(x)) (Misra, 2020).
     case mish
+
     /// x / (1 + |x|).
     case softsign
+
     case absolute
     case negative
     case exponential
     case logarithm
+
     /// The error function.
     case erf
+
     /// x to the power of a constant.
     case power(Float)
   }
 
   public var function: Function
+
   public init(_ function: Function) { self.function = function }
+
   public static let relu = Activation(.relu)
   public static let relu6 = Activation(.clip(0, 6))
   public static let silu = Activation(.silu)
@@ -136,6 +154,7 @@ public struct Activation: LayerOperation {
 public struct ParametricRelu: LayerOperation {
   /// The slopes: one for all elements, or one per channel.
   public var slope: ConstantParameter
+
   public init(_ slope: ConstantParameter) { self.slope = slope }
 
   public func outputShape(for inputs: [Shape]) throws -> Shape {
@@ -153,6 +172,8 @@ public struct ParametricRelu: LayerOperation {
   }
 
   public var summary: String { "parametric ReLU" }
+
   public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? { nil }
+
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] { [ONNXOperator("PRelu")] }
 }

@@ -13,8 +13,10 @@ public struct Arithmetic: LayerOperation {
   }
 
   public var function: Function
+
   /// The operand that is the same for all images; `nil` if both operands are inputs.
   public var constant: ConstantParameter?
+
   /// Whether the constant operand is the left one.
   public var isConstantFirst: Bool
 

@@ -5,6 +5,7 @@ import Kernels
 public struct Concatenation: LayerOperation {
   /// The axis within one image; `nil` for the last axis, the channels.
   public var axis: Int?
+
   public init(axis: Int? = nil) { self.axis = axis }
 
   public func outputShape(for inputs: [Shape]) throws -> Shape {
@@ -45,6 +46,7 @@ public struct Concatenation: LayerOperation {
   }
 
   public var summary: String { "concatenation" }
+
   public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? { nil }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {

@@ -5,8 +5,10 @@ import Kernels
 public struct Convolution: LayerOperation {
   public var filters: Int
   public var window: Window
+
   /// The number of groups that the channels are divided into; as many as channels for a depthwise convolution.
   public var groups: Int
+
   public var hasBias: Bool
   public var initializer: Initializer
 
@@ -49,6 +51,7 @@ public struct Convolution: LayerOperation {
   }
 
   public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? { PixelGrid(shape) }
+
   public var summary: String { "convolution \(window.summary)" + (groups > 1 ? ", \(groups) groups" : "") }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {

@@ -34,7 +34,9 @@ public struct Dense: LayerOperation {
   }
 
   public func multiplyAccumulates(for inputs: [Shape]) -> Int { inputs[0].count * units }
+
   public var summary: String { "dense" }
+
   public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? { .channelsLast }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {

@@ -5,6 +5,7 @@ import Randomness
 /// Dropout (Srivastava et al., 2014), which depends on the step's seed and the layer's name only.
 public struct Dropout: LayerOperation {
   public var rate: Float
+
   public init(_ rate: Float) { self.rate = rate }
 
   public func outputShape(for inputs: [Shape]) throws -> Shape {

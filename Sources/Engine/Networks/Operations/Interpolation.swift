@@ -6,11 +6,15 @@ public struct Interpolation: LayerOperation {
   public enum Method: String, Codable, Sendable, CaseIterable {
     /// The pixel at the position rounded down, as in PyTorch's `nearest`.
     case nearest
+
     case linear
+
     /// Linear, with the first and last pixels of both images at the same positions (`align_corners` in PyTorch).
     case linearAlignedCorners = "linear_aligned_corners"
+
     /// Cubic convolution between the centers of pixels (Keys, 1981), with a coefficient of -0.75, as in PyTorch's `bicubic`.
     case cubic
+
     /// The mean of the pixels that the output pixel covers, as in PyTorch's `AdaptiveAvgPool2d`.
     case area
   }
@@ -54,6 +58,7 @@ public struct Interpolation: LayerOperation {
   }
 
   public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? { PixelGrid(shape) }
+
   public var summary: String { "resize to \(rows) x \(columns), \(method == .area ? "mean" : method.rawValue)" }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
@@ -80,10 +85,12 @@ extension Interpolation.Method {
 
   private func taps(of output: Int, inputs: Int, outputs: Int) -> [(pixel: Int, weight: Double)] {
     let scale = Double(inputs) / Double(outputs)
+
     func linear(_ position: Double) -> [(Int, Double)] {
       let first = position.rounded(.down)
       return [(Int(first), 1 - (position - first)), (Int(first) + 1, position - first)]
     }
+
     let center = (Double(output) + 0.5) * scale - 0.5
     switch self {
     case .nearest: return [(output * inputs / outputs, 1)]

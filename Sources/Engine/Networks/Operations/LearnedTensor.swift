@@ -4,6 +4,7 @@ import Kernels
 /// A parameter that is the same for all images, such as the class token of a transformer.
 public struct LearnedTensor: LayerOperation {
   public var parameter: ConstantParameter
+
   public init(_ parameter: ConstantParameter) { self.parameter = parameter }
 
   /// - Parameter inputs: one input of any shape, which only determines the number of images.
@@ -19,7 +20,9 @@ public struct LearnedTensor: LayerOperation {
   }
 
   public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? { nil }
+
   public var summary: String { parameter.isTrainable ? "learned tensor" : "constant" }
+
   public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? { .channelsLast }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
@@ -32,6 +35,7 @@ public struct ConstantParameter: Codable, Hashable, Sendable {
   public var name: String
   public var shape: [Int]
   public var isTrainable: Bool
+
   /// The sizes in PyTorch's `state_dict`, where the elements have the same order; `nil` if the channels come first there.
   public var storedSizes: [Int]?
 

@@ -5,7 +5,9 @@ import Kernels
 public struct MatrixMultiplication: LayerOperation {
   /// Whether the matrices of the first input are transposed before the multiplication.
   public var transposesLeft: Bool
+
   public var transposesRight: Bool
+
   /// The factor of the products; `nil` for 1.
   public var scale: Float?
 
@@ -41,7 +43,9 @@ public struct MatrixMultiplication: LayerOperation {
   }
 
   public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? { nil }
+
   public var summary: String { "matrix product" }
+
   public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? { .channelsLast }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
@@ -66,6 +70,7 @@ public struct Softmax: LayerOperation {
   }
 
   public var summary: String { "softmax" }
+
   public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? { .channelsLast }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {

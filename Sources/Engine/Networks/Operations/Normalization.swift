@@ -8,8 +8,10 @@ import Kernels
 /// statistics; so does training if the scale is frozen or if `TrainingMode.freezesBatchNorm` is set.
 public struct BatchNormalization: LayerOperation {
   public var epsilon: Float
+
   /// The weight of the old value when running statistics are updated, as in ONNX and Keras; PyTorch's momentum is 1 minus this.
   public var momentum: Float
+
   public init(epsilon: Float = 1e-5, momentum: Float = 0.9) {
     self.epsilon = epsilon
     self.momentum = momentum
@@ -83,6 +85,7 @@ public struct BatchNormalization: LayerOperation {
 public struct GroupNormalization: LayerOperation {
   public var groups: Int
   public var epsilon: Float
+
   public init(groups: Int, epsilon: Float = 1e-5) {
     self.groups = groups
     self.epsilon = epsilon
@@ -126,6 +129,7 @@ public struct GroupNormalization: LayerOperation {
 /// Layer normalization (Ba et al., 2016) of each pixel over its channels.
 public struct LayerNormalization: LayerOperation {
   public var epsilon: Float
+
   public init(epsilon: Float) { self.epsilon = epsilon }
 
   public func outputShape(for inputs: [Shape]) throws -> Shape {
@@ -144,6 +148,7 @@ public struct LayerNormalization: LayerOperation {
   }
 
   public var summary: String { "layer normalization" }
+
   public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? { .channelsLast }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {

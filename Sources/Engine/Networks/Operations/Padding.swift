@@ -5,6 +5,7 @@ import Kernels
 public struct Padding: LayerOperation {
   /// The elements added before and after each axis of an image.
   public var before: [Int]
+
   public var after: [Int]
   public var value: Float
 
@@ -31,6 +32,7 @@ public struct Padding: LayerOperation {
   }
 
   public var summary: String { "padding" }
+
   public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? { .channelsLast }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {

@@ -19,6 +19,7 @@ public struct MaxPool: LayerOperation {
   }
 
   public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? { PixelGrid(shape) }
+
   public var summary: String { "max-pool \(window.summary)" }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
@@ -34,6 +35,7 @@ public struct MaxPool: LayerOperation {
 public struct AveragePool: LayerOperation {
   /// `nil` for global pooling, whose output is 1 x 1 pixel.
   public var window: Window?
+
   /// Whether padding counts as zeros (`count_include_pad` in PyTorch).
   public var countsPadding: Bool
 
@@ -58,6 +60,7 @@ public struct AveragePool: LayerOperation {
   }
 
   public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? { PixelGrid(shape) }
+
   public var summary: String { window.map { "average-pool \($0.summary)" } ?? "global average-pool" }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {

@@ -5,10 +5,13 @@ import Kernels
 public struct Rearrangement: LayerOperation {
   /// The index of the first element in the input.
   public var offset: Int
+
   /// The sizes of the axes along which elements are read, outermost first.
   public var sizes: [Int]
+
   /// The distance in the input between neighbours along each of these axes; 0 repeats elements.
   public var strides: [Int]
+
   public var shape: [Int]
 
   public init(_ view: StridedView, shape: [Int]) {
@@ -23,8 +26,10 @@ public struct Rearrangement: LayerOperation {
   public func outputShape(for inputs: [Shape]) throws -> Shape {
     for size in sizes + shape { try require(size, in: 1...1 << 28, "sizes") }
     for stride in strides + [offset] { try require(stride, in: 0...1 << 28, "strides") }
+
     // As `Double`, since the products of numbers from an untrusted file can overflow an `Int`.
     func product(_ sizes: [Int]) -> Double { sizes.reduce(1) { $0 * Double($1) } }
+
     let last = zip(sizes, strides).reduce(Double(offset)) { $0 + Double($1.0 - 1) * Double($1.1) }
     guard inputs.count == 1, sizes.count == strides.count, product(sizes) == product(shape),
       last < Double(inputs[0].count)

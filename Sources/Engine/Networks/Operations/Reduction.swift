@@ -12,8 +12,10 @@ public struct Reduction: LayerOperation {
   }
 
   public var function: Function
+
   /// The axes within one image.
   public var axes: [Int]
+
   public init(_ function: Function, axes: [Int]) {
     self.function = function
     self.axes = axes

@@ -5,6 +5,7 @@ import Kernels
 public struct Reshaping: LayerOperation {
   /// Rows x columns x channels, or the number of elements.
   public var sizes: [Int]
+
   /// Whether elements are read and written in channels-first order, as in PyTorch, which needs a copy.
   public var isChannelsFirst: Bool
 
@@ -37,6 +38,7 @@ public struct Reshaping: LayerOperation {
   }
 
   public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? { inputs[0].grid?.fitting(shape) }
+
   public var summary: String { sizes.count == 1 ? "flatten" : "reshape" }
 
   /// A flattened image has channels-first order in ONNX, and so do the weights of the dense layer after it (`Network.flattenedMapShape`).

@@ -52,8 +52,10 @@ public struct ParameterDeclaration: Sendable {
   public enum Role: Sendable {
     /// Updated by its gradient.
     case trainable
+
     /// Updated with the statistics of each batch.
     case runningStatistic
+
     case constant
   }
 
@@ -61,6 +63,7 @@ public struct ParameterDeclaration: Sendable {
   public let shape: Shape
   public let initializer: Initializer
   public var role = Role.trainable
+
   /// The sizes in PyTorch's `state_dict` if the elements have the same order there; otherwise `nil`.
   public var storedSizes: [Int]?
 }
@@ -68,12 +71,16 @@ public struct ParameterDeclaration: Sendable {
 public enum Initializer: Codable, Hashable, Sendable {
   case zeros
   case ones
+
   /// Uniform in -bound...bound.
   case uniform(within: Double)
+
   /// Uniform in ±sqrt(6 / fan-in), for layers followed by ReLU (He et al., 2015).
   case heUniform
+
   /// Normal with standard deviation sqrt(2 / fan-in), for layers followed by ReLU (He et al., 2015).
   case heNormal
+
   /// Uniform in ±1 / sqrt(fan-in), the default of PyTorch's dense and convolutional layers: smaller than He's by a factor of sqrt(6).
   case fanInUniform
 

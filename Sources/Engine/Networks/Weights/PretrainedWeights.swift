@@ -65,6 +65,7 @@ public struct PretrainedWeights: Sendable {
     func modules(of name: String) -> [String] {
       name.indices.filter { name[$0] == "." }.map { String(name[..<$0]) }
     }
+
     // Without the modules that contain the whole network.
     let known = Set(names.flatMap(modules)).filter { module in !names.allSatisfy { $0.hasPrefix(module + ".") } }
     return storedNames.subtracting(names).sorted().first { name in
@@ -100,11 +101,15 @@ public struct StoredTensor {
   public let parameterName: String
   let isInHead: Bool
   let usesPyTorchLayout: Bool
+
   /// Whether the parameter is the kernel of a dense layer or a convolution.
   let isKernel: Bool
+
   /// The sizes in PyTorch if the elements have the same order there.
   let storedSizes: [Int]?
+
   let shape: Shape
+
   /// The shape of the feature map that is flattened before the layer, if PyTorch flattens it in another order.
   let flattenedMapShape: Shape?
 

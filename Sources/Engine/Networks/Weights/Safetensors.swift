@@ -21,6 +21,7 @@ public struct Safetensors {
 /// An invalid or unreadable weights file. The description contains the file's name.
 public struct WeightsError: Error, CustomStringConvertible, Equatable {
   public let description: String
+
   public init(_ description: String) { self.description = description }
 }
 

@@ -74,6 +74,7 @@ extension TorchDevice {
         ? view(contiguous(tensor(of: x)), [rows, columns], strides: strides.map { Array($0[1...]) })
         : view(contiguous(tensor(of: x)), sizes, strides: strides)
     }
+
     let result = call(
       batch == 1 ? "aten::mm" : "aten::bmm", .tensor(matrices(a, rows, inner, isTransposed: aTransposed)),
       .tensor(matrices(b, inner, columns, isTransposed: bTransposed)), results: 1)
@@ -146,10 +147,12 @@ extension TorchDevice {
     // The operator needs the same order in memory for all four tensors: that of the gradient, which PyTorch chose.
     let gradient = tensor(of: gradient)
     let strides = gradient.isDense ? gradient.strides : Shape(gradient.sizes).strides
+
     func aligned(_ x: TorchTensor) -> TorchTensor {
       let shaped = x.sizes == gradient.sizes ? x : view(contiguous(x), gradient.sizes)
       return shaped.strides == strides ? shaped : copy(shaped, strides: strides)
     }
+
     /// The operator changes the moments, so those that are shared are copied.
     func unshared(_ moment: inout Buffer) -> TorchTensor {
       let isShared = !isKnownUniquelyReferenced(&moment)
@@ -158,6 +161,7 @@ extension TorchDevice {
       moment = buffer(result)
       return result
     }
+
     let updated = copy(aligned(tensor(of: parameter)), strides: strides)
     _ = call(
       "aten::_fused_adamw_", .tensors([updated]), .tensors([aligned(gradient)]), .tensors([unshared(&firstMoment)]),
@@ -178,7 +182,9 @@ extension Window {
 
 extension ConvolutionShape {
   fileprivate var strides: [Int] { [window.rows.stride, window.columns.stride] }
+
   fileprivate var dilations: [Int] { [window.rows.dilation, window.columns.dilation] }
+
   /// The sizes of weights in PyTorch's preferred order.
   fileprivate var weightSizes: [Int] {
     [outputChannels, window.rows.size, window.columns.size, inputChannels / groups]

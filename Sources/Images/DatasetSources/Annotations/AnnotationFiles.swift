@@ -7,10 +7,13 @@ import Images
 protocol AnnotationFormat: Sendable {
   /// In errors and study files, such as `COCO`.
   static var name: String { get }
+
   /// In lower case, with its period.
   static var fileExtension: String { get }
+
   /// - Returns: `nil` if the contents have another format.
   init?(_ contents: AnnotationContents) throws
+
   /// - Parameter path: of the file in the folder of annotations; `location` is its whole path.
   func addImages(to annotations: inout AnnotationFiles, path: String, location: String) throws
 }
@@ -37,18 +40,24 @@ enum AnnotationContents {
 /// The annotations of a file or a folder.
 package struct AnnotationFiles {
   package static let formats = annotationFormats.map { $0.name }.list("or")
+
   static let fileExtensions = annotationFormats.map { $0.fileExtension }.reduce(into: [String]()) {
     if !$0.contains($1) { $0.append($1) }
   }
 
   var images: [AnnotatedImage] = []
+
   /// The categories that the files list or use, in the order in which they occur.
   var categories: [String] = []
+
   /// JSON, XML and text files without annotations.
   private(set) var otherFiles: [String] = []
+
   let folder: URL
+
   /// All files in the folder; empty if the user has named a single file.
   let paths: [String]
+
   /// `nil` until the first YOLO file is read.
   var yoloClasses: YOLOClasses?
 
@@ -175,8 +184,10 @@ extension DatasetError {
 struct AnnotatedImage {
   /// Possible paths of the image, the most likely first.
   var paths: [String]
+
   /// The size to which the coordinates refer; `nil` if the annotations state none.
   var size: PixelSize?
+
   var objects: [AnnotatedObject]
 
   /// The paths, also without the prefix that Label Studio gives to uploaded files, such as `3f2a1b9c-cat.jpg`.
@@ -190,5 +201,6 @@ struct AnnotatedImage {
 struct AnnotatedObject {
   /// The name of the object's class in the annotations, such as `ruler`. Not related to the classes of the dataset.
   var category: String
+
   var outline: Outline
 }

@@ -34,8 +34,10 @@ struct COCOFile: AnnotationFormat, Decodable {
   struct Object: Decodable {
     var imageID: Identifier
     var categoryID: Identifier?
+
     /// Left, top, width, height.
     var box: [Double]?
+
     var segmentation: Segmentation?
     var attributes: Attributes?
 
@@ -78,6 +80,7 @@ struct COCOFile: AnnotationFormat, Decodable {
   enum Segmentation: Decodable {
     /// Each polygon is a list of coordinates: x1, y1, x2, y2, ...
     case polygons([[Double]])
+
     case runs(RunLengths)
 
     private enum CodingKeys: String, CodingKey { case size, counts }

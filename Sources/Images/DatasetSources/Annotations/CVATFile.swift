@@ -33,6 +33,7 @@ struct CVATFile: AnnotationFormat {
     func point(_ x: String, _ y: String) throws -> Outline.Point {
       .init(x: try shape.number(x, location), y: try shape.number(y, location))
     }
+
     let rotation = try shape.text("rotation") == nil ? 0 : shape.number("rotation", location)
     switch shape.name {
     case "box":

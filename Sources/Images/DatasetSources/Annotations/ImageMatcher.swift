@@ -1,9 +1,11 @@
 /// A path by which masks and annotations are matched with images: in lower case, without extension and common folders.
 package struct ImagePath: Hashable {
   static let imageFolders: Set = ["images", "imgs", "jpegimages"]
+
   static let annotationFolders: Set = [
     "annotations", "labels", "mask", "masks", "segmentationclass", "segmentationobject",
   ]
+
   /// Ignored, since images and their annotations are often in folders such as `train/images` and `train/labels`.
   private static let ignoredFolders = imageFolders.union(annotationFolders).union([".", ".."])
 
@@ -39,6 +41,7 @@ struct ImageMatcher {
   struct Image {
     var path: ImagePath
     var name: String
+
     /// Indices in the manifest's entries. A volume can have an entry per slice.
     var entryIndices: [Int]
   }

@@ -8,10 +8,13 @@ struct LabelMeFile: AnnotationFormat, Decodable {
 
   struct Shape: Decodable {
     var label: String
+
     /// x and y of each point.
     var points: [[Double]]
+
     /// `nil` for a polygon.
     var type: String?
+
     /// For the type `mask`: a PNG file in base64, which covers the box between the two `points`.
     var mask: String?
 
@@ -22,8 +25,10 @@ struct LabelMeFile: AnnotationFormat, Decodable {
   }
 
   var shapes: [Shape]
+
   /// The path of the image, relative to the file.
   var imagePath: String?
+
   var imageHeight, imageWidth: Double?
 
   init?(_ contents: AnnotationContents) throws {

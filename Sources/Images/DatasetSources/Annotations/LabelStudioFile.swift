@@ -12,6 +12,7 @@ struct LabelStudioFile: AnnotationFormat {
 
     /// The image, and other columns of the imported table.
     var data: [String: Cell]
+
     var annotations: [Annotation]
   }
 
@@ -26,16 +27,21 @@ struct LabelStudioFile: AnnotationFormat {
     struct Value: Decodable {
       /// In percent of the image's width or height, as the x and y of each corner of a polygon in `points`.
       var x, y, width, height, radiusX, radiusY: Double?
+
       var points: [[Double]]?
+
       /// Clockwise, around `x` and `y`, in degrees.
       var rotation: Double?
+
       /// A mask that was drawn with a brush.
       var rle: [UInt8]?
+
       var brushlabels, ellipselabels, polygonlabels, rectanglelabels, labels: [String]?
     }
 
     /// `nil` for relations between regions.
     var value: Value?
+
     var height, width: Double?
 
     enum CodingKeys: String, CodingKey {
@@ -82,9 +88,11 @@ extension LabelStudioFile.Region.Value {
     guard let category = (brushlabels ?? ellipselabels ?? polygonlabels ?? rectanglelabels ?? labels)?.first else {
       return nil
     }
+
     func point(_ x: Double, _ y: Double) -> Outline.Point {
       .init(x: x * Double(size.columns) / 100, y: y * Double(size.rows) / 100)
     }
+
     let outline: Outline
     if let rle {
       guard let pixels = Self.opaquePixels(rle, count: size.rows * size.columns) else {
@@ -107,6 +115,7 @@ extension LabelStudioFile.Region.Value {
   /// Decodes the red, green, blue and opacity of `count` pixels, as the JavaScript package rle-pack compresses them.
   private static func opaquePixels(_ bytes: [UInt8], count: Int) -> [Bool]? {
     var position = 0
+
     /// Reads a number, the most significant bit first. Bits after the end are 0.
     func read(_ bitCount: Int) -> Int {
       var number = 0
@@ -117,6 +126,7 @@ extension LabelStudioFile.Region.Value {
       position += bitCount
       return number
     }
+
     guard read(32) == 4 * count else { return nil }
     let valueSize = read(5) + 1
     let lengthSizes = (0..<4).map { _ in read(4) + 1 }

@@ -68,6 +68,7 @@ extension DatasetManifest {
     func isPhotograph(_ entry: ManifestEntry) -> Bool {
       ["jpg", "jpeg"].contains(ImageFileName(entry.name).fileExtension)
     }
+
     let photographs = Dictionary(
       entries.indices.filter { isPhotograph(entries[$0]) }.map { (ImageFileName(entries[$0].name).stem, $0) }
     ) { first, _ in first }
@@ -98,6 +99,7 @@ extension DatasetManifest {
 private struct MaskFile {
   /// Relative to the folder.
   var path: String
+
   var source: PixelSource
 
   /// The possible paths of the mask's image, the most likely first.

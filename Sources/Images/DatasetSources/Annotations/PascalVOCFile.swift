@@ -106,8 +106,10 @@ struct XMLTree {
 /// Builds a tree from the events of a parser.
 private final class XMLTreeBuilder {
   private let parser: XML_Parser
+
   /// The elements whose end has not been reached, outermost first.
   private var open: [XMLTree] = []
+
   private(set) var root: XMLTree?
 
   init(_ parser: XML_Parser) { self.parser = parser }

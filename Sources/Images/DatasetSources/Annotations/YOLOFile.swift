@@ -68,6 +68,7 @@ struct YOLOFile: AnnotationFormat {
 struct YOLOClasses {
   /// Names by class number; `nil` if there is no file with names. The numbers then serve as names.
   private let names: [Int: String]?
+
   private let file: String
 
   private static let fileNames = ["classes.txt", "obj.names", "data.yaml", "data.yml"]

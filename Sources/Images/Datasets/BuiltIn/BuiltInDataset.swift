@@ -13,11 +13,15 @@ public struct BuiltInDataset: Sendable {
   }
 
   public let name: String
+
   /// In the order of the labels.
   public let classes: [String]
+
   /// Base URLs of the gzip-compressed files, with a trailing slash.
   public let mirrors: [String]
+
   public let debianPackage: String?
+
   /// The SHA-256 of each decompressed file.
   private let digests: [File: String]
 

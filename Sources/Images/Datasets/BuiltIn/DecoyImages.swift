@@ -11,10 +11,13 @@ import Synchronization
 public struct DecoyImages: Codable, Sendable, Equatable {
   /// `fashion-mnist`, `mnist`, or a folder with the four files of a similar dataset.
   public var dataset: String
+
   /// The SHA-256 of the files' contents; empty if the study file was read without looking at files.
   public var digest: String
+
   /// `false` for the original images, on which the accuracy is an upper bound for any method against the shortcut.
   public var hasDecoys: Bool
+
   /// The probability, 0...1, that a decoy encodes the class of a training or validation image, not a random class.
   public var shortcutStrength: Double
 
@@ -120,6 +123,7 @@ public struct DecoyImages: Codable, Sendable, Equatable {
 private struct LabeledImages: Sendable {
   let pixels: [UInt8]
   let labels: [UInt8]
+
   /// Classes alternate.
   let order: [Int]
 
@@ -128,6 +132,7 @@ private struct LabeledImages: Sendable {
       let path = try BuiltInDataset.path(of: file, in: folder)
       return try withErrorLocation(path.path) { try IDXArray(contentsOf: path) }
     }
+
     let pixels = try array(imageFile)
     let labels = try array(labelFile)
     guard pixels.shape.count == 3, Array(pixels.shape[1...]) == [28, 28], labels.shape == [pixels.shape[0]],

@@ -11,15 +11,19 @@ public struct SolarCellImages: Codable, Sendable, Equatable {
   public enum TimestampPosition: String, Codable, Sendable, CaseIterable {
     /// The upper left corner.
     case fixed = "stamp"
+
     case moving = "moving_stamp"
   }
 
   /// `solar-cells`, or a folder with `labels.csv` and `images`.
   public var dataset: String
+
   /// The SHA-256 of the files' contents; empty if the study file was read without looking at files.
   public var digest: String
+
   /// `nil` to add none: the accuracy is then a reference for methods that mitigate the shortcut.
   public var timestampPosition: TimestampPosition?
+
   /// The fraction of images, 0...1, in which exactly defective cells have a timestamp. In the others, chance decides.
   public var shortcutStrength: Double
 
@@ -61,12 +65,14 @@ public struct SolarCellImages: Codable, Sendable, Equatable {
         dataset, "the files have changed since the study began: expected SHA-256 \(digest), found \(cells.digest)")
     }
     try check(cells, training + validation + test)
+
     func generate(_ split: DatasetSplit, _ range: Range<Int>) throws -> ImageDataset {
       let files = cells.files[range]
       let unmarked = try files.flatMap { try Self.pixels(of: $0.url) }
       let classIndices = files.map(\.isDefective).map { $0 ? 1 : 0 }
       return addingTimestamps(.uint8(unmarked), classIndices: classIndices, split: split, seed: seed)
     }
+
     return ImageSets(
       training: try generate(.training, 0..<training),
       validation: try generate(.validation, training..<training + validation),
@@ -119,9 +125,11 @@ public struct SolarCellImages: Codable, Sendable, Equatable {
       patterns.append(timestamp.pixels)
       hasTimestamp.append(random.uniform() < shortcutStrength ? classIndex == 1 : random.uniform() < 0.5)
     }
+
     func selectedPositions(where hasMarker: (Int) -> Bool) -> [PixelRectangle?] {
       positions.indices.map { hasMarker($0) ? positions[$0] : nil }
     }
+
     var markers = MarkerData(
       unmarked: unmarked,
       positions: [
@@ -175,11 +183,13 @@ public struct SolarCells: Sendable {
   public static let name = "solar-cells"
   public static let pypiPackage = "elpv-dataset"
   public static let license = "CC BY-NC-SA 4.0, Deitsch et al., https://github.com/zae-bayern/elpv-dataset"
+
   /// The SHA-256 of `labels.csv` and the photographs in its order.
   private static let publishedDigest = "78ce8c6eb2b8fb03e9d864c92380dde91c030f2a7ee99f72186a42e27ad20ad0"
 
   /// Photographs of cells with a defect probability of 0 or 1, equally many of each, alternating.
   let files: [(url: URL, isDefective: Bool)]
+
   let digest: String
 
   /// The most recently read dataset, which is needed to parse the study file, to train and to report.

@@ -7,8 +7,10 @@ import Images
 final class DatasetChecks {
   let settings: DatasetSettings
   let manifest: DatasetManifest
+
   /// Every sample has been assigned to a split.
   let images: StoredImages
+
   let related: RelatedImages
   let summary: DatasetSummary
   private var warnings: [DatasetWarning] = []

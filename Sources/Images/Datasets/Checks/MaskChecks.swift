@@ -6,6 +6,7 @@ import Foundation
 extension DatasetChecks {
   /// The fraction of an image that its mask marks. Other masks are hardly useful as a target for heatmaps.
   private static let usualCoverage = 0.001...0.8
+
   /// Masks that cover less than this on average often mark the irrelevant region, such as a ruler.
   private static let smallCoverage = 0.03
 
@@ -13,6 +14,7 @@ extension DatasetChecks {
     func masks(where isUnusual: (Double) -> Bool) -> [Sample] {
       samples.filter { settings.maskValues.markedFraction(of: $0).map { $0 > 0 && isUnusual($0) } ?? false }
     }
+
     warn(
       isSerious: true, masks { $0 > Self.usualCoverage.upperBound }, "covers", "cover", "more than 80 % of the image")
     warn(masks { $0 < Self.usualCoverage.lowerBound }, "covers", "cover", "less than 0.1 % of the image")

@@ -8,6 +8,7 @@ import Statistics
 struct PropertyTest {
   private static let maxImages = 2000
   private static let neighborCount = 25
+
   /// Per class.
   private static let minPatients = 10
 
@@ -251,6 +252,7 @@ struct ImageProperties {
     func range(_ position: Int, _ count: Int) -> Range<Int> {
       position * count / partsPerSide..<(position + 1) * count / partsPerSide
     }
+
     return (range(index / partsPerSide, size.rows), range(index % partsPerSide, size.columns))
   }
 
@@ -259,11 +261,14 @@ struct ImageProperties {
     func isPlain(_ start: Int, _ step: Int, _ count: Int) -> Bool {
       (1..<count).allSatisfy { abs(gray[start + $0 * step] - gray[start]) <= 4 }
     }
+
     let rows = (0..<size.rows).map { isPlain($0 * size.columns, 1, size.columns) }
     let columns = (0..<size.columns).map { isPlain($0, size.columns, size.rows) }
+
     func width(_ lines: some Collection<Bool>) -> Double {
       Double(lines.prefix { $0 }.count) / Double(lines.count) / 0.02
     }
+
     return [width(rows), width(rows.reversed()), width(columns), width(columns.reversed())]
   }
 }

@@ -5,6 +5,7 @@ import Documents
 extension DatasetChecks {
   /// The ratio of the largest class to the smallest.
   private static let maxImbalance = 3
+
   /// Per class in a split. Results on fewer patients say little about others.
   private static let minPatients = 5
 

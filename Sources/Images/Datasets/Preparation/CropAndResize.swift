@@ -4,6 +4,7 @@ import DatasetSources
 package struct CropWindow: Equatable {
   /// The first row and column; may be negative.
   package var row, column: Int
+
   package var size: PixelSize
 
   /// A window centered on the given rows and columns, such as those of the image or of an object.
@@ -129,6 +130,7 @@ package enum BilinearResize {
   private struct Filter {
     /// For each new pixel, the first contributing pixel, and the range of the weights of all of them.
     private(set) var taps: [(start: Int, weightIndices: Range<Int>)] = []
+
     private(set) var weights: [Double] = []
 
     init(from: Int, to: Int) {

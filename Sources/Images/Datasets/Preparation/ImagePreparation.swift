@@ -5,17 +5,24 @@ import Images
 struct ImagePreparation {
   private let settings: DatasetSettings
   private let stack: PixelStack
+
   /// For each mask value, the region, and whether it is the relevant one.
   private let regions: [Region?]
+
   private let isInside: [Bool]
+
   /// After resampling to the requested spacing, after reducing to the requested resolution, and in the end.
   private let resampledSize, reducedSize, preparedSize: PixelSize
+
   /// Resampled.
   private let masks: [[UInt8]]?
+
   private let cropWindow: CropWindow
   private let convertsToGray: Bool
+
   /// `nil` to keep intensities as they are.
   private let intensityWindow: IntensityWindow?
+
   private let requiredBits: Int
 
   init(_ settings: DatasetSettings, _ stack: PixelStack, location: String) throws {
@@ -83,6 +90,7 @@ struct ImagePreparation {
     -> PixelSize
   {
     guard let targetSpacing, let spacing = stack.spacing else { return stack.size }
+
     func side(_ count: Int, _ spacing: Double) throws -> Int {
       let side = (Double(count) * spacing / targetSpacing).rounded()
       guard spacing > 0, side >= 1, side <= Double(PixelSize.maxSourceSide) else {
@@ -93,6 +101,7 @@ struct ImagePreparation {
       }
       return Int(side)
     }
+
     return PixelSize(
       rows: try side(stack.size.rows, spacing.rows), columns: try side(stack.size.columns, spacing.columns))
   }
@@ -123,13 +132,18 @@ struct ImagePreparation {
 struct PreparedImage {
   var size: PixelSize
   var channels: Int
+
   /// size.rows x size.columns x channels.
   var intensities: Intensities
+
   /// 8 or 16, with which the image must be stored. `intensities` may have more: resizing always results in 16.
   var requiredBits: Int
+
   /// size.rows x size.columns, with 0 for values without a region; `nil` if there is no mask or no relevant region.
   var mask: [UInt8]?
+
   var maskContent: MaskContent
+
   /// See `Sample`.
   var insideFraction: Double
 }

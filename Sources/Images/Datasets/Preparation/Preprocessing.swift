@@ -8,6 +8,7 @@ public struct Preprocessing: Codable, Sendable {
   private let format: ImageFormat
 
   public var height: Int { format.height }
+
   public var width: Int { format.width }
 
   /// The same preprocessing without the location of the training images, for files that leave this machine.
@@ -248,6 +249,7 @@ extension IntensityScaling {
     func list(_ low: Double, _ high: Double) -> String {
       "[" + [low, high].map { "\($0)".replacing(/\.0$/, with: "") }.joined(separator: ", ") + "]"
     }
+
     return switch self {
     // Only for files whose type does not define white: for all other files, `resolved` has replaced `full` by a range.
     case .full: "[pixels.min(), pixels.max()]"

@@ -35,6 +35,7 @@ struct DatasetReader {
     var images = StoredImages()
     var fileCount = 0
     var entryCount = 0
+
     func reportProgress() throws {
       let seconds = (ContinuousClock.now - start) / .seconds(1)
       let secondsLeft = seconds / Double(max(entryCount, 1)) * Double(entries.count - entryCount)
@@ -42,6 +43,7 @@ struct DatasetReader {
       let estimate = seconds > 5 && entryCount < entries.count ? ", \(secondsLeft.formattedDuration) left" : ""
       try progress("Reading images: \(entryCount) of \(entries.count)\(estimate)")
     }
+
     let maxDamagedFiles = settings.skipsDamagedFiles == true ? files.count : Self.maxDamagedFiles
     while fileCount < files.count, images.damagedFiles.count < maxDamagedFiles {
       try reportProgress()

@@ -13,6 +13,7 @@ struct MaskColor: Hashable, Sendable {
     self.green = green
     self.blue = blue
   }
+
   init(gray: UInt8) { self.init(red: gray, green: gray, blue: gray) }
 
   /// Parses a color such as `#ff0000`.
@@ -26,6 +27,7 @@ struct MaskColor: Hashable, Sendable {
   }
 
   var name: String { String(format: "#%02x%02x%02x", Int(red), Int(green), Int(blue)) }
+
   var isGray: Bool { red == green && green == blue }
 
   func distance(to other: MaskColor) -> Int {
@@ -37,12 +39,15 @@ struct MaskColor: Hashable, Sendable {
 /// case, and in color masks, black is 0, listed colors and grays have their values, and other colors are 255.
 struct MaskColors {
   private static let otherValue: UInt8 = 255
+
   /// A mask with more colors than this was probably compressed with loss.
   private static let maxColors = 64
+
   /// The distance between a color before and after lossy compression.
   private static let maxNoise = 64
 
   private let listed: [MaskColor: UInt8]
+
   /// Those that the study file lists as numbers.
   private let numbers: Set<UInt8>
 
@@ -78,6 +83,7 @@ struct MaskColors {
   private static func colors(of mask: DecodedImage) -> [MaskColor] {
     // The floating-point numbers of some TIFF files can have any value, also NaN.
     func byte(_ value: Float) -> UInt8 { value > 0 ? UInt8(min(value, 255)) : 0 }
+
     return stride(from: 0, to: mask.values.count, by: 3).map { pixel in
       MaskColor(red: byte(mask.values[pixel]), green: byte(mask.values[pixel + 1]), blue: byte(mask.values[pixel + 2]))
     }

@@ -2,11 +2,13 @@
 struct MaskHistogram {
   /// The distance from 0 or 255 within which a value counts as noise.
   private static let noiseRange = 32
+
   /// The smallest value that becomes 255 when masks are binarized.
   static let threshold: UInt8 = 128
 
   private(set) var counts = [Int](repeating: 0, count: 256)
   private(set) var remarkCounts: [MaskRemark: Int] = [:]
+
   /// Whether each value occurs in the prepared masks.
   private var isPrepared = [Bool](repeating: false, count: 256)
 
@@ -27,6 +29,7 @@ struct MaskHistogram {
 
   /// In ascending order.
   var presentValues: [UInt8] { (0...255).filter { counts[Int($0)] > 0 } }
+
   var preparedValues: [UInt8] { (0...255).filter { isPrepared[Int($0)] } }
 
   /// Whether masks consist of 0 and 255 with the noise of lossy compression: 95 % of all pixels are near these values,

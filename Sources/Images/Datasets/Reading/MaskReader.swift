@@ -6,12 +6,16 @@ import Images
 enum MaskRemark: Hashable, Sendable {
   /// The mask had another size than its image.
   case resized
+
   /// Lossy compression had changed the mask's colors.
   case noisyColors
+
   /// The mask has a color, not black, that the study file does not list.
   case otherColor(MaskColor)
+
   /// Annotations state the size of the image as if it were not rotated for display.
   case exchangedSides
+
   /// An annotated object extends far beyond the image.
   case exceedsImage
 }

@@ -17,6 +17,7 @@ func draw(_ shapes: [MaskShape], on mask: inout [UInt8], _ size: PixelSize, imag
 /// An image on which outlines are filled.
 private struct Canvas {
   let height, width: Int
+
   /// Pixels per unit of the outline's coordinates.
   let yScale, xScale: Double
 
@@ -68,6 +69,7 @@ private struct Canvas {
       guard position > 0.5 else { return 0 }
       return position - 0.5 < Double(count) ? Int((position - 0.5).rounded(.up)) : count
     }
+
     let lower = first(start)
     return lower..<max(lower, first(end))
   }

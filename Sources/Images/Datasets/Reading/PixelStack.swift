@@ -8,33 +8,47 @@ struct PixelStack {
   enum BitDepth {
     /// 0 is black and 255 white: image files of 8 bits and arrays of type `uint8`.
     case uint8
+
     /// 0 is black and 65,535 white: image files of 16 bits.
     case uint16
+
     /// Not defined, as in gray DICOM files, volumes, and arrays that are not `uint8`.
     case unknown
   }
 
   var bitDepth: BitDepth
+
   /// The intensities to display as black and as white, if a DICOM file states them.
   var displayWindow: ClosedRange<Double>?
+
   var size: PixelSize
+
   /// In the file, as displayed. Larger than `size` if the image was reduced while it was decoded.
   var fullSize: PixelSize
+
   /// 1 or 3.
   var channels: Int
+
   /// Each rows x columns x channels, finite.
   var slices: [[Float]]
+
   /// Each rows x columns, one per slice; `nil` without masks.
   var masks: [[UInt8]]?
+
   var origin = FileOrigin()
+
   /// Whether these are the slices of a volume, even if there is only one.
   var isVolume = false
+
   /// Millimeters per pixel; `nil` for files other than NIfTI.
   var spacing: (rows: Double, columns: Double)?
+
   /// The position of a volume's voxels in space; `nil` if its file states none.
   var affine: VoxelAffine?
+
   /// `false` if only the image or only the mask states a position in space.
   var hasConsistentMaskPosition = true
+
   var maskRemarks: Set<MaskRemark> = []
 
   static func validate(_ values: [Float], width: Int, channels: Int, location: String) throws {

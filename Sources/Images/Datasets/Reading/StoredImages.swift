@@ -5,11 +5,15 @@ import Images
 /// Prepared images whose pixels are in a `DatasetDraft`.
 struct StoredImages {
   var format = StoredFormat()
+
   /// In the order of the manifest.
   var samples: [Sample] = []
+
   /// Also volumes without any selected slice.
   var files: [SourceFile] = []
+
   var masks = MaskHistogram()
+
   /// Errors of reading image files.
   var damagedFiles: [DatasetError] = []
 
@@ -34,6 +38,7 @@ struct StoredImages {
   }
 
   var minIntensity: Float { files.reduce(.infinity) { min($0, $1.minIntensity) } }
+
   var maxIntensity: Float { files.reduce(-.infinity) { max($0, $1.maxIntensity) } }
 }
 
@@ -41,21 +46,30 @@ struct StoredImages {
 struct Sample {
   /// In a `DatasetDraft`.
   var pixelPosition: Int
+
   /// `nil` if there is no mask or no relevant region.
   var maskPosition: Int?
+
   var maskContent: MaskContent
+
   /// The fraction of the image that the relevant region covers, 0 to 1.
   var insideFraction: Double
+
   var classIndex: Int
   var patient: Patient
+
   /// `nil` until it is assigned.
   var split: DatasetSplit?
+
   var fold: Int?
   var group: String?
+
   /// The file and, for volumes, the slice.
   var name: String
+
   /// See `DuplicateFinder`.
   var digests: [Int]
+
   var file: SourceFile
 }
 
@@ -63,9 +77,12 @@ struct Sample {
 enum MaskContent {
   /// The image has no mask.
   case missing
+
   case relevantRegion
+
   /// No pixel is in the relevant region.
   case nothing
+
   /// The same, and some pixels have values that stand for no region.
   case unmappedValues
 }
@@ -74,13 +91,18 @@ enum MaskContent {
 final class SourceFile: Sendable {
   /// Without pixels and masks.
   let stack: PixelStack
+
   /// The size of the pixels.
   let pixelBytes: Int
+
   let minIntensity, maxIntensity: Float
+
   /// See `ImageProperties.noise`; empty for large images and for volumes.
   let noise: [Float]
+
   /// The extension in lower case; empty if the image is not in a file of its own.
   let format: String
+
   let byteCount: Int
 
   /// - Parameter keepsDetail: `false` if the images are reduced before they are enlarged.

@@ -10,17 +10,22 @@ struct PatientFinder {
   struct Naming {
     /// The key of each sample's group; `nil` for a group of its own.
     var keys: [String?]
+
     /// What the keys count: `patient`, `video` or, if unknown, `series`.
     var noun: String
+
     var plural: String { noun == "series" ? noun : "\(noun)s" }
+
     /// Where the keys are, such as `file names`.
     var place: String
+
     /// Whether the keys identify people, so that they must not be displayed.
     var isPrivate = false
   }
 
   /// The fraction of images that must share their group with another one.
   private static let minSharedFraction = 0.2
+
   /// The names of fewer groups, such as `part1`, usually mean something else.
   private static let minGroups = 5
 
@@ -28,6 +33,7 @@ struct PatientFinder {
   let classes: [String]
   let rule: PatientRule?
   let descriptors: ImageDescriptors
+
   /// Pairs of images that are equal or similar.
   let similarPairs: [(Int, Int)]
 
@@ -107,6 +113,7 @@ struct PatientFinder {
       let classIndex = samples[index].classIndex
       return descriptors.whole[index] - means[classIndex] / counts[classIndex]
     }
+
     // The similarity within groups if the image at each position of `indices` is replaced by that at `order`.
     func similarity(_ order: [Int]) -> Double {
       var sums: [GroupInClass: ImageDescriptors.Descriptor] = [:]
@@ -116,6 +123,7 @@ struct PatientFinder {
       }
       return sums.values.reduce(0) { $0 + Double(($1 * $1).sum()) }
     }
+
     let byClass = Dictionary(grouping: indices.indices) { samples[indices[$0]].classIndex }
     var random = RandomGenerator(seed: 1)
     let randomSimilarities = (0..<20).map { _ in

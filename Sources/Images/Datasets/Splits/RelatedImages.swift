@@ -6,11 +6,15 @@ import Images
 struct RelatedImages {
   /// For each sample, the index of the first sample that it duplicates; `nil` if there is none.
   let originals: [Int?]
+
   private let naming: PatientFinder.Naming?
+
   /// For each sample, the index of the first sample to which it is related, directly or through others.
   private let groups: [Int]
+
   /// How related images were recognized and kept in one split; `nil` if there are none, or if patients are named.
   private(set) var grouping: String?
+
   /// A warning if groups are in several splits.
   private(set) var warnings: [DatasetWarning] = []
 
@@ -109,6 +113,7 @@ struct RelatedImages {
   }
 
   private static let minCopies = 0.01
+
   private static let remedy =
     "To change this, set `patients` in `data` to `none`, or to a regular expression that finds the patient in a path."
 }
@@ -153,6 +158,7 @@ private struct DisjointSets {
 struct DuplicateFinder {
   /// A small change usually affects only one of these parts of an image.
   private static let partCount = 4
+
   /// The fraction of bytes in which duplicates differ.
   private static let maxDifference = 0.01
 

@@ -10,9 +10,12 @@ import Synchronization
 struct SimilarImageFinder: Sendable {
   /// The correlation of details in most parts of similar images.
   private static let minCorrelation: Float = 0.6
+
   private static let minDescriptorSimilarity: Float = 0.7
+
   /// The number of images with the most similar descriptors that are compared in detail.
   private static let maxCandidates = 3
+
   /// Smaller images have too few details: many handwritten digits would be similar.
   private static let minSide = 40
 
@@ -74,8 +77,10 @@ struct ImageDescriptors: Sendable {
   typealias Descriptor = SIMD64<Float>
 
   private(set) var whole: [Descriptor]
+
   /// Those of images without their borders, which are similar to those of cropped copies.
   private(set) var inner: [Descriptor]
+
   /// Empty for large datasets, whose thumbnails would take too much memory: 16 kB each.
   fileprivate var thumbnails: [Thumbnail] = []
 
@@ -89,12 +94,14 @@ struct ImageDescriptors: Sendable {
     whole = all.map(\.whole)
     inner = all.map(\.inner)
     let mean = whole.reduce(.zero, +) / Float(max(samples.count, 1))
+
     func centered(_ descriptors: [Descriptor]) -> [Descriptor] {
       descriptors.map { descriptor in
         let difference = descriptor - mean
         return difference / max((difference * difference).sum().squareRoot(), 1e-6)
       }
     }
+
     whole = centered(whole)
     inner = centered(inner)
   }
@@ -201,6 +208,7 @@ private struct Thumbnail: Sendable {
           for row in top..<top + partSide { part += pixels[row * side + left..<row * side + left + partSide] }
           return part[...]
         }
+
         let parts = (part(first), part(second))
         let energy = max(parts.0.reduce(0) { $0 + $1 * $1 }, parts.1.reduce(0) { $0 + $1 * $1 })
         if energy > Self.minEnergy { correlations.append(Self.correlation(parts.0, parts.1)) }
@@ -227,6 +235,7 @@ private struct Thumbnail: Sendable {
       }
       return result
     }
+
     let smooth = smoothed(smoothed(pixels, lineStep: side, step: 1), lineStep: 1, step: side)
     return zip(pixels, smooth).map { $0 - $1 }
   }
@@ -249,6 +258,7 @@ private struct Thumbnail: Sendable {
   /// The image after scaling and shifting it.
   fileprivate func moved(by alignment: Alignment) -> [Float] {
     let center = Float(side - 1) / 2
+
     // The two pixels between which each pixel of the result lies, and the weight of the second one.
     func taps(_ scale: Float, _ shift: Float) -> [(first: Int, weight: Float)] {
       (0..<side).map { index in
@@ -256,6 +266,7 @@ private struct Thumbnail: Sendable {
         return (Int(position), position - Float(Int(position)))
       }
     }
+
     let columns = taps(alignment.scale.x, alignment.shift.x)
     let rows = taps(alignment.scale.y, alignment.shift.y)
     var result = [Float](repeating: 0, count: side * side)

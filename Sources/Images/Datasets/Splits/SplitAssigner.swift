@@ -6,6 +6,7 @@ import Randomness
 struct SplitAssigner {
   let settings: DatasetSettings
   let classes: [String]
+
   private var location: String { settings.source.path }
 
   /// - Parameter randomSplits: the splits to which samples without a split are randomly assigned.
@@ -163,10 +164,12 @@ package enum StratifiedPatientSplit {
       for patient in patients where splits[patient] == nil {
         let lacking = fractions.indices.filter { imageCounts[$0][classIndex] == nil }
         let candidates = lacking.isEmpty ? Array(fractions.indices) : lacking
+
         func deficit(_ split: Int) -> Double {
           fractions[split] * Double(totalImageCounts[classIndex, default: 0])
             - Double(imageCounts[split][classIndex, default: 0])
         }
+
         // There is at least one split; ties go to the first.
         let split = candidates.dropFirst().reduce(candidates[0]) { deficit($1) > deficit($0) ? $1 : $0 }
         splits[patient] = split

@@ -8,15 +8,20 @@ struct DatasetBuilder {
 
   /// Well below the 256 that fit into a byte.
   private static let maxGroups = 100
+
   private static let maxListedDuplicates = 20
 
   let settings: DatasetSettings
   let classes: [String]
+
   /// With the entries of these classes.
   let manifest: DatasetManifest
+
   let excludedCount: Int
+
   /// Every sample has been assigned to a split.
   let images: StoredImages
+
   let related: RelatedImages
   let properties: [DatasetSummary.PropertyAccuracy]
 

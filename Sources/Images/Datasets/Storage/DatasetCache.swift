@@ -105,6 +105,7 @@ public struct DatasetCache: Sendable {
       // If the free space is unknown, a full disk is noticed when the file is written.
       return (attributes?[.systemFreeSize] as? NSNumber)?.intValue ?? .max
     }
+
     directory.evict(maxBytes: max(freeBytes() - size, 0) / 5, excluding: key)
     guard freeBytes() > size else { throw FileError(path: directory.url.path, action: "write", code: ENOSPC) }
   }

@@ -7,10 +7,13 @@ import Images
 public struct DatasetEnvironment: Sendable {
   /// `nil` to keep datasets in memory, where each process has its own copy.
   public var cache: DatasetCache?
+
   /// Whether image files that cannot be read are left out.
   public var skipsDamagedFiles = false
+
   /// Receives a line of progress from time to time, and `nil` at the end.
   public var report: @Sendable (String?) -> Void
+
   /// Receives a line if the cache cannot be used.
   public var warn: @Sendable (String) -> Void
 

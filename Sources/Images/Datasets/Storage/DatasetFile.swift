@@ -8,8 +8,10 @@ import Synchronization
 public struct PreparedDataset: Sendable {
   public let sets: ImageSets
   public let summary: DatasetSummary
+
   /// The dataset file, mapped from disk or only in memory. Other machines can use a copy of it.
   public let file: Data
+
   /// `nil` if the file is only in memory.
   public let path: String?
 
@@ -31,8 +33,10 @@ public struct PreparedDataset: Sendable {
 /// Everything about a dataset except its pixels.
 struct DatasetMetadata: Codable {
   var format: ImageFormat
+
   /// Training, validation and test.
   var splits: [SplitMetadata]
+
   var summary: DatasetSummary
 }
 
@@ -64,16 +68,20 @@ enum DatasetFile {
 final class DatasetDraft: Sendable {
   private struct State {
     var end = DatasetFile.headerSize
+
     /// By the digest of pixels or a mask. Equal ones are stored once.
     var positions: [String: Int] = [:]
+
     /// Empty if the file is on disk.
     var memory = Data(count: DatasetFile.headerSize)
   }
 
   /// `nil` if the file is in memory.
   private let file: DraftFile?
+
   /// Throws an error if a size is too large: the expected size and, if the file is in memory, that with each image.
   let checkSpace: @Sendable (Int) throws -> Void
+
   private let state = Mutex(State())
 
   init(file: DraftFile?, checkSpace: @escaping @Sendable (Int) throws -> Void) {

@@ -22,6 +22,7 @@ extension DatasetSettings {
 /// Computes the hash for `DatasetSettings.key`.
 private struct DatasetKeyHash {
   private var hash = BLAKE2b()
+
   /// The text that represents each file, to which many entries may refer.
   private var files: [String: String] = [:]
 

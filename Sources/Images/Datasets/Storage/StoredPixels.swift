@@ -7,6 +7,7 @@ struct StoredFormat {
   var size = PixelSize(rows: 0, columns: 0)
   var channels = 1
   var bits = 8
+
   /// The location of the image that determined the format, for errors.
   var location = ""
 
@@ -36,9 +37,12 @@ struct StorageAssumptions: Error {
 
   /// The minimum numbers of channels and bits with which all images are stored, since at least one image needs them.
   private(set) var minChannels = 1
+
   private(set) var minBits = 8
+
   /// Whether masks are reduced to 0 and 255.
   private(set) var binarizesMasks = false
+
   /// Whether `binarizesMasks` is based on all masks.
   private var hasSeenAllMasks = false
 
@@ -67,9 +71,11 @@ struct StorageAssumptions: Error {
 struct StoredPixels: Sendable {
   /// The pixels of all images.
   let file: Data
+
   let format: StoredFormat
 
   var size: PixelSize { format.size }
+
   var bytesPerImage: Int { size.rows * size.columns * format.channels * format.bits / 8 }
 
   /// The intensities of an image: rows x columns x channels, 0 to 255.

@@ -4,10 +4,13 @@ import Randomness
 /// The classes of hearts: normal, and three diseases that change the size of chambers or walls.
 public enum Diagnosis: Int, CaseIterable, Codable, Sendable {
   case nor
+
   /// Dilated cardiomyopathy: a wide left ventricle with a thin wall.
   case dcm
+
   /// Hypertrophic cardiomyopathy: a thick left wall around a small cavity.
   case hcm
+
   /// Arrhythmogenic right ventricle: a wide right ventricle with fat in its wall.
   case arv
 
@@ -25,6 +28,7 @@ public enum Diagnosis: Int, CaseIterable, Codable, Sendable {
 
   /// Classes alternate.
   static func forImage(_ index: Int) -> Diagnosis { allCases[index % allCases.count] }
+
   static func classIndices(count: Int) -> [Int] { (0..<count).map { forImage($0).rawValue } }
 }
 
@@ -33,12 +37,17 @@ public enum Diagnosis: Int, CaseIterable, Codable, Sendable {
 package struct Anatomy {
   /// Influences size and fat in the `size` dataset. In the `marker` dataset, males have the marker by default.
   package var isMale: Bool
+
   package var right, left: Ventricle
+
   /// The maximum fat content of the muscle, from 0 (plain muscle) to 1 (plain fat); `nil` for no fat.
   package var rightFatLevel: Double?
+
   package var leftFatLevel: Double?
+
   /// Of the bar of body fat above the heart.
   package var fatLength: Double
+
   /// From the top of the fat bar to the top of the left ventricle.
   package var headroom: Double
 
@@ -91,6 +100,7 @@ package struct Ventricle {
 
   /// At size 1, in pixels, before `Anatomy` doubles it.
   static let normalRight = Ventricle(radius: 2.5 / 17 * 25, wallThickness: 1.0 / 17 * 25)
+
   static let normalLeft = Ventricle(radius: 3.5 / 17 * 25, wallThickness: 1.5 / 17 * 25)
 }
 

@@ -5,8 +5,10 @@ import Randomness
 public enum SyntheticDataset: String, Codable, Sendable, CaseIterable {
   /// The paper's experiment 1: body size and fat differ between the sexes. No markers.
   case size
+
   /// The paper's experiment 2: bodies of one size, and a white marker in the corner of each male's image.
   case marker
+
   /// An extreme shortcut: a white box in a different corner for each class.
   case corner
 

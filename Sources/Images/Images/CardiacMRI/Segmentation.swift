@@ -8,6 +8,7 @@ public enum Tissue: UInt8, CaseIterable, Sendable {
   case leftMyocardium = 13
   case rightMyocardium = 14
   case fat = 15
+
   /// In a corner of the image; not a tissue.
   case marker = 16
 

@@ -4,12 +4,14 @@ import Foundation
 public struct ImageFileError: Error, CustomStringConvertible, Equatable, Sendable {
   /// The file's path; for an array in an archive, `PATH: NAME`.
   public let file: String
+
   public let reason: String
 
   public init(file: String, reason: String) {
     self.file = file
     self.reason = reason
   }
+
   public var description: String { "\(file): \(reason)".inOneLine }
 }
 
@@ -111,9 +113,12 @@ struct FileBytes: Sendable {
 enum Limits {
   /// At once: of an image, a volume, or (a part of) an array.
   static let elements = 1 << 28
+
   /// In an array. They take more memory than numbers.
   static let strings = 1 << 24
+
   static let inflatedBytes = 1 << 31
+
   /// The maximum compression ratio of Deflate: 258 bytes take at least two bits.
   static let deflateRatio = 1032
 
@@ -161,6 +166,7 @@ struct NumberFormat: Equatable, Sendable {
         numbers.append(decode(isBigEndian ? Stored(bigEndian: stored) : Stored(littleEndian: stored)))
       }
     }
+
     switch kind {
     case .bool: appendDecoded { (stored: UInt8) in stored == 0 ? 0 : 1 }
     case .uint8: appendDecoded { (stored: UInt8) in Number(stored) }
@@ -181,14 +187,22 @@ struct NumberFormat: Equatable, Sendable {
 /// `Float` or `Double`, whose initializers for each integer type are faster than the generic one.
 protocol DecodedNumber: BinaryFloatingPoint {
   init(_ value: UInt8)
+
   init(_ value: Int8)
+
   init(_ value: UInt16)
+
   init(_ value: Int16)
+
   init(_ value: UInt32)
+
   init(_ value: Int32)
+
   init(_ value: UInt64)
+
   init(_ value: Int64)
 }
 
 extension Float: DecodedNumber {}
+
 extension Double: DecodedNumber {}

@@ -5,21 +5,31 @@ import Foundation
 public struct DecodedImage: Sendable {
   /// The number of images of this size in a DICOM or TIFF file, which are the slices of a volume.
   public private(set) var frameCount = 1
+
   public var height, width: Int
+
   /// 1 (gray) or 3 (red, green, blue).
   public var channels: Int
+
   /// The value of white, 255 or 65,535, if the file's type defines it; `nil` for measurements, as in gray DICOM files.
   public var whiteLevel: Int?
+
   /// Black and white, if a DICOM file states them.
   public var displayWindow: ClosedRange<Double>?
+
   public var origin = FileOrigin()
+
   /// Of the file, upright: larger than `height` and `width` if the image was reduced while it was decoded.
   public var fullHeight: Int
+
   public var fullWidth: Int
+
   /// frameCount x height x width x channels.
   public var values: [Float]
+
   /// Of a PNG file: the red, green and blue of each index, blended with black.
   public private(set) var palette: [UInt8]?
+
   /// How rows and columns must be turned, 1 to 8 as defined by EXIF and TIFF; 0 and 1 are upright.
   private var orientation = 0
 
@@ -41,11 +51,15 @@ public struct DecodedImage: Sendable {
 public struct FileOrigin: Sendable, Equatable {
   /// In a DICOM file.
   public var patient = ""
+
   public var study = ""
+
   /// The manufacturer and the model of the camera or scanner.
   public var device = ""
+
   /// Begins with the year.
   public var date = ""
+
   /// The sum of a JPEG file's quantization table, which is larger for stronger compression; 0 for other formats.
   public var quantization = 0
 
@@ -174,6 +188,7 @@ extension DecodedImage {
 
   private static func floats(_ samples: UnsafeMutableRawPointer, of image: heatsweep_image) -> [Float] {
     let count = Int(image.frames) * Int(image.height) * Int(image.width) * Int(image.channels)
+
     // The decoder has allocated this number of samples of this type. The compiler does not vectorize `map`.
     func converted<Sample>(_ type: Sample.Type, _ convert: (Sample) -> Float) -> [Float] {
       let samples = samples.assumingMemoryBound(to: type)
@@ -182,6 +197,7 @@ extension DecodedImage {
         resultCount = count
       }
     }
+
     return switch image.type {
     case HEATSWEEP_UINT8: converted(UInt8.self) { Float($0) }
     case HEATSWEEP_UINT16: converted(UInt16.self) { Float($0) }

@@ -5,6 +5,7 @@ import CImageFormats
 public protocol ImageFileFormat: Sendable {
   /// In errors and help texts, such as `PNG`.
   static var name: String { get }
+
   /// In lower case.
   static var fileExtensions: [String] { get }
 }

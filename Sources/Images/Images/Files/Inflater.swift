@@ -7,6 +7,7 @@ final class Inflater {
   private let isGzip: Bool
   private var consumed = 0
   private var isAtEnd = false
+
   /// A pointer, because zlib stores the address of its state.
   private let stream: UnsafeMutablePointer<z_stream>
 

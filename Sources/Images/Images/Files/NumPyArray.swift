@@ -8,15 +8,20 @@ public struct NumPyArray: ImageFileFormat {
   public static let fileExtensions = ["npy"]
 
   public var shape: [Int] { header.shape }
+
   /// The file's path and, for an array in an archive, its name.
   public var file: String { bytes.file }
+
   public var isString: Bool { if case .number = header.element { false } else { true } }
+
   public var isUInt8: Bool { if case .number(let format) = header.element { format.kind == .uint8 } else { false } }
+
   private let header: NumPyHeader
   private let bytes: FileBytes
 
   /// The file must not change while the array is in use.
   public init(contentsOf url: URL) throws(ImageFileError) { try self.init(FileBytes(contentsOf: url)) }
+
   /// - Parameter file: its name in errors.
   public init(data: Data, file: String) throws(ImageFileError) { try self.init(FileBytes(data, file: file)) }
 
@@ -122,11 +127,13 @@ extension NumPyArray {
 public struct NumPyArchive: Sendable {
   /// In file order, without `.npy`. Other entries of the archive are ignored.
   public let names: [String]
+
   private let entries: [String: ZipEntry]
   private let bytes: FileBytes
 
   /// The file must not change while the archive or its arrays are in use.
   public init(contentsOf url: URL) throws(ImageFileError) { try self.init(FileBytes(contentsOf: url)) }
+
   public init(data: Data, file: String) throws(ImageFileError) { try self.init(FileBytes(data, file: file)) }
 
   private init(_ bytes: FileBytes) throws(ImageFileError) {

@@ -6,8 +6,10 @@ struct NumPyHeader {
   let isFortranOrder: Bool
   let element: NumPyElement
   let count: Int
+
   /// Where the elements begin.
   let start: Int
+
   /// NumPy's own limit.
   private static let maxAxes = 64
 
@@ -59,8 +61,10 @@ struct NumPyHeader {
 /// The element type of a NumPy array.
 enum NumPyElement: Sendable {
   case number(NumberFormat)
+
   /// `S`, padded with zeros.
   case bytes(count: Int)
+
   /// `U`, 32 bits each, padded with zeros.
   case codePoints(count: Int, isBigEndian: Bool)
 

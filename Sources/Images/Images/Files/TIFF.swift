@@ -3,6 +3,7 @@ import CImageFormats
 enum TIFF: DecodableImageFormat {
   static let name = "TIFF"
   static let fileExtensions = ["tif", "tiff"]
+
   /// The byte order, then 42 or, for files of more than 4 GB, 43.
   private static let prefixes: [[UInt8]] = [
     [0x49, 0x49, 42, 0], [0x4D, 0x4D, 0, 42], [0x49, 0x49, 43, 0], [0x4D, 0x4D, 0, 43],

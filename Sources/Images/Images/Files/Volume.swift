@@ -10,25 +10,34 @@ public struct Volume: ImageFileFormat {
 
   /// Voxels along i (fastest), j, k and time.
   private let extents: [Int]
+
   /// Of neighbors along i, j and k in millimeters; 1 if the file states none for a dimension of one voxel.
   public let spacing: (x: Double, y: Double, z: Double)
+
   /// `nil` if the file states no position.
   public let affine: VoxelAffine?
+
   private let format: NumberFormat
+
   /// A voxel's value is its stored number times `slope` plus `intercept`.
   private let slope, intercept: Double
+
   private let voxels: FileBytes
 
   /// Along i.
   public var width: Int { extents[0] }
+
   /// Along j.
   public var height: Int { extents[1] }
+
   /// Along k.
   public var sliceCount: Int { extents[2] }
+
   public var frameCount: Int { extents[3] }
 
   /// At most 2^28 voxels. The file must not change while the volume is in use.
   public init(contentsOf url: URL) throws(ImageFileError) { try self.init(FileBytes(contentsOf: url)) }
+
   public init(data: Data, file: String) throws(ImageFileError) { try self.init(FileBytes(data, file: file)) }
 
   private init(_ bytes: FileBytes) throws(ImageFileError) {
@@ -78,6 +87,7 @@ public struct Volume: ImageFileFormat {
 struct NIfTIHeader {
   /// In bytes.
   static let size = 348
+
   /// Of the voxels, in bytes.
   private static let minOffset = 352
 

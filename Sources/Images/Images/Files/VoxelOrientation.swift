@@ -2,6 +2,7 @@
 public struct VoxelAffine: Sendable, Equatable {
   /// From a voxel to its neighbor along i, j and k.
   public let steps: [SIMD3<Double>]
+
   public let origin: SIMD3<Double>
 
   /// - Returns: `nil` if a step is zero, if two steps are almost parallel, or if a number is not finite.
@@ -27,10 +28,13 @@ public struct VoxelAffine: Sendable, Equatable {
 public struct VoxelOrder: Sendable, Equatable {
   /// For i, j and k of the other volume, the parallel axis of the aligned volume.
   public let axes: [Int]
+
   /// Whether these axes run in opposite directions.
   public let isReversed: [Bool]
+
   /// For axes that count as parallel.
   private static let minCosine = 0.95
+
   private static let permutations = [[0, 1, 2], [1, 0, 2], [0, 2, 1], [2, 1, 0], [1, 2, 0], [2, 0, 1]]
   public static let asStored = VoxelOrder(axes: [0, 1, 2], isReversed: [false, false, false])
 

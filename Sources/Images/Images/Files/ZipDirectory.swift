@@ -4,8 +4,10 @@ import Foundation
 /// libzip is not used, because it would copy uncompressed entries. Here, they stay mapped into memory.
 struct ZipDirectory {
   let entries: [ZipEntry]
+
   /// Of an entry's record in the directory, without its name, in bytes.
   private static let entrySize = 46
+
   private static let endSize = 22
 
   init(_ bytes: FileBytes) throws(ImageFileError) {
@@ -65,6 +67,7 @@ struct ZipEntry: Sendable {
   private let method: UInt16
   private let checksum: UInt32
   private let compressedSize, size, start: Int
+
   /// Where the directory begins, and entries end.
   private let limit: Int
 
@@ -141,6 +144,7 @@ struct ZipEntry: Sendable {
 /// The sizes among an entry's extra fields that do not fit in 32 bits, in order.
 private struct Zip64Sizes {
   private let extra: FileBytes
+
   /// The sizes that have not been read.
   private var remaining: Range<Int>?
 

@@ -2,8 +2,10 @@
 public struct ExampleImage: Sendable, Equatable {
   public var experiment, className: String
   public var format: ImageFormat
+
   /// In 8 bits, height x width x channels.
   public var pixels: [UInt8]
+
   /// height x width.
   public var mask: [UInt8]
 }
@@ -17,14 +19,19 @@ public struct ExampleMap: Sendable, Equatable {
 
   public var experiment, arm, trialID, className: String
   public var format: ImageFormat
+
   /// In 8 bits, height x width x channels.
   public var pixels: [UInt8]
+
   /// height x width.
   public var mask: [UInt8]
+
   /// The attribution map upsampled to height x width, with negative values set to 0.
   public var map: [Float]
+
   /// `nil` for the example of a class, which is the same image for all arms.
   public var rank: Rank?
+
   /// The wrong prediction with its probability, such as `dog 98 %`, if the image is an example of an error.
   public var error: String?
 

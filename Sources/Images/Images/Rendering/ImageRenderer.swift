@@ -38,10 +38,12 @@ package enum MaskOutline {
   package static func path(_ mask: [UInt8], _ format: ImageFormat) -> String {
     let (height, width) = (format.height, format.width)
     let isMember = format.membership(of: .inside)
+
     func isInside(_ row: Int, _ column: Int) -> Bool {
       guard (0..<height).contains(row), (0..<width).contains(column) else { return false }
       return isMember[Int(mask[row * width + column])]
     }
+
     var path = ""
     for row in 0...height {
       for run in (0..<width).indices(where: { isInside(row - 1, $0) != isInside(row, $0) }).ranges {

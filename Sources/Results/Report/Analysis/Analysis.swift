@@ -5,6 +5,7 @@ import Studies
 struct Analysis: Sendable {
   /// Sorted by trial number.
   let records: [TrialRecord]
+
   let counts: TrialCounts
   private(set) var experiments: [ExperimentAnalysis]
   let resampling: Resampling
@@ -47,6 +48,7 @@ struct Analysis: Sendable {
   ///   They count as tests with p = 1, since removing a comparison must not make the others significant.
   private mutating func correctForMultipleTesting(removedCount: Int) {
     let all = comparisons
+
     func corrected(_ p: (ArmComparison) -> Double?) -> [Double?] {
       let removed = [Double?](repeating: 1, count: removedCount)
       // `holm` only throws for values outside 0...1, which the tests don't return.
@@ -54,6 +56,7 @@ struct Analysis: Sendable {
       let exploratory = try? holm(all.map(p) + removed)
       return all.indices.map { (all[$0].isExploratory ? exploratory : planned)?[$0] ?? nil }
     }
+
     var adjustedP = corrected { $0.statistics?.p }[...]
     var adjustedWorstRankP = corrected { $0.worstRank?.mannWhitney.p }[...]
     let compared = all.filter { $0.statistics != nil }
@@ -74,6 +77,7 @@ struct ExperimentAnalysis: Sendable {
   let settings: Experiment
   let arms: [ArmAnalysis]
   fileprivate(set) var comparisons: [ArmComparison]
+
   /// Those with a value.
   let metrics: [Metric]
 
@@ -97,6 +101,7 @@ struct ExperimentAnalysis: Sendable {
   }
 
   var name: String { settings.name }
+
   var source: ImageSource { settings.source }
 
   /// The reference in the arm's first planned comparison, or the experiment's first arm; `nil` for that arm.

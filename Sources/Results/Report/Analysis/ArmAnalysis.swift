@@ -6,8 +6,10 @@ struct ArmAnalysis: Sendable {
   let label: ArmLabel
   let style: ArmStyle
   let records: [TrialRecord]
+
   /// Those that are compared.
   let included: [TrialRecord]
+
   let counts: TrialCounts
   private var medians: [Metric: Estimate] = [:]
 

@@ -8,11 +8,15 @@ struct ArmComparison: Sendable {
   enum Verdict: String, CaseIterable, Sendable {
     /// Significantly higher or lower than the reference, after correction for multiple comparisons.
     case higher, lower
+
     /// Significant only without correction for multiple comparisons.
     case nominallySignificant = "not significant after correction"
+
     case notSignificant = "no significant difference"
+
     /// Too few models to reach significance, whatever the values.
     case underpowered = "too few models"
+
     case notCompared = "not compared"
   }
 
@@ -20,20 +24,28 @@ struct ArmComparison: Sendable {
   let metric: Metric
   let arm: ArmAnalysis
   let reference: ArmAnalysis
+
   /// The first planned comparison of the two arms answers the study's question.
   let isPrimary: Bool
+
   /// Whether the comparison was added to the study when its result was known.
   let isExploratory: Bool
+
   /// Matched pairs of trials have the same replicate number, and differ only in the arms' settings.
   let isMatched: Bool
+
   /// Group `a` is the reference, group `b` the arm. `nil` if they couldn't be compared.
   let statistics: GroupComparison?
+
   /// Why the metric can't be determined from the masks, as a clause; `nil` if it can.
   let doubt: String?
+
   let differences: [Double]
+
   /// Like `statistics`, but without empty heatmaps, which have no positive value and count as 0 in `statistics`. `nil`
   /// if no heatmap is empty. Only defined for the fractions of the heatmap inside the mask and on the marker.
   let excludingEmptyMaps: GroupComparison?
+
   /// Comparison of all finished trials, with excluded trials ranked worst. Shows whether an arm only seems better
   /// because its bad models were excluded. `nil` if there is a `doubt`, if no model has a value, or without finished
   /// trials.
@@ -41,8 +53,10 @@ struct ArmComparison: Sendable {
   /// Unlike in `statistics`, group `a` is the arm, and matched arms are compared as independent groups: the signed-rank
   /// test would need the size of the difference between a value and a failure.
   let worstRank: WorstRankComparison?
+
   /// p-value after Holm's correction for `familySize` comparisons.
   var adjustedP: Double?
+
   var adjustedWorstRankP: Double?
   var familySize = 0
 
@@ -86,9 +100,11 @@ struct ArmComparison: Sendable {
       guard let a = referenceOutcomes[replicate] ?? nil, let b = armOutcomes[replicate] ?? nil else { return nil }
       return (a, b)
     }
+
     func values(_ outcomes: [Int: Double?]) -> [Double] {
       outcomes.sorted { $0.key < $1.key }.compactMap(\.value)
     }
+
     // All values are finite, so this only fails for an empty group.
     return (try? compareGroups(values(referenceOutcomes), values(armOutcomes), pairs: pairs)).map {
       ($0, pairedDifferences(pairs))

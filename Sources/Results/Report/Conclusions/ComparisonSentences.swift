@@ -8,6 +8,7 @@ struct Headline {
   static let maxNamedArms = 3
 
   let experiment: ExperimentAnalysis
+
   /// Clearest improvement first.
   let comparisons: [ArmComparison]
 
@@ -19,7 +20,9 @@ struct Headline {
   }
 
   var lead: ArmComparison { comparisons[0] }
+
   var metric: Metric { lead.metric }
+
   var isInformative: Bool { comparisons.contains(where: \.isInformative) }
 
   /// One to four sentences.

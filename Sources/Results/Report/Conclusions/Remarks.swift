@@ -8,8 +8,10 @@ struct Remark {
   enum Kind {
     /// May invalidate the finding. Shown right below it in all outputs.
     case caveat
+
     /// Finished trials are missing from the comparisons. Also shown in the terminal.
     case warning
+
     /// Only on the page.
     case note, datasetNote
   }
@@ -20,6 +22,7 @@ struct Remark {
 
 extension StudyReport {
   public var caveats: [String] { texts(.caveat) }
+
   public var warnings: [String] { texts(.warning) }
 
   func texts(_ kinds: Remark.Kind...) -> [String] { remarks.filter { kinds.contains($0.kind) }.map(\.text) }
@@ -28,6 +31,7 @@ extension StudyReport {
     func list(_ kind: Remark.Kind, _ texts: [String?]) -> [Remark] {
       texts.compactMap { $0.map { Remark(kind: kind, text: $0) } }
     }
+
     let lists: [[Remark]] = [
       list(.caveat, [shortcutCaveat, hostCaveat, deviceCaveat, exploratoryCaveat]),
       dataWarnings.map { warning in
@@ -117,10 +121,12 @@ extension StudyReport {
     let text =
       "Experiment \(experiment.name): models excluded due to low accuracy: \(counts.joined(separator: ", "))"
       + "\(required)."
+
     func medianAccuracy(isIncluded: Bool) -> Double? {
       let records = experiment.arms.flatMap(\.records).filter { $0.state == .done && $0.isIncluded == isIncluded }
       return try? median(records.compactMap { Metric.testAccuracy.value(of: $0) }.filter(\.isFinite))
     }
+
     guard let included = medianAccuracy(isIncluded: true), let excluded = medianAccuracy(isIncluded: false),
       excluded > included
     else { return Remark(kind: .warning, text: text) }
@@ -154,10 +160,12 @@ extension StudyReport {
   private var changedCriteria: [String] {
     (study.subset?.fullExperiments ?? study.experiments).compactMap { experiment in
       guard let earlier = analysisPlan?.earlierCriteria(of: experiment.name, in: study) else { return nil }
+
       func change<Value: Equatable>(_ field: String, _ old: Value?, _ new: Value?) -> String? {
         func text(_ value: Value?) -> String { value.map { "\($0)" } ?? "none" }
         return old == new ? nil : "\(field) (was \(text(old)), now \(text(new)))"
       }
+
       let changes = [
         change("trials_per_arm", earlier.trialsPerArm, experiment.trialsPerArm),
         change("min_validation_accuracy", earlier.minValidationAccuracy, experiment.minValidationAccuracy),

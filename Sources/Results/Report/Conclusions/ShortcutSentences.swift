@@ -9,6 +9,7 @@ private struct ShortcutReliance {
 
   let standardAccuracy: Double
   let accuracyWhenMisled: Double
+
   /// Benchmarks with decoys have a misleading shortcut in all test images.
   let usesValidationImages: Bool
 
@@ -30,6 +31,7 @@ private struct ShortcutReliance {
 
   /// If `false`, this doesn't prove that there is no reliance.
   var isDetected: Bool { standardAccuracy - accuracyWhenMisled >= Self.minDrop }
+
   var isStrong: Bool { accuracyWhenMisled <= standardAccuracy / 2 }
 }
 

@@ -8,6 +8,7 @@ import Studies
 public struct DataWarning: Sendable, Equatable {
   public var experiments: [String]
   public var warning: DatasetWarning
+
   /// Whether the text only says how the dataset was read, as `DatasetSummary.grouping` does.
   var isNotice: Bool
 
@@ -58,6 +59,7 @@ extension Study {
   package var powerWarning: String? {
     let planned = plannedComparisons
     guard subset == nil, !planned.isEmpty else { return nil }
+
     func isEnough(_ trialsPerArm: (Experiment) -> Int) -> Bool {
       planned.contains { comparison in
         guard let experiment = experiments.first(where: { $0.name == comparison.experiment }),
@@ -70,6 +72,7 @@ extension Study {
         return smallestP * Double(planned.count) < GroupComparison.significanceLevel
       }
     }
+
     guard !isEnough(\.trialsPerArm) else { return nil }
     // 50 trials are always enough.
     let needed = (1...50).first { count in isEnough { _ in count } } ?? 50

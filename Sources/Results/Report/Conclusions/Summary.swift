@@ -10,27 +10,36 @@ struct Summary: Encodable {
   let finding: String
   let seed: UInt64
   let bootstrap: Resampling
+
   /// `nil` if the full study was run.
   let subset: [String: Int]?
+
   let trials: TrialCounts
   let groups: [ArmSummary]
   let comparisons: [ComparisonSummary]
+
   /// Planned comparisons without a result. As in `comparisons`, `a` is the reference and `b` the arm.
   let notCompared: [[String: String]]
+
   let versions: SoftwareVersions
 
   struct ArmSummary: Encodable {
     let experiment: String
     let arm: String
     let trials: TrialCounts
+
     /// Fraction of finished trials without a usable model, which comparisons exclude; `nil` if none is finished.
     let failureRate: RateInterval?
+
     /// Medians of the included models and the ends of their 95 % bootstrap intervals, by metric.
     let medians: [String: [String: Double]]
+
     /// Medians of the prediction metrics by subgroup of the images.
     let subgroups: [String: [String: Double]]?
+
     /// Test images by true and predicted class, in the order of `classes`, over all included models.
     let confusionMatrix: [[Int]]?
+
     let classes: [String]
 
     enum CodingKeys: String, CodingKey {
@@ -111,9 +120,11 @@ struct ComparisonSummary: Encodable {
 
   private struct Key: CodingKey {
     let stringValue: String
+
     var intValue: Int? { nil }
 
     init(stringValue: String) { self.stringValue = stringValue }
+
     init?(intValue: Int) { nil }
   }
 
@@ -129,9 +140,11 @@ struct ComparisonSummary: Encodable {
     }
     // Adds keys to the same JSON object.
     var container = encoder.container(keyedBy: Key.self)
+
     func add(_ key: String, _ value: some Encodable) throws {
       try container.encode(value, forKey: Key(stringValue: key))
     }
+
     try add("is_primary", comparison.isPrimary)
     try add("is_exploratory", comparison.isExploratory)
     try add("is_significant", comparison.isSignificant)

@@ -81,9 +81,11 @@ extension StudyReport {
     guard compared.contains(where: { _, worstRank in worstRank.failuresA.count + worstRank.failuresB.count > 0 }) else {
       return nil
     }
+
     func rate(_ rate: RateInterval) -> RichText {
       RichText("\(rate.count) of \(rate.total)").noting(MetricUnit.fraction.text(rate.interval))
     }
+
     return Table(
       caption: "Worst-rank analysis: all finished trials, with excluded trials and undefined values ranked worst.",
       columns: [

@@ -77,6 +77,7 @@ private struct Cell {
 
   let arm: ArmAnalysis
   let metric: Metric
+
   /// From the arm's reference, as in the planned comparisons.
   let difference: Estimate?
 

@@ -6,10 +6,13 @@ import Studies
 struct HeatmapFigures {
   let experiment: ExperimentAnalysis
   private let images: [ExampleImage]
+
   /// One image per class, the same in all arms.
   private let examples: [ExampleMap]
+
   /// Each model's best, median and worst.
   private let rankedExamples: [ExampleMap]
+
   /// Misclassified images, those with the most probable predictions first.
   private let errorExamples: [ExampleMap]
 
@@ -30,9 +33,11 @@ struct HeatmapFigures {
     let pairs = examples.filter { $0.arm == comparison.arm.name }.compactMap { example in
       examples.first { $0.arm == comparison.reference.name && $0.className == example.className }.map { [$0, example] }
     }
+
     func distance(_ pair: [ExampleMap]) -> Double {
       zip(pair, medians).map { abs(($0.fractionInside ?? 0) - $1) }.reduce(0, +)
     }
+
     guard let pair = pairs.min(by: { distance($0) < distance($1) }) else { return nil }
     let items = try zip(pair, arms).map { example, arm in
       var item = try Self.item(example)

@@ -41,9 +41,11 @@ extension ExperimentAnalysis {
       rows: names.flatMap { name in
         arms.map { arm in
           let evaluations = arm.included.compactMap { $0.result?.testByClass[name] }
+
           func text(_ values: [Double]) -> RichText {
             RichText(NumberText.percent(try? median(values.filter(\.isFinite))))
           }
+
           return [RichText("\(name) ") + .arm(arm), text(evaluations.map(\.accuracy))]
             + shown.map { metric in
               text(

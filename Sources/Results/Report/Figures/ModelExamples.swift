@@ -8,10 +8,12 @@ import Training
 public struct ModelExamples: Sendable {
   public private(set) var images: [ExampleImage] = []
   public private(set) var maps: [ExampleMap] = []
+
   /// Warnings about weights and images that couldn't be read, one line each; their pictures are missing.
   public private(set) var warnings: [String] = []
 
   private static let imagesPerClass = 4
+
   /// Only studies without comparisons show errors.
   private static let maxErrors = 12
 
@@ -109,8 +111,10 @@ public struct ModelExamples: Sendable {
 package struct ModelMaps {
   package struct Map: Sendable {
     package let className: String
+
     /// `nil` if the heatmap is empty.
     package let fractionInside: Double?
+
     package let format: ImageFormat
     package let png: Data
   }
@@ -153,10 +157,12 @@ extension ImageRenderer {
     let mask = example.mask
     let isInside = format.membership(of: .inside)
     var pixels = blended(example.map, on: example.pixels, channels: format.channels)
+
     func isInsideMask(_ row: Int, _ column: Int) -> Bool {
       (0..<format.height).contains(row) && (0..<format.width).contains(column)
         && isInside[Int(mask[row * format.width + column])]
     }
+
     for row in 0..<format.height {
       for column in 0..<format.width where isInsideMask(row, column) {
         let neighbors = [(row - 1, column), (row + 1, column), (row, column - 1), (row, column + 1)]

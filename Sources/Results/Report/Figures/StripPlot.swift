@@ -51,13 +51,16 @@ struct StripPlot {
 
   let metric: Metric
   let source: ImageSource
+
   /// Several have headings.
   let groups: [Group]
+
   var width = Plot.defaultWidth
 
   private static let rowHeight = 34.0
 
   private var arms: [ArmAnalysis] { groups.flatMap(\.arms) }
+
   private var headingHeight: Double { groups.count > 1 ? 22 : 0 }
 
   var panel: Panel {

@@ -81,10 +81,12 @@ extension ExperimentAnalysis {
     let all = arms.flatMap(\.records).compactMap(\.result).flatMap(\.gradientRatios)
     let xScale = Scale.integers(upTo: all.map(\.epoch).max() ?? 1, on: plot.xRange(margin: 10))
     let yScale = Scale.logarithmic(all.map(\.ratio) + [1], on: plot.yRange)
+
     func line(_ ratios: [(epoch: Int, ratio: Double)], _ arm: ArmAnalysis, _ title: String, _ style: String) -> Markup {
       let points = ratios.map { (xScale.position(Double($0.epoch)), yScale.position($0.ratio)) }
       return arm.style.path(points, style: style, title: title)
     }
+
     let medians = arms.map { arm in
       let ratios = Dictionary(grouping: arm.records.compactMap(\.result).flatMap(\.gradientRatios), by: \.epoch)
       return ratios.sorted { $0.key < $1.key }.compactMap { epoch, ratios in

@@ -5,6 +5,7 @@ import Studies
 package struct Reference: Sendable {
   /// Citation in the text: "Hodges and Lehmann, 1963".
   package let citation: String
+
   package let text: String
 
   /// - Parameter text: starts with the surnames and initials of the authors, and the year in parentheses.

@@ -2,6 +2,7 @@
 package struct Beeswarm {
   /// Offset of each point from the center line, perpendicular to the axis, in pixels.
   package let offsets: [Double]
+
   /// Diameter in pixels, reduced if the points wouldn't fit.
   package let diameter: Double
 

@@ -28,14 +28,17 @@ struct Section {
     case plain
     case finding
     case warning
+
     /// Collapsed; printed only if expanded.
     case collapsed
+
     /// Collapsed on screen, expanded in print.
     case expandedInPrint = "expanded-in-print"
   }
 
   /// Unique anchor.
   let id: String
+
   let title: String
   var style = Style.plain
   let blocks: [Block]
@@ -49,8 +52,10 @@ indirect enum Block {
   case list([String])
   case table(Table)
   case figure(Figure)
+
   /// Collapsed content.
   case details(summary: String, [Block])
+
   /// Monospaced text with its line breaks.
   case preformatted(String)
 }
@@ -62,10 +67,13 @@ struct RichText {
 
 extension RichText: ExpressibleByStringInterpolation {
   init(_ text: String) { self.init(plain: text, markup: .text(text)) }
+
   init(stringLiteral text: String) { self.init(text) }
 
   static func strong(_ text: String) -> RichText { RichText(plain: text, markup: element("strong") { text }) }
+
   static func code(_ text: String) -> RichText { RichText(plain: text, markup: element("code") { text }) }
+
   static func highlighted(_ text: String) -> RichText {
     RichText(plain: text, markup: element("mark", ["class": "highlighted"]) { text })
   }
@@ -105,16 +113,20 @@ struct Table {
   struct Column {
     var title: String
     var isNumeric = false
+
     /// Shown below the table.
     var explanation: String?
+
     var isHiddenOnPhones = false
 
     static func text(_ title: String, isHiddenOnPhones: Bool = false) -> Column {
       Column(title: title, isHiddenOnPhones: isHiddenOnPhones)
     }
+
     static func number(_ title: String, _ explanation: String? = nil, isHiddenOnPhones: Bool = false) -> Column {
       Column(title: title, isNumeric: true, explanation: explanation, isHiddenOnPhones: isHiddenOnPhones)
     }
+
     /// A column for each metric; phones show the first two.
     static func metrics(_ metrics: [Metric], in source: ImageSource) -> [Column] {
       metrics.enumerated().map { .number($1.title(in: source), isHiddenOnPhones: $0 > 1) }
@@ -138,6 +150,7 @@ struct Table {
 struct Figure {
   /// Base name of its files; unique in the report.
   let name: String
+
   let title: String
   let caption: RichText
   var legend: [ArmAnalysis] = []
@@ -147,11 +160,15 @@ struct Figure {
 
 struct Panel {
   let title: String
+
   /// Text alternative with the most important numbers.
   let description: String
+
   /// Natural size in pixels.
   let width: Double
+
   let height: Double
+
   /// SVG elements, including the title.
   let content: Markup
 

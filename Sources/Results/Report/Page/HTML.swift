@@ -73,13 +73,21 @@ func svgShape(
 @resultBuilder
 package enum MarkupBuilder {
   package static func buildExpression(_ text: String) -> [String] { [Markup.escape(text)] }
+
   package static func buildExpression(_ markup: Markup) -> [String] { [markup.source] }
+
   package static func buildExpression(_ list: [Markup]) -> [String] { list.map(\.source) }
+
   package static func buildBlock(_ parts: [String]...) -> [String] { parts.flatMap { $0 } }
+
   package static func buildOptional(_ part: [String]?) -> [String] { part ?? [] }
+
   package static func buildEither(first part: [String]) -> [String] { part }
+
   package static func buildEither(second part: [String]) -> [String] { part }
+
   package static func buildArray(_ parts: [[String]]) -> [String] { parts.flatMap { $0 } }
+
   package static func buildFinalResult(_ parts: [String]) -> Markup { Markup(source: parts.joined()) }
 }
 

@@ -9,9 +9,12 @@ package struct Palette: Sendable {
   package let border: RGB
   package let surface: RGB
   package let link: RGB
+
   /// Backgrounds of warnings and of highlighted cells.
   package let warning: RGB
+
   package let highlight: RGB
+
   /// Colors of the arms, in the study's order, based on the colorblind-safe palette of Okabe and Ito (2008).
   package let arms: [RGB]
 

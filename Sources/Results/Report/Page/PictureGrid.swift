@@ -4,8 +4,10 @@ import Images
 struct PictureGrid {
   struct Item {
     let source: String
+
     /// SVG path of the mask's outline, in pixels; empty for none.
     let outline: String
+
     var label: String
     var description: String
 
@@ -31,6 +33,7 @@ struct PictureGrid {
   let format: ImageFormat
   let items: [Item]
   var columns = 2
+
   /// Width of each picture in pixels. The report's page fits four panels side by side if they have two pictures per row
   /// and this default width, and three panels if they have three pictures per row and a width of 112.
   var pictureWidth = 127.0

@@ -7,17 +7,23 @@ struct Plot {
 
   var width = Plot.defaultWidth
   var height: Double
+
   /// Margins between the edges of the panel and the plotted area.
   var left = 58.0
+
   var right = 20.0
+
   /// Leaves room for the panel's title and the y-axis title below it.
   var top = 48.0
+
   var bottom = 42.0
 
   /// Ends of the x-axis, from left to right.
   var xRange: (start: Double, end: Double) { (left, width - right) }
+
   /// Ends of the y-axis, from bottom to top.
   var yRange: (start: Double, end: Double) { (height - bottom, top) }
+
   func xRange(margin: Double) -> (start: Double, end: Double) { (left + margin, width - right - margin) }
 
   /// `description` is the text alternative. Screen readers also read a title in full that is truncated.

@@ -8,11 +8,15 @@ package struct Scale {
   }
 
   let isLogarithmic: Bool
+
   /// Values at the ends of the axis; `low` is positive on a logarithmic axis.
   package let low: Double
+
   package let high: Double
+
   /// Pixel positions of `low` and `high`.
   let ends: (start: Double, end: Double)
+
   package let ticks: [Tick]
 
   /// Other absolute values are clamped, so that the ratio of the ends of an axis is finite.

@@ -5,6 +5,7 @@ import Studies
 struct ArmLabel: Sendable, Equatable {
   /// Noun phrase: "heatmap loss", "cross-entropy".
   let title: String
+
   /// Phrase that follows "trained": "with the heatmap loss", "without a mitigation".
   let phrase: String
 

@@ -94,6 +94,7 @@ package enum NumberText {
 package enum MetricUnit: Sendable {
   /// Fraction in 0...1, shown as a percentage; differences are in percentage points.
   case fraction
+
   case number
 
   package func text(_ value: Double?) -> String {
@@ -130,6 +131,7 @@ extension NumberText {
   package struct Difference {
     /// "+45.8 points".
     package let value: String
+
     /// "+44.1 to +47.3"; `nil` without an interval.
     package let interval: String?
 
@@ -151,10 +153,12 @@ extension NumberText {
     let decimals = (minDecimals...minDecimals + 3).first { decimals in
       mustNotRoundToZero.allSatisfy { abs($0) * pow(10, Double(decimals)) >= 0.5 }
     }
+
     func text(_ number: Double) -> String {
       guard let decimals else { return (number > 0 ? "+" : "") + scientific(number) }
       return signed(number, decimals)
     }
+
     let intervalText = interval == nil ? nil : "\(text(numbers[1])) to \(text(numbers[2]))"
     return Difference(value: text(numbers[0]) + (unit == .fraction ? "\u{A0}points" : ""), interval: intervalText)
   }

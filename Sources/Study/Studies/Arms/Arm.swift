@@ -5,31 +5,46 @@ import Networks
 public struct Arm: Codable, Sendable, Equatable {
   public var name: String
   public var classificationLoss: ClassificationLossKind
+
   /// The method against shortcuts; `nil` to train with the classification loss alone.
   public var mitigation: Mitigation?
+
   public var trainableLayers: TrainableLayers
   public var optimizer: OptimizerKind
+
   /// Trial k has the same rate in all matched arms (see `Experiment.areMatched`).
   public var learningRate: LearningRateSampler
+
   public var learningRateSchedule: LearningRateSchedule
+
   /// The number of epochs; the maximum with `patience`.
   public var epochs: Int
+
   /// Training ends after this many epochs without a higher `EpochResult.selectionAccuracy`; `nil` for all epochs.
   public var patience: Int?
+
   public var keep = KeptEpoch.last
   public var batchSize: Int
+
   /// `nil` means `.batch`.
   public var batchNorm: BatchNormMode?
+
   public var classWeights: ClassWeights?
+
   /// The fraction of each label that is distributed over all classes, 0...1; `nil` for none.
   public var labelSmoothing: Double?
+
   public var weightDecay: Double?
+
   /// The learning rates of layers, relative to that of the trial; `nil` if all have the same.
   public var learningRateMultipliers: [LearningRateMultiplier]?
+
   /// The norm to which larger gradients of a step are scaled; `nil` for no maximum.
   public var maxGradientNorm: Double?
+
   /// The initial weights, if the arms of the experiment differ in them; `nil` for those of the experiment.
   public var initialWeights: InitialWeights?
+
   /// The decay of the `WeightAverage` that is evaluated and saved; `nil` for the weights of the last step.
   public var averageDecay: Double?
 
@@ -74,8 +89,10 @@ extension Arm {
 /// The classification term of a loss.
 public enum ClassificationLossKind: String, Codable, Sendable, CaseIterable {
   case crossEntropy = "cross_entropy"
+
   /// Cross-entropy of sigmoid(logits) divided by their sum: used in the paper (see `README.md`) without a heatmap term.
   case sigmoidCrossEntropy = "sigmoid_cross_entropy"
+
   /// Mean squared error between sigmoid(logits) and the one-hot label: used with a heatmap term in the paper.
   case meanSquaredError = "mse"
 }
@@ -84,6 +101,7 @@ public enum ClassificationLossKind: String, Codable, Sendable, CaseIterable {
 public enum BatchNormMode: String, Codable, Sendable, CaseIterable {
   /// Those of each batch, which also update the running statistics.
   case batch
+
   /// The initial running statistics, which come from the weights file.
   case frozen
 }
@@ -91,8 +109,10 @@ public enum BatchNormMode: String, Codable, Sendable, CaseIterable {
 public enum OptimizerKind: String, Codable, Sendable, CaseIterable {
   /// Adam (Kingma and Ba, 2015) with the default decay rates.
   case adam
+
   /// Adam with decoupled weight decay (Loshchilov and Hutter, 2019).
   case adamw
+
   /// Stochastic gradient descent with momentum 0.9.
   case sgd
 
@@ -105,12 +125,14 @@ public struct LearningRateSchedule: Codable, Sendable, Equatable {
   public enum Decay: String, Codable, Sendable, CaseIterable {
     case none
     case linear
+
     /// A decay to zero along half a period of a cosine (Loshchilov and Hutter, 2017, without restarts).
     case cosine
   }
 
   /// The fraction of all steps, 0...1, over which the rate rises linearly to the trial's learning rate.
   public var warmupRatio: Double
+
   public var decay: Decay
 
   public init(warmupRatio: Double, decay: Decay) {

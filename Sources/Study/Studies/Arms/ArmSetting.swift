@@ -2,6 +2,7 @@
 public enum ArmSetting: CaseIterable, Sendable {
   case classificationLoss, classWeights, labelSmoothing, mitigation, attributionMethod, targetLayers, targetClass, fill,
     mask
+
   case startEpoch, mitigationWeight, initialWeights, trainableLayers, batchNorm, optimizer, weightDecay, learningRate
   case learningRateMultipliers, learningRateSchedule, maxGradientNorm, averageDecay, epochs, patience, keep, batchSize
 

@@ -4,6 +4,7 @@ import Documents
 public enum ClassWeights: Codable, Sendable, Equatable {
   /// With n images in k classes, a class of m images has the weight n / (k m).
   case balanced
+
   case values([Double])
 
   package static let range = 1e-6...1e6

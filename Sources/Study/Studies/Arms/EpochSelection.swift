@@ -1,6 +1,7 @@
 /// The epoch whose weights are tested and saved: the field `keep`.
 public enum KeptEpoch: String, Codable, Sendable, CaseIterable {
   case last
+
   /// The epoch with the highest `EpochResult.selectionAccuracy`.
   case best
 }

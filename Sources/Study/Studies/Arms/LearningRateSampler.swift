@@ -4,10 +4,13 @@ import Randomness
 public enum LearningRateSampler: Codable, Sendable, Equatable {
   /// Log-uniform random rates between the bounds.
   case random(low: Double, high: Double)
+
   /// Trial k of an arm uses the value at index k modulo the number of values.
   case grid([Double])
+
   /// Points of a scrambled Sobol sequence (Owen, 1998), which cover the logarithms between the bounds evenly.
   case sobol(low: Double, high: Double)
+
   /// Bayesian optimization of `EpochResult.selectionAccuracy` with a Gaussian process (Snoek et al., 2012).
   case bayesian(low: Double, high: Double)
 

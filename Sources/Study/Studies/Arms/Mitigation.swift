@@ -5,22 +5,31 @@ import Networks
 /// A training method against shortcuts: an extra term of the loss, such as a heatmap loss, or counterexamples.
 public struct Mitigation: Codable, Sendable, Equatable {
   public var type: MitigationKind
+
   /// The method of the map that the loss is computed from; ignored unless `MitigationKind.usesActivationMaps`.
   public var method: AttributionMethodKind
+
   /// The layers whose maps the loss is averaged over; the experiment's target layers if empty.
   public var targetLayers: [String] = []
+
   public var targetClass: TargetClass
   public var mask: MaskKind
+
   /// The factor of this term in the loss. For counterexamples, the fraction of images that are changed.
   public var weight: Double
+
   /// The range from which the weight of each trial is sampled; `nil` if all trials have the same weight.
   public var weightRange: MitigationWeightRange?
+
   /// Whether the weight is adapted to the dataset; `nil` for losses without `MitigationKind.weightScaleExponent`.
   public var scalesWeight: Bool?
+
   /// The new content of irrelevant regions in counterexamples; `nil` for other mitigations.
   public var fill: RegionFill?
+
   /// The fraction of the masks that are used, 0...1; `nil` for all.
   public var maskFraction: Double?
+
   /// The number of epochs without this term at first, in which a model can learn the shortcut; `nil` for 0.
   public var startEpoch: Int?
 
@@ -71,11 +80,17 @@ public struct MitigationKind: RawRepresentable, Codable, Sendable, Hashable, Cas
   public var loss: any NamedLoss.Type { namedLosses.first { $0.name == rawValue }! }
 
   public var title: String { loss.title }
+
   public var definition: String { loss.definition }
+
   public var reference: String? { loss.reference }
+
   public var addsLossTerm: Bool { self != .counterexamples && self != .lastLayerRetraining }
+
   public var usesActivationMaps: Bool { loss is any HeatmapLoss.Type }
+
   public var defaultMethod: AttributionMethodKind { loss.usesGradCAM ? .gradcam : .hirescam }
+
   /// The exponent of `MitigationMasks.meanSquaredRegionDistance` in the factor of the weight; 0 if it is never scaled.
   package var weightScaleExponent: Int { loss.weightScaleExponent }
 }
@@ -84,8 +99,10 @@ public struct MitigationKind: RawRepresentable, Codable, Sendable, Hashable, Cas
 public enum RegionFill: String, Codable, Sendable, CaseIterable {
   /// The irrelevant region of another image, completed by a smooth continuation where the two regions differ.
   case exchange
+
   /// The same, and if masks mark objects, the color, contrast and sharpness of the object in a third image.
   case exchangeAll = "exchange_all"
+
   case noise
 }
 
@@ -93,16 +110,22 @@ public enum RegionFill: String, Codable, Sendable, CaseIterable {
 /// such a mask too, the improvement is not due to the information in the image's own mask.
 public enum MaskKind: String, Codable, Sendable, CaseIterable {
   case inside
+
   /// The object alone, if masks mark both an object and an artefact. `inside` is then everything except the artefact.
   case object
+
   /// The map cells of the image's own mask, in random order.
   case random
+
   /// The mask of another training image.
   case shuffled
+
   /// A mask of the whole image, so that nothing is irrelevant.
   case whole
+
   /// The image's own mask, shifted cyclically by half the height and width.
   case shifted
+
   /// The image's own mask and the lower half of the irrelevant region.
   case half
 }
@@ -175,6 +198,7 @@ extension MitigationKind {
         throw field.error("does not apply to `\(rawValue)`, which \(reason); remove it")
       }
     }
+
     if !usesActivationMaps {
       try reject(["method", "target_layers", "target_class"], because: "uses no class activation map")
     }

@@ -4,8 +4,10 @@ import Networks
 /// A range of layers up to the last one: those that are trained, or those with a learning rate of their own.
 public enum TrainableLayers: RawRepresentable, Codable, Sendable, Equatable {
   case all
+
   /// The dense layers at the end.
   case head
+
   /// A layer and all later ones. The name can be shortened to its first components, such as `layer4`.
   case from(String)
 

@@ -3,6 +3,7 @@ public struct AnalysisPlan: Codable, Sendable, Equatable {
   /// A comparison of the study file, or one that was removed from the file when its result was known.
   struct Entry: Codable, Sendable, Equatable {
     var comparison: PlannedComparison
+
     /// Seconds since 1970 if the comparison was added when both arms had results; `nil` if it was planned before.
     var lateAddition: Double?
   }
@@ -22,6 +23,7 @@ public struct AnalysisPlan: Codable, Sendable, Equatable {
   }
 
   private var entries: [Entry]
+
   /// By experiment name.
   private var criteria: [String: Criteria]
 
@@ -41,6 +43,7 @@ public struct AnalysisPlan: Codable, Sendable, Equatable {
       hasResults(comparison.experiment ?? "", comparison.reference)
         && hasResults(comparison.experiment ?? "", comparison.arm)
     }
+
     for index in entries.indices {
       let comparison = entries[index].comparison
       let experiment = comparison.experiment ?? ""

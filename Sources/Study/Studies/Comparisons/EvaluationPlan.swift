@@ -5,6 +5,7 @@ import Networks
 /// The attribution methods that the trained models of an experiment are evaluated with.
 public struct EvaluationPlan: Codable, Sendable, Equatable {
   public var methods: [AttributionMethodKind]
+
   /// Test images per class for slow methods and the metrics `deletion` and `insertion`; 0 to skip them.
   public var slowMethodImages: Int
 
@@ -66,9 +67,14 @@ public struct AttributionMethodKind: RawRepresentable, Codable, Sendable, Hashab
 
   /// Exists, since the initializers accept no other names.
   public var type: any AttributionMethod.Type { attributionMethods.first { $0.name == rawValue }! }
+
   public var method: any AttributionMethod { type.init() }
+
   public var title: String { type.title }
+
   public var definition: String { type.definition }
+
   public var reference: String { type.reference }
+
   public var isSlow: Bool { type.isSlow }
 }

@@ -4,6 +4,7 @@ import Documents
 public struct PlannedComparison: Codable, Sendable, Hashable {
   /// `nil` for all experiments that have both arms.
   public var experiment: String?
+
   public var metric: Metric
   public var reference: String
   public var arm: String

@@ -11,10 +11,13 @@ public struct Augmentation: Codable, Sendable, Equatable {
   }
 
   public var flips: [Flip]
+
   /// The maximum in each direction as a fraction of the image's side, 0...0.5.
   public var shift: Double
+
   /// The maximum to either side in degrees, 0...180.
   public var rotation: Double
+
   /// The standard deviation of normal noise, as a fraction of the range from black to white, 0...1.
   public var noise: Double
 

@@ -8,13 +8,18 @@ import Synchronization
 public struct CustomDataset: Codable, Sendable, Equatable {
   public var settings: DatasetSettings
   public var seed: UInt64
+
   /// The format of all images; without classes if the study file was parsed without reading files.
   public var format: ImageFormat
+
   public var counts: ImageCounts
+
   /// The same for each fold of a cross-validation, of which `counts` is the first; `nil` without folds.
   public var foldCounts: [ImageCounts]?
+
   /// `true` if some classes have so few test images that accuracy hides errors in them; otherwise `nil`.
   public var hasRareClasses: Bool?
+
   /// SHA-256 over the digests of the three splits; empty if the study file was parsed without reading files.
   public var digest: String
 
@@ -30,6 +35,7 @@ public struct CustomDataset: Codable, Sendable, Equatable {
     func counts(_ sets: ImageSets) -> ImageCounts {
       ImageCounts(training: sets.training.count, validation: sets.validation.count, test: sets.test.count)
     }
+
     self.init(
       settings: settings, seed: seed, format: images.training.format, counts: counts(images.sets), digest: images.digest
     )

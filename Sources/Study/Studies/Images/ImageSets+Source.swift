@@ -74,6 +74,7 @@ extension ImageSets {
         synthetic: dataset, count: count, seed: RandomGenerator.derive(seed, split.rawValue),
         shortcutStrength: shortcutStrength)
     }
+
     self.init(
       training: generate(.training, counts.training), validation: generate(.validation, counts.validation),
       test: generate(.test, counts.test))
@@ -82,6 +83,7 @@ extension ImageSets {
   /// Decodes images that another machine has created from the same source.
   public init?(encoded data: Data, _ source: Source) {
     var rest = data[...]
+
     func next(_ split: DatasetSplit, _ count: Int) -> ImageDataset? {
       let size = ImageDataset.encodedSize(
         source.imageSource.format, hasMarkers: source.imageSource.supportsMarkerInterventions, count: count)
@@ -95,6 +97,7 @@ extension ImageSets {
       case .custom: nil
       }
     }
+
     guard let training = next(.training, source.counts.training),
       let validation = next(.validation, source.counts.validation), let test = next(.test, source.counts.test),
       rest.isEmpty

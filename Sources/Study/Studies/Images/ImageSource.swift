@@ -10,10 +10,13 @@ public enum ImageSource: Codable, Sendable, Equatable {
   /// `shortcutStrength` of the images, 0...1, the class decides whether there is a marker; in the others, chance
   /// decides. If it is `nil`, the images of males have the marker, as in the paper (see `README.md`).
   case synthetic(SyntheticDataset, shortcutStrength: Double?)
+
   /// A dataset of gray images, such as FashionMNIST, with or without a decoy patch in a corner.
   case decoys(DecoyImages)
+
   /// Photographs of solar cells, with or without a timestamp that correlates with the class.
   case solarCells(SolarCellImages)
+
   case custom(CustomDataset)
 
   public var format: ImageFormat {
@@ -68,6 +71,7 @@ public enum ImageSource: Codable, Sendable, Equatable {
   }
 
   public var syntheticDataset: SyntheticDataset? { if case .synthetic(let dataset, _) = self { dataset } else { nil } }
+
   /// The field `shortcut_strength` of a synthetic dataset, if it is set.
   public var shortcutStrength: Double? { if case .synthetic(_, let strength) = self { strength } else { nil } }
 
@@ -92,13 +96,17 @@ extension ImageSource {
   private enum Scenario: String, CaseIterable {
     /// Synthetic images; see `SyntheticDataset`.
     case size, marker, corner
+
     /// Images with a decoy patch, and images without any shortcut.
     case decoy, clean
+
     /// Photographs with a timestamp in one corner or anywhere.
     case stamp
+
     case movingStamp = "moving_stamp"
 
     var syntheticDataset: SyntheticDataset? { SyntheticDataset(rawValue: rawValue) }
+
     var hasShortcutStrength: Bool { [.marker, .decoy, .stamp, .movingStamp].contains(self) }
   }
 

@@ -72,6 +72,7 @@ struct TimmConfiguration: Decodable {
 
   /// Such as `resnet18`; `nil` in configurations that other programs write.
   let architecture: String?
+
   private let pretrainedCfg: Pretraining
 
   static func read(besides weights: URL) -> Self? { configuration("config.json", besides: weights) }

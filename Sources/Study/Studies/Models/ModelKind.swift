@@ -6,14 +6,18 @@ import Networks
 /// The network architecture of an experiment, independent of the images' size and classes.
 public enum ModelKind: Codable, Sendable, Equatable {
   case named(String)
+
   /// A network from an ONNX file, or from a list of layers in the study file.
   case described(Network.Description)
+
   /// The path of an ONNX file that has not been read, since the study file was parsed without reading other files.
   case file(String)
 
   /// Five convolutions, whose feature maps are as large as those of VGG16's five blocks; trained from scratch.
   public static let compact = ModelKind.named("compact")
+
   public static let vgg16 = ModelKind.named("vgg16")
+
   /// The publications of all architectures.
   public static let references = Architecture.all.compactMap(\.reference)
 

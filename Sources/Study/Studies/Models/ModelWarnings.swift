@@ -6,9 +6,11 @@ extension Study {
   /// Warnings about initial weights that would be trained in another way than expected, one line each.
   public var modelWarnings: [String] {
     var warnings: [String] = []
+
     func add(_ warning: String?) {
       if let warning, !warnings.contains(warning) { warnings.append(warning) }
     }
+
     for (experiment, arm) in experiments.flatMap({ experiment in experiment.arms.map { (experiment, $0) } }) {
       guard let file = experiment.weights(of: arm) else {
         if arm.batchNorm == .frozen {

@@ -9,6 +9,7 @@ import Networks
 public struct WeightsFile: Codable, Sendable, Hashable {
   /// Absolute, since each worker has its own working directory; as in the study file if no files were read.
   public var path: String
+
   /// SHA-256 in hexadecimal digits; empty if no files were read.
   public var digest: String
 
@@ -71,6 +72,7 @@ public struct WeightsFile: Codable, Sendable, Hashable {
   }
 
   var isONNX: Bool { Self.isONNX(path) }
+
   private static func isONNX(_ path: String) -> Bool { path.lowercased().hasSuffix(".onnx") }
 
   package static func metadata(of data: Data, path: String) throws -> [String: String] {

@@ -7,6 +7,7 @@ public struct ClassProbabilities: Sendable, Equatable {
 
   /// Images x classes.
   private let values: [Float]
+
   package let classCount: Int
 
   /// Stores the probabilities (images x classes) of as many images as `maxCount` allows.

@@ -4,17 +4,24 @@ import Attribution
 public struct EpochResult: Codable, Sendable, Equatable {
   /// The mean of the whole loss, including the heatmap term.
   public var trainingLoss: Double
+
   /// The accuracy of the predictions made during training, 0...1.
   public var trainingAccuracy: Double
+
   /// The mean classification loss on the validation images, without the heatmap term.
   public var validationLoss: Double
+
   public var validationAccuracy: Double
+
   /// The mean validation accuracy over the classes; `nil` if it equals `validationAccuracy`.
   public var balancedAccuracy: Double?
+
   /// The validation accuracy if irrelevant regions are exchanged between classes; `nil` if it was not computed.
   public var robustAccuracy: Double?
+
   /// For the epoch's first batch; `nil` without a heatmap term.
   public var gradientNorms: GradientNorms?
+
   /// The temperature that calibrates the probabilities (see `calibrationTemperature`); `nil` if unknown.
   public var temperature: Double?
 

@@ -22,10 +22,13 @@ public struct Evaluation: Codable, Sendable, Equatable {
 /// positive value, count as 0, since excluding them would favor models with few meaningful maps.
 public struct MapMetrics: Codable, Sendable, Equatable {
   package var means: [Metric.Quantity: Double]
+
   /// The means over the maps that are not empty, to check whether empty maps change a comparison.
   package var meansExcludingEmpty: [Metric.Quantity: Double]
+
   /// The number of images with a computed map, empty or not.
   public var imageCount: Int
+
   public var emptyCount: Int
 
   /// Those with `meansExcludingEmpty`.
@@ -90,6 +93,7 @@ public struct ImageMetrics: Codable, Sendable, Equatable {
   public init(_ values: [Metric.Quantity: [Float?]] = [:]) { self.values = values }
 
   public subscript(quantity: Metric.Quantity) -> [Float?] { values[quantity] ?? [] }
+
   public var inside: [Float?] { self[.inside] }
 
   /// Appends the metrics of the next image's map; `nil` if no map was computed.
@@ -133,13 +137,17 @@ public struct ImageMetrics: Codable, Sendable, Equatable {
 private struct ResultKey: CodingKey {
   static let imageCount = ResultKey(stringValue: "imageCount")
   static let emptyCount = ResultKey(stringValue: "emptyCount")
+
   static func excludingEmpty(_ quantity: Metric.Quantity) -> ResultKey {
     ResultKey(stringValue: ResultKey(quantity).stringValue + "ExcludingEmpty")
   }
 
   let stringValue: String
+
   var intValue: Int? { nil }
+
   init(stringValue: String) { self.stringValue = stringValue }
+
   init?(intValue: Int) { nil }
 
   init(_ quantity: Metric.Quantity) {

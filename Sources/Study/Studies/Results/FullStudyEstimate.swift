@@ -16,18 +16,22 @@ extension Study {
         guard !results.isEmpty else { return nil }
         let counts = experiment.images
         let fullCounts = fullExperiment.images
+
         func mean(_ value: (TrialResult) -> Double) -> Double {
           results.reduce(0) { $0 + value($1) } / Double(results.count)
         }
+
         let trainingSeconds = mean(\.trainingSeconds) * Double(fullCounts.training) / Double(counts.training)
         // Slow attribution methods are computed for a fixed number of test images, or for all if there are fewer.
         let slowMethodSeconds = mean { $0.slowMethodSeconds ?? 0 }
         let maxSlowImages = experiment.evaluation.slowMethodImages * experiment.source.format.classes.count
         let slowMethodScale =
           maxSlowImages > 0 ? Double(min(maxSlowImages, fullCounts.test)) / Double(min(maxSlowImages, counts.test)) : 1
+
         func evaluatedImageCount(_ counts: ImageCounts) -> Double {
           Double(arm.epochs * counts.validation + counts.test)
         }
+
         let evaluationSeconds =
           (mean(\.evaluationSeconds) - slowMethodSeconds) * evaluatedImageCount(fullCounts)
           / evaluatedImageCount(counts)

@@ -15,6 +15,7 @@ public struct ImageTable: Sendable {
   public struct ImageDescriptions: Sendable {
     package let files: [String]
     package let groups: [String]
+
     /// See `ImageDataset.patientIndices`.
     package let patients: [Int]
 
@@ -61,13 +62,16 @@ public struct ImageTable: Sendable {
     /// For each class of the table, its index in the experiment; `nil` if the experiment does not have the class.
     let classIndices = classes.map { experimentClasses.firstIndex(of: $0) }
     let images = descriptions.images(of: record.trial)
+
     func className(_ index: Int) -> String {
       experimentClasses.indices.contains(index) ? experimentClasses[index] : "\(index)"
     }
+
     func text(_ texts: [String]?, _ index: Int) -> String {
       guard let texts, texts.indices.contains(index) else { return "" }
       return texts[index]
     }
+
     return zip(result.trueClasses, result.predictions).enumerated().map { index, classPair -> String in
       let (trueClass, predictedClass) = classPair
       let probabilities = Array(result.probabilities?[index] ?? [])

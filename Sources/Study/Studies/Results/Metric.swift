@@ -3,6 +3,7 @@ import Images
 /// A metric of a trained model on the test images, by which arms (training configurations) are compared.
 public struct Metric: Sendable, Hashable {
   public let quantity: Quantity
+
   /// The method that computes the maps; `nil` for metrics of predictions.
   public let method: AttributionMethodKind?
 
@@ -20,6 +21,7 @@ public struct Metric: Sendable, Hashable {
 
   /// The metric of the paper (see `README.md`).
   public static let hirescamInside = Metric(.hirescam, .inside)
+
   public static let hirescamOnMarker = Metric(.hirescam, .onMarker)
   public static let gradcamInside = Metric(.gradcam, .inside)
   public static let gradcamOnMarker = Metric(.gradcam, .onMarker)

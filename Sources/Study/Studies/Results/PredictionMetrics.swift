@@ -9,8 +9,10 @@ public struct PredictionMetrics: Codable, Sendable, Equatable {
   public typealias Estimates = [Metric.Quantity: Estimate]
 
   public var overall: Estimates
+
   /// AUROC, average precision, sensitivity and specificity of each class against all others, by class name.
   public var byClass: [String: Estimates]
+
   /// By subgroup (see `ImageDataset.groupNames`); empty if there are no subgroups.
   public var byGroup: [String: Estimates]
 
@@ -26,12 +28,14 @@ public struct PredictionMetrics: Codable, Sendable, Equatable {
     trueClasses: [Int], predictedClasses: [Int], probabilities: [Float], classes: [String], groups: [String]
   ) {
     let classCount = classes.count
+
     func predictions(_ indices: some Collection<Int>) -> ClassifierPredictions? {
       ClassifierPredictions(
         classCount: classCount, trueClasses: indices.map { trueClasses[$0] },
         predictedClasses: indices.map { predictedClasses[$0] },
         probabilities: indices.flatMap { probabilities[$0 * classCount..<($0 + 1) * classCount] })
     }
+
     guard let all = predictions(trueClasses.indices) else { return nil }
     let confusion = all.confusion
     let auroc = all.auroc

@@ -2,9 +2,12 @@
 public struct ResultSummary: Codable, Sendable, Equatable {
   /// With the same one, results are equal bit by bit, unless a GPU was used.
   var instructionSet: String?
+
   var gpu: String?
+
   /// The names and fields of the columns of `results.csv` that may not differ.
   package var columns: [[String]]
+
   var weightsDigest: String?
   var testAccuracy: Double?
   var testImages: Int

@@ -4,6 +4,7 @@ import Statistics
 /// The contents of `results.csv`: one row per trial, ordered by number.
 public struct ResultsTable: Sendable {
   public let header: [String]
+
   /// The fields of each trial, one per column; empty for undefined values.
   public let rows: [[String]]
 
@@ -46,8 +47,10 @@ public struct ResultsTable: Sendable {
 /// differ between runs of the same study. Names are unique even if case is ignored.
 public struct ResultsColumn: Sendable {
   public let name: String
+
   /// The field of a record, without quotation marks; `nil` if undefined.
   public let text: @Sendable (TrialRecord) -> String?
+
   /// The method whose maps the column describes. The column is omitted if no experiment uses the method.
   package let method: AttributionMethodKind?
 
@@ -72,6 +75,7 @@ extension ResultsColumn {
       let byGroup = zip(groups, groupPrefixes).flatMap { groupColumns(of: $0, prefix: $1) }
       return identity + outcome + test + byClass + byGroup + run
     }
+
     let names = classes.map { $0.lowercased() }
     let groupNames = groups.map { $0.lowercased() }
     let shortColumns = columns(withPrefixes: names.map { "\($0)_" }, groupNames.map { "group_\($0)_" })

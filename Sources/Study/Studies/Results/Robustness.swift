@@ -5,8 +5,10 @@ public struct Robustness: Codable, Sendable, Equatable {
   /// Why masks do not allow a reliable estimate. A code, since texts of workers must not become the study's finding.
   public enum Doubt: String, Codable, Sendable {
     case fewMasks, missedArtefacts, hiddenObjects, missedShortcut, relatedObjects
+
     /// As `relatedObjects`, but misleading surroundings change many predictions.
     case decisiveSurroundings
+
     /// Results of earlier versions contain a text.
     case other
 
@@ -34,12 +36,16 @@ public struct Robustness: Codable, Sendable, Equatable {
 
   /// After each image got the irrelevant region of an image of another class; `nil` if there are no such regions.
   public var robustAccuracy: Double?
+
   /// After all artefacts were removed; `nil` if the masks mark objects.
   public var accuracyRegionRemoved: Double?
+
   /// After images without an artefact got one; `nil` if there are no such images.
   public var accuracyRegionAdded: Double?
+
   /// If it is not `nil`, the accuracies above are `nil`.
   public var doubt: Doubt?
+
   /// By class and subgroup, such as `HCM with marker`; empty if there are no subgroups.
   public var accuracyByGroup: [String: Double]
 
@@ -63,6 +69,7 @@ public struct Robustness: Codable, Sendable, Equatable {
 public struct MarkerInterventionResult: Codable, Sendable, Equatable {
   public struct Outcome: Codable, Sendable, Equatable {
     public var accuracy: Double
+
     /// The fraction of the changed images whose predicted class changes too; `nil` if no image is changed.
     public var flipRate: Double?
 

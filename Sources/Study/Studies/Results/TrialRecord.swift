@@ -2,21 +2,27 @@
 public struct TrialRecord: Codable, Sendable, Equatable {
   public enum State: String, Codable, Sendable, CaseIterable {
     case done
+
     /// The loss or a weight became infinite or NaN; see `TrialResult.divergence`.
     case diverged
+
     case failed
     case pending
+
     /// Finished with a stored result that this version cannot decode.
     case unreadable
   }
 
   public var trial: Trial
   public var state: State
+
   /// `nil` for pending, failed and unreadable trials.
   public var result: TrialResult?
+
   public var failure: String?
   public var worker: String?
   public var attempts: Int
+
   /// How the results of several hosts differ; `nil` if they agree.
   public var difference: String?
 
@@ -83,8 +89,10 @@ public struct TrialCounts: Codable, Sendable, Equatable {
   public var diverged = 0
   public var failed = 0
   public var pending = 0
+
   /// `nil` if there are none.
   public var unreadable: Int?
+
   public var included = 0
 
   public init(_ records: some Sequence<TrialRecord>) {

@@ -6,36 +6,52 @@ public struct TrialResult: Codable, Sendable, Equatable {
 
   /// The reason why the training diverged, such as `a weight is not finite after epoch 3`; `nil` if it did not.
   public var divergence: String?
+
   public var epochs: [EpochResult]
+
   /// `nil` without an adaptive search.
   public var hyperparameters: TrialHyperparameters?
+
   /// The number of the epoch whose weights were tested and saved, from 1.
   public var testedEpoch: Int?
+
   /// `nil` if the training diverged. Metrics of maps are averaged within each class, then over the classes.
   public var test: Evaluation?
+
   public var testByClass: [String: Evaluation]
+
   /// Fractions of each map's maximum for `Metric.Quantity.iou`: the best ones on the validation images.
   public var iouThresholds: [AttributionMethodKind: Double] = [:]
+
   public var imageMetrics: [AttributionMethodKind: ImageMetrics] = [:]
   public var trueClasses: [Int] = []
   public var predictions: [Int] = []
   public var predictionMetrics: PredictionMetrics?
   public var probabilities: ClassProbabilities?
+
   /// `nil` if the images have no marker that can be changed.
   public var markerInterventions: MarkerInterventionResult?
+
   /// `nil` if the images have neither masks nor subgroups.
   public var robustness: Robustness?
+
   /// SHA-256 of the training, validation and test images and labels.
   public var imageDigest: String
+
   /// Wall-clock seconds, summed over all attempts that contributed to the result.
   public var trainingSeconds: Double
+
   public var evaluationSeconds: Double
+
   /// The part of `evaluationSeconds` for slow methods, `deletion` and `insertion`; `nil` if they are skipped.
   public var slowMethodSeconds: Double?
+
   /// The time until the outputs of frozen layers were available in the last attempt; `nil` if all layers are trained.
   public var featureSeconds: Double?
+
   /// The time until the images were available in the last attempt.
   public var imageSeconds: Double?
+
   public var machine: MachineInfo?
 
   public init(
@@ -79,10 +95,13 @@ public struct TrialResult: Codable, Sendable, Equatable {
 /// The machine that ran a trial. Only the instruction set and the GPU affect the result.
 public struct MachineInfo: Codable, Sendable, Equatable {
   public var cpu: String
+
   /// `avx2` or `avx512`; `neon` on ARM.
   public var instructionSet: String
+
   /// Threads per kernel.
   public var threads: Int
+
   /// `nil` if the trial was trained on the CPU.
   public var gpu: String?
 

@@ -98,8 +98,10 @@ extension TrialResult {
 private enum Limits {
   /// Thirty years, in seconds.
   static let seconds = 1e9
+
   static let threads = 4096
   static let textLength = 1000
+
   /// Losses are Float32 numbers, which are below 3.5e38. The norm of a billion of them is below 1.1e43.
   static let magnitude = 1e45
 

@@ -5,19 +5,28 @@ import Networks
 /// The contents of a study file: experiments whose arms are compared.
 public struct Study: Codable, Sendable, Equatable {
   public var name: String
+
   /// Determines all randomness.
   public var seed: UInt64
+
   /// At least one, with unique names.
   public var experiments: [Experiment]
+
   public var question: String?
+
   /// Empty for the default ones (see `plannedComparisons`).
   public var comparisons: [PlannedComparison] = []
+
   /// Folders or tables of images on which all models are tested after the training.
   public var external: [String] = []
+
   public var subset: StudySubset?
+
   /// The one that all workers use, for identical results on different CPUs; `nil` for the widest that each CPU has.
   public var instructionSet: InstructionSet?
+
   public var device = StudyDevice.auto
+
   /// The fraction of the trials that are trained a second time on another host, to compare the results.
   public var verifiedFraction = 0.0
 
@@ -33,6 +42,7 @@ public struct Study: Codable, Sendable, Equatable {
 public enum StudyDevice: String, Codable, Sendable, CaseIterable {
   /// Those of the workers, but the same kind for trials that are compared with each other.
   case auto
+
   case cpu
   case gpu
   case any
@@ -44,22 +54,31 @@ public enum StudyDevice: String, Codable, Sendable, CaseIterable {
 public struct Experiment: Codable, Sendable, Equatable {
   public var name: String
   public var source: ImageSource
+
   /// All trials of the experiment share the images.
   public var images: ImageCounts
+
   public var augmentation: Augmentation?
   public var model: ModelKind
+
   /// The layers whose activation maps are used; `nil` for the network's default.
   public var targetLayers: [String]?
+
   /// Pretrained weights; `nil` for random initialization. The head's are used only from the ONNX file of the model.
   public var weights: WeightsFile?
+
   /// The normalization of the images that the weights were trained with; `nil` if unknown: images range from -1 to 1.
   public var inputNormalization: InputNormalization?
+
   /// Replicate k has the same random initial weights and order of images in every arm.
   public var trialsPerArm: Int
+
   /// Models below the minimum accuracies are excluded from comparisons.
   public var minValidationAccuracy: Double
+
   /// The minimum robust accuracy, or validation accuracy if the robust one is unknown; `nil` for no minimum.
   public var minSelectionAccuracy: Double?
+
   public var evaluation: EvaluationPlan
   public var arms: [Arm]
 
@@ -126,12 +145,14 @@ public struct ImageCounts: Codable, Sendable, Equatable {
   /// - Parameter divisor: see `ImageSource.imageCountDivisor`.
   package init(_ field: StudyField, divisor: Int = 1) throws {
     let fields = try field.fields(known: ["training", "validation", "test"])
+
     func count(_ name: String) throws -> Int {
       let field = try fields.required(name)
       let count = try field.integer(in: 1...Self.maxCount)
       guard count.isMultiple(of: divisor) else { throw field.error(expected: Self.multiple(of: divisor)) }
       return count
     }
+
     self.init(training: try count("training"), validation: try count("validation"), test: try count("test"))
   }
 

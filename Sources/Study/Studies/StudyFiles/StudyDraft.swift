@@ -10,8 +10,10 @@ public struct StudyDraft: Sendable {
   public struct Options: Sendable, Equatable {
     /// The name of an architecture, or one of `StudyDraft.namedChoices`; `nil` for `best`.
     public var model: String?
+
     /// `nil` for the default, which depends on the model and the number of images.
     public var epochs: Int?
+
     /// A folder for the field `counterexamples`; `nil` for none.
     public var counterexamples: String?
 
@@ -82,8 +84,10 @@ public struct StudyDraft: Sendable {
 extension StudyDraft {
   /// Above this number, the longer side has 64 instead of 128 pixels if a network is trained from random weights.
   private static let manyImages = 20_000
+
   /// Above this number, images for pretrained networks are smaller, which takes a third of the time.
   private static let manyPretrainedImages = 10_000
+
   /// Of more images, only a part is tested.
   private static let maxFoldedImages = 5_000
 
@@ -149,10 +153,12 @@ extension StudyDraft {
     }
     let maxSide = survey.imageCount > Self.manyImages ? 64 : 128
     let scale = Double(maxSide) / Double(max(survey.size.rows, survey.size.columns))
+
     func side(_ length: Int) -> Int {
       // Multiples of 4 are easier to read. The network `compact` halves images five times, and so needs 32 pixels.
       max(scale >= 1 ? length : Int((Double(length) * scale / 4).rounded()) * 4, 32)
     }
+
     return PixelSize(rows: side(survey.size.rows), columns: side(survey.size.columns))
   }
 

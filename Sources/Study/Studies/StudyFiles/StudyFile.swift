@@ -119,10 +119,13 @@ enum StudyLimits {
   static let epochs = 1...10_000
   static let batchSize = 1...1024
   static let mitigationWeight = 0...1_000_000.0
+
   /// Fractions of an image's side.
   static let shift = 0...0.5
+
   /// Degrees.
   static let rotation = 0...180.0
+
   static let fraction = 0...1.0
   static let weightDecay = 0...1000.0
   static let gradientNorm = 0...1e6

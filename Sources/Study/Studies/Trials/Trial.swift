@@ -4,19 +4,27 @@ import Randomness
 /// The training of one model, with everything that a worker needs to know.
 public struct Trial: Codable, Sendable, Equatable {
   public var number: Int
+
   /// Unique, and also a directory name, such as `size-heatmap-07`.
   public var id: String
+
   /// The index in the arm. Initial weights and the order of images depend only on it.
   public var replicate: Int
+
   /// For an adaptive search, a placeholder until the worker applies the hyperparameters that the search chose.
   public var learningRate: Double
+
   public var seed: UInt64
+
   /// The same for all trials of an experiment.
   public var imageSeed: UInt64
+
   /// Reduced to the arm of this trial.
   public var experiment: Experiment
+
   public var arm: Arm
   public var instructionSet: InstructionSet?
+
   /// `nil` for both CPUs and GPUs.
   public var usesGPU: Bool?
 
@@ -105,6 +113,7 @@ extension Study {
       }
       return experiment
     }
+
     var study = self
     study.experiments = experiments.map { resolved($0, isFull: false) }
     study.subset?.fullExperiments = fullExperiments.map { resolved($0, isFull: true) }

@@ -4,6 +4,7 @@ import Search
 public enum MitigationWeightRange: Codable, Sendable, Equatable {
   /// Log-uniform between the bounds.
   case between(low: Double, high: Double)
+
   case values([Double])
 
   /// The bounds or all values.
@@ -39,6 +40,7 @@ public enum MitigationWeightRange: Codable, Sendable, Equatable {
 /// The hyperparameters that a search chose for one trial.
 public struct TrialHyperparameters: Codable, Sendable, Equatable {
   public var learningRate: Double
+
   /// `nil` if the study does not search it.
   public var mitigationWeight: Double?
 
@@ -68,6 +70,7 @@ extension Arm {
       // `logarithmic` needs two different bounds.
       low < high ? .logarithmic(low: low, high: high) : .choices([low])
     }
+
     let rate: SearchDimension =
       switch learningRate {
       // Removes duplicates, which a grid may contain, but `choices` may not.

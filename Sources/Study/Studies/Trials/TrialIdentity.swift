@@ -66,6 +66,7 @@ extension Trial {
   /// All values by their paths in the encoded trial.
   private var settings: [[String]: String] {
     var settings: [[String]: String] = [:]
+
     func add(_ value: Any, _ path: [String]) {
       if let object = value as? [String: Any] {
         for (key, value) in object { add(value, path + [key]) }
@@ -75,6 +76,7 @@ extension Trial {
         settings[path] = "\(value)"
       }
     }
+
     if let data = try? JSONEncoder().encode(self), let object = try? JSONSerialization.jsonObject(with: data) {
       add(object, [])
     }

@@ -8,6 +8,7 @@ extension Trial {
       range.contains(value)
         ? nil : "\(field): expected a number from \(range.lowerBound) to \(range.upperBound), found \(value)"
     }
+
     let images = experiment.images
     let format = experiment.source.format
     for (name, size) in [("height", format.height), ("width", format.width)] {

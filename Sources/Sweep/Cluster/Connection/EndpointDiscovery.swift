@@ -6,6 +6,7 @@ import ZeroMQ
 package struct EndpointFile {
   package enum State: Equatable {
     case listening(Endpoint)
+
     /// All trials are finished and the coordinator has stopped.
     case complete
   }
@@ -70,6 +71,7 @@ package final class PrivateDirectory {
   }
 
   package var endpoint: Endpoint { Endpoint(.ipc(path: "\(path)/coordinator")) }
+
   package var workerKeyFile: URL { URL(filePath: "\(path)/worker.key") }
 
   /// Removes the directory of a killed coordinator, which contains its local socket or the worker's key.

@@ -6,6 +6,7 @@ import ZeroMQ
 package struct HandshakeMonitor {
   package enum Problem: Equatable {
     case keyRejected
+
     /// `isPermanent` is true if no connection has ever succeeded, so that retrying is pointless.
     case untrustedServer(isPermanent: Bool)
 

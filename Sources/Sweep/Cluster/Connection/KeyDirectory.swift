@@ -31,6 +31,7 @@ public struct KeyDirectory: Sendable {
   }
 
   package var allowListPath: String { url.appending(path: "allowed").path }
+
   private func workerKeyFile(name: String) -> URL { url.appending(path: "workers/\(name).key") }
 
   /// Adds a key to the allow-list, or replaces the key with this name. Returns the key file.
@@ -102,6 +103,7 @@ public struct KeyDirectory: Sendable {
   }
 
   package typealias Version = FileVersion?
+
   package var version: Version { FileVersion(path: allowListPath) }
 
   package func allowList() throws -> AllowList? {
@@ -125,6 +127,7 @@ public struct KeyDirectory: Sendable {
 /// supported expiry dates instead of `never`.
 package struct AllowList: Equatable {
   package fileprivate(set) var keys: [AllowedKey] = []
+
   /// Of keys that were not replaced.
   fileprivate var revokedNames: [String] = []
 
@@ -158,6 +161,7 @@ package struct AllowList: Equatable {
 
 public struct AllowedKey: Encodable, Sendable, Equatable {
   public let name: String
+
   /// 40 characters in Z85 encoding.
   public let publicKey: String
 }

@@ -6,14 +6,17 @@ import Foundation
 package final class PartialFile {
   /// Received so far, by this and interrupted transfers.
   package private(set) var size = 0
+
   private let path, digest: String
   private let draft: DraftFile
   private var hash = BLAKE2b()
+
   /// Whether the next transfer can continue the draft after this object is released.
   private var isKept: Bool
 
   /// Differs from `DurableFile`'s suffix, since workers that share the directory remove its temporary files.
   private static let suffix = ".incoming"
+
   /// Per directory: a checkpoint and the weights of a trial.
   private static let maxInterrupted = 2
 

@@ -6,6 +6,7 @@ import ZeroMQ
 public struct WorkerKey: Sendable {
   public let name: String
   package let keyPair: CurveKeyPair
+
   /// In Z85 encoding. The worker connects to no other coordinator.
   public let coordinatorKey: String
 

@@ -79,9 +79,12 @@ final class AccessControl {
 private struct CachedAllowList {
   private let directory: KeyDirectory
   private var version: KeyDirectory.Version
+
   /// Names by public key.
   private var allowedKeys: [String: String] = [:]
+
   private var removedKeys: [String: String] = [:]
+
   /// Accepted although it is not in the file.
   private let localKey: AllowedKey?
 
@@ -122,7 +125,9 @@ private struct CachedAllowList {
 struct ConnectionMonitor {
   /// Half of the file descriptors that this process may open. The others are for files.
   private let maxConnections = raiseOpenFileLimit() / 2
+
   private var addresses: [Int32: String] = [:]
+
   /// The error of the connection that closes next; `nil` for a normal end.
   private var reason: String?
 

@@ -7,24 +7,34 @@ import ZeroMQ
 public struct CoordinatorOptions: Sendable {
   /// `nil` for a private socket that only local workers can use.
   public var endpoint: Endpoint?
+
   public var subset: String?
+
   /// Required for network endpoints.
   public var keyDirectory: KeyDirectory?
+
   public var localWorkers: Int
+
   /// Path and first arguments of the worker executable. `--connect ENDPOINT` and other options are appended.
   public var workerCommand: [String]
+
   public var build: String
+
   /// Data that workers on other machines request by name (`RemoteData`). `path`: a file with these bytes, if any.
   /// Called once per known name. Errors stop the coordinator.
   public var loadData: @Sendable (_ name: String) throws -> (bytes: Data, path: String?)? = { _ in nil }
+
   /// The same query must always get the same answer. Errors stop the coordinator.
   public var answerQuery: @Sendable (_ query: String, _ trialID: String) throws -> Data? = { _, _ in nil }
+
   /// `files` is the directory of the result's artifacts, if they are stored. Called on several threads.
   public var rejectionReason: @Sendable (SweepTrial, ResultReport, _ files: URL?) -> String? = { _, _, _ in nil }
+
   public var maxFileSize: @Sendable (_ trial: SweepTrial, _ kind: FileOffer.Kind) -> Int = { _, _ in .max }
   public var verification: ResultVerification?
   public var deviceMatching = DeviceMatching()
   public var timing = Timing()
+
   /// For tests of full disks.
   public var maxStorePages: Int?
 
@@ -45,33 +55,44 @@ public final class Coordinator {
   private let options: CoordinatorOptions
   private let observers: [any StudyObserver]
   private let start = ContinuousClock.now
+
   /// `start` in seconds since 1970. Event times are derived from it, so that they are monotonic.
   private let startTime = Date().timeIntervalSince1970
+
   private let lock: FileLock
   private let store: StudyStore
   private let files: FileTransfers
+
   /// For a private socket, or for the key of local workers.
   private let socketDirectory: PrivateDirectory?
+
   private let socket: Socket
   private let accessControl: AccessControl?
+
   /// By key name. All clients without a key share the empty name.
   private var logLimiters: [String: LogRateLimiter] = [:]
+
   private let localLauncher: LocalLauncher
   private let launchers: [any Launcher]
   private var stateMachine: CoordinatorStateMachine
   private var pendingActions = CoordinatorActions()
   private var status: StudyStatus
   private var isInterrupted = false
+
   /// Whether workers that were started by other processes wait for the next coordinator.
   private var keepsExternalWorkers = false
+
   private var drainDeadline: Duration?
   private var nextRefresh: Duration = .zero
   private var nextStatus: Duration = .zero
 
   public var endpoint: String { socket.lastEndpoint }
+
   /// Whether the study is complete, and all of it is stored.
   private var isComplete: Bool { stateMachine.isComplete && pendingActions.changes.isEmpty }
+
   private var now: Duration { .now - start }
+
   /// In seconds since 1970.
   private var time: Double { (startTime + now / .seconds(1)).rounded(places: 3) }
 

@@ -10,6 +10,7 @@ final class FileTransfers: Sendable {
   enum Event: Sendable {
     case input(CoordinatorStateMachine.Input)
     case reply(OutgoingMessage)
+
     /// The study cannot continue.
     case failed(HeatsweepError)
   }
@@ -19,6 +20,7 @@ final class FileTransfers: Sendable {
     var uploads: [PeerIdentity: PartialFile] = [:]
     var uploadDirectories: Set<String> = []
     var dataInfo: [String: DataInfo] = [:]
+
     /// Requested training data that are in a file, by digest. They remain readable if the file is deleted.
     var mappedData: [String: Data] = [:]
   }
@@ -27,11 +29,15 @@ final class FileTransfers: Sendable {
   private let modelsDirectory, dataDirectory: URL
   private let options: CoordinatorOptions
   private let queue = DispatchQueue(label: "files")
+
   /// For the checks of results, which may take seconds.
   private let resultQueue = DispatchQueue(label: "results")
+
   private let state = Mutex(State())
+
   /// Their other requests are ignored, since replies take memory.
   private let pendingPeers = Mutex<Set<PeerIdentity>>([])
+
   private let checkedPeers = Mutex<Set<PeerIdentity>>([])
 
   init(directory: URL, options: CoordinatorOptions) throws {

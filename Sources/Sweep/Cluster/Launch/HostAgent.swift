@@ -15,8 +15,10 @@ public final class HostAgent {
   private var input = LineBuffer(limit: 4 << 20)
   private var workers: [AgentWorker] = []
   private var userActivity = UserActivity()
+
   /// Why no workers may run at the moment; empty if they may.
   private var restriction = ""
+
   private var hasCheckedConnection = false
 
   private var now: Duration { ContinuousClock.now - start }
@@ -172,24 +174,31 @@ struct AgentConfiguration: Codable, Equatable {
   struct Worker: Codable, Equatable {
     var number: Int
     var name: String
+
     /// The size in bytes of the part of its log that was transferred already.
     var logOffset: UInt64
   }
 
   /// The name of the study's directory on hosts. It contains a directory per host, since hosts may share a home directory.
   var studyDirectoryName: String
+
   var host: String
   var endpoint: String
+
   /// The content of the key file that all workers of the host use.
   var key: String
+
   /// Empty if the agent should only stop workers.
   var workers: [Worker]
+
   var threads: Int
   var device: DeviceSetting
   var python: String
   var environment: [String: String]
+
   /// See `LaunchHost` for these settings.
   var hours: WorkingHours?
+
   var isIdleOnly = false
   var nice = 0
 
@@ -225,8 +234,10 @@ struct AgentConfiguration: Codable, Equatable {
 
 package enum AgentCommand: String {
   case stop
+
   /// Stop the workers and remove their files, since the study is complete or the host was removed from the host file.
   case finish
+
   /// See `Launcher.handle`.
   case resetFailures = "reset-failures"
 }
@@ -235,11 +246,15 @@ package enum AgentCommand: String {
 package enum AgentReport: Codable, Equatable {
   /// The reason why no workers may run at the moment has changed. It is empty if they may.
   case restriction(reason: String)
+
   /// A worker is running. It may have been running before the agent was started.
   case started(worker: Int)
+
   case log(worker: Int, bytes: Data)
+
   /// See `WorkerSlot.ExitReport`. `willRestart`: whether the agent will restart it.
   case exited(worker: Int, identity: String, description: String, crash: String?, isClean: Bool, willRestart: Bool)
+
   /// A problem to be displayed that does not stop the workers.
   case warning(reason: String)
 
@@ -252,8 +267,10 @@ final class AgentWorker {
   /// Identifies a running process, and what it was started with. Stored in a file next to the worker's log.
   struct Record: Codable {
     var processID: pid_t
+
     /// The process's start time in clock ticks, since process IDs are reused.
     var startTicks: String
+
     var identity, configurationDigest: String
 
     fileprivate var isAlive: Bool { AgentWorker.startTicks(of: processID) == startTicks }
@@ -264,8 +281,10 @@ final class AgentWorker {
   let slot: WorkerSlot
   var log: LogFollower
   private(set) var record: Record?
+
   /// Whether this agent started the process and therefore can get its exit status.
   private var isChild = false
+
   /// The time at which the process is killed; `nil` if it was not told to exit.
   private var killTime: Duration?
 

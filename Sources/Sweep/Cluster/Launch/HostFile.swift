@@ -6,7 +6,9 @@ import Foundation
 public struct HostFile: Sendable {
   /// Of the last valid version.
   public private(set) var hosts: [LaunchHost]
+
   private let path: String
+
   /// The version that was parsed last, valid or not, and the version at the last check.
   private var parsedVersion, checkedVersion: FileVersion?
 
@@ -101,29 +103,43 @@ public struct HostFile: Sendable {
 public struct LaunchHost: Sendable, Equatable {
   /// Unique, and also used in the names of workers and logs.
   public var name: String
+
   /// For `ssh`, or an alias from the user's ssh configuration; `local` for this machine, which needs no ssh.
   public var address: String
+
   public var user: String?
   public var port: Int?
+
   /// The jump host, `[USER@]HOST[:PORT]`, or several separated by commas.
   public var jump: String?
+
   public var identity: String?
+
   /// Whether workers connect to the coordinator through the ssh connection.
   public var tunnel = false
+
   /// The number of worker processes; `nil` for the default, see `HostFacts.defaultWorkers`.
   public var workers: Int?
+
   public var device = DeviceSetting.auto
+
   /// The host's interpreter that can import PyTorch, which GPUs need.
   public var python = LaunchHost.defaultPython
+
   public var workersPerGPU = 1
   public var threads = 1
+
   /// For the program and checkpoints, absolute or relative to the user's home directory.
   public var directory = LaunchHost.defaultDirectory
+
   public var environment: [String: String] = [:]
+
   /// The times of the day at which workers run, in the host's time zone; `nil` for always.
   public var hours: WorkingHours?
+
   /// Whether workers run only while nobody is using the host; see `UserActivity`.
   public var isIdleOnly = false
+
   /// 0...19.
   public var nice = 0
 
@@ -134,9 +150,12 @@ public struct LaunchHost: Sendable, Equatable {
     self.name = name
     self.address = address
   }
+
   /// The name of a worker, its key and its log. Numbers count from 1.
   func workerName(_ number: Int) -> String { "\(name)-\(number)" }
+
   var isLocal: Bool { address == "local" }
+
   var mayUseGPU: Bool { device == .auto || device == .gpu }
 
   /// These settings for a study with its own `device`. Every host can train on the CPU, but the host file may exclude GPUs.

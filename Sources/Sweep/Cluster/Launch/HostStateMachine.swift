@@ -12,30 +12,40 @@ package struct HostStateMachine {
   package enum Phase: Equatable {
     /// Waits for the first attempt or, after a failure, for the next attempt.
     case waiting
+
     case checking
     case copying
+
     /// The agent has not reported anything yet.
     case starting
+
     case running
+
     /// Waits until the agent has stopped all workers.
     case stopping
+
     /// The current goal needs no process.
     case stopped
+
     /// Another attempt would fail, too.
     case failed
   }
 
   package enum Goal: Equatable {
     case run
+
     /// Run no workers and remove their files, because the host was removed from the host file.
     case leave
+
     /// Stop everything, because the launch ends. Workers of unreachable hosts are not stopped.
     case end(isComplete: Bool)
   }
 
   package private(set) var host: LaunchHost
+
   /// Applies when the workers have stopped.
   private var nextHost: LaunchHost?
+
   private let bundle: ProgramBundle
   private let coordinatorAddress: (address: String, port: Int)
   private var random: SplitMix64
@@ -46,29 +56,40 @@ package struct HostStateMachine {
   private var failedAttempts = 0
   private var deadline: Duration?
   private var facts: HostFacts?
+
   /// Whether workers of the study may be running on the host, or have left files there.
   private var mayHaveWorkers: Bool
+
   package private(set) var runningWorkers: Set<Int> = []
   private var workerCount = 0
+
   /// The reason why the agent runs no workers at the moment; empty if it does.
   private var restriction = ""
+
   /// The agent does not restart them because they keep failing.
   private var failedWorkers: Set<Int> = []
+
   /// They exited normally, but not because of the agent: a user or the coordinator has told them to exit.
   private var dismissedWorkers: Set<Int> = []
+
   private var workerFailure: String?
   private var isReconnecting = false
+
   /// Forwarded to the coordinator if workers cannot connect directly.
   private var remotePort: Int
+
   /// The time at which the latest agent reported for the first time; `nil` if none has ever run on the host.
   private var agentStartTime: Duration?
 
   private static let backoff = Backoff(initialDelay: .seconds(2), maxDelay: .seconds(300))
   private static let setupTimeout = Duration.seconds(60)
+
   /// The time limit for the phase `stopping`. Longer than the agent waits for its workers.
   private static let stopTimeout = Duration.seconds(12)
+
   /// The delay before another attempt if the cause of a failure has to be removed, such as a full disk.
   private static let failureDelay = Duration.seconds(60)
+
   /// The run time of an agent after which earlier failures are forgotten.
   private static let minimumUptime = Duration.seconds(60)
 
@@ -335,12 +356,15 @@ package struct HostStateMachine {
 package enum HostAction: Equatable {
   /// Start an ssh process that checks the host, copies the program, or runs the agent.
   case check, copy
+
   case startAgent(CoordinatorRoute, workers: Int)
   case send(AgentCommand)
   case kill
   case log(worker: Int, Data)
+
   /// See `WorkerSlot.ExitReport`. The description is displayed; `nil` for an expected exit.
   case workerExited(identity: String, description: String?, crash: String?)
+
   case notify(String)
   case statusChanged
 }
@@ -348,8 +372,10 @@ package enum HostAction: Equatable {
 /// The route from a host's workers to the coordinator.
 package struct CoordinatorRoute: Equatable {
   package var endpoint: String
+
   /// The port on the host's loopback interface that ssh forwards to `forwardTarget` on this machine; `nil` if workers connect directly.
   package var forwardedPort: Int?
+
   /// The coordinator as seen from this machine.
   package var forwardTarget: String
 

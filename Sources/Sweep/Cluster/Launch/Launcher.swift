@@ -8,24 +8,32 @@ import ZeroMQ
 public protocol Launcher: AnyObject {
   /// - Parameter endpoint: the coordinator's endpoint with its actual port.
   func start(endpoint: String) throws
+
   /// Starts workers that are due, and returns the events since the last call. Called several times per second.
   func poll(at now: Duration) throws -> [LauncherEvent]
+
   /// Starts no more workers, and stops those on other machines. If all trials are finished, files there are no longer needed. `poll` must be called
   /// until `isRunning` is false.
   func stop(isComplete: Bool, at now: Duration)
+
   /// Kills the launcher's remaining processes on this machine.
   func kill()
+
   /// Called for each event of the study. The launcher gives up only workers that keep exiting before they get a trial.
   func handle(_ event: Event)
+
   var isRunning: Bool { get }
+
   /// The reason why no more workers can be started; `nil` if workers can be started, or if none were requested.
   var failure: String? { get }
+
   var hasWorkers: Bool { get }
 }
 
 public enum LauncherEvent {
   /// `crash` describes a crash that the worker's trial caused; `nil` if the process was killed or exited by itself.
   case workerExited(PeerIdentity, description: String, crash: String?)
+
   case notification(Event)
 }
 
@@ -33,10 +41,13 @@ public enum LauncherEvent {
 final class WorkerSlot {
   struct ExitReport {
     let identity: PeerIdentity
+
     /// Contains the reason of a crash if it is known, otherwise the last line of the worker's log.
     let description: String
+
     /// A description of the crash with the end of the log; `nil` if the process was killed or exited by itself.
     let crash: String?
+
     /// Whether the worker exited because it was told to or because there is no more work.
     let isClean: Bool
   }
@@ -46,10 +57,13 @@ final class WorkerSlot {
   let name, logPath: String
   private(set) var processID: pid_t?
   private(set) var identity = PeerIdentity("")
+
   /// The time at which the next process is started; `nil` while a process is running, or if no other process will be started.
   private(set) var nextStart: Duration? = .zero
+
   private(set) var startTime: Duration = .zero
   private var consecutiveFailures = 0
+
   /// `OutOfMemoryKiller.killCount` at the start of the process.
   private var earlierKills = 0
 
@@ -59,6 +73,7 @@ final class WorkerSlot {
   }
 
   func isStartDue(at now: Duration) -> Bool { nextStart.map { now >= $0 } ?? false }
+
   /// Other processes cannot guess it.
   func makeIdentity() -> PeerIdentity { PeerIdentity("\(name)-\(UInt64.random(in: 0...UInt64.max))") }
 
@@ -104,8 +119,10 @@ public final class LocalLauncher: Launcher {
   private let logDirectory: URL
   private var endpoint = ""
   private let slots: [WorkerSlot]
+
   /// A pipe without data. Workers have one end as their standard input, and exit when the system closes the other one, even after a crash.
   private let lifeline: (readEnd: Int32, writeEnd: Int32)
+
   private var mayStart = true
   private var lastExit = ""
 
@@ -159,6 +176,7 @@ public final class LocalLauncher: Launcher {
   }
 
   public var isRunning: Bool { slots.contains { $0.processID != nil } }
+
   public var hasWorkers: Bool { !slots.isEmpty }
 
   public var failure: String? {

@@ -5,14 +5,20 @@ import Processes
 /// The program as `heatsweep`, and its shared libraries in `lib/`. Hosts store them in a directory with the digest as its name.
 public struct ProgramBundle: Sendable {
   public let digest: String
+
   /// In bytes.
   public let size: Int
+
   public let requiredGlibcVersion: String
+
   /// The CPU architecture as printed by `uname -m`.
   public let architecture: String
+
   /// On this machine, by their path in the bundle.
   public let files: [String: URL]
+
   package let fileDigests: [String: String]
+
   /// The open files, by their path in the bundle. Their contents remain available if an upgrade replaces the files during a study.
   let openFiles: [String: FileHandle]
 

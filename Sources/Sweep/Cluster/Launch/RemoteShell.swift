@@ -104,6 +104,7 @@ package struct HostFacts: Equatable {
   }
 
   package var cores: Int { min(max(values["cores"].flatMap { Int($0) } ?? 1, 1), 1024) }
+
   /// The number of GPUs that PyTorch can use there; 0 if no GPU was allowed when the host was checked.
   package var gpus: Int { min(max(values["gpus"].flatMap { Int($0) } ?? 0, 0), 64) }
 

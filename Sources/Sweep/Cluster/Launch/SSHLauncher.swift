@@ -12,11 +12,15 @@ public final class SSHLauncher: Launcher {
     var process: PipedProcess?
     var reportLines = LineBuffer(limit: AgentReport.maxLineLength)
     var finishedTrials = 0
+
     /// Whether a worker has exited since the agent last reset its count of failures.
     var hasFailures = false
+
     var lastStatus: Event?
+
     /// `nil` without a valid key.
     var publicKey: String?
+
     /// Limits the number of messages that a faulty host can cause.
     var noticeLimiter = LogRateLimiter()
 
@@ -32,18 +36,24 @@ public final class SSHLauncher: Launcher {
   }
 
   private var hostFile: HostFile
+
   /// `auto` leaves it to the host file.
   private let device: DeviceSetting
+
   private let bundle: ProgramBundle
   private let directory: URL
   private var studyDirectoryName = ""
   private let keyDirectory: KeyDirectory
   private var keysVersion: KeyDirectory.Version?
+
   /// Includes hosts that were removed from the host file.
   private var managedHosts: [ManagedHost] = []
+
   private var coordinatorAddress = (address: "", port: 0)
+
   /// Whether an earlier launch of the study may have left workers on the hosts.
   private var isResumed = false
+
   private var events: [LauncherEvent] = []
   private var nextPoll: Duration = .zero
   private var nextFileCheck: Duration = .zero
@@ -58,6 +68,7 @@ public final class SSHLauncher: Launcher {
   }
 
   public var isRunning: Bool { managedHosts.contains { $0.process != nil } }
+
   public var hasWorkers: Bool { true }
 
   public var failure: String? {

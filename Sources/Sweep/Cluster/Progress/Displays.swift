@@ -6,14 +6,17 @@ import Foundation
 public protocol StudyObserver: AnyObject {
   /// - Parameter status: includes the event.
   func handle(_ event: Event, status: StudyStatus)
+
   /// Called several times per second.
   func refresh(_ status: StudyStatus)
+
   /// Returns and clears messages for the user.
   func dequeueNotices() -> [String]
 }
 
 extension StudyObserver {
   public func refresh(_ status: StudyStatus) {}
+
   public func dequeueNotices() -> [String] { [] }
 }
 

@@ -6,8 +6,10 @@ import Synchronization
 public final class ProgressLine: Sendable {
   private struct State {
     var screen: Screen
+
     /// `nil` between steps.
     var line: String?
+
     var nextOutput = Duration.zero
   }
 

@@ -4,10 +4,13 @@ import Foundation
 struct Screen {
   let size: () -> (columns: Int, rows: Int)
   let write: (String) -> Void
+
   /// Whether the cursor stays below the last line instead of at its end.
   var endsWithNewline = false
+
   /// Adds colors to a line after it was truncated.
   var style: (String) -> String = { $0 }
+
   /// To compute the rows of the lines after the terminal was resized.
   var drawnWidths: [Int] = []
 

@@ -13,8 +13,10 @@ public struct StudyStatus: JSONRepresentable, Sendable, Equatable {
     public var diverged = 0
     public var failed = 0
     public var running = 0
+
     /// Not assigned. Includes `retrying`.
     public var pending = 0
+
     public var retrying = 0
 
     public var finished: Int { done + diverged + failed }
@@ -36,22 +38,32 @@ public struct StudyStatus: JSONRepresentable, Sendable, Equatable {
     public var name, host: String
     public var pid, threads: Int
     public var gpu: String?
+
     /// `nil` if the worker is waiting for a trial.
     public var trial: String?
+
     /// 0...1; `nil` before the first report.
     public var fraction: Double?
+
     public var description: String?
+
     /// Since the worker registered or the coordinator started.
     public var finished = 0
+
     public var trialsPerHour: Double?
+
     /// 0 while heartbeats arrive on time.
     public var secondsSinceLastSeen = 0.0
+
     /// Whether the worker was silent for too long to get a new trial.
     public var isSilent = false
+
     /// Valid only while the worker is silent. Like all times in seconds since 1970.
     var lastSeen = 0.0
+
     /// When the current trial was assigned, and its progress at that time: more than 0 if it resumed from a checkpoint.
     var assignedAt = 0.0
+
     var startFraction = 0.0
     var completed = Throughput()
 
@@ -82,9 +94,12 @@ public struct StudyStatus: JSONRepresentable, Sendable, Equatable {
   /// A host on which workers are launched.
   public struct Host: Codable, Sendable, Equatable {
     public var name: String
+
     /// For example `running 4 workers`.
     public var state: String
+
     public var isRunning: Bool
+
     /// The next attempt to start its workers, in seconds since 1970.
     public var nextRetry: Double?
 
@@ -97,31 +112,43 @@ public struct StudyStatus: JSONRepresentable, Sendable, Equatable {
   public static let maxFailures = 100
 
   public var study: String
+
   /// A description, if only a subset of a study is run.
   public var subset: String?
+
   public var isRunning = true
+
   /// The number of coordinators that were started for this study.
   public var generation: Int
+
   /// In seconds since 1970.
   public var time: Double
+
   /// The run time of the coordinator, if it is known.
   public var elapsedSeconds: Double?
+
   /// `nil` if the coordinator is not running, and until they can be estimated.
   public var trialsPerHour, secondsLeft: Double?
+
   public var trials = TrialCounts()
+
   /// In the order in which they joined.
   public var workers: [Worker] = []
+
   public var omittedWorkers = 0
   public var incidents: IncidentCounts
   public var failures: [Failure] = []
   public var omittedFailures = 0
   public var differences: [Difference]?
+
   /// `nil` if the coordinator launches no workers on hosts.
   public var hosts: [Host]?
 
   /// When the coordinator started.
   var startTime = 0.0
+
   var completed = Throughput()
+
   /// Without their results.
   var storedTrials: [SweepTrial] = []
 

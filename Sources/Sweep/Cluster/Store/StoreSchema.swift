@@ -101,10 +101,12 @@ extension Row {
   /// SHA-256 of all columns that are not null, except `checksum` itself and the `row_id` that `writeRows` adds.
   fileprivate var checksum: String {
     var hash = SHA256()
+
     func add(_ name: String, _ kind: String, _ bytes: Data) {
       hash.update("\(name) \(kind) \(bytes.count)\n")
       hash.update(bytes)
     }
+
     for (name, value) in zip(names, values) where name != "checksum" && name != "row_id" {
       switch value {
       case .null: break

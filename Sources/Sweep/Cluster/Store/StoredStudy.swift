@@ -7,10 +7,13 @@ import SQLite
 public struct StoredStudy: Sendable {
   public let sweep: Sweep
   public let generation: Int
+
   /// The trials of `sweep`, with their states and results.
   public let trials: [SweepTrial]
+
   /// Includes the trials that were left out when the study was edited, after the others.
   public let allTrials: [SweepTrial]
+
   fileprivate let incidents: IncidentCounts
   fileprivate let lastStatus: Data?
   fileprivate let isRunning: Bool

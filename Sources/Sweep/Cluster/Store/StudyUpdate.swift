@@ -12,9 +12,12 @@ public struct TrialMatching: Sendable {
 
   /// By trial of the edited study; `nil` for new trials.
   public let storedNumbers: [Int?]
+
   public let omittedNumbers: [Int]
+
   /// The stored trial has no result, and is deleted.
   public let replacements: [Conflict]
+
   /// The stored trial has a result, which prevents the update.
   public let conflicts: [Conflict]
 
@@ -157,12 +160,14 @@ extension StudyStore {
       }
     }
     guard !renames.isEmpty else { return }
+
     func rename(_ source: String, _ target: String) throws {
       let source = modelsDirectory.appending(path: source).path
       // Missing directories were renamed before, or belong to trials that never started.
       guard FileManager.default.fileExists(atPath: source) else { return }
       try DurableFile.rename(source, to: modelsDirectory.appending(path: target).path)
     }
+
     // Uses temporary names at first, since trials may have exchanged their IDs. No real ID starts with a period.
     for (source, target) in renames where !source.hasPrefix(".") { try rename(source, ".\(target)") }
     try writeTransaction { try database.execute("UPDATE renamed_directory SET source = '.' || target") }

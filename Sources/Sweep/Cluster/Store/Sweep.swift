@@ -5,9 +5,12 @@ import Foundation
 /// A study as the cluster runs it: a list of trials, whose payloads only the `TrialRunner` of a worker decodes.
 public struct Sweep: Sendable {
   public let name, studyText: String
+
   /// The comparisons that were planned before results were known.
   public let analysisPlan: Data
+
   public let trials: [SweepTrial]
+
   /// SHA-256 digest of all IDs and payloads.
   public let fingerprint: String
 

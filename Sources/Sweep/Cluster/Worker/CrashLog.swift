@@ -9,13 +9,16 @@ final class CrashLog: Sendable {
   /// The first line of the file.
   private struct Entry: Codable {
     var report: CrashReport
+
     /// `OutOfMemoryKiller.killCount` at the start of the trial.
     var earlierKills: Int
   }
 
   private let path: String
+
   /// Locked while the process is running.
   private let descriptor: Int32
+
   let previousCrash: CrashReport?
 
   /// Opens the file of a crashed process, or creates a new one. Removes files of other processes that have ended.

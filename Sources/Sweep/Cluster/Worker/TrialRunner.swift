@@ -9,10 +9,13 @@ public protocol TrialRunner: Sendable {
 
 public struct TrialOutcome: Sendable {
   public var payload: Data
+
   /// Without times.
   public var reproducible: Data
+
   /// A result, not a failure.
   public var isDiverged: Bool
+
   /// Names of files in `TrialSession.artifactDirectory`, which are stored with the result.
   public var artifacts: [String]
 

@@ -14,23 +14,29 @@ public final class TrialSession: Sendable {
   private struct State {
     var responses: [WorkerAction] = []
     var checkpoints: Set<String> = []
+
     /// Kept until it is acknowledged.
     var resultPayload: Data?
+
     var isCancelled = false
   }
 
   /// Exists, and contains the checkpoints.
   public let directory: URL
+
   /// Exists, and contains the files of the result. Unique per attempt.
   public let artifactDirectory: URL
 
   private let assignment: Assignment
   private let fingerprint: String
+
   /// Whether the directory is shared with the coordinator, so that files need not be sent.
   private let usesSharedDirectory: Bool
+
   private let stateMachineCalls: Mailbox<StateMachineCall>
   private let log: Logger
   private let state = Mutex(State())
+
   /// Signaled for each response, and once for a cancellation.
   private let responseSemaphore = DispatchSemaphore(value: 0)
 
@@ -57,8 +63,11 @@ public final class TrialSession: Sendable {
   }
 
   public var trialNumber: Int { assignment.attempt.trialNumber }
+
   public var trialID: String { assignment.trialID }
+
   public var payload: Data { assignment.payload }
+
   /// From 1. Results must not depend on this number.
   public var attemptNumber: Int { assignment.attempt.number }
 
@@ -258,6 +267,7 @@ package struct PendingResultFile: Codable, Equatable {
   private let isDiverged: Bool
   let artifacts: [TrialFile]
   private let payload: Data
+
   /// Detects damaged files, and files of other studies and trials.
   private let checksum: String
 

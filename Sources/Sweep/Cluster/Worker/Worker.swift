@@ -8,19 +8,27 @@ import ZeroMQ
 public struct WorkerOptions: Sendable {
   /// The coordinator's endpoint, or the study's directory on a shared file system.
   public var endpoint: String
+
   public var keyFile: URL?
+
   /// By default, host name and process ID.
   public var name: String?
+
   /// Set by a launcher to recognize the workers that it started; random by default.
   public var identity: String?
+
   /// For checkpoints. By default, the coordinator's directory if it is shared, otherwise `stateDirectory`.
   public var directory: URL?
+
   public var threads = 1
   public var gpu, instructionSet: String?
+
   /// Whether a coordinator on this machine started the worker, which then exits when its standard input is closed.
   public var isSupervised = false
+
   /// Identifies the executable, which must be the same as the coordinator's.
   public var build: String
+
   public var timing = Timing()
 
   public init(endpoint: String, build: String) {
@@ -36,27 +44,36 @@ public final class Worker {
   private let options: WorkerOptions
   private let runner: any TrialRunner
   private let log: Logger
+
   /// `nil` if the endpoint was given.
   private let studyDirectory: URL?
+
   /// `nil` until it is found in the study's directory.
   private var endpoint: Endpoint?
+
   private var nextLookup: Duration = .zero
   private let socket: Socket
   private let monitor: SocketMonitor?
   private var handshakes = HandshakeMonitor()
+
   /// When the coordinator sent its last message, or the socket was reconnected.
   private var lastActivity = Duration.zero
+
   private var hasReportedSilence = false
   private var logLimiter = LogRateLimiter()
   private var stateMachine: WorkerStateMachine
   private let stateMachineCalls: Mailbox<TrialSession.StateMachineCall>
   private var session: TrialSession?
+
   /// Stays open, because newer checkpoints may replace the file before a slow upload is complete.
   private var uploadedFile: (offer: FileOffer, handle: FileHandle)?
+
   /// `nil` if a launcher reports the crashes of this process, or if no file can be created.
   private let crashLog: CrashLog?
+
   private var exit: WorkerExit?
   private let start = ContinuousClock.now
+
   private var now: Duration { .now - start }
 
   public init(options: WorkerOptions, runner: any TrialRunner, log: Logger) throws {

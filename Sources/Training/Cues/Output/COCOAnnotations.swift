@@ -6,6 +6,7 @@ struct COCOAnnotations: Encodable {
   struct Region: Sendable {
     /// Lengths of alternating runs of pixels outside (the first) and inside the region, column by column.
     fileprivate var counts = [0]
+
     fileprivate var area = 0
     private var (rows, columns) = (0..<0, 0..<0)
 
@@ -46,6 +47,7 @@ struct COCOAnnotations: Encodable {
     let segmentation: Segmentation
     let area: Int
     let bbox: [Int]
+
     /// Run lengths are only allowed for crowds.
     let iscrowd = 1
   }

@@ -8,12 +8,17 @@ import Patches
 package struct CueFile: Codable, Sendable, Equatable {
   package static let name = "cues.json"
   package var study: String
+
   /// The IDs of the trials whose models were examined.
   package var models: [String]
+
   package var classes: [String]
+
   /// See `CueSearch`.
   package var learnedFraction: Double
+
   package var cues: [Cue]
+
   /// Where the cues are in each image.
   package var groups: PatchGroups
 

@@ -10,6 +10,7 @@ package struct CuePageData: Encodable {
   private struct Picture: Encodable {
     /// The class and, if there is one, the file of the image.
     let label: String
+
     /// A data URI. Everything except the cue is darker.
     let source: String
   }
@@ -23,8 +24,10 @@ package struct CuePageData: Encodable {
 
   private let study: String
   private let command: String
+
   /// Whether the page can send decisions to the program. Otherwise, it shows the command.
   private let isServed: Bool
+
   private let remark: String?
   private let cues: [Item]
 

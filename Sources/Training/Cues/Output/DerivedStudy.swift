@@ -12,11 +12,14 @@ package struct DerivedStudy {
     "name", "question", "comparisons", "subset", "experiments", "arms", "mitigation", "min_selection_accuracy",
     "trials_per_arm",
   ]
+
   private static let imageFields = ["scenario", "dataset", "shortcut_strength", "images", "data"]
   private static let maskFields = ["masks", "annotations", "ignore", "relevant", "irrelevant", "regions"]
   package let name, experiment: String
+
   /// The first arm without a mitigation, or else the first arm.
   package let plainArm: String
+
   private let file: String
   private let root, experimentFields, armFields: [(name: String, value: YAMLNode)]
 
@@ -26,9 +29,11 @@ package struct DerivedStudy {
     func fields(_ node: YAMLNode?) -> [(name: String, value: YAMLNode)] {
       (node?.fields ?? []).compactMap { field in field.name.text.map { ($0, field.value) } }
     }
+
     func field(_ name: String, in fields: [(name: String, value: YAMLNode)]) -> YAMLNode? {
       fields.first { $0.name == name }?.value
     }
+
     let document = try DocumentField(document: text, file: file, expected: "a study")
     root = fields(document.node)
     name = field("name", in: root)?.text ?? ""
@@ -57,8 +62,10 @@ package struct DerivedStudy {
   /// The images of a derived study. `values` are those of irrelevant regions; none if masks mark objects.
   package enum Data {
     case original
+
     /// The original ones in another size, with all detail.
     case resized(PixelSize)
+
     case counterexamples(folder: String)
     case masks(folder: String, values: [UInt8])
     case table(path: String, values: [UInt8])

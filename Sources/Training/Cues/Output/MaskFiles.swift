@@ -32,6 +32,7 @@ package struct MaskFiles {
   private let files: [String: URL]?
   private let categories: [Category]
   private let marksObjects: Bool
+
   /// Of the study's own masks, if they mark irrelevant regions; these remain in the new masks.
   private let oldValues: [UInt8]
 
@@ -103,9 +104,12 @@ package struct MaskFiles {
   private struct Item {
     /// Relative to the folder `masks`, without extension.
     var name: String
+
     /// `nil` if the image is written too.
     var file: URL?
+
     var index: Int
+
     /// In the size of the prepared images.
     var mask: [UInt8]
   }

@@ -10,6 +10,7 @@ struct HeatmapGenerator {
   private let method: any AttributionMethod
   private let network: Network
   private let explainer: Explainer
+
   /// One per target layer, or a single one.
   private let upsamplings: [BilinearUpsampling]
 

@@ -13,10 +13,13 @@ import Synchronization
 package struct RelatedObjects {
   /// If misleading surroundings reduce the accuracy by more, models rely on them, whatever else they use.
   static let minDrop = 0.25
+
   /// The fraction of the variance that related properties explain.
   private static let minExplained = 0.1
+
   /// The number of images of a class that are needed to see a relation.
   private static let minImages = 100
+
   private static let maxImages = 300
 
   private let images: ImageDataset
@@ -49,12 +52,14 @@ package struct RelatedObjects {
     let members = images.format.classes.indices.map { classIndex in classes.indices.filter { classes[$0] == classIndex }
     }
     guard members.allSatisfy({ $0.count >= Self.minImages }) else { return true }
+
     func explains(_ inputs: [[Double]], _ values: [Double]) -> Bool {
       let mean = values.reduce(0, +) / Double(values.count)
       let errors = zip(values, crossValidatedPredictions(of: values, from: inputs)).map { $0 - $1 }
       return errors.reduce(0) { $0 + $1 * $1 } < (1 - Self.minExplained)
         * values.reduce(0) { $0 + ($1 - mean) * ($1 - mean) }
     }
+
     let isRevealed = members.indices.contains { classIndex in
       explains(regions.map(\.rest), classes.map { $0 == classIndex ? 1 : 0 })
     }

@@ -7,10 +7,13 @@ import Studies
 extension RobustnessTest {
   /// Unless all images of the class have a mask.
   private static let minImagesPerClass = 5
+
   /// Each of them is classified several times.
   private static let maxCheckedImages = 1000
+
   /// The difference of accuracies above which masks are considered wrong.
   private static let tolerance = 0.1
+
   /// The difference between `robustAccuracy` and the true accuracy that hidden parts of objects may cause.
   private static let maxHiddenAccuracy = 0.03
 
@@ -36,6 +39,7 @@ extension RobustnessTest {
       }
       let withArtefact = positions.filter { hasIrrelevantRegion[imagesWithKnownRegion[$0]] }
       let withoutArtefact = positions.filter { !hasIrrelevantRegion[imagesWithKnownRegion[$0]] }
+
       /// Whether the accuracies on the two groups differ by significantly more than the tolerance.
       func differ(_ isCorrect: [Bool]) throws -> Bool {
         guard !withArtefact.isEmpty, !withoutArtefact.isEmpty else { return false }
@@ -45,6 +49,7 @@ extension RobustnessTest {
         let difference = try rateDifference(rates[0], rates[1]).interval
         return difference.lower > Self.tolerance || difference.upper < -Self.tolerance
       }
+
       if try differ(isCorrectWithoutArtefact) || differ(isCorrectWithArtefact) { return .missedArtefacts }
     }
     return nil
@@ -64,6 +69,7 @@ extension RobustnessTest {
       let withoutArtefact = imagesOfClass.filter { !hasIrrelevantRegion[$0] }
       return withoutArtefact.count < Self.minImagesPerClass ? imagesOfClass : withoutArtefact
     }
+
     /// The pixels of a random other image of the class, without its artefact.
     func otherPixels(_ image: Int) -> [Float] {
       var random = RandomGenerator(seed: RandomGenerator.derive(seed, "hidden", "\(image)"))
@@ -73,6 +79,7 @@ extension RobustnessTest {
       editor.remove(&pixels, region: images.irrelevantPixels(of: other))
       return pixels
     }
+
     let complete = try margins(imagesWithArtefact) { image, pixels in pixels = otherPixels(image) }
     let incomplete = try margins(imagesWithArtefact) { image, pixels in
       pixels = otherPixels(image)
@@ -90,6 +97,7 @@ extension RobustnessTest {
     let checkedImages = Array(imagesWithKnownRegion.prefix(Self.maxCheckedImages))
     // Most object masks are never enlarged.
     guard checkedImages.contains(where: { region(of: $0, .enlarged) != region(of: $0, .exact) }) else { return nil }
+
     /// The accuracy with regions of the same class minus that with regions of another class.
     func reliance(_ extent: Extent) throws -> Double {
       let other = try marginsAfterExchange(checkedImages, "checked", extent) { image, _ in
@@ -98,6 +106,7 @@ extension RobustnessTest {
       let same = try marginsAfterExchange(checkedImages, "checked", extent) { image, _ in images.classIndices[image] }
       return accuracy(same) - accuracy(other)
     }
+
     let excess = try reliance(.enlarged) - reliance(.exact)
     guard excess > Self.tolerance else { return nil }
     // The surroundings of an artefact belong to the shortcut only if they reveal more than a region elsewhere.
@@ -111,6 +120,7 @@ extension RobustnessTest {
   enum Extent {
     case exact
     case enlarged
+
     /// The enlarged region moved by half of the image's height and width.
     case enlargedAndShifted
   }
@@ -161,6 +171,7 @@ extension [Bool] {
   /// The set pixels, and all pixels at most `margin` rows and columns away from one.
   fileprivate func enlarged(by margin: Int, width: Int) -> [Bool] {
     guard margin > 0, width > 0 else { return self }
+
     /// Enlarges the region along lines of `length` pixels, from the elements `starts`, that are `step` elements apart.
     func enlargedAlongLines(_ pixels: [Bool], starts: [Int], length: Int, step: Int) -> [Bool] {
       var result = pixels
@@ -176,6 +187,7 @@ extension [Bool] {
       }
       return result
     }
+
     let height = count / width
     let enlargedRows = enlargedAlongLines(self, starts: (0..<height).map { $0 * width }, length: width, step: 1)
     return enlargedAlongLines(enlargedRows, starts: [Int](0..<width), length: height, step: width)

@@ -8,14 +8,18 @@ import Studies
 package struct RobustnessTest {
   private let evaluator: Evaluator
   private let parameters: Parameters
+
   /// In all members, `image` is an index of these.
   let images: ImageDataset
+
   let seed: UInt64
   let editor: RegionEditor
   let channels: Int
   let hasIrrelevantRegion: [Bool]
+
   /// With artefact masks, these are all images: one without a mask has no artefact.
   let imagesWithKnownRegion: [Int]
+
   /// For each class, the images whose irrelevant regions are pasted into others: the correctly classified half with the
   /// highest confidence. If the model relies on irrelevant regions, it associates these with the class.
   private var sourceImages: [[Int]] = []

@@ -13,16 +13,20 @@ import Synchronization
 /// trial.
 public final class FeatureCache: Sendable {
   public static let defaultMaxBytes = 8_000_000_000
+
   /// Larger features of a split without a file are computed whenever they are needed.
   private static let maxBytesInMemory = 1_000_000_000
 
   private struct State {
     /// Identifies the images and weights of `sets`.
     var source = ""
+
     var sets: [String: FeatureSet] = [:]
     var roundingDigest: String?
+
     /// The latest ones. Pretrained weights are the same objects in all trials of a worker.
     var weights: (buffers: [Buffer], digest: String) = ([], "")
+
     var hasWarned = false
   }
 
@@ -57,6 +61,7 @@ public final class FeatureCache: Sendable {
         of: FeatureSource(split, of: sets, for: network), in: images, network: network, parameters: parameters,
         isShared: isShared, forHead: forHead, progress: progress)
     }
+
     guard let origin = images.origin else { return try load(split, of: images.sets) }
     let sets = try DatasetSplit.allCases.map { try load($0, of: origin.sets) }
     let positions = DatasetSplit.allCases.enumerated().flatMap { set, split in
@@ -235,16 +240,20 @@ package final class FeatureSet: Sendable {
   fileprivate enum Storage {
     /// One buffer per batch of the extractor.
     case memory([Buffer])
+
     /// Files of the same number of images, except for the last one.
     case files([FeatureFile], imagesPerFile: Int)
+
     /// The features are computed whenever they are needed.
     case none(FeatureExtractor)
+
     /// For each image, one of the sets and the index in it.
     case selection([FeatureSet], [(set: Int, index: Int)])
   }
 
   private let storage: Storage
   fileprivate let shape: Shape
+
   /// Whether these are inputs of the network's head, from which no heatmaps can be computed.
   let areHeadInputs: Bool
 
@@ -262,12 +271,14 @@ package final class FeatureSet: Sendable {
   package func tensor(_ indices: some Collection<Int>) throws -> Tensor {
     let size = shape.count
     let target = Buffer(uninitialized: indices.count * size)
+
     /// Copies the features of some images, beginning with the one at `position`, to the rows from `row`.
     func copy(_ source: Buffer, _ position: Int, to row: Int, count: Int = 1) {
       withExtendedLifetime(source) {
         (target.pointer + row * size).update(from: source.pointer + position * size, count: count * size)
       }
     }
+
     switch storage {
     case .memory(let batches):
       for (row, image) in indices.enumerated() {

@@ -21,8 +21,11 @@ struct FeatureExtractor: Sendable {
   }
 
   var shape: Shape { network.featureShape }
+
   var imageCount: Int { source.imageCount }
+
   var size: Int { 4 * shape.count * imageCount }
+
   func size(ofBatches batches: Range<Int>) -> Int {
     4 * shape.count * (min(batches.upperBound * Self.batchSize, imageCount) - batches.lowerBound * Self.batchSize)
   }
@@ -31,6 +34,7 @@ struct FeatureExtractor: Sendable {
 
   /// A part of the features is computed by one worker while others compute the other parts.
   var batchesPerPart: Int { max(4, (batchCount + Self.maxParts - 1) / Self.maxParts) }
+
   /// A file is open for each part.
   private static let maxParts = 64
 
@@ -65,7 +69,9 @@ struct FeatureExtractor: Sendable {
 struct FeatureSource: Sendable {
   /// Unique among the images that are made from a dataset.
   let name: String
+
   let imageCount: Int
+
   /// Returns the images at some indices: batch x height x width x channels, from -1 (black) to 1 (white).
   let pixels: @Sendable ([Int]) -> Tensor
 }

@@ -5,8 +5,10 @@ import Networks
 /// A dataset as input of a network: its pixels, or the precomputed features of frozen convolutions.
 package struct ModelInput {
   package let images: ImageDataset
+
   /// `nil` if all layers are run.
   private let features: FeatureSet?
+
   /// The same images on the default device; `nil` if it is the CPU or has not enough memory.
   let resident: ResidentImages?
 

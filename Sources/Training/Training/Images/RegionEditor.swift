@@ -67,8 +67,10 @@ package struct RegionEditor {
   private struct Level {
     var height: Int
     var width: Int
+
     /// height x width x channels, 0 if the weight is 0.
     var values: [Float]
+
     /// height x width, the known fraction of each cell, 0...1.
     var weights: [Float]
 
@@ -108,6 +110,7 @@ package struct RegionEditor {
             func value(_ row: Int, _ column: Int) -> Float {
               coarse.values[(row * coarse.width + column) * channels + channel]
             }
+
             let interpolated =
               (9 * value(nearRow, nearColumn) + 3 * value(nearRow, farColumn) + 3 * value(farRow, nearColumn)
                 + value(farRow, farColumn)) / 16

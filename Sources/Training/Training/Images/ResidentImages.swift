@@ -53,8 +53,10 @@ package final class ResidentImages: Sendable {
 /// Augments images in the memory of a device.
 struct DeviceAugmentation {
   private let augmentation: Augmentation
+
   /// Normally distributed numbers. Each image gets those after a random position, also after an interruption.
   private let normalNumbers: Tensor?
+
   /// The pixel value for white, if black is 0.
   private let white: Float
 

@@ -7,10 +7,13 @@ import Studies
 @dynamicMemberLookup
 public struct TrialImages: Sendable {
   let sets: ImageSets
+
   /// With as many other images, for `LastLayerRetraining`; `nil` without counterexamples.
   let counterexamples: ImageSets?
+
   /// SHA-256 over the digests of the three splits.
   public let digest: String
+
   let maskCache = MitigationMasks.Cache()
   private let residentImages = ResidentImages.Cache()
 

@@ -18,14 +18,17 @@ public struct Classifier: Sendable {
   private let weights: [(name: String, value: Value)]
   private let preprocessing: Preprocessing
   private var statesNormalization = true
+
   /// See `calibrationTemperature`.
   private let temperature: Double
 
   public struct Prediction: Sendable {
     /// The path of the file, and the index or slice if it contains several images.
     public let name: String
+
     public let classIndex: Int
     public let probabilities: [Double]
+
     /// The image, and its HiResCAM map, from 0 to 1; `nil` if the map has no positive value or was not requested.
     public let heatmap: (map: [Float], image: ImageDataset)?
   }
@@ -51,6 +54,7 @@ public struct Classifier: Sendable {
   public init(onnx file: URL, classes: @autoclosure () throws -> [String]? = nil) throws {
     let data = try ImportedNetwork.contents(of: file)
     let properties = ONNXMetadata(data).properties
+
     func decoded<Value: Decodable>(_ key: String) throws -> Value? {
       guard let text = properties[key] else { return nil }
       guard let value = try? JSONDecoder().decode(Value.self, from: Data(text.utf8)) else {
@@ -58,6 +62,7 @@ public struct Classifier: Sendable {
       }
       return value
     }
+
     let preprocessing: Preprocessing? = try decoded(Self.preprocessingKey)
     let stated: [String]? = try? decoded("classes")
     guard let classes = try stated ?? classes() else {

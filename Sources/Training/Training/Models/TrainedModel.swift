@@ -85,12 +85,16 @@ public struct Explanation: Sendable {
   public let predictedClass: Int
   public let explainedClass: Int
   public let method: AttributionMethodKind
+
   /// Height x width, 0...1; `nil` if it has no positive value.
   public let map: [Float]?
+
   /// Without those of regions that the image does not have; `nil` without a map.
   package let metrics: [Metric.Quantity: Double]?
 
   public var inside: Double? { metrics?[.inside] }
+
   public var lift: Double? { metrics?[.lift] }
+
   public var isPointingHit: Bool? { metrics?[.pointing].map { $0 == 1 } }
 }

@@ -66,5 +66,6 @@ extension Parameters {
   }
 
   var areFinite: Bool { areFinite(names) }
+
   func areFinite(_ names: [String]) -> Bool { names.allSatisfy { self[$0].buffer.isFinite } }
 }

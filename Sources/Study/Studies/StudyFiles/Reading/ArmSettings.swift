@@ -81,6 +81,7 @@ extension Arm {
     func epochCount(_ imagesInTotal: Int, in range: ClosedRange<Int>) -> Int {
       min(max(imagesInTotal / max(imageCount, 1), range.lowerBound), range.upperBound)
     }
+
     let trainsPretrainedHead = isPretrained && trainableLayers == .head
     let defaults: (learningRate: Double, epochs: Int, batchSize: Int) =
       if trainsPretrainedHead {

@@ -110,11 +110,13 @@ extension Experiment {
   ) throws {
     let model = model
     let normalization = inputNormalization
+
     func initialWeights(_ field: StudyField?) throws -> InitialWeights {
       let file = try WeightsFile.named(by: field, for: model, network, directory: directory, modelWeights: modelWeights)
       let statedNormalization = network.flatMap { file?.statedNormalization(for: $0) }
       return InitialWeights(file: file, inputNormalization: normalization ?? statedNormalization)
     }
+
     let common = try initialWeights(fields["weights"])
     weights = common.file
     inputNormalization = common.inputNormalization
@@ -143,9 +145,11 @@ extension InputNormalization {
       return
     }
     let fields = try field.fields(known: ["mean", "std"])
+
     func numbers(_ name: String, in range: ClosedRange<Double>) throws -> [Double] {
       try fields.required(name).itemOrItems(expected: "numbers").map { try $0.number(in: range) }
     }
+
     self.init(mean: try numbers("mean", in: 0...1), standardDeviation: try numbers("std", in: 1e-3...10))
   }
 }

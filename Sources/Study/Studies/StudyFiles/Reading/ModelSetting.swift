@@ -8,6 +8,7 @@ import Networks
 enum ModelSetting {
   case builtIn(ModelKind)
   case file(String)
+
   /// A list of layers in the syntax of `Network.sequential`.
   case layers([String])
 
