@@ -1,8 +1,8 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// The kernels require AVX2 and FMA, and their inner loops are also compiled for AVX-512. All other modules are compiled for the platform's
-/// baseline, so that the program starts on any CPU and can report missing instructions.
+/// The kernels require AVX2 and FMA, and their inner loops are also compiled for AVX-512. All other modules are
+/// compiled for the platform's baseline, so that the program starts on any CPU and can report missing instructions.
 #if arch(x86_64)
   let vectorInstructions = ["-Xcc", "-march=x86-64-v3"]
   let wideVectorInstructions = ["-Xcc", "-march=x86-64-v4"]
@@ -13,8 +13,8 @@ import PackageDescription
   let wideMicrokernels: [Target.Dependency] = []
 #endif
 
-/// Settings for modules that do not need to be fast. Without optimization and without emitting the module separately, they compile in a
-/// quarter of the time.
+/// Settings for modules that do not need to be fast. Without optimization and without emitting the module separately,
+/// they compile in a quarter of the time.
 let unoptimized = [SwiftSetting.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])]
 
 /// Sets the paths of modules to `Sources/GROUP/MODULE`.
@@ -23,11 +23,11 @@ func group(_ folder: String, _ modules: [Target]) -> [Target] {
   return modules
 }
 
-// Kernels are compiled with -Ounchecked, since bounds and overflow checks slow down inner loops. This also removes preconditions, so callers
-// must check shapes.
+// Kernels are compiled with -Ounchecked, since bounds and overflow checks slow down inner loops. This also removes
+// preconditions, so callers must check shapes.
 //
-// `Microkernels8` and `Microkernels16` contain symbolic links to the same files in `MicrokernelSources`, for SIMD registers of 8 and 16
-// floats. `Kernels` selects one of them at launch.
+// `Microkernels8` and `Microkernels16` contain symbolic links to the same files in `MicrokernelSources`, for SIMD
+// registers of 8 and 16 floats. `Kernels` selects one of them at launch.
 let engine = group(
   "Engine",
   [

@@ -82,7 +82,8 @@ struct SweepOverhead: Encodable {
   /// CPU time per trial.
   let coordinatorMilliseconds, workerMilliseconds: Double
 
-  /// For a small file: flushes the file and its directory. Each trial waits for this at the worker, and for two flushes at the coordinator.
+  /// For a small file: flushes the file and its directory. Each trial waits for this at the worker, and for two flushes
+  /// at the coordinator.
   let durableWriteMilliseconds: Double
 
   private enum CodingKeys: String, CodingKey {
@@ -185,8 +186,8 @@ package struct SweepRun {
   /// The time spent on training and evaluation, summed over all workers.
   var busySeconds: Double { records.compactMap(\.result).reduce(0) { $0 + $1.trainingSeconds + $1.evaluationSeconds } }
 
-  /// The busy time plus the time to generate images and to compute the features of frozen layers. The rest of the active
-  /// time is spent on storing checkpoints and weights, and on messages to the coordinator.
+  /// The busy time plus the time to generate images and to compute the features of frozen layers. The rest of the
+  /// active time is spent on storing checkpoints and weights, and on messages to the coordinator.
   var computeSeconds: Double {
     records.compactMap(\.result).reduce(busySeconds) { $0 + ($1.imageSeconds ?? 0) + ($1.featureSeconds ?? 0) }
   }

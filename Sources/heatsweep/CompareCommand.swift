@@ -99,8 +99,8 @@ struct CompareCommand: ParsableCommand {
       let isInExperiment = RowCondition(column: "experiment", value: name)
       return Result { try comparePairs(in: table, experiment: name, where: rowConditions + [isInExperiment]) }
     }
-    // Omits experiments without values, since some metrics are undefined for some datasets. If no experiment has values,
-    // throws the first error.
+    // Omits experiments without values, since some metrics are undefined for some datasets. If no experiment has
+    // values, throws the first error.
     let successful = results.compactMap { try? $0.get() }
     return successful.isEmpty ? try results.map { try $0.get() } : successful
   }

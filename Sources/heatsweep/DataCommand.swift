@@ -111,7 +111,8 @@ struct DataFetchCommand: ParsableCommand {
   }
 }
 
-/// Downloads with curl, or with wget if there is no curl. Connections that do not answer or stall end after half a minute.
+/// Downloads with curl, or with wget if there is no curl. Connections that do not answer or stall end after half a
+/// minute.
 enum Download {
   /// Shows the progress. Returns whether the download succeeded.
   static func file(_ source: String, to target: URL) -> Bool {

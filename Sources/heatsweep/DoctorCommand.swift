@@ -94,7 +94,8 @@ struct DoctorCommand: ParsableCommand {
     guard let available = Self.availableMemory else {
       return .warning("memory", "/proc/meminfo cannot be read", fix: "mount /proc")
     }
-    // The memory of a worker that trains the compact network, or VGG16 with batch size 8, images included (`scripts/bench` prints the peak).
+    // The memory of a worker that trains the compact network, or VGG16 with batch size 8, images included
+    // (`scripts/bench` prints the peak).
     let compactWorkerBytes = 200_000_000.0
     let vgg16WorkerBytes = 1_000_000_000.0
     let message = "\(Self.formatBytes(available)) available"

@@ -159,7 +159,8 @@ struct ExplanationWriter {
     return directory.appending(path: "explanations.csv")
   }
 
-  /// The picture of an image with a heatmap, as PNG. Enlarged by the largest integer factor that keeps its shorter side within 256 pixels.
+  /// The picture of an image with a heatmap, as PNG. Enlarged by the largest integer factor that keeps its shorter side
+  /// within 256 pixels.
   static func overlay(_ map: [Float], _ images: ImageDataset, _ index: Int) throws -> Data {
     let format = images.format
     let pixels = ImageRenderer.blended(map, on: images.bytes(of: index), channels: format.channels)
@@ -181,7 +182,8 @@ struct ExplanationWriter {
     try DurableFile.write(data, to: directory.appending(path: name).path)
   }
 
-  /// A file name for an image. If characters are replaced or left out, a digest keeps the names of different images different.
+  /// A file name for an image. If characters are replaced or left out, a digest keeps the names of different images
+  /// different.
   static func fileName(_ name: String) -> String {
     let maxLength = 100
     // Otherwise, `../a.png` would become `..-a.png`, a hidden file.

@@ -37,7 +37,8 @@ import Studies
     print("heatsweep \(CurrentExecutable.version), build \(try CurrentExecutable.buildID().prefix(12))")
   }
 
-  /// Checks the CPU before anything else, since the kernels would crash without AVX2 and FMA, then parses and runs the command.
+  /// Checks the CPU before anything else, since the kernels would crash without AVX2 and FMA, then parses and runs the
+  /// command.
   static func main() {
     guard heatsweep_cpu_has_required_instructions() != 0 else {
       FileHandle.standardError.write(Data("Error: heatsweep needs a CPU with AVX2 and FMA\n".utf8))
@@ -52,7 +53,8 @@ import Studies
     main(nil)
   }
 
-  /// The error for an unknown command, which ArgumentParser would report as an unexpected argument; `nil` for known ones.
+  /// The error for an unknown command, which ArgumentParser would report as an unexpected argument; `nil` for known
+  /// ones.
   private static func unknownCommandMessage(_ arguments: [String]) -> String? {
     var commands = configuration.subcommands
     var path = "heatsweep"

@@ -205,7 +205,8 @@ struct ModelFetchCommand: ParsableCommand {
   }
 }
 
-/// Downloads pretrained weights from the Hugging Face Hub, or from the mirror that the environment variable `HF_ENDPOINT` names.
+/// Downloads pretrained weights from the Hugging Face Hub, or from the mirror that the environment variable
+/// `HF_ENDPOINT` names.
 enum WeightsDownload {
   /// Downloads the weights that a study names, if they are missing. Downloads nothing if the study file is invalid.
   static func fetchMissing(for path: String) throws {

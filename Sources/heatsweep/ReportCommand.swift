@@ -127,7 +127,8 @@ struct StatusCommand: ParsableCommand {
         let status = try readStatus()
         if status.isRunning || status.isComplete { return status }
       } catch {
-        // Tries again if the store does not exist yet, or if a coordinator has locked it and may still be creating its tables.
+        // Tries again if the store does not exist yet, or if a coordinator has locked it and may still be creating its
+        // tables.
         guard !StudyDirectory.containsStudy(directory) || StudyStore.isLocked(directory) else { throw error }
       }
       if !hasLogged { SweepSession.log("\(directory.path): waiting for a coordinator") }

@@ -69,7 +69,8 @@ struct StudyArgument: ParsableArguments {
     return try studyFile(of: url, options)
   }
 
-  /// The study file for a folder of images: the one that an earlier run wrote to the current directory, or else a new one.
+  /// The study file for a folder of images: the one that an earlier run wrote to the current directory, or else a new
+  /// one.
   private func studyFile(of folder: URL, _ options: StudyDraft.Options) throws -> String {
     let directory = URL(filePath: FileManager.default.currentDirectoryPath)
     let folderName = StudyDraft.name(of: folder)
@@ -81,7 +82,8 @@ struct StudyArgument: ParsableArguments {
         SweepSession.log("study file: \(name).yaml")
         return "\(name).yaml"
       }
-      // This file is for another folder, or the user wrote it. The study gets the same name, at most 40 characters, and its own output directory.
+      // This file is for another folder, or the user wrote it. The study gets the same name, at most 40 characters, and
+      // its own output directory.
       number += 1
       name = "\(folderName.prefix(36))-\(number)"
     }

@@ -32,7 +32,8 @@ struct SweepSession {
 
   private var directory: URL { studyRun.directory }
 
-  /// Runs the study, writes the report and exits: with 0 if all trials finished, 1 if some failed, and 130 after Ctrl-C.
+  /// Runs the study, writes the report and exits: with 0 if all trials finished, 1 if some failed, and 130 after
+  /// Ctrl-C.
   func run() throws -> Never {
     let webAddress = try options.web.map { try WebAddress($0) }
     let isFirstRun = try prepareDirectory()
@@ -55,7 +56,8 @@ struct SweepSession {
     throw exitCode(trials)
   }
 
-  /// Adapts the output directory if the study file was edited since the last run. Returns whether this is the first run.
+  /// Adapts the output directory if the study file was edited since the last run. Returns whether this is the first
+  /// run.
   private func prepareDirectory() throws -> Bool {
     try StudyDirectory.checkForUnrelatedFiles(in: directory)
     guard StudyDirectory.containsStudy(directory) else { return true }

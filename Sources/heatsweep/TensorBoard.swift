@@ -10,7 +10,8 @@ import Synchronization
 import TensorBoard
 import Training
 
-/// A subdirectory per trial, and the hyperparameter table in the directory itself. Only adds events that the files do not contain yet.
+/// A subdirectory per trial, and the hyperparameter table in the directory itself. Only adds events that the files do
+/// not contain yet.
 struct TensorBoardDirectory {
   let url: URL
   private let results: StudyDirectory
@@ -33,7 +34,8 @@ struct TensorBoardDirectory {
       metrics: ["accuracy/validation"] + results.study.tensorBoardMetricTags, wallTime: .now)
   }
 
-  /// Writes the results of a finished trial, or the finished epochs of a running one. Returns warnings about missing heatmaps.
+  /// Writes the results of a finished trial, or the finished epochs of a running one. Returns warnings about missing
+  /// heatmaps.
   mutating func write(_ record: TrialRecord) throws -> [String] {
     // The weights file is written last, so its modification time is the end of the trial.
     let attributes = try? FileManager.default.attributesOfItem(atPath: results.weightsFile(of: record.trial).path)
@@ -95,7 +97,8 @@ extension SummaryWriter {
     try addHyperparameters(Dictionary(uniqueKeysWithValues: hyperparameters), wallTime: time)
   }
 
-  /// Writes the metrics of all epochs. Results do not contain the times of epochs, so the epochs are spread evenly between `start` and `end`.
+  /// Writes the metrics of all epochs. Results do not contain the times of epochs, so the epochs are spread evenly
+  /// between `start` and `end`.
   fileprivate func add(_ epochs: [EpochResult], from start: Date, to end: Date) throws {
     let length = end.timeIntervalSince(start)
     for (index, epoch) in epochs.enumerated() {
@@ -199,7 +202,8 @@ final class TensorBoardObserver: StudyObserver, Sendable {
         for (number, stored) in pending.sorted(by: { $0.key < $1.key }) {
           // Running trials, whose stored state is `leased`, stay in the list for their next checkpoints.
           if stored.state != .leased { pending[number] = nil }
-          // A trial that runs again is written when it has its new result, since TensorBoard cannot reopen a finished run.
+          // A trial that runs again is written when it has its new result, since TensorBoard cannot reopen a finished
+          // run.
           if stored.isOutdated { continue }
           do {
             for warning in try eventFiles.write(study.record(of: stored)) {

@@ -5,7 +5,8 @@ import Networks
 import TestKit
 import Testing
 
-/// Compares whole architectures with torchvision in Float64: logits, maps, and the gradient of a heatmap loss with respect to every weight.
+/// Compares whole architectures with torchvision in Float64: logits, maps, and the gradient of a heatmap loss with
+/// respect to every weight.
 @Suite(.onAllDevices) struct ArchitectureTests {
   struct Case: Decodable, Sendable {
     struct Weight: Decodable, Sendable {
@@ -82,8 +83,8 @@ import Testing
     for (tensor, slope) in zip(trainable, gradients) {
       let golden = try #require(expected[tensor.name])
       let values = tensor.toFileLayout(slope).array
-      // The golden file includes the largest element. If it is far below that of all weights, sums cancel, and the rounding errors of Winograd's
-      // algorithm are larger than PyTorch's.
+      // The golden file includes the largest element. If it is far below that of all weights, sums cancel, and the
+      // rounding errors of Winograd's algorithm are larger than PyTorch's.
       let magnitude = max(golden.values.map(abs).max() ?? 0, 0.05 * largest)
       let norm = values.reduce(0.0) { $0 + Double($1) * Double($1) }.squareRoot()
       let differences = zip(golden.indices, golden.values).map { abs(Double(values[$0]) - $1) / magnitude }

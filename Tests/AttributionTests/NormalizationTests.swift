@@ -5,7 +5,8 @@ import Networks
 import TestKit
 import Testing
 
-/// In training, batch normalization makes the logits of an image depend on the other images. Maps must not depend on them.
+/// In training, batch normalization makes the logits of an image depend on the other images. Maps must not depend on
+/// them.
 @Suite(.onAllDevices) struct NormalizationTests {
   /// A network without kinks, so that finite differences are accurate.
   private func sample() throws -> (network: Network, parameters: Parameters, images: Tensor) {

@@ -45,7 +45,8 @@ import heatsweep_bench
     // 4 trials with 2 x 20 training, 2 x 20 validation and 4 test images; 16 busy seconds with one worker, 20 with two.
     #expect(benchmark.images == 4 * 84)
     #expect(abs(benchmark.twoWorkerSpeedup - 2 * 16 / 20) < 1e-9)
-    // Training takes twice as long for twice as many images: (2 x 2 + 2 + 2 x 4 + 2) seconds for 10 trials, divided by two workers.
+    // Training takes twice as long for twice as many images: (2 x 2 + 2 + 2 x 4 + 2) seconds for 10 trials, divided by
+    // two workers.
     #expect(benchmark.fullStudySeconds == 80)
   }
 

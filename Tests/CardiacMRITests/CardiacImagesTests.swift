@@ -79,8 +79,8 @@ extension ImageDataset {
 }
 
 @Suite struct DigestTests {
-  /// Digests by the second implementation in scripts/golden/cardiac.py, of the dataset's name and a zero byte, the number of images in 8 bytes, pixels,
-  /// masks, a byte per diagnosis and a byte per sex.
+  /// Digests by the second implementation in scripts/golden/cardiac.py, of the dataset's name and a zero byte, the
+  /// number of images in 8 bytes, pixels, masks, a byte per diagnosis and a byte per sex.
   @Test(arguments: [
     (SyntheticDataset.size, "cfcba7518106873259c148d5172ee95e34fdcb71313b74d5b14b5ff7facb7f25"),
     (.marker, "237701010e764b3260d575f818e46a0d49342fd52aaf5f0386462d69eb77aec5"),
@@ -98,8 +98,9 @@ extension ImageDataset {
   }
 }
 
-/// The paper's table (section 1) has means over 500 images per class from the author's generator. This test generates as many: both means vary, so
-/// their difference has a standard error of sqrt(2 / 500) times the table's standard deviation.
+/// The paper's table (section 1) has means over 500 images per class from the author's generator. This test generates
+/// as many: both means vary, so their difference has a standard error of sqrt(2 / 500) times the table's standard
+/// deviation.
 @Suite struct DistributionTests {
   struct Row: Sendable {
     let setting: SyntheticDataset
@@ -147,7 +148,8 @@ extension ImageDataset {
     }
   }
 
-  /// The sample standard deviation varies by 1 / sqrt(2 x 500) = 3.2 % of itself; the table rounds to one or two digits.
+  /// The sample standard deviation varies by 1 / sqrt(2 x 500) = 3.2 % of itself; the table rounds to one or two
+  /// digits.
   @Test(arguments: table) func `heart areas vary as in the paper`(row: Row) throws {
     let dataset = try #require(Self.datasets[row.setting])
     let areas = (0..<dataset.count).filter { dataset.diagnoses[$0] == row.diagnosis }.map { image in

@@ -146,7 +146,8 @@ import ZeroMQ
 
 /// Normal shutdown by a signal: checkpoints are saved, trials are requeued, and the exit code is 0.
 @Suite struct DrainTests {
-  /// Ctrl-C stops all workers. SIGTERM, as sent by batch systems, stops the coordinator and its local workers; others wait for the next coordinator.
+  /// Ctrl-C stops all workers. SIGTERM, as sent by batch systems, stops the coordinator and its local workers; others
+  /// wait for the next coordinator.
   @Test(arguments: [SIGINT, SIGTERM]) func `drained coordinator resumes without repeated training`(signal: Int32)
     async throws
   {

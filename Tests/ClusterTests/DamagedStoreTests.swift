@@ -6,7 +6,8 @@ import Randomness
 import SQLite
 import Testing
 
-/// A damaged `study.sqlite` is rejected with a single-line error and left unchanged, unless the damage does not affect its content.
+/// A damaged `study.sqlite` is rejected with a single-line error and left unchanged, unless the damage does not affect
+/// its content.
 final class DamagedStoreTests {
   private let directory = FileManager.default.temporaryDirectory.appending(path: "damage-\(UUID().uuidString)")
 

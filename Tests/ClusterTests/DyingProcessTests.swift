@@ -62,7 +62,8 @@ import Testing
   }
 }
 
-/// A worker is paused until its lease has expired and another worker has finished its trial; then it delivers its own result.
+/// A worker is paused until its lease has expired and another worker has finished its trial; then it delivers its own
+/// result.
 @Suite struct PausedWorkerTests {
   /// Pauses a worker before it sends its result, lets another worker finish the trial, then continues the first one.
   /// - Parameter isShared: whether both use the coordinator's directory.
@@ -70,7 +71,8 @@ import Testing
     of behavior: String, isShared: Bool = false
   ) async throws -> (sweep: FixtureSweep, errors: String) {
     let sweep = try FixtureSweep([behavior, "waits"])
-    // In a shared directory, the second worker would deliver the first one's result, so the first one is paused earlier.
+    // In a shared directory, the second worker would deliver the first one's result, so the first one is paused
+    // earlier.
     let fault =
       isShared
       ? Fault(role: .worker, point: .fileDurable, occurrence: 10, action: .stop)

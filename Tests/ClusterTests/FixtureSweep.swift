@@ -5,7 +5,8 @@ import TestKit
 import Testing
 import ZeroMQ
 
-/// A temporary directory with a sweep of the fixture program. Its processes are killed and its files removed on deinitialization.
+/// A temporary directory with a sweep of the fixture program. Its processes are killed and its files removed on
+/// deinitialization.
 final class FixtureSweep {
   /// A process of the fixture program.
   final class Run {
@@ -107,7 +108,8 @@ final class FixtureSweep {
     return run
   }
 
-  /// Releases waiting trials in all directories: those with the behavior `waits`, or `waits-longer` for `release-longer`.
+  /// Releases waiting trials in all directories: those with the behavior `waits`, or `waits-longer` for
+  /// `release-longer`.
   func release(_ name: String = "release") throws {
     for url in [directory] + workerDirectories { try Data().write(to: url.appending(path: name)) }
   }

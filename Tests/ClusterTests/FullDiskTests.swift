@@ -2,7 +2,8 @@ import Foundation
 import TestKit
 import Testing
 
-/// Full disks of the coordinator and of workers. With enough space the study continues, and finished trials are not trained again.
+/// Full disks of the coordinator and of workers. With enough space the study continues, and finished trials are not
+/// trained again.
 @Suite(.enabled(if: SmallDisk.isSupported, "mounting a disk requires root")) struct FullDiskTests {
   @Test func `coordinator with a full disk waits for space, and loses nothing`() async throws {
     let trials = Array(repeating: "large", count: 12)

@@ -61,8 +61,8 @@ import ZeroMQ
     try handle.close()
   }
 
-  /// Expects that the worker exits with an error that contains a fix, that the coordinator logs the reason, and that another worker can finish the
-  /// study.
+  /// Expects that the worker exits with an error that contains a fix, that the coordinator logs the reason, and that
+  /// another worker can finish the study.
   private func expectRejected(
     _ network: FixtureNetwork, _ key: URL, _ reason: String, _ fix: String = "'heatsweep keys make NAME'",
     sourceLocation: SourceLocation = #_sourceLocation
@@ -129,7 +129,8 @@ import ZeroMQ
     try network.keys.revoke(name: "lab1")
     // Immediately, not when the lease expires after 30 s.
     #expect(try revoked.exitCode() == 1)
-    // The connection may be closed before the coordinator's message arrives. The worker then reports that its key was rejected.
+    // The connection may be closed before the coordinator's message arrives. The worker then reports that its key was
+    // rejected.
     #expect(revoked.errors.contains("revoked"))
     #expect(coordinator.errors.contains("lost outside (key 'lab1' was revoked or replaced)"))
     #expect(!FileManager.default.fileExists(atPath: first.path))
@@ -270,7 +271,8 @@ import ZeroMQ
     }
   }
 
-  /// Large results are sent in chunks that the coordinator requests, so that it never has to read and check many of them at once.
+  /// Large results are sent in chunks that the coordinator requests, so that it never has to read and check many of
+  /// them at once.
   @Test func `results of 15 MB in one message are not received`() throws {
     try flooding { network, _ in
       let key = try network.makeKey("lab2")

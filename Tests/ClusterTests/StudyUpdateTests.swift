@@ -29,7 +29,8 @@ final class StudyUpdateTests {
       payload: Data(digest.utf8))
   }
 
-  /// Creates the study and finishes some of its trials. The result of trial `a` is `result of a`, and so is the content of `models/a/weights`.
+  /// Creates the study and finishes some of its trials. The result of trial `a` is `result of a`, and so is the content
+  /// of `models/a/weights`.
   private func create(_ sweep: Sweep, finished: [String]) throws {
     let store = try StudyStore(directory: directory, sweep: sweep)
     for (number, trial) in sweep.trials.enumerated() {

@@ -101,7 +101,8 @@ struct HostFaultTests {
     }
   }
 
-  /// Results are accepted from a worker that returns its trials only while it holds them, so none of its invented results may be accepted.
+  /// Results are accepted from a worker that returns its trials only while it holds them, so none of its invented
+  /// results may be accepted.
   @Test func `invented results of returned trials are rejected`() throws {
     _ = try histories(trials: trials(8), hosts: 2) { faults in
       faults.dishonesty = 0.8

@@ -136,7 +136,8 @@ struct MessageCodecTests {
   }
 
   @Test func `hello of another protocol version can be decoded`() throws {
-    // Sent by heatsweep 0.2, which named some fields differently. The coordinator needs the version and the names to reject the worker.
+    // Sent by heatsweep 0.2, which named some fields differently. The coordinator needs the version and the names to
+    // reject the worker.
     let json = """
       {"build":"b","host":"h","name":"n","process":7,"protocolVersion":5,"status":{"request":1},"threads":2}
       """

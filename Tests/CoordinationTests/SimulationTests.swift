@@ -6,7 +6,8 @@ import Testing
 
 /// Simulated sweeps with random faults, verified by `HistoryChecker`.
 ///
-/// `SIMULATION_SEED=N scripts/test --filter SimulationTests` simulates only the cluster with this seed and prints its history.
+/// `SIMULATION_SEED=N scripts/test --filter SimulationTests` simulates only the cluster with this seed and prints its
+/// history.
 struct SimulationTests {
   private static let seeds: Range<UInt64> = 0..<(isThorough ? 10_000 : 1000)
 
@@ -67,7 +68,8 @@ struct SimulationTests {
     #expect(violations.isEmpty, "\(violations.count) violations; the first one: \(violations.first?.description ?? "")")
   }
 
-  /// A checkpoint, the weights and the payload of a result each take more than a minute, and the connection fails for up to a minute at a time.
+  /// A checkpoint, the weights and the payload of a result each take more than a minute, and the connection fails for
+  /// up to a minute at a time.
   @Test(.enabled(if: runsAllSeeds), arguments: [(workers: 2, bandwidth: 8000.0, isShared: false), (16, 125_000, true)])
   func `everything is delivered over slow lines`(workers: Int, bandwidth: Double, isShared: Bool) throws {
     for seed in UInt64(0)..<2 {

@@ -44,7 +44,8 @@ import Testing
 
   private static func isMarked(_ pixel: Int) -> Bool { pixel / 40 < 8 && (4..<20).contains(pixel % 40) }
 
-  /// Writes masks of a cue that half of the images have, and reads the derived study, whose images must have these masks.
+  /// Writes masks of a cue that half of the images have, and reads the derived study, whose images must have these
+  /// masks.
   @Test func `study with the written masks marks the cue in each image`() throws {
     try Self.withFolder { folder in
       try Self.writePhotos(in: folder)

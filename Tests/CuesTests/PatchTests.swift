@@ -54,8 +54,8 @@ import Testing
 
   private static let format = ImageFormat(height: 64, width: 64, classes: ["a", "b"], segments: [])
 
-  /// Gray images with a white square of 32 x 32 pixels and a black one, each of 8 x 8 patches whose features tell them apart. Attention is
-  /// on the white one.
+  /// Gray images with a white square of 32 x 32 pixels and a black one, each of 8 x 8 patches whose features tell them
+  /// apart. Attention is on the white one.
   private static func scene(_ count: Int) -> (features: PatchFeatures, pixels: [Float], white: [Bool], black: [Bool]) {
     func isInside(_ row: Int, _ column: Int, _ start: Int) -> Bool {
       (start..<start + 4).contains(row) && (start..<start + 4).contains(column)

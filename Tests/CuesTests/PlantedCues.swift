@@ -5,8 +5,8 @@ import Networks
 import Patches
 import Randomness
 
-/// Noisy gray images of 32 x 32 pixels with a white square in class `b`, and a model whose weights are set by hand, so that it is known what its
-/// predictions depend on.
+/// Noisy gray images of 32 x 32 pixels with a white square in class `b`, and a model whose weights are set by hand, so
+/// that it is known what its predictions depend on.
 struct PlantedCue {
   static let side = 32
 
@@ -14,9 +14,8 @@ struct PlantedCue {
   let ensemble: ModelEnsemble
   let groups: PatchGroups
 
-  /// - Parameter moves: whether the square of 6 x 6 pixels is at a random position. Otherwise, it has 8 x 8 pixels and is in the upper left corner,
-  ///   which
-  ///   is black in class `a`.
+  /// - Parameter moves: whether the square of 6 x 6 pixels is at a random position. Otherwise, it has 8 x 8 pixels and
+  ///   is in the upper left corner, which is black in class `a`.
   init(moves: Bool) throws {
     sets = ImageSets(
       training: Self.images(8, moves: moves, seed: 1), validation: Self.images(200, moves: moves, seed: 2),

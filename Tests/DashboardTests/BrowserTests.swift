@@ -46,7 +46,8 @@ struct BrowserTests {
     try browser.waitUntil("document.getElementById('state').dataset.state === 'complete'")
     // Rows are created only once. The ten new ones are those of failures.
     #expect(try browser.evaluate("watch.rows", as: Int.self) == rows + 10)
-    // An update of fifty workers changes only their rows, those of their trials, and the charts: about five nodes per worker.
+    // An update of fifty workers changes only their rows, those of their trials, and the charts: about five nodes per
+    // worker.
     #expect(largest < 50 * 8 + 100)
     let tasks = try browser.evaluate("watch.tasks.map(Math.round)", as: [Int].self)
     print("dashboard: an update changes at most \(largest) nodes; tasks of 50 ms or more: \(tasks)")
@@ -62,7 +63,8 @@ struct BrowserTests {
         == (0..<SyntheticSweep.workerCount).map { "worker-\($0)" })
     #expect(try browser.evaluate("document.querySelectorAll('#failure-rows tr').length") == 10)
     #expect(try browser.evaluate("document.querySelectorAll('#worker-rows tr[data-silent]').length") == 1)
-    // In each of two experiments, two charts with curves of 100 trials and five epochs, and two with a dot per finished trial.
+    // In each of two experiments, two charts with curves of 100 trials and five epochs, and two with a dot per finished
+    // trial.
     let marks = try browser.evaluate(
       "[...document.querySelectorAll('canvas')].map((chart) => Number(chart.dataset.marks))", as: [Int].self)
     #expect(marks == [500, 500, 95, 95, 500, 500, 95, 95])

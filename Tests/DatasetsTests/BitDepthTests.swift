@@ -4,7 +4,8 @@ import Images
 import Testing
 
 @Suite struct BitDepthTests {
-  /// Writes six equal slices of 12-bit data as 16-bit integers, the first of them 16 times darker: all of its values are below 256.
+  /// Writes six equal slices of 12-bit data as 16-bit integers, the first of them 16 times darker: all of its values
+  /// are below 256.
   private func write(to folder: URL) throws {
     var table = "image,label,mask\n"
     let pattern = speckles(32 * 40).map { UInt16($0) }

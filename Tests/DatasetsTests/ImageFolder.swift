@@ -2,7 +2,8 @@ import Datasets
 import Foundation
 import Images
 
-/// A folder of different images of 32 x 32 pixels. PNG files may have other extensions, since formats are detected by the contents.
+/// A folder of different images of 32 x 32 pixels. PNG files may have other extensions, since formats are detected by
+/// the contents.
 struct ImageFolder {
   let url: URL
 

@@ -94,7 +94,8 @@ enum Format: String, CaseIterable {
   }
 }
 
-/// Files with a few changed bytes are read or rejected, without crashes and without more memory than the file justifies.
+/// Files with a few changed bytes are read or rejected, without crashes and without more memory than the file
+/// justifies.
 @Suite struct MutationTests {
   /// Changes one to four bytes, and sometimes drops or repeats some.
   static func mutate(_ data: Data, _ random: inout SplitMix64) -> Data {

@@ -34,8 +34,8 @@ import Testing
     #expect(errors.allSatisfy { $0 < 1e-4 }, "\(errors)")
   }
 
-  /// Every method, with windows of one pixel, strided, dilated, not square, padded on one side only, and in groups. Fused bias and ReLU equal
-  /// separate ones.
+  /// Every method, with windows of one pixel, strided, dilated, not square, padded on one side only, and in groups.
+  /// Fused bias and ReLU equal separate ones.
   @Test(arguments: [
     (Window(1), 5, 16, 1), (Window(1, stride: 2), 16, 7, 1), (Window(1, padding: 1), 3, 4, 1),
     (Window(2, stride: 3), 16, 16, 1),

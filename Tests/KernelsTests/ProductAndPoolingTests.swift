@@ -89,7 +89,8 @@ import Testing
     [1, 3, 8, 19].map { PoolingShape(batch: 2, height: 7, width: 6, channels: $0, window: window) }
   }
 
-  /// Few different values, so that many windows have several extremes. With scales, channels pool maxima and minima alternately.
+  /// Few different values, so that many windows have several extremes. With scales, channels pool maxima and minima
+  /// alternately.
   @Test(arguments: halvingShapes + otherShapes, [false, true]) func `of equal extremes, the first is pooled`(
     shape: PoolingShape, isScaled: Bool
   ) {

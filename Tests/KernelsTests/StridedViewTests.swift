@@ -8,7 +8,8 @@ import Testing
 private func buffer(_ values: [Float]) -> Buffer { Buffer(values).onDefaultDevice }
 
 @Suite(.onAllDevices) struct StridedViewTests {
-  /// Views of a buffer of 240 elements: the whole buffer, transposes with and without multiples of eight, slices, and repetitions.
+  /// Views of a buffer of 240 elements: the whole buffer, transposes with and without multiples of eight, slices, and
+  /// repetitions.
   static let views = [
     StridedView(sizes: [240], strides: [1]), StridedView(sizes: [], strides: []),
     StridedView(sizes: [10, 24], strides: [24, 1]), StridedView(sizes: [24, 10], strides: [1, 24]),

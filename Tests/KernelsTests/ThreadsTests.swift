@@ -2,7 +2,8 @@ import Kernels
 import Randomness
 import Testing
 
-/// Serialized, since the number of threads applies to the whole process. Results of tests that run at the same time do not depend on it.
+/// Serialized, since the number of threads applies to the whole process. Results of tests that run at the same time do
+/// not depend on it.
 @Suite(.serialized) struct ThreadsTests {
   @Test(arguments: [
     // Winograd with 4 x 4 and with 6 x 6 tiles, and both with large weights; im2col; indirect; pointwise; depthwise.

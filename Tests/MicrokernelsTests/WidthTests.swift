@@ -6,7 +6,8 @@
   import Randomness
   import Testing
 
-  /// Tests that both register widths give identical results, so that a convolution does not depend on whether the CPU has AVX-512.
+  /// Tests that both register widths give identical results, so that a convolution does not depend on whether the CPU
+  /// has AVX-512.
   @Suite(.enabled(if: InstructionSet.current == .avx512, "needs a CPU with AVX-512 that is not disabled"))
   struct WidthTests {
     private static let widths: [any MicrokernelSet.Type] = [

@@ -25,8 +25,8 @@ struct ExportedModelTests {
     let model: Model
   }
 
-  /// Sequential networks, which the documented loader supports: of the study's size, and small ones with odd and even sizes and other numbers of
-  /// channels and classes.
+  /// Sequential networks, which the documented loader supports: of the study's size, and small ones with odd and even
+  /// sizes and other numbers of channels and classes.
   static let sequentialNetworks: [Network] = [
     .compact, ofLastConvolution(.builtIn("compact", height: 33, width: 50, channels: 3, classCount: 2)),
     TinyNetwork.sequential([[4, 6], [8], [5, 16]], [21, 30, 3], 9, 7), TinyNetwork.sequential([[3]], [5, 4, 3], 9, 3),

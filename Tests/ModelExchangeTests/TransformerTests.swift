@@ -7,7 +7,8 @@ import Networks
 import TestKit
 import Testing
 
-/// Small exported networks with attention or layer normalization, compared with PyTorch and the Python package `grad-cam` in Float64.
+/// Small exported networks with attention or layer normalization, compared with PyTorch and the Python package
+/// `grad-cam` in Float64.
 @Suite struct TransformerTests {
   struct Case: Decodable, Sendable, CustomTestStringConvertible {
     let name: String

@@ -5,7 +5,8 @@ import PyTorch
 import TestKit
 import Testing
 
-/// What the tests of the engine (`DeviceTrait`) do not cover: errors, datasets, and windows that PyTorch does not support directly.
+/// What the tests of the engine (`DeviceTrait`) do not cover: errors, datasets, and windows that PyTorch does not
+/// support directly.
 @Suite(.enabled(if: TestDevice.installation != nil, "PyTorch is not installed: run scripts/test without --no-install"))
 struct TorchDeviceTests {
   private let device: TorchDevice

@@ -81,8 +81,8 @@ import Testing
     #expect(chiSquared(counts) < 22.5)  // The 99.9 % quantile at 6 degrees of freedom.
   }
 
-  /// With 3/8 of 2^64 as the bound and no rejection, eight consecutive random numbers would give the remainders 0, 0, 0, 1, 1, 1, 2, 2: one of the
-  /// three too rarely.
+  /// With 3/8 of 2^64 as the bound and no rejection, eight consecutive random numbers would give the remainders 0, 0,
+  /// 0, 1, 1, 1, 2, 2: one of the three too rarely.
   @Test func `integers with a large bound are unbiased`() {
     var generator = RandomGenerator(seed: 7)
     let bound = 3 << 61

@@ -9,7 +9,8 @@ import Testing
 
 /// Metrics of predictions and confusion matrices in the report and in `summary.json`.
 @Suite struct PredictionSectionTests {
-  /// A study with predictions for 40 images of some classes, of which a tenth is wrong. Half of the images belong to the subgroup `old`.
+  /// A study with predictions for 40 images of some classes, of which a tenth is wrong. Half of the images belong to
+  /// the subgroup `old`.
   private func study(classes: Int, trials: Int = 3) -> SyntheticStudy {
     var study = SyntheticStudy(trials: [trials])
     let names = (1...classes).map { "class \($0)" }

@@ -45,8 +45,8 @@ import Testing
     ] {
       #expect(page.text.contains(heading), "\(heading)")
     }
-    // The main finding; for both experiments heatmaps, gallery, distributions, Pareto front, learning rates, training, gradient norms and
-    // example images; and the marker interventions of the second.
+    // The main finding; for both experiments heatmaps, gallery, distributions, Pareto front, learning rates, training,
+    // gradient norms and example images; and the marker interventions of the second.
     #expect(page.elements.count { $0 == "figure" } == 18)
     #expect(page.elements.count { $0 == "figcaption" } == 18)
     #expect(page.text.contains("10\u{A0}% warm-up, cosine decay"))

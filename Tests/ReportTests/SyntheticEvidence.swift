@@ -2,8 +2,8 @@ import Images
 import Studies
 
 extension SyntheticStudy {
-  /// A study that triggers all parts of a report: matched and independent arms, controls, all attribution methods, searched weights, two shortcut
-  /// strengths, and an arm ("dice") in which half of the trials diverge.
+  /// A study that triggers all parts of a report: matched and independent arms, controls, all attribution methods,
+  /// searched weights, two shortcut strengths, and an arm ("dice") in which half of the trials diverge.
   static func evidence(trials: Int = 16) -> SyntheticStudy {
     let experiments = [
       experiment("size", .size, strength: nil, trials), experiment("marker", .marker, strength: nil, trials),

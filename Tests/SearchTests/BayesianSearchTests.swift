@@ -26,7 +26,8 @@ import Testing
   }
 
   @Test(arguments: [1, 4]) func `Bayesian search beats random search on a noisy learning rate`(workers: Int) {
-    // Which of many good rates looks best is partly luck: medians of 20 seeds scatter by as much as the searches differ.
+    // Which of many good rates looks best is partly luck: medians of 20 seeds scatter by as much as the searches
+    // differ.
     compare(.learningRate, workers: workers, seeds: isThorough ? 60 : 30, regretAtMost: 0.0025)
   }
 

@@ -54,8 +54,8 @@ import Testing
     }
   }
 
-  /// The two dimensions are a (0, 2)-sequence: each 2^-a x 2^-b rectangle contains one of 2^(a + b) consecutive points, with and without
-  /// scrambling.
+  /// The two dimensions are a (0, 2)-sequence: each 2^-a x 2^-b rectangle contains one of 2^(a + b) consecutive points,
+  /// with and without scrambling.
   @Test(arguments: [nil, 1, 2, 3]) func `each elementary rectangle contains one point`(seed: UInt64?) {
     let sampler = SobolSampler(dimensions: 2, seed: seed)
     for first in [0, 64, 1024] {

@@ -29,8 +29,8 @@ struct GoldenSample: Decodable {
   }
 }
 
-/// Centered sums of uniform numbers from a linear congruential generator, rounded down to multiples of 1/levels if levels > 0. Uses only IEEE
-/// operations, so that Python and Swift generate the same bits.
+/// Centered sums of uniform numbers from a linear congruential generator, rounded down to multiples of 1/levels if
+/// levels > 0. Uses only IEEE operations, so that Python and Swift generate the same bits.
 struct Recipe: Decodable {
   var count: Int
   var seed: Int

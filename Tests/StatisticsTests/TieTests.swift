@@ -1,7 +1,8 @@
 import Statistics
 import Testing
 
-/// Accuracies are counts divided by the number of images: equal ones must stay tied after arithmetic, whatever their unit.
+/// Accuracies are counts divided by the number of images: equal ones must stay tied after arithmetic, whatever their
+/// unit.
 @Suite struct TieTests {
   let baseline = [0.94, 0.98, 0.94, 0.94, 0.87, 0.84, 0.95, 0.96]
   let treated = [0.95, 1.00, 0.93, 0.93, 0.89, 0.87, 0.96, 0.98]

@@ -234,8 +234,8 @@ import Training
     #expect(throws: TrialTrainer.Cancelled.self) {
       try train(disturbed, cancelAfter: TrainingSamples.stepsPerEpoch)
     }
-    // Checked between the two batches of validation images: in the validation, in two passes of the robustness test, and for the thresholds of
-    // maps; never in a training step.
+    // Checked between the two batches of validation images: in the validation, in two passes of the robustness test,
+    // and for the thresholds of maps; never in a training step.
     #expect(try train(disturbed, cancelAfter: 4) == result)
     #expect(try disturbed.weights() == undisturbed.weights())
   }

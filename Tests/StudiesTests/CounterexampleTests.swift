@@ -90,8 +90,8 @@ import Training
     #expect(RobustnessTest(evaluator, parameters, on: images, logits: logits, seed: 1) == nil)
   }
 
-  /// Gray images of 28 x 28 pixels; the first has an artefact of 4 x 4 white pixels in its upper left corner, the second a black one in its lower
-  /// right corner, and the third none.
+  /// Gray images of 28 x 28 pixels; the first has an artefact of 4 x 4 white pixels in its upper left corner, the
+  /// second a black one in its lower right corner, and the third none.
   private static let artefacts: ImageDataset = {
     let format = ImageFormat(
       height: 28, width: 28, classes: ["a", "b"],

@@ -5,7 +5,8 @@ import Studies
 import Testing
 import Training
 
-/// Stripes distinguish the classes, and the brightness as well. In counterexamples, the brightness is that of the other class.
+/// Stripes distinguish the classes, and the brightness as well. In counterexamples, the brightness is that of the other
+/// class.
 @Suite struct LastLayerRetrainingTests {
   private static let sets: ImageSets = {
     let count = 96

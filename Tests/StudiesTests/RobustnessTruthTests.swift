@@ -10,13 +10,15 @@ import TestKit
 import Testing
 import Training
 
-/// Robust accuracy against the truth: images on which this file paints a shortcut, so that it can paint it on the wrong class as well, annotated in
-/// the ways in which people annotate. Serialized, so that scenarios with the same images share a model.
+/// Robust accuracy against the truth: images on which this file paints a shortcut, so that it can paint it on the wrong
+/// class as well, annotated in the ways in which people annotate. Serialized, so that scenarios with the same images
+/// share a model.
 @Suite(.serialized) struct RobustnessTruthTests {
   /// The maximum difference between the reported accuracy and the truth.
   private static let tolerance = 0.05
 
-  /// Twice the standard error of the difference of two accuracies near 0.1 on 360 images. The models depend on the rounding of the CPU.
+  /// Twice the standard error of the difference of two accuracies near 0.1 on 360 images. The models depend on the
+  /// rounding of the CPU.
   private static let samplingError = 0.045
 
   struct Scenario: CustomTestStringConvertible, Sendable {
@@ -134,7 +136,8 @@ import Training
     let parameters: Parameters
   }
 
-  /// Models without a mitigation, which do not depend on masks, by what was painted on their images. Safe, since the suite is serialized.
+  /// Models without a mitigation, which do not depend on masks, by what was painted on their images. Safe, since the
+  /// suite is serialized.
   nonisolated(unsafe) private static var plainModels: [String: Model] = [:]
 
   private static func model(of scenario: Scenario, _ sets: ImageSets, _ mitigation: Mitigation?) throws -> Model {

@@ -10,7 +10,8 @@ import Testing
   /// Without pretrained weights, which tests cannot download.
   private static let options = StudyDraft.Options(model: "compact")
 
-  /// Runs `body` with a directory that contains `photos`, with 12 images of 120 x 160 pixels in the folders `cat` and `dog`.
+  /// Runs `body` with a directory that contains `photos`, with 12 images of 120 x 160 pixels in the folders `cat` and
+  /// `dog`.
   private func withPhotos(_ folder: String = "photos", _ body: (URL) throws -> Void) throws {
     let directory = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString)
     defer { try? FileManager.default.removeItem(at: directory) }

@@ -99,7 +99,8 @@ import Training
     #expect(weights("c")?.digest == file.digest)
     #expect(weights("c")?.title == directory.lastPathComponent)
 
-    // Random weights keep the normalization that they have without the other arms, so that earlier results remain valid.
+    // Random weights keep the normalization that they have without the other arms, so that earlier results remain
+    // valid.
     var normalizedFile = trained.safetensors()
     normalizedFile.metadata = InputNormalization(mean: [0.25], standardDeviation: [0.125]).metadata
     try normalizedFile.write(to: directory.appending(path: "model.safetensors"))

@@ -3,7 +3,8 @@ import Glibc
 import Synchronization
 import Testing
 
-/// A headless Chromium, controlled through the DevTools protocol over pipes. All tests share one process, since starting it is slow.
+/// A headless Chromium, controlled through the DevTools protocol over pipes. All tests share one process, since
+/// starting it is slow.
 package final class Chromium: Sendable {
   /// The path of the program, or `nil` if it is not installed.
   package static let path: String? = ["chromium", "chromium-browser", "google-chrome"].lazy

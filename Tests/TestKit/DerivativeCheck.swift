@@ -4,14 +4,15 @@ import Randomness
 
 /// Compares derivatives of first and higher order with finite differences.
 ///
-/// For a function f of several tensors, p0 = <f, c> with random weights c, p1 = <gradient of p0, u> with a random direction u over all inputs,
-/// p2 likewise from p1, and so on. The gradient of each p is compared with five-point central differences along random directions in each
-/// input. This detects any error up to the checked order, including mixed derivatives, with probability 1.
+/// For a function f of several tensors, p0 = <f, c> with random weights c, p1 = <gradient of p0, u> with a random
+/// direction u over all inputs, p2 likewise from p1, and so on. The gradient of each p is compared with five-point
+/// central differences along random directions in each input. This detects any error up to the checked order, including
+/// mixed derivatives, with probability 1.
 public struct DerivativeCheck {
   public var maxOrder = 2
 
-  /// The step of the finite differences; inputs change by up to two steps. The truncation error is proportional to the fourth power of the
-  /// step, the Float32 rounding error to its inverse.
+  /// The step of the finite differences; inputs change by up to two steps. The truncation error is proportional to the
+  /// fourth power of the step, the Float32 rounding error to its inverse.
   public var step: Float = 1 / 32
 
   /// The maximum difference relative to the norm of the gradient.

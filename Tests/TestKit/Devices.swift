@@ -32,8 +32,8 @@ extension Trait where Self == DeviceTrait {
 }
 
 public enum TestDevice {
-  /// The PyTorch that `scripts/test` has installed, or the system's; `nil` if there is none. `scripts/test --device gpu`
-  /// sets `TEST_GPU_PYTHON` to an interpreter whose PyTorch must be able to use a GPU.
+  /// The PyTorch that `scripts/test` has installed, or the system's; `nil` if there is none.
+  /// `scripts/test --device gpu` sets `TEST_GPU_PYTHON` to an interpreter whose PyTorch must be able to use a GPU.
   public static let installation: TorchInstallation? = {
     guard let python = ProcessInfo.processInfo.environment["TEST_GPU_PYTHON"] else { return findPyTorch() }
     do { return try GPUSearch.run(python: python) } catch { fatalError("no tests on a GPU: \(error)") }

@@ -35,8 +35,8 @@ public struct GoldenTensor: Decodable, Sendable {
   }
 }
 
-/// The maximum difference between two tensors, relative to the largest magnitude of the expected one; infinite if the shapes differ or a value
-/// is NaN.
+/// The maximum difference between two tensors, relative to the largest magnitude of the expected one; infinite if the
+/// shapes differ or a value is NaN.
 public func relativeError(_ tensor: Tensor, _ expected: GoldenTensor) -> Double {
   guard tensor.shape.sizes == expected.shape else { return .infinity }
   return relativeError(tensor.array, expected.values)
@@ -55,10 +55,11 @@ public func relativeError(_ values: [Float], _ expected: [Double]) -> Double {
   return largest == 0 ? 0 : largest / max(magnitude, Double(Float.leastNormalMagnitude))
 }
 
-/// A deterministic input tensor, so that golden files only store results. `scripts/golden/recipe.py` generates the same tensors in Python.
+/// A deterministic input tensor, so that golden files only store results. `scripts/golden/recipe.py` generates the same
+/// tensors in Python.
 ///
-/// The values are multiples of `scale` / 1024, plus `shift`. If `scale` and `shift` are sums of few powers of two, they are exact in Float32 and
-/// Float64, and only the tested computation has rounding errors.
+/// The values are multiples of `scale` / 1024, plus `shift`. If `scale` and `shift` are sums of few powers of two, they
+/// are exact in Float32 and Float64, and only the tested computation has rounding errors.
 public struct TensorRecipe: Decodable, Sendable {
   public let shape: [Int]
   public let seed: Int
@@ -84,7 +85,8 @@ public struct TensorRecipe: Decodable, Sendable {
   public var tensor: Tensor { Tensor(Shape(shape), values) }
 }
 
-/// A network in a golden file, small enough for finite differences. `scripts/golden/recipe.py` builds the same one in PyTorch.
+/// A network in a golden file, small enough for finite differences. `scripts/golden/recipe.py` builds the same one in
+/// PyTorch.
 public struct TinyNetwork: Decodable, Sendable {
   private let imageHeight: Int
   private let imageWidth: Int

@@ -38,7 +38,8 @@ extension EndToEndTests {
       let classes = Set(try images.rows.map { $0.cells[try images.index(ofColumn: "class")] })
       #expect(classes == ["NOR", "DCM", "HCM"])
 
-      // A finished study can still be reported after its images were deleted, with pictures as long as the prepared images are in the cache.
+      // A finished study can still be reported after its images were deleted, with pictures as long as the prepared
+      // images are in the cache.
       let again = try sandbox.run("run", "acdc.yaml", "--workers", "2", "--output", "output")
       #expect(again.errors.contains("4/4 trials finished"), "\(again.errors)")
       try FileManager.default.removeItem(at: sandbox.root.appending(path: "acdc"))
@@ -50,7 +51,8 @@ extension EndToEndTests {
       #expect(late.errorLines.count == 1)
     }
 
-    /// The class was tossed for each patient, so that models can only recognize patients, which does not help with new ones.
+    /// The class was tossed for each patient, so that models can only recognize patients, which does not help with new
+    /// ones.
     @Test func `cross-validation by patient gives the accuracy on new patients`() throws {
       for patient in 0..<24 {
         for image in 0..<6 {
@@ -187,7 +189,8 @@ extension EndToEndTests {
       let map: String?
     }
 
-    /// The coordinator reads the images once and sends them to workers that cannot access the files, even after its cache was deleted.
+    /// The coordinator reads the images once and sends them to workers that cannot access the files, even after its
+    /// cache was deleted.
     @Test func `worker without the files receives the images from the coordinator`() throws {
       try sandbox.writeFolder()
       let endpoint = "ipc://\(sandbox.root.path)/s/socket"
@@ -273,8 +276,8 @@ extension StudySandbox {
     try FileManager.default.copyItem(at: root.appending(path: "folder/1.png"), to: copy.appending(path: "1.png"))
   }
 
-  /// Writes 48 images to `folder`, and a study to `folder.yaml`. The two classes have a bright square on the left or on the right, which is the
-  /// region of the mask. Every sixth image has no mask.
+  /// Writes 48 images to `folder`, and a study to `folder.yaml`. The two classes have a bright square on the left or on
+  /// the right, which is the region of the mask. Every sixth image has no mask.
   func writeFolder() throws {
     let folder = root.appending(path: "folder")
     try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)

@@ -86,7 +86,8 @@ private let systemdAnalyze = ["/usr/bin/systemd-analyze", "/bin/systemd-analyze"
 @Suite struct SystemdUnitTests {
   private let unit = repositoryRoot.appending(path: "cluster/systemd/heatsweep-worker.service")
 
-  /// The output of `systemd-analyze verify` for the unit with this name, after replacing the program by an existing one.
+  /// The output of `systemd-analyze verify` for the unit with this name, after replacing the program by an existing
+  /// one.
   private func verify(name: String, replacing old: String = "", by new: String = "") throws -> String {
     let directory = FileManager.default.temporaryDirectory.appending(path: "unit-\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)

@@ -2,8 +2,8 @@ import Foundation
 
 /// Hosts of `heatsweep launch` on this machine, which are reached through a fake `ssh`.
 enum FakeHosts {
-  /// The host name is the second to last argument, the remote command the last one. The hosts `here` and `noisy` can run workers. So can `full`,
-  /// unless the sandbox contains a file `disk-is-full`.
+  /// The host name is the second to last argument, the remote command the last one. The hosts `here` and `noisy` can
+  /// run workers. So can `full`, unless the sandbox contains a file `disk-is-full`.
   private static let ssh = """
     #!/bin/sh
     for word; do before=$last; last=$word; done

@@ -102,7 +102,8 @@ struct WorkerProcess {
     #expect(first.errorLines.last?.hasPrefix("stopped; progress is saved. To resume, run: ") == true)
     let second = try startCoordinator(sandbox)
     if signal == SIGINT {
-      // If training ended too late for the first coordinator, the worker delivers the result to the second one. It starts no other trial.
+      // If training ended too late for the first coordinator, the worker delivers the result to the second one. It
+      // starts no other trial.
       #expect(try await worker.exitStatus() == 0, "\(worker.errors)")
       #expect(worker.errors.components(separatedBy: " starting ").count == 2, "\(worker.errors)")
     }
@@ -127,7 +128,8 @@ struct WorkerProcess {
     return try sandbox.start(["worker", "--connect", endpoint(sandbox), "--name", name, "--directory", directory])
   }
 
-  /// Pauses a worker when the coordinator has a checkpoint of its trial, but no weights yet. Blocks other tests to react in time.
+  /// Pauses a worker when the coordinator has a checkpoint of its trial, but no weights yet. Blocks other tests to
+  /// react in time.
   /// - Returns: the ID of the trial.
   private func pauseWhileTraining(_ worker: ProgramRun, _ sandbox: StudySandbox) throws -> String {
     func trial() -> String? {

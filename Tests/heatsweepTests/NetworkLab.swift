@@ -3,8 +3,8 @@ import Foundation
 import TestKit
 import Testing
 
-/// Simulated machines: network namespaces with their own addresses, host names and sshd, created by `Tests/Fixtures/network-lab`. They are removed
-/// with all their processes when the instance is released.
+/// Simulated machines: network namespaces with their own addresses, host names and sshd, created by
+/// `Tests/Fixtures/network-lab`. They are removed with all their processes when the instance is released.
 final class NetworkLab {
   struct Machine {
     /// 1, 2, ... for the host names `lab1`, `lab2`, ...
@@ -166,7 +166,8 @@ extension StudySandbox {
   /// The log of a worker in the output directory.
   func log(_ worker: String) -> String { (try? String(contentsOf: file("logs/\(worker).log"), encoding: .utf8)) ?? "" }
 
-  /// Pauses workers during `body`, so that the study cannot finish in the meantime. They keep their leases for 30 seconds.
+  /// Pauses workers during `body`, so that the study cannot finish in the meantime. They keep their leases for 30
+  /// seconds.
   func pausing(_ workers: [String], _ body: () throws -> Void) throws {
     var processes: [pid_t] = []
     defer { for process in processes { kill(process, SIGCONT) } }

@@ -12,13 +12,15 @@ private let hasPatchWeights: Bool = {
 }()
 
 extension EndToEndTests {
-  /// `heatsweep masks` and `heatsweep shortcuts`, from images to studies with a mitigation. They need the weights of a pretrained network.
+  /// `heatsweep masks` and `heatsweep shortcuts`, from images to studies with a mitigation. They need the weights of a
+  /// pretrained network.
   @Suite(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed")) struct ShortcutsTests {
     private let sandbox: StudySandbox
 
     init() throws { sandbox = try StudySandbox() }
 
-    /// Writes noisy images of 32 x 32 pixels. A white box in the upper right corner is all that distinguishes the classes.
+    /// Writes noisy images of 32 x 32 pixels. A white box in the upper right corner is all that distinguishes the
+    /// classes.
     private func writePhotos() throws {
       for number in 0..<80 {
         let hasBox = number.isMultiple(of: 2)

@@ -224,7 +224,8 @@ extension EndToEndTests {
       let avx2 = try outcome("tiny.yaml", environment: avx2Only)
       #expect(pinned.instructionSets == ["avx2"] && avx2.instructionSets == ["avx2"])
       #expect(pinned.weights.count == 4 && pinned.weights == avx2.weights)
-      // Without a fixed instruction set, the weights differ, since oneDNN computes dense layers differently with AVX-512.
+      // Without a fixed instruction set, the weights differ, since oneDNN computes dense layers differently with
+      // AVX-512.
       let native = try outcome("tiny.yaml")
       #expect(native.instructionSets == ["avx512"] && native.weights != pinned.weights)
     }

@@ -6,7 +6,8 @@ import Networks
 public enum DeviceCheck {
   public struct Failure: Error, CustomStringConvertible { public let description: String }
 
-  /// The maximum difference of a gradient from the CPU's, relative to its norm. GPUs may round the operands of convolutions to 10 bits.
+  /// The maximum difference of a gradient from the CPU's, relative to its norm. GPUs may round the operands of
+  /// convolutions to 10 bits.
   private static let tolerance = 0.05
 
   /// - Throws: `Failure` if the results differ by more than rounding, or the `DeviceError` of the device.

@@ -34,7 +34,8 @@ public struct AdamStep: Sendable {
     stepSize = Float(learningRate) / correction1
   }
 
-  /// Updates the moments and computes the new parameter. Moments that are not shared are updated in place, since memory bandwidth limits the speed.
+  /// Updates the moments and computes the new parameter. Moments that are not shared are updated in place, since memory
+  /// bandwidth limits the speed.
   /// - Returns: the new parameter, in the gradient's memory if that is not shared.
   public func callAsFunction(
     parameter: Buffer, gradient: consuming Buffer, firstMoment: inout Buffer, secondMoment: inout Buffer

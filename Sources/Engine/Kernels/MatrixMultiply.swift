@@ -18,10 +18,11 @@ struct MatrixView {
   }
 }
 
-/// Sets C (rows x columns) to the product of A (rows x inner) and B (inner x columns), or adds the product to C if `accumulates`.
+/// Sets C (rows x columns) to the product of A (rows x inner) and B (inner x columns), or adds the product to C if
+/// `accumulates`.
 ///
-/// Our microkernels are used if B has at most `maxSmallMatrixSize` elements, is not transposed, and has a number of columns that is a multiple of 16
-/// (`panelWidth`). Otherwise oneDNN is used, which copies the operands first.
+/// Our microkernels are used if B has at most `maxSmallMatrixSize` elements, is not transposed, and has a number of
+/// columns that is a multiple of 16 (`panelWidth`). Otherwise oneDNN is used, which copies the operands first.
 /// - Parameter stride: floats from one row of C to the next.
 func matrixMultiply(
   rows: Int, columns: Int, inner: Int, _ a: MatrixView, _ b: MatrixView, into c: UnsafeMutablePointer<Float>,
@@ -142,8 +143,8 @@ func multiplyTransposed(
 
 /// Products of whole matrices, either of which may be read as its transpose.
 public enum DenseProduct {
-  /// Multiplies each of `batch` matrices in `a` (rows x inner, or inner x rows if transposed) by the one at the same position in `b` (inner x columns,
-  /// or columns x inner if transposed).
+  /// Multiplies each of `batch` matrices in `a` (rows x inner, or inner x rows if transposed) by the one at the same
+  /// position in `b` (inner x columns, or columns x inner if transposed).
   /// - Parameter bias: added to each row of a single product; one element per column.
   public static func multiply(
     _ a: Buffer, isTransposed aTransposed: Bool, _ b: Buffer, isTransposed bTransposed: Bool, batch: Int = 1, rows: Int,

@@ -34,14 +34,15 @@ public enum MaxPooling {
   public struct Indices: Sendable {
     public let shape: PoolingShape
 
-    /// In reading order. Stored as floats, so that vector code can compare them without conversion while it processes the values. In the memory of a
-    /// device, the indices that `Device.maximum` returns.
+    /// In reading order. Stored as floats, so that vector code can compare them without conversion while it processes
+    /// the values. In the memory of a device, the indices that `Device.maximum` returns.
     let buffer: Buffer
   }
 
-  /// The maxima and their indices. Of equal values, the first in reading order counts as the maximum. NaN counts as larger than any number.
-  /// - Parameter scale: one factor per channel. If it is negative, the smallest input counts as the maximum, as if the inputs were scaled before
-  ///   the comparison. The returned values are not scaled.
+  /// The maxima and their indices. Of equal values, the first in reading order counts as the maximum. NaN counts as
+  /// larger than any number.
+  /// - Parameter scale: one factor per channel. If it is negative, the smallest input counts as the maximum, as if the
+  ///   inputs were scaled before the comparison. The returned values are not scaled.
   public static func maximum(
     _ input: Buffer, shape: PoolingShape, scale: Buffer? = nil
   ) -> (values: Buffer, indices: Indices) {
@@ -160,8 +161,8 @@ extension MaxPooling {
   }
 
   /// Calls `body` for each group of channels of each output pixel, with the pixel's taps.
-  /// - Parameter isTransposed: whether to visit the input pixels instead. Their taps are the elements that cover them, and the output pixels to which
-  ///   they contribute.
+  /// - Parameter isTransposed: whether to visit the input pixels instead. Their taps are the elements that cover them,
+  ///   and the output pixels to which they contribute.
   @inline(__always) private static func visitPixels(
     of shape: PoolingShape, isTransposed: Bool,
     _ body: (_ offset: Int, _ taps: UnsafeBufferPointer<Tap>, _ channel: Int, LaneAccess) -> Void

@@ -56,8 +56,8 @@ extension SIMDMicrokernels {
                 T.self, scratch: scratch,
                 prepareColumn: { column in
                   let rows = RowPointers(window + channel + lane + column * tiles.channels, stride: rowStride)
-                  // Rows are too far apart for the hardware prefetcher, so the next window is prefetched while this one is transformed. The two
-                  // windows overlap by `2 * margin` columns, which are already loaded.
+                  // Rows are too far apart for the hardware prefetcher, so the next window is prefetched while this one
+                  // is transformed. The two windows overlap by `2 * margin` columns, which are already loaded.
                   if column >= 2 * margin {
                     let next = RowPointers(rows.upper + tileSize * tiles.channels, stride: rowStride)
                     for row in 0..<size { heatsweep_prefetch(next[row]) }
@@ -74,8 +74,8 @@ extension SIMDMicrokernels {
     }
   }
 
-  /// Pointers to up to eight rows of an image, computed from two pointers and multiples of the stride: with eight pointers, the compiler runs out of
-  /// registers.
+  /// Pointers to up to eight rows of an image, computed from two pointers and multiples of the stride: with eight
+  /// pointers, the compiler runs out of registers.
   private struct RowPointers {
     let upper, lower: UnsafePointer<Float>
     let stride: Int
@@ -109,7 +109,8 @@ extension SIMDMicrokernels {
     }
   }
 
-  /// Stores a pointer to each pixel of a window, in reading order. For pixels outside the images, it points to `zeroPixel`.
+  /// Stores a pointer to each pixel of a window, in reading order. For pixels outside the images, it points to
+  /// `zeroPixel`.
   /// - Parameters:
   ///   - y: the grid's canvas row at which the window's tile starts.
   ///   - x: the canvas column at which it starts.

@@ -54,7 +54,8 @@ public enum SIMDMicrokernels: MicrokernelSet {
   }
 
   #if LANES16
-    /// A panel is one register wide. Tiles of six rows and four panels have 24 sums, and need the fewest loads per multiplication.
+    /// A panel is one register wide. Tiles of six rows and four panels have 24 sums, and need the fewest loads per
+    /// multiplication.
     @inline(__always) private static func multiplyOnce<Layout: LeftLayout>(
       _: Layout.Type, _ product: PanelProduct, _ operands: Operands
     ) {
@@ -87,8 +88,8 @@ public enum SIMDMicrokernels: MicrokernelSet {
       }
       if panel < product.panels {
         var row = 0
-        // Tiles of ten rows are for the gradient with respect to 3 x 3 weights for gray images, which has nine rows and one of padding. Multiples of
-        // eight rows are divided into tiles of eight instead.
+        // Tiles of ten rows are for the gradient with respect to 3 x 3 weights for gray images, which has nine rows and
+        // one of padding. Multiples of eight rows are divided into tiles of eight instead.
         multiply(MatrixTile<10, 1, 10>.self, panel, &row, before: rows.isMultiple(of: 8) ? 0 : rows)
         multiply(MatrixTile<8, 1, 8>.self, panel, &row, before: rows)
         multiply(MatrixTile<4, 1, 4>.self, panel, &row, before: rows)
@@ -96,7 +97,8 @@ public enum SIMDMicrokernels: MicrokernelSet {
       }
     }
   #else
-    /// A panel is two registers wide. Tiles of six rows have twelve sums, which leaves four of AVX2's sixteen registers for the operands.
+    /// A panel is two registers wide. Tiles of six rows have twelve sums, which leaves four of AVX2's sixteen registers
+    /// for the operands.
     @inline(__always) private static func multiplyOnce<Layout: LeftLayout>(
       _: Layout.Type, _ product: PanelProduct, _ operands: Operands
     ) {
@@ -136,8 +138,8 @@ struct Operands {
   }
 }
 
-/// The memory layout of the left operand, A in C = A B. It is a type, so that strides can be constants: computing addresses at run time would delay
-/// the multiplications.
+/// The memory layout of the left operand, A in C = A B. It is a type, so that strides can be constants: computing
+/// addresses at run time would delay the multiplications.
 protocol LeftLayout {
   static var addressing: Addressing { get }
 }
@@ -170,8 +172,8 @@ private enum IndirectRows: LeftLayout {
   static var addressing: Addressing { .indirect }
 }
 
-/// A tile of a matrix product's result, as a type: its loops have constant bounds and are unrolled, so that every sum stays in a register. A row of
-/// a tile takes `vectors` registers, and `sumCount` is `rows` times `vectors`.
+/// A tile of a matrix product's result, as a type: its loops have constant bounds and are unrolled, so that every sum
+/// stays in a register. A row of a tile takes `vectors` registers, and `sumCount` is `rows` times `vectors`.
 enum MatrixTile<let rows: Int, let vectors: Int, let sumCount: Int> {
   /// Computes tiles of C from `row` on, as long as they fit before `end`, and advances `row` past them.
   /// - Parameter vectorStride: floats from one vector of a row to the next, in B and in C.
@@ -241,8 +243,8 @@ enum MatrixTile<let rows: Int, let vectors: Int, let sumCount: Int> {
     }
   }
 
-  /// Keeps one pointer per row, and one index for all. Otherwise the compiler computes each row's address from the previous one's, a chain of
-  /// additions that takes as long as the multiplications.
+  /// Keeps one pointer per row, and one index for all. Otherwise the compiler computes each row's address from the
+  /// previous one's, a chain of additions that takes as long as the multiplications.
   @inline(__always) private static func addRunsWithRuntimeStrides(
     _ left: PanelProduct.LeftOperand, _ a: UnsafePointer<Float>, _ b: UnsafePointer<Float>, _ bStride: Int,
     _ vectorStride: Int, to sums: inout InlineArray<sumCount, Lanes>
@@ -292,7 +294,8 @@ enum MatrixTile<let rows: Int, let vectors: Int, let sumCount: Int> {
         sums[index] = sums[index].addingProduct(factor, Lanes(at: b + vector * vectorStride))
       }
     }
-    // Without this call, the compiler groups the additions of several steps by sum, and each addition has to wait for the one before.
+    // Without this call, the compiler groups the additions of several steps by sum, and each addition has to wait for
+    // the one before.
     heatsweep_keep_order()
   }
 }

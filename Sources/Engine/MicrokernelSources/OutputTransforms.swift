@@ -69,8 +69,8 @@ extension SIMDMicrokernels {
     }
   }
 
-  /// Calls `body` for every register of channels of every tile, with the pixels of its outputs, the channel of its first lane, a closure that loads
-  /// an element of the tile, and scratch memory for a transform.
+  /// Calls `body` for every register of channels of every tile, with the pixels of its outputs, the channel of its
+  /// first lane, a closure that loads an element of the tile, and scratch memory for a transform.
   @inline(__always) private static func visitTiles<T: Transform1D>(
     _: T.Type, _ tiles: ImageTiles, from source: WinogradMatrices,
     pixels locatePixels: (_ y: Int, _ x: Int) -> OutputPixels,
@@ -126,8 +126,8 @@ extension SIMDMicrokernels {
   }
 }
 
-/// The pixels to which a tile's outputs are written, at most eight rows and columns. A pixel's index is the sum of its row's entry and its column's;
-/// outputs with a negative entry are outside the images.
+/// The pixels to which a tile's outputs are written, at most eight rows and columns. A pixel's index is the sum of its
+/// row's entry and its column's; outputs with a negative entry are outside the images.
 struct OutputPixels {
   let rows, columns: SIMD8<Int>
 

@@ -61,8 +61,8 @@ extension SIMDMicrokernels {
   /// In rows. The next row of a panel is too far away for the hardware prefetcher.
   private static let prefetchDistance = 8
 
-  /// Calls `body` for every register of channels with its offset in the weights, its panel (counted from the first of `weights.panels`), its offset
-  /// in the panel, and scratch memory.
+  /// Calls `body` for every register of channels with its offset in the weights, its panel (counted from the first of
+  /// `weights.panels`), its offset in the panel, and scratch memory.
   @inline(__always) private static func visit(
     _ weights: WeightPanels,
     _ body: (_ offset: Int, _ panel: Int, _ panelOffset: Int, _ scratch: UnsafeMutablePointer<Float>) -> Void

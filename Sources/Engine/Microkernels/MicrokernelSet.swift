@@ -10,7 +10,8 @@ public protocol MicrokernelSet: Sendable {
   /// C = A B, or C += A B.
   static func multiply(_ product: PanelProduct)
 
-  /// B' d B: the transform of input windows, which extend one pixel beyond their tile on every side. Pixels outside the image are zero.
+  /// B' d B: the transform of input windows, which extend one pixel beyond their tile on every side. Pixels outside the
+  /// image are zero.
   static func transformInput(_ tiles: ImageTiles, of image: UnsafePointer<Float>, into target: WinogradMatrices)
 
   /// A y A' for tiles of a cotangent: the adjoint of `transformOutput`. Pixels outside the image are zero.

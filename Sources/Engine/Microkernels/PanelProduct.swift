@@ -72,7 +72,8 @@ public struct PanelProduct {
       self.innerStride = innerStride
     }
 
-    /// Creates an operand whose runs are at arbitrary offsets. The right operand's `rowStride` must then be `panelWidth`.
+    /// Creates an operand whose runs are at arbitrary offsets. The right operand's `rowStride` must then be
+    /// `panelWidth`.
     /// - Parameter runLength: a multiple of four.
     public init(_ pointer: UnsafePointer<Float>, offsets: UnsafePointer<Int>, rows: Int, runs: Int, runLength: Int) {
       self.init(pointer, rowStride: 0, runs: runs, runStride: rows, runLength: runLength, innerStride: 1)

@@ -79,7 +79,8 @@ extension ONNXImporter {
   }
 
   /// Brings two tensors to the same order, if possible that of `main`, so that one broadcasts to the other.
-  /// - Returns: the first tensor, which contains the whole output of a layer, and a view of the other one. Its axes are those of that output, or 1.
+  /// - Returns: the first tensor, which contains the whole output of a layer, and a view of the other one. Its axes are
+  ///   those of that output, or 1.
   private mutating func align(
     _ main: LayerView, with other: StridedView, _ sizes: [Int], _ op: ONNXFile.Operator
   ) throws -> (LayerView, StridedView) {

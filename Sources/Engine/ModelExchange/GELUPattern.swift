@@ -1,6 +1,7 @@
 import Networks
 
-/// Replaces x (1 + erf(x / sqrt(2))) / 2 by the single operator `Gelu`, which files have had only since version 20 of the operators.
+/// Replaces x (1 + erf(x / sqrt(2))) / 2 by the single operator `Gelu`, which files have had only since version 20 of
+/// the operators.
 struct GELUPattern {
   private let operators: [ONNXFile.Operator]
   private let constants: [String: ONNXConstant]

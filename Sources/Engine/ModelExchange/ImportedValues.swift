@@ -9,7 +9,8 @@ struct LayerView {
   /// The elements in the order of the tensor.
   var view: StridedView
 
-  /// The sizes of the tensor if they differ from those of the view. The elements must then be copied, unless a later operator restores the sizes.
+  /// The sizes of the tensor if they differ from those of the view. The elements must then be copied, unless a later
+  /// operator restores the sizes.
   private var pendingSizes: [Int]?
 
   /// The name of the operator that rearranged the elements, if any.
@@ -90,7 +91,8 @@ struct ImportedConstant {
   /// The name of the parameter in PyTorch and its sizes there; `nil` if the constant was computed.
   let parameter: (name: String, sizes: [Int])?
 
-  /// - Parameter initializer: the name of the tensor in which the file stores the constant; `nil` for constants that belong to an operator.
+  /// - Parameter initializer: the name of the tensor in which the file stores the constant; `nil` for constants that
+  ///   belong to an operator.
   init(_ constant: ONNXConstant, initializer: String? = nil) {
     self.constant = constant
     let isGenerated = initializer.map { $0.contains(":") || $0.starts(with: /val_|const_|\//) } ?? true

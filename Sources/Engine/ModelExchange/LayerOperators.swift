@@ -276,7 +276,8 @@ extension ONNXImporter {
         pads[axis] = 0
         pads[axis + 2] = 0
       } else if roundsUp {
-        // If pixels remain after the last position, the window gets one more position, unless it would start in the padding.
+        // If pixels remain after the last position, the window gets one more position, unless it would start in the
+        // padding.
         let room = image[axis] + pads[axis] + pads[axis + 2] - span
         let missing = (strides[axis] - room % strides[axis]) % strides[axis]
         if room >= 0, missing > 0, room + missing < image[axis] + pads[axis] { pads[axis + 2] += missing }

@@ -204,7 +204,8 @@ struct ONNXImporter {
     return try importer.evaluate(first).map { ImportedConstant($0, from: op, constants) }
   }
 
-  /// Whether an operator is an average over single pixels. PyTorch exports adaptive pooling in this way if its output has the size of its input.
+  /// Whether an operator is an average over single pixels. PyTorch exports adaptive pooling in this way if its output
+  /// has the size of its input.
   static func isEmptyPooling(_ op: ONNXFile.Operator) -> Bool {
     op.opType == "AveragePool" && op.attributes["kernel_shape"] == .integers([1, 1])
       && [nil, .integers([1, 1])].contains(op.attributes["strides"])
@@ -254,7 +255,8 @@ extension ONNXImporter {
     let name = value.name ?? "\(consumer).input"
     let index: Int
     if view.isContiguous, view.count == source.count {
-      // A dense layer expects channels-first order after an image that is flattened. Here, the elements are in order already.
+      // A dense layer expects channels-first order after an image that is flattened. Here, the elements are in order
+      // already.
       let isFlattened = shape.count == 1 && source.rank == 3 && source[0] * source[1] > 1
       let layer = isFlattened ? try add("\(name).rows", Reshaping([1, 1, view.count]), [value.layer]) : value.layer
       index = try add(name, Reshaping(shape), [layer])

@@ -68,7 +68,8 @@ public struct Adam: Optimizer {
   }
 }
 
-/// Stochastic gradient descent with momentum, as in PyTorch: v = momentum v + g + weightDecay p, p = p - rate v (Polyak, 1964).
+/// Stochastic gradient descent with momentum, as in PyTorch: v = momentum v + g + weightDecay p, p = p - rate v
+/// (Polyak, 1964).
 public struct SGD: Optimizer {
   public var momentum: Double
 

@@ -54,7 +54,8 @@ final class TorchLibrary: @unchecked Sendable {
 
   let fill: @convention(c) (TensorHandle, Double) -> Status
 
-  /// Pads with a constant: pairs of sizes before and after, starting with the last axis; their number; the mode `constant`; the value.
+  /// Pads with a constant: pairs of sizes before and after, starting with the last axis; their number; the mode
+  /// `constant`; the value.
   let pad:
     @convention(c) (
       TensorHandle, UnsafePointer<Int64>, Int64, UnsafePointer<CChar>, UnsafePointer<Double>, NewTensor

@@ -1,6 +1,7 @@
 import Foundation
 
-/// The folder of a dataset. Files outside are rejected, so that a downloaded table cannot include private files in a study.
+/// The folder of a dataset. Files outside are rejected, so that a downloaded table cannot include private files in a
+/// study.
 struct DatasetFolder {
   let url: URL
   private let resolvedPath: String

@@ -15,8 +15,8 @@ extension DatasetSplit {
     }
   }
 
-  /// The splits that the values of a column or array stand for: names, or 0 for training, 1 for validation and 2 for test.
-  /// Numbers are valid only if all three occur, since 0 and 1 alone can also mean no and yes.
+  /// The splits that the values of a column or array stand for: names, or 0 for training, 1 for validation and 2 for
+  /// test. Numbers are valid only if all three occur, since 0 and 1 alone can also mean no and yes.
   package static func splits(named values: Set<String>) -> [String: DatasetSplit] {
     var splits: [String: DatasetSplit] = [:]
     for value in values { splits[value] = DatasetSplit(name: value) }

@@ -60,7 +60,8 @@ extension DatasetSettings {
       ["|", ";", ","].contains { separator in
         let parts = label.split(separator: separator).map { $0.trimmingCharacters(in: .whitespaces) }
         guard parts.count > 1 else { return false }
-        // Commas and semicolons also occur in class names. They separate classes only if all parts are labels themselves.
+        // Commas and semicolons also occur in class names. They separate classes only if all parts are labels
+        // themselves.
         return separator == "|" ? parts.contains(where: labels.contains) : parts.allSatisfy(labels.contains)
       }
     }

@@ -183,7 +183,8 @@ package struct TableLayout {
   /// twice or be in two splits, and volumes of two patients.
   private mutating func append(_ entry: ManifestEntry, line: Int) throws {
     let others = rowsByFile[entry.pixels] ?? []
-    // A row without a slice number selects slices by the settings. The selection could include the slice of another row.
+    // A row without a slice number selects slices by the settings. The selection could include the slice of another
+    // row.
     let same = others.first { [entry.slice, nil].contains(entries[$0.index].slice) || entry.slice == nil }
     if let same {
       guard entries[same.index].addObjects(of: entry) else {

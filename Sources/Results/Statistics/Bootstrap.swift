@@ -49,8 +49,8 @@ package func bootstrap(
 /// BCa interval (equations as in Efron and Tibshirani, An Introduction to the Bootstrap, 14.3): quantiles of
 /// `distribution` at the levels Phi(z0 + (z0 + z) / (1 - a (z0 + z))), where z0 is the bias correction, a the
 /// acceleration, and z the normal quantile at (1 - confidence) / 2 or, for the upper end, (1 + confidence) / 2.
-/// - Returns: `nil` if all resamples lie on the same side of the estimate, if leaving out single values changes nothing,
-///   as for constant samples, or if the acceleration is too large for the correction to have a solution.
+/// - Returns: `nil` if all resamples lie on the same side of the estimate, if leaving out single values changes
+///   nothing, as for constant samples, or if the acceleration is too large for the correction to have a solution.
 private func interval(
   _ estimate: Double, _ distribution: [Double], _ jackknife: [Double], confidence: Double
 ) -> ConfidenceInterval? {

@@ -82,8 +82,8 @@ package func studentTQuantile(upperTail tail: Double, degreesOfFreedom: Int) -> 
   let v = Double(degreesOfFreedom)
   let isOdd = !degreesOfFreedom.isMultiple(of: 2)
 
-  /// Probability of a value between -t and t: a finite series in the cosine of atan(t / sqrt(v)) (Abramowitz and Stegun,
-  /// Handbook of Mathematical Functions, 26.7.3 and 26.7.4).
+  /// Probability of a value between -t and t: a finite series in the cosine of atan(t / sqrt(v)) (Abramowitz and
+  /// Stegun, Handbook of Mathematical Functions, 26.7.3 and 26.7.4).
   func centralProbability(_ t: Double) -> Double {
     let squaredCosine = v / (v + t * t)
     var term = isOdd ? squaredCosine.squareRoot() : 1

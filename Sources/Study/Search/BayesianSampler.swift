@@ -25,7 +25,8 @@ public struct Observation: Sendable {
 /// - Running trials count as if their value were the expected one, the "kriging believer" (Ginsbourger, Le Riche and
 ///   Carraro, 2010). This reduces the variance near them, so that parallel trials spread out.
 ///
-/// A suggestion depends only on the sampler and the arguments, so that an interrupted search resumes with the same points.
+/// A suggestion depends only on the sampler and the arguments, so that an interrupted search resumes with the same
+/// points.
 public struct BayesianSampler: Sendable {
   private let space: [SearchDimension]
   private let sequence: SobolSampler

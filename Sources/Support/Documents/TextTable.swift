@@ -1,4 +1,5 @@
-/// Rows of text with aligned columns, for terminals: text on the left, numbers right-aligned. Empty columns are omitted.
+/// Rows of text with aligned columns, for terminals: text on the left, numbers right-aligned. Empty columns are
+/// omitted.
 package struct TextTable: CustomStringConvertible {
   package let lines: [String]
 

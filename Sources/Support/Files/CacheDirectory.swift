@@ -1,7 +1,7 @@
 import Foundation
 
-/// A directory of files that can be created again, shared by several processes. The least recently used ones are removed
-/// when it becomes too large. While a file is being written, it is a draft with a temporary name.
+/// A directory of files that can be created again, shared by several processes. The least recently used ones are
+/// removed when it becomes too large. While a file is being written, it is a draft with a temporary name.
 package struct CacheDirectory: Sendable {
   package let url: URL
   private let fileExtension: String
@@ -32,13 +32,15 @@ package struct CacheDirectory: Sendable {
     return try DraftFile.acquire(path: draftPath(key), isContinued: isContinued)
   }
 
-  /// Removes abandoned drafts, and the least recently used files until the rest has at most `maxBytes`. Keeps locked files.
+  /// Removes abandoned drafts, and the least recently used files until the rest has at most `maxBytes`. Keeps locked
+  /// files.
   /// - Parameter key: the key of the draft that this process holds.
   package func evict(maxBytes: Int, excluding key: String) {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: url.path)) ?? []
     let paths = names.map { url.appending(path: $0).path }
     for path in paths where path.hasSuffix(".partial") && path != draftPath(key) {
-      // Acquires the draft unless a process is still writing it. The deinitializer of `DraftFile` then removes the file.
+      // Acquires the draft unless a process is still writing it. The deinitializer of `DraftFile` then removes the
+      // file.
       _ = try? DraftFile.acquire(path: path)
     }
     let finished = paths.filter { $0.hasSuffix(".\(fileExtension)") }

@@ -27,7 +27,8 @@ package final class DraftFile: Sendable {
     close(descriptor)
   }
 
-  /// - Parameter isContinued: whether to keep what an earlier process has written, instead of starting with an empty file.
+  /// - Parameter isContinued: whether to keep what an earlier process has written, instead of starting with an empty
+  ///   file.
   /// - Returns: `nil` if another process holds the draft.
   /// - Throws: `FileError` if it cannot be created or locked.
   package static func acquire(path: String, isContinued: Bool = false) throws -> DraftFile? {

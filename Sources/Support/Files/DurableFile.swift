@@ -33,7 +33,8 @@ public enum DurableFile {
     guard Foundation.rename(temporary, path) == 0 else { throw FileError(path: path, action: "rename", code: errno) }
     FaultPoint.fileRenamed.hit()
     defer { FaultPoint.fileDurable.hit() }
-    // A rename is durable only after the directory was flushed. Some file systems do not support that, so errors are ignored.
+    // A rename is durable only after the directory was flushed. Some file systems do not support that, so errors are
+    // ignored.
     let parent = URL(fileURLWithPath: path).deletingLastPathComponent().path
     let directory = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
     guard directory >= 0 else { return }

@@ -1,7 +1,7 @@
 import Foundation
 
-/// A Protocol Buffers message, the encoding of ONNX models and TensorBoard events. Field numbers and types must match the
-/// message's `.proto` file, which is not checked. https://protobuf.dev/programming-guides/encoding
+/// A Protocol Buffers message, the encoding of ONNX models and TensorBoard events. Field numbers and types must match
+/// the message's `.proto` file, which is not checked. https://protobuf.dev/programming-guides/encoding
 package struct ProtobufMessage: ExpressibleByDictionaryLiteral, Sendable {
   package enum Value: Sendable {
     /// For enumerations and all integer types except `sint` and `fixed`.

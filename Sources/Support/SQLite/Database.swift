@@ -179,7 +179,8 @@ extension String: Storable { package var stored: StoredValue { .text(self) } }
 
 extension Data: Storable { package var stored: StoredValue { .blob(self) } }
 
-/// A row of a query's result. Subscripts throw `SQLITE_CORRUPT` if the column does not exist or its value has another type.
+/// A row of a query's result. Subscripts throw `SQLITE_CORRUPT` if the column does not exist or its value has another
+/// type.
 package struct Row {
   package let names: [String]
   package let values: [StoredValue]

@@ -1,7 +1,8 @@
 import CZeroMQ
 import Glibc
 
-/// A valid ZeroMQ endpoint. libzmq's own checks are incomplete: it interprets port 70000 as 4464, and truncates long paths.
+/// A valid ZeroMQ endpoint. libzmq's own checks are incomplete: it interprets port 70000 as 4464, and truncates long
+/// paths.
 public struct Endpoint: Sendable, Equatable, CustomStringConvertible {
   public enum Transport: Sendable, Equatable {
     case ipc(path: String)

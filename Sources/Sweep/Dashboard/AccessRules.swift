@@ -18,7 +18,8 @@ package struct AccessRules: Sendable {
     cookieName = "heatsweep-\(port)"
   }
 
-  /// - Returns: the path without the query, and whether the response must set the cookie because the token came in the query.
+  /// - Returns: the path without the query, and whether the response must set the cookie because the token came in the
+  ///   query.
   package func authorize(_ request: HTTPRequest) throws(HTTPError) -> (path: String, setsCookie: Bool) {
     let isChange = acceptsChanges && request.method == "POST"
     guard request.method == "GET" || isChange else { throw HTTPError(status: 405, reason: "only GET is supported") }

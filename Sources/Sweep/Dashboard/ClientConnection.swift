@@ -135,7 +135,8 @@ final class ClientConnection {
     switch stage {
     case .streaming: deadline = .now + Self.heartbeatInterval
     case .closing:
-      // Ends only the output. Closing a socket with unread input would reset the connection before the client has read the response.
+      // Ends only the output. Closing a socket with unread input would reset the connection before the client has read
+      // the response.
       shutdown(descriptor, Int32(SHUT_WR))
       deadline = .now + Self.stallTimeout
     case .awaitingRequest, .closed: break

@@ -12,7 +12,8 @@ package struct EditablePage: Sendable {
 
   let change: @Sendable ([String: String]) throws(HTTPError) -> String
 
-  /// - Parameter change: receives the fields of a POST request's query, on the server's thread. Returns a line for the user.
+  /// - Parameter change: receives the fields of a POST request's query, on the server's thread. Returns a line for the
+  ///   user.
   package init(
     styles: [String], scripts: [String], html: @escaping @Sendable () -> String,
     change: @escaping @Sendable ([String: String]) throws(HTTPError) -> String
@@ -29,7 +30,8 @@ final class DashboardHub {
   /// The maximum number of connections of clients with access. Others receive status 503.
   private static let maxClients = 64
 
-  /// The maximum number of connections without an allowed request. New ones replace the oldest, so that nobody is kept out.
+  /// The maximum number of connections without an allowed request. New ones replace the oldest, so that nobody is kept
+  /// out.
   private static let maxPendingConnections = 128
 
   private let onViewerCountChange: (Int) -> Void
@@ -141,7 +143,8 @@ final class DashboardHub {
     return .plainText(200, try page.change(AccessRules.pathAndQuery(of: target).query))
   }
 
-  /// A page that may contain only its own styles and scripts. The report, which the dashboard opens as a `blob:` URL, inherits this policy.
+  /// A page that may contain only its own styles and scripts. The report, which the dashboard opens as a `blob:` URL,
+  /// inherits this policy.
   private static func document(_ html: String, scripts: [String], styles: [String]) -> HTTPResponse {
     func digests(_ texts: [String]) -> String {
       texts.map { text in

@@ -29,7 +29,8 @@ package final class DashboardServer: Sendable {
     thread.start()
   }
 
-  /// - Parameter token: required from clients; `nil` if no token is needed, which is allowed for loopback addresses only.
+  /// - Parameter token: required from clients; `nil` if no token is needed, which is allowed for loopback addresses
+  ///   only.
   package func open(_ study: DashboardStudy, token: AccessToken?, reportStyle: String = "") {
     let rules = AccessRules(token: token, port: port)
     jobs.post {

@@ -1,6 +1,7 @@
 /// The dashboard's web page as a single document, so that it needs nothing but the program that serves it.
 ///
-/// `embedInCode` in `Package.swift` embeds the files beside this one in the program. `page.html` can be opened in an editor or browser as it is.
+/// `embedInCode` in `Package.swift` embeds the files beside this one in the program. `page.html` can be opened in an
+/// editor or browser as it is.
 package enum DashboardPage {
   /// The contents of the `<style>` element. A content security policy allows it by its digest.
   package static let style = text(PackageResources.style_css)

@@ -68,7 +68,8 @@ package final class DashboardObserver: StudyObserver {
 }
 
 extension AccessToken {
-  /// The token stored in an output directory, created if there is none, so that it stays the same when a study is resumed.
+  /// The token stored in an output directory, created if there is none, so that it stays the same when a study is
+  /// resumed.
   package static func loadOrCreate(in directory: URL) throws -> AccessToken {
     let path = directory.appending(path: "web-token").path
     if let text = try SecretFile.read(path) {
@@ -83,7 +84,8 @@ extension AccessToken {
   }
 }
 
-/// Renders the heatmaps of the models that were finished last, one model per update, while the page is open in a browser.
+/// Renders the heatmaps of the models that were finished last, one model per update, while the page is open in a
+/// browser.
 package struct HeatmapRenderer {
   package typealias HeatmapProvider = @Sendable (Trial) throws -> [ModelMaps.Map]
 
@@ -101,7 +103,8 @@ package struct HeatmapRenderer {
     self.server = server
     self.results = results
     self.heatmapProvider = heatmapProvider
-    // Lowers the priority of this thread, since training is more important. On Linux, 0 stands for the calling thread, not for the process.
+    // Lowers the priority of this thread, since training is more important. On Linux, 0 stands for the calling thread,
+    // not for the process.
     setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 10)
   }
 
@@ -141,7 +144,8 @@ extension DashboardStudy {
   /// Per experiment. The report shows all metrics.
   private static let maxMetrics = 6
 
-  /// A study with the colors of the report and, per experiment, the metrics of the planned comparisons or the default metrics.
+  /// A study with the colors of the report and, per experiment, the metrics of the planned comparisons or the default
+  /// metrics.
   init(_ study: Study) {
     self.init(
       name: study.name, question: study.question, subset: study.subset?.description,

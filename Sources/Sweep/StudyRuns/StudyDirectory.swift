@@ -9,15 +9,16 @@ import Report
 import Studies
 import Training
 
-/// A study's output directory: the study and the results of its trials. Commands, dashboard and report read it through this type.
-/// `StudyWatcher` finds later changes.
+/// A study's output directory: the study and the results of its trials. Commands, dashboard and report read it through
+/// this type. `StudyWatcher` finds later changes.
 package struct StudyDirectory: Sendable {
   package let url: URL
   package let study: Study
   package let records: [TrialRecord]
   let stored: StoredStudy
 
-  /// - Throws: `HeatsweepError` if the directory contains no study or a damaged one, `DocumentError` if this version cannot read its study.
+  /// - Throws: `HeatsweepError` if the directory contains no study or a damaged one, `DocumentError` if this version
+  ///   cannot read its study.
   package init(_ url: URL) throws {
     let stored = try StoredStudy(directory: url)
     let name = url.appending(path: StudyStore.fileName).path
@@ -105,7 +106,8 @@ package struct StudyDirectory: Sendable {
   }
 
   /// Writes `results.csv`, `summary.json`, the figures and the report into the directory.
-  /// - Returns: the report, its path, and anything that is missing from it or its comparisons and is not among its caveats, one line each.
+  /// - Returns: the report, its path, and anything that is missing from it or its comparisons and is not among its
+  ///   caveats, one line each.
   package func writeReport(
     format: StudyReport.Format = .html
   ) throws -> (report: StudyReport, file: URL, warnings: [String]) {
@@ -146,7 +148,8 @@ package struct StudyDirectory: Sendable {
     return record
   }
 
-  /// The included model with the highest `EpochResult.selectionAccuracy`, which is measured on validation images, and that epoch.
+  /// The included model with the highest `EpochResult.selectionAccuracy`, which is measured on validation images, and
+  /// that epoch.
   /// - Parameter experiment: `nil` if the study has only one, or only one with this arm.
   package func bestTrial(experiment: String?, arm: String?) throws -> (record: TrialRecord, epoch: EpochResult) {
     func check(_ option: String, _ name: String?, among names: [String]) throws {
@@ -199,7 +202,8 @@ package struct StudyDirectory: Sendable {
   /// Throws `WeightsError` if the weights file is damaged.
   package func model(of record: TrialRecord) throws -> Model { try mean(of: [record]) }
 
-  /// The best model of an arm, or the mean of the arm's models if they differ only in the last layer: it knows all images of a cross-validation.
+  /// The best model of an arm, or the mean of the arm's models if they differ only in the last layer: it knows all
+  /// images of a cross-validation.
   package func meanModel(of best: TrialRecord) throws -> Model {
     let trial = best.trial
     let headLayers = Set(trial.experiment.network.headParameterNames.map { $0.prefix { $0 != "/" } })
@@ -228,7 +232,8 @@ package struct StudyDirectory: Sendable {
     return data.flatMap { try? JSONDecoder().decode([ExternalTest].self, from: $0) } ?? []
   }
 
-  /// Tests all models that are included in comparisons on other images. The results replace earlier ones on images of the same name.
+  /// Tests all models that are included in comparisons on other images. The results replace earlier ones on images of
+  /// the same name.
   /// - Parameter path: a folder with a folder per class or a table, or a table.
   package func test(on path: String, warn: (String) -> Void) throws {
     let name = URL(fileURLWithPath: path).standardizedFileURL.lastPathComponent
@@ -252,7 +257,8 @@ package struct StudyDirectory: Sendable {
 }
 
 extension TrialRecord {
-  /// A trial that runs again has the state of its earlier result. A result that is damaged or of another version gives the state `unreadable`.
+  /// A trial that runs again has the state of its earlier result. A result that is damaged or of another version gives
+  /// the state `unreadable`.
   package init(_ trial: Trial, _ stored: SweepTrial) {
     let result = stored.result.flatMap { try? JSONDecoder().decode(TrialResult.self, from: $0) }
     let state: State =

@@ -7,10 +7,11 @@ import Studies
 import Training
 
 extension StudyRun {
-  /// Adapts the output directory, which must be locked, if the study file was edited since the last run. If the process is killed meanwhile, the
-  /// next run finishes the changes.
+  /// Adapts the output directory, which must be locked, if the study file was edited since the last run. If the process
+  /// is killed meanwhile, the next run finishes the changes.
   /// - Returns: a summary of the changes; `nil` if the study is unchanged.
-  /// - Throws: `HeatsweepError` if the directory contains another study, `StudyEdit.Conflict` if the settings of an arm with results have changed.
+  /// - Throws: `HeatsweepError` if the directory contains another study, `StudyEdit.Conflict` if the settings of an arm
+  ///   with results have changed.
   package func adaptDirectory() throws -> String? {
     // The coordinator reports errors when it opens the directory.
     guard let stored = try? StoredStudy(directory: directory) else { return nil }
@@ -24,7 +25,8 @@ extension StudyRun {
     } catch is DecodingError { throw StudyDirectory.incompatibleVersion("trials", directory) }
   }
 
-  /// Throws if the output directory contains results with another value of `--images`, since such results are not comparable.
+  /// Throws if the output directory contains results with another value of `--images`, since such results are not
+  /// comparable.
   private func checkImages(of stored: Sweep) throws {
     guard let storedStudy = StudyDirectory.parse(stored.studyText), storedStudy.name == study.name,
       storedStudy.subset?.imagesPerSplit != study.subset?.imagesPerSplit
@@ -35,7 +37,8 @@ extension StudyRun {
   }
 }
 
-/// An edit of a study file since the study was last run: the changes that it requires in the output directory, and the conflicts that prevent it.
+/// An edit of a study file since the study was last run: the changes that it requires in the output directory, and the
+/// conflicts that prevent it.
 package struct StudyEdit {
   private let edited: StudyRun
   private let stored: StoredStudy
@@ -126,7 +129,8 @@ package struct StudyEdit {
   fileprivate func apply() throws {
     let store = try StudyStore(directory: edited.directory, sweep: stored.sweep)
     try removeDerivedFiles()
-    // Before the store contains the edited study. Otherwise, results would lack the new metrics if this process was killed in between.
+    // Before the store contains the edited study. Otherwise, results would lack the new metrics if this process was
+    // killed in between.
     let checkpoints = try makeCheckpoints()
     if !checkpoints.isEmpty { try store.retry(Array(checkpoints.keys), checkpoints: checkpoints) }
     try store.update(

@@ -7,7 +7,8 @@ import Studies
 import Synchronization
 import Training
 
-/// A study that is run in an output directory. Tells the coordinator, to which trials are opaque data, what it needs to know about them.
+/// A study that is run in an output directory. Tells the coordinator, to which trials are opaque data, what it needs to
+/// know about them.
 package struct StudyRun: Sendable {
   package let study: Study
   package let directory: URL
@@ -31,8 +32,8 @@ package struct StudyRun: Sendable {
   }
 
   /// The study of an output directory, to be resumed.
-  /// - Throws: `HeatsweepError` if the directory contains no study, or one of another version; `WeightsError` if pretrained weights are missing
-  ///   or have changed.
+  /// - Throws: `HeatsweepError` if the directory contains no study, or one of another version; `WeightsError` if
+  ///   pretrained weights are missing or have changed.
   package init(resuming directory: URL) throws {
     let results = try StudyDirectory(directory)
     var study = results.study
@@ -61,7 +62,8 @@ package struct StudyRun: Sendable {
     options.deviceMatching = deviceMatching
   }
 
-  /// Returns the images and pretrained weights that trials need, by the names under which workers on other machines request them.
+  /// Returns the images and pretrained weights that trials need, by the names under which workers on other machines
+  /// request them.
   private var loadData: @Sendable (String) throws -> (bytes: Data, path: String?)? {
     let sources = trials.map { ImageSets.Source(of: $0) }
     let images = Dictionary(sources.map { ($0.name, $0) }) { first, _ in first }
@@ -82,7 +84,8 @@ package struct StudyRun: Sendable {
     do {
       return try HyperparameterSearchService(study, directory: directory) {
         try cache.withLock { cache in
-          // Opened by the first query, because the store does not exist earlier. Later queries read only the trials that changed.
+          // Opened by the first query, because the store does not exist earlier. Later queries read only the trials
+          // that changed.
           var (reader, records) = try cache ?? (StudyReader(directory: directory), [:])
           for stored in try reader.changedTrials() {
             records[stored.number] = TrialRecord(trials[stored.number], stored)
@@ -153,7 +156,8 @@ package struct StudyRun: Sendable {
       })
   }
 
-  /// With `device: auto`, all arms train a replicate on the same kind of device, since replicates are compared in pairs.
+  /// With `device: auto`, all arms train a replicate on the same kind of device, since replicates are compared in
+  /// pairs.
   private var deviceMatching: DeviceMatching {
     guard study.device == .auto else { return DeviceMatching(requiresGPU: study.device == .gpu) }
     var matches = [[Int]](repeating: [], count: trials.count)

@@ -84,7 +84,8 @@ package struct TrainingDevice: Sendable {
   }
 }
 
-/// Divides the GPUs of this machine among all worker processes of a user. A worker holds the lock of a slot, a file per GPU and number.
+/// Divides the GPUs of this machine among all worker processes of a user. A worker holds the lock of a slot, a file per
+/// GPU and number.
 package struct GPUSlots: Sendable {
   package struct Slot: Sendable {
     package let gpu: TorchInstallation.GPU
@@ -101,7 +102,8 @@ package struct GPUSlots: Sendable {
     self.directory = directory
   }
 
-  /// Takes a slot on the GPU with the fewest workers and, among those, the most free memory; `nil` if there is none, see `reduceSharing`.
+  /// Takes a slot on the GPU with the fewest workers and, among those, the most free memory; `nil` if there is none,
+  /// see `reduceSharing`.
   package func acquire(_ gpus: [TorchInstallation.GPU]) throws -> Slot? {
     try directory.makeDirectory(mode: 0o700)
     return try FileLock.withLock(directory.appending(path: "lock").path) {

@@ -1,8 +1,8 @@
 import Images
 import Patches
 
-/// Finds what the predictions of trained models depend on, without masks: exchanges the things that images have in common,
-/// and counts the predictions that change.
+/// Finds what the predictions of trained models depend on, without masks: exchanges the things that images have in
+/// common, and counts the predictions that change.
 package struct CueSearch {
   private static let minImages = 30
   private static let maxImages = 500
@@ -39,7 +39,8 @@ package struct CueSearch {
     measurement = CueMeasurement(ensemble, images: images, seed: seed)
   }
 
-  /// How much better than guessing the models are, from 0 to 1. Weak models say little about what better ones depend on.
+  /// How much better than guessing the models are, from 0 to 1. Weak models say little about what better ones depend
+  /// on.
   package var learnedFraction: Double {
     let chance = 1 / Double(max(images.format.classes.count, 2))
     return max(measurement.accuracy - chance, 0) / (1 - chance)

@@ -63,7 +63,8 @@ package struct ObjectMasks: Sendable {
   }
 
   /// The patches with the most and the least attention.
-  /// - Parameter ignored: the fraction that counts as surroundings. Without clicks, a large one would spoil large objects.
+  /// - Parameter ignored: the fraction that counts as surroundings. Without clicks, a large one would spoil large
+  ///   objects.
   private static func attentionExamples(_ features: PatchFeatures, ignored: Double) -> [PatchClassifier.Example] {
     let count = features.patchesPerImage
     return features.attention.sorted { $0.key < $1.key }.flatMap { image, attention -> [PatchClassifier.Example] in

@@ -163,7 +163,8 @@ private struct PatchTransformer {
 
   /// How much the class token attends to each patch in the last layer: the sum over the heads.
   func attention(_ split: DatasetSplit, _ images: Range<Int>) -> [[Float]] {
-    // images x heads x tokens x tokens. The first token is that of the class, and its row has the weights of all tokens.
+    // images x heads x tokens x tokens. The first token is that of the class, and its row has the weights of all
+    // tokens.
     let weights = network.output(of: attentionLayer, pixels(split, images), parameters)
     let tokens = rows * columns + 1
     let values = weights.array

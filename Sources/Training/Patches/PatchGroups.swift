@@ -42,8 +42,8 @@ package struct PatchGroups: Codable, Sendable, Equatable {
     numbers[image * rows * columns..<(image + 1) * rows * columns].map { Int($0) == group }
   }
 
-  /// Whether each pixel of an image belongs to a group. Small things, such as text, include the neighboring patches, which
-  /// they often cover in part.
+  /// Whether each pixel of an image belongs to a group. Small things, such as text, include the neighboring patches,
+  /// which they often cover in part.
   package func pixels(of group: Int, image: Int, _ format: ImageFormat) -> [Bool] {
     var patches = patches(of: group, image: image)
     if Double(patches.count { $0 }) < Self.smallFraction * Double(patches.count) { patches = enlarged(patches) }

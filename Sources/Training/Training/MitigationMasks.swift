@@ -22,7 +22,8 @@ package struct MitigationMasks {
 
   private let imagesWithMask: [Int]
 
-  /// By fold. An image is mixed only with those of its own fold, so that the result suits all models of a cross-validation.
+  /// By fold. An image is mixed only with those of its own fold, so that the result suits all models of a
+  /// cross-validation.
   private let maskedImages, imagesWithIrrelevantRegion, allImages: [Int: [Int]]
 
   /// What is computed for each image, by everything else that it depends on. Shared by all trials of an experiment.

@@ -153,8 +153,8 @@ struct TrainingStep {
     batch.map { RandomGenerator.derive(trial.seed, "augmentation", "\(epoch)", "\($0)") }
   }
 
-  /// Images with other irrelevant regions, several times, and the indices of those for this trial. They are the same for
-  /// all trials of an experiment, and so include all images in a cross-validation.
+  /// Images with other irrelevant regions, several times, and the indices of those for this trial. They are the same
+  /// for all trials of an experiment, and so include all images in a cross-validation.
   static func counterexamples(
     for trial: Trial, network: Network, images: TrialImages
   ) -> (source: FeatureSource, indices: [Int]) {

@@ -32,7 +32,8 @@ import Testing
     }
   }
 
-  /// Values in steps of 1/4, away from zero, so that neither ReLU nor the maximum changes within the finite differences.
+  /// Values in steps of 1/4, away from zero, so that neither ReLU nor the maximum changes within the finite
+  /// differences.
   @Test(arguments: ["paper", "energy", "l1", "mask", "dice"])
   func `derivatives agree with finite differences to second order`(name: String) throws {
     var random = RandomGenerator(seed: 1)

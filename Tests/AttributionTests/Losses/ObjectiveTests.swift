@@ -6,7 +6,8 @@ import Networks
 import TestKit
 import Testing
 
-/// The objective of a small network: its value and its gradient with respect to every weight, including second-order terms.
+/// The objective of a small network: its value and its gradient with respect to every weight, including second-order
+/// terms.
 @Suite(.onAllDevices) struct ObjectiveTests {
   struct Case: Decodable {
     let network: TinyNetwork
@@ -112,7 +113,8 @@ import Testing
     }
   }
 
-  /// With the gradient in the map treated as a constant, finite differences disagree for the weights between the attribution layer and the logits.
+  /// With the gradient in the map treated as a constant, finite differences disagree for the weights between the
+  /// attribution layer and the logits.
   @Test func `missing second-order term is detected`() throws {
     for example in try cases() where example.layers.count == 1 {
       let network = example.network.network

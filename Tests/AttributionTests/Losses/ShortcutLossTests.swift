@@ -13,7 +13,8 @@ import Testing
     let network: TinyNetwork
     let region: GoldenTensor
 
-    /// The published code's value: the sum over the batch for losses on gradients, and the mean for losses on probabilities.
+    /// The published code's value: the sum over the batch for losses on gradients, and the mean for losses on
+    /// probabilities.
     let value: Double
 
     let gradients: [String: GoldenTensor]

@@ -30,7 +30,8 @@ import Testing
     #expect(map.intersectionOverUnion(with: nothing, threshold: 0.5) == 0)
   }
 
-  /// A single peak is never at the center of a pixel: after upsampling, its largest pixel is below the highest threshold.
+  /// A single peak is never at the center of a pixel: after upsampling, its largest pixel is below the highest
+  /// threshold.
   @Test func `peak between pixels does not reach the highest threshold`() throws {
     let upsampling = BilinearUpsampling(rows: 1, columns: 3, height: 2, width: 6)
     let map = try #require(UpsampledMap([0, 1, 0], upsampling: upsampling))

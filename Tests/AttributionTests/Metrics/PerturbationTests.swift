@@ -4,7 +4,8 @@ import Randomness
 import TestKit
 import Testing
 
-/// Deletion and insertion curves of a score that can be computed by hand: the mean of the pixels' first channel, from -1 to 1.
+/// Deletion and insertion curves of a score that can be computed by hand: the mean of the pixels' first channel, from
+/// -1 to 1.
 @Suite struct PerturbationTests {
   private func score(_ images: Tensor) -> [Double] {
     let pixels = images.shape.count / images.shape[0]

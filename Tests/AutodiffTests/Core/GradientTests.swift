@@ -58,7 +58,8 @@ import Testing
     #expect(slope.array == [2, 4])
   }
 
-  /// A backward pass that is not differentiated reuses the memory of cotangents, but only if they are not referenced elsewhere.
+  /// A backward pass that is not differentiated reuses the memory of cotangents, but only if they are not referenced
+  /// elsewhere.
   @Test func `backward pass does not overwrite referenced tensors`() {
     let shape = [2, 4, 4, 8]
     let channels = [8]

@@ -139,8 +139,8 @@ import Testing
       Tensor([channels.outputs], (0..<channels.outputs).map { $0.isMultiple(of: 2) ? farAway : -farAway }),
     ]
     let function = try #require(Operations.all[operation])
-    // With pooling, the step is small, so that no window changes its maximum, but rounding errors are larger. Golden values are compared more
-    // closely.
+    // With pooling, the step is small, so that no window changes its maximum, but rounding errors are larger. Golden
+    // values are compared more closely.
     let isPooled = operation.hasSuffix("max_pool")
     let check = isPooled ? DerivativeCheck(step: 1 / 512, tolerance: 2e-2) : DerivativeCheck()
     #expect(check.failures(at: inputs, function) == [])

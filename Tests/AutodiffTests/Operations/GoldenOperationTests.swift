@@ -50,8 +50,8 @@ import Testing
 
 /// The CPU's own kernels; PyTorch rounds the mean before it computes the variance.
 @Suite struct ChannelMomentsTests {
-  /// Float32 resolves these values only to 1/16, so that their mean is rounded by as much as they differ. The first eighth of the pixels differs from
-  /// the rest.
+  /// Float32 resolves these values only to 1/16, so that their mean is rounded by as much as they differ. The first
+  /// eighth of the pixels differs from the rest.
   @Test func `variance of large, almost equal values is accurate`() {
     let x = (0..<64).map { (8..<48).contains($0) ? 1_000_000.0625 : 1_000_000 as Float }
     let variance = Tensor([64, 1], x).channelMoments.variance.array[0]

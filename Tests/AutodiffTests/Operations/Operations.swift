@@ -1,7 +1,8 @@
 import Autodiff
 import Kernels
 
-/// All operations by name, as in `scripts/golden/autodiff.py`. Linear ones are squared, so that their second derivative is not zero.
+/// All operations by name, as in `scripts/golden/autodiff.py`. Linear ones are squared, so that their second derivative
+/// is not zero.
 enum Operations {
   typealias Function = @Sendable ([Tensor]) -> Tensor
 

@@ -5,8 +5,9 @@ import Synchronization
 
 /// Kills or pauses a process at a fault point chosen by a test.
 ///
-/// `FIXTURE_FAULT="ROLE POINT N ACTION MARKER"`: the first process with this role (`coordinator` or `worker`) that reaches the point for the Nth time
-/// creates the file MARKER and is killed (`kill`) or paused (`stop`). If the file exists, nothing happens, so that a restarted process continues.
+/// `FIXTURE_FAULT="ROLE POINT N ACTION MARKER"`: the first process with this role (`coordinator` or `worker`) that
+/// reaches the point for the Nth time creates the file MARKER and is killed (`kill`) or paused (`stop`). If the file
+/// exists, nothing happens, so that a restarted process continues.
 ///
 /// `FIXTURE_REACHED=FILE`: appends `ROLE POINT` to the file whenever a process reaches a fault point.
 enum FaultInjection {

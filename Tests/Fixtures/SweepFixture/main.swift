@@ -11,9 +11,10 @@ import ZeroMQ
 //   sweep-fixture run STUDY DIR WORKERS [ENDPOINT]    STUDY: a file with a line `ID BEHAVIOR` per trial
 //   sweep-fixture worker --connect ENDPOINT ...
 //
-// Environment: FIXTURE_BUILD, FIXTURE_WORKER_BUILD, FIXTURE_PAGE_LIMIT, FIXTURE_LEASE (seconds), FIXTURE_KEYS (a key directory),
-// FIXTURE_WORKER_DIRECTORY (of local workers), FIXTURE_FAULT and FIXTURE_REACHED
-// (`FaultInjection`), FIXTURE_OPEN_FILES (the limit of open files of the coordinator), FIXTURE_WORKER_EXIT (the exit code of workers that end at once).
+// Environment: FIXTURE_BUILD, FIXTURE_WORKER_BUILD, FIXTURE_PAGE_LIMIT, FIXTURE_LEASE (seconds), FIXTURE_KEYS (a key
+// directory), FIXTURE_WORKER_DIRECTORY (of local workers), FIXTURE_FAULT and FIXTURE_REACHED (`FaultInjection`),
+// FIXTURE_OPEN_FILES (the limit of open files of the coordinator), FIXTURE_WORKER_EXIT (the exit code of workers that
+// end at once).
 
 let environment = ProcessInfo.processInfo.environment
 

@@ -27,7 +27,8 @@ import Testing
     let logits = Tensor([3, 4], rows.joined().map { Float($0) }).asVariable
     let value = SigmoidCrossEntropy()(logits: logits, classes: classes)
     #expect(abs(Double(value.scalar) - expected.reduce(0, +) / 3) < 1e-5)
-    // At zero, where the largest term changes, the gradient of each logit is (1 - sigmoid) (fraction - label), over three samples.
+    // At zero, where the largest term changes, the gradient of each logit is (1 - sigmoid) (fraction - label), over
+    // three samples.
     let slope = gradient(of: value, wrt: [logits])[0].array[8..<12]
     for (found, wanted) in zip(slope, [0.125, -0.375, 0.125, 0.125]) { #expect(abs(Double(found) - wanted / 3) < 1e-6) }
   }
@@ -39,7 +40,8 @@ import Testing
     SigmoidMeanSquaredError(classWeights: weights),
   ]
 
-  /// PyTorch's `CrossEntropyLoss(weight=...)`: the sum of each sample's loss times the weight of its class, divided by the sum of these weights.
+  /// PyTorch's `CrossEntropyLoss(weight=...)`: the sum of each sample's loss times the weight of its class, divided by
+  /// the sum of these weights.
   @Test func `class weights give the weighted mean`() {
     let logits = TensorRecipe([3, 4], seed: 1, scale: 2).tensor
     let classes = [0, 3, 1]

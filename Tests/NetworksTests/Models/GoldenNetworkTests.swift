@@ -44,7 +44,8 @@ import Testing
     }
   }
 
-  /// Layers whose activations are returned apply bias and ReLU before pooling, the others after it, with the same result.
+  /// Layers whose activations are returned apply bias and ReLU before pooling, the others after it, with the same
+  /// result.
   @Test(arguments: [["block1_conv1"], ["block2_conv1"], ["block3_conv1"], ["block2_conv1", "block1_conv1"]])
   func `activations of any layers can be returned`(layers: [String]) throws {
     let example = try #require(try Golden<Case>.load("networks", from: .module).first)

@@ -31,7 +31,8 @@ import Testing
     #expect(relativeError(plain(images, parameters).logits.array, expected) > 1e-2)
   }
 
-  /// Gradients are those with respect to pixels from -1 to 1, so that the weights of losses on them do not depend on the normalization.
+  /// Gradients are those with respect to pixels from -1 to 1, so that the weights of losses on them do not depend on
+  /// the normalization.
   @Test func `input gradients refer to the images before normalization`() throws {
     let parameters = plain.initialParameters(seed: 1)
 

@@ -24,7 +24,8 @@ import Testing
     }
   }
 
-  /// Five steps, compared with torch.optim in Float64; optionally interrupted after the second one and resumed from the saved state.
+  /// Five steps, compared with torch.optim in Float64; optionally interrupted after the second one and resumed from the
+  /// saved state.
   @Test(arguments: [false, true]) func `steps agree with PyTorch`(isInterrupted: Bool) throws {
     let cases: [Case] = try Golden.load("optimizers", from: .module)
     #expect(cases.count == 7)

@@ -1,7 +1,8 @@
 import Coordination
 import Foundation
 
-/// A worker with a valid key that takes trials and returns them, but keeps their tokens to send invented results later. It uses several identities.
+/// A worker with a valid key that takes trials and returns them, but keeps their tokens to send invented results later.
+/// It uses several identities.
 struct DishonestWorker {
   /// The attempts that it holds, by identity.
   private(set) var held: [PeerIdentity: TrialAttempt] = [:]
@@ -26,7 +27,8 @@ struct DishonestWorker {
 }
 
 extension SimulatedCluster {
-  /// Sends a message without a delay, because the coordinator must have processed the return of a trial before its result is invented.
+  /// Sends a message without a delay, because the coordinator must have processed the return of a trial before its
+  /// result is invented.
   mutating func deceive() throws {
     schedule.add(.deceives, at: now + Self.tick)
     guard happens(faults.dishonesty), coordinator != nil, now >= coordinatorPausedUntil else { return }

@@ -26,14 +26,15 @@ public struct HistoryViolation: Error, Equatable, CustomStringConvertible {
     /// Acknowledged results are stored; deleted results were acknowledged; results of running workers are delivered.
     case noResultIsLost
 
-    /// Attempt numbers increase, and no trial is held by two workers at a time, except if the first one makes no progress.
+    /// Attempt numbers increase, and no trial is held by two workers at a time, except if the first one makes no
+    /// progress.
     case leasesAreExclusive
 
     /// A trial whose owner is silent is requeued within the lease duration plus a second.
     case leasesExpire
 
-    /// Files with a receipt are stored and recorded; the last two checkpoints are kept until the trial finishes; trials resume from the latest
-    /// checkpoint; results are accepted only with their files.
+    /// Files with a receipt are stored and recorded; the last two checkpoints are kept until the trial finishes; trials
+    /// resume from the latest checkpoint; results are accepted only with their files.
     case noFileIsLost
 
     /// The final weights of each trial belong to its accepted result.
@@ -42,8 +43,8 @@ public struct HistoryViolation: Error, Equatable, CustomStringConvertible {
     /// The coordinator's state machine satisfies its documented invariants after every step.
     case invariantsHold
 
-    /// Only failures, crashes and stalls of a trial count against it, once each, and a trial is retried a limited number of times. It does not fail
-    /// because of faulty hosts.
+    /// Only failures, crashes and stalls of a trial count against it, once each, and a trial is retried a limited
+    /// number of times. It does not fail because of faulty hosts.
     case failuresHaveCauses
 
     /// Verified results are from different hosts, and a host is reported if and only if its result differs.

@@ -38,7 +38,8 @@ struct NoResultIsLost: HistoryInvariant {
         if !mismatched.contains(attempt.trialNumber) {
           violations.append("a mismatching result of \(attempt.text) was acknowledged before it was stored")
         }
-      // A delayed copy of a report that was acknowledged before, or whose process has ended. The next process delivers the result again.
+      // A delayed copy of a report that was acknowledged before, or whose process has ended. The next process delivers
+      // the result again.
       case .unknownTrial where wasAcknowledged || !pending.contains(delivery): break
       // Another result of the trial counts, so that this one is not needed.
       case .unknownTrial where accepted[attempt.trialNumber].map { $0 != attempt } ?? false: break
@@ -109,7 +110,8 @@ struct NoFileIsLost: HistoryInvariant {
       }
     case .leased(let attempt, _):
       let firstStep = trials[attempt.trialNumber]?.checkpoints.first ?? 0
-      // A worker that continues an attempt under a new lease was told only of the checkpoints that existed when the attempt began.
+      // A worker that continues an attempt under a new lease was told only of the checkpoints that existed when the
+      // attempt began.
       if trials[attempt.trialNumber, default: Trial()].leasedAttempts.insert(attempt.number).inserted {
         trials[attempt.trialNumber]?.firstSteps[attempt.number] = firstStep
       }

@@ -2,8 +2,8 @@ import Coordination
 import Foundation
 import Randomness
 
-/// Runs the real state machines of a coordinator and its workers under a virtual clock, with random faults. Runs with the same seed are identical.
-/// `HistoryChecker` checks the recorded `history`.
+/// Runs the real state machines of a coordinator and its workers under a virtual clock, with random faults. Runs with
+/// the same seed are identical. `HistoryChecker` checks the recorded `history`.
 public struct SimulatedCluster {
   enum SimulatedEvent: Sendable {
     case coordinatorStarts
@@ -238,7 +238,8 @@ struct SimulatedNetwork {
 
   private var interruptedToWorker: [Duration]
 
-  /// For each line, to and from the coordinator: the time at which it has transferred all messages that were sent so far.
+  /// For each line, to and from the coordinator: the time at which it has transferred all messages that were sent so
+  /// far.
   private var busyToCoordinator: [Duration]
 
   private var busyToWorker: [Duration]

@@ -93,8 +93,8 @@ struct SimulatedUpload: Sendable {
   var bytes: Data
 }
 
-/// The state of a training: its number of steps, and a value that depends on all of them. The result is correct only if every step continued from the
-/// previous one, on whichever machine.
+/// The state of a training: its number of steps, and a value that depends on all of them. The result is correct only if
+/// every step continued from the previous one, on whichever machine.
 struct SimulatedState: Equatable {
   private(set) var step = 0
   private var value: UInt64

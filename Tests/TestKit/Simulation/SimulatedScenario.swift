@@ -186,8 +186,8 @@ public enum HostFault: Sendable, Equatable {
   case disappears(after: Double)
 }
 
-/// Faults of processes, machines and connections. There are none after `faultsEnd`, so that a correct protocol always terminates. Probabilities are
-/// 0...1, times are in seconds.
+/// Faults of processes, machines and connections. There are none after `faultsEnd`, so that a correct protocol always
+/// terminates. Probabilities are 0...1, times are in seconds.
 public struct SimulatedFaults: Sendable {
   /// Probability that a message is lost.
   public var loss = 0.0
@@ -198,7 +198,8 @@ public struct SimulatedFaults: Sendable {
   /// Maximum delay. Delays are random per message, which reorders messages.
   public var maxDelay = 0.01
 
-  /// Bytes per second that the line of each worker transfers in each direction, also after `faultsEnd`; `nil` for no limit.
+  /// Bytes per second that the line of each worker transfers in each direction, also after `faultsEnd`; `nil` for no
+  /// limit.
   public var bandwidth: Double?
 
   /// Whether all workers are connected through the same line.
@@ -238,8 +239,8 @@ public struct SimulatedFaults: Sendable {
   /// Probability per half second that a malicious worker sends a false message.
   public var forgery = 0.0
 
-  /// Probability per half second that a dishonest worker with a valid key takes a trial, returns one, or sends an invented result for one that it has
-  /// returned.
+  /// Probability per half second that a dishonest worker with a valid key takes a trial, returns one, or sends an
+  /// invented result for one that it has returned.
   public var dishonesty = 0.0
 
   /// Permanent faults by host.

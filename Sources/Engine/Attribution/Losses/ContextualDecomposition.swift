@@ -19,7 +19,8 @@ public struct ContextualDecomposition {
     self.parameters = parameters
   }
 
-  /// Returns the name and operation of the first layer that has no decomposition rule, or `nil` if the network can be decomposed.
+  /// Returns the name and operation of the first layer that has no decomposition rule, or `nil` if the network can be
+  /// decomposed.
   public static func unsupportedLayer(of network: Network) -> String? {
     network.layers.first { layer in
       switch layer.operation {

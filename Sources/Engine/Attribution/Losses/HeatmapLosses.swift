@@ -209,7 +209,8 @@ extension Tensor {
 
 /// Ratios whose denominator, the maximum or the sum of a map, can vanish, since a map can have no positive value.
 enum SafeRatio {
-  /// Denominators up to this value count as zero. Those of trained networks are far larger, and 1/x overflows only for far smaller ones.
+  /// Denominators up to this value count as zero. Those of trained networks are far larger, and 1/x overflows only for
+  /// far smaller ones.
   static let minDenominator: Float = 1e-8
 
   /// Returns numerator / denominator where the denominator is above `minDenominator`, otherwise `worst`, plus the

@@ -1,7 +1,7 @@
 import Networks
 
-/// Deep feature reweighting (Kirichenko et al., 2023): after the training, the last layer is trained again, on images in
-/// which the shortcut is absent or misleads. There is no term of the loss.
+/// Deep feature reweighting (Kirichenko et al., 2023): after the training, the last layer is trained again, on images
+/// in which the shortcut is absent or misleads. There is no term of the loss.
 public struct LastLayerRetraining: NamedLoss {
   public static let name = "last_layer_retraining"
   public static let title = "last-layer retraining"

@@ -17,7 +17,8 @@ public protocol NamedLoss: Sendable {
   /// Whether heatmaps are computed by Grad-CAM instead of HiResCAM by default, as in the publication.
   static var usesGradCAM: Bool { get }
 
-  /// For losses on input gradients, the power of the distance between regions by which the weight is scaled; otherwise 0.
+  /// For losses on input gradients, the power of the distance between regions by which the weight is scaled; otherwise
+  /// 0.
   static var weightScaleExponent: Int { get }
 
   /// The first layer that the loss does not support; `nil` if it supports all.

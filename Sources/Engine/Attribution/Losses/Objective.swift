@@ -44,7 +44,8 @@ public struct Objective: Sendable {
   }
 }
 
-/// The inputs of a loss in a training step: the outputs of the network, the masks, and the network itself for further passes.
+/// The inputs of a loss in a training step: the outputs of the network, the masks, and the network itself for further
+/// passes.
 public struct TrainingBatch {
   /// A network with the weights of the current step, of which the trained ones require gradients.
   public struct Model {
@@ -130,7 +131,8 @@ public struct ActivationMapLoss: ExplanationLoss {
   public let loss: any HeatmapLoss
   public let method: any ClassActivationMap
 
-  /// Whether maps explain the predicted class, as in the paper that heatsweep implements (see `README.md`), instead of the true class.
+  /// Whether maps explain the predicted class, as in the paper that heatsweep implements (see `README.md`), instead of
+  /// the true class.
   public let explainsPredictedClass: Bool
 
   /// The layers to compute maps of; `Network.attributionLayers` if empty.

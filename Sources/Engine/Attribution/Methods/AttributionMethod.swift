@@ -30,7 +30,8 @@ public protocol AttributionMethod: Sendable {
   /// otherwise of `mapSize`. Evidence against the class is negative.
   func map(of explainer: Explainer, _ images: Tensor, classes: [Int]) -> Tensor
 
-  /// Returns the rows and columns of the maps of a method that uses no layer's activations. Default: those of the images.
+  /// Returns the rows and columns of the maps of a method that uses no layer's activations. Default: those of the
+  /// images.
   func mapSize(of network: Network) -> (rows: Int, columns: Int)
 }
 

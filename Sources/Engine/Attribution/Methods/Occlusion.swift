@@ -17,8 +17,8 @@ public struct Occlusion: AttributionMethod {
   /// In pixels. The default divides the synthetic cardiac images, 105 x 135 pixels, into 7 x 9 windows.
   public var window = 15
 
-  /// The distance between windows in pixels, at most `window`, so that every pixel is hidden at least once. The value of
-  /// a pixel is the mean over all windows that hide it.
+  /// The distance between windows in pixels, at most `window`, so that every pixel is hidden at least once. The value
+  /// of a pixel is the mean over all windows that hide it.
   public var stride = 15
 
   /// The value of hidden pixels.

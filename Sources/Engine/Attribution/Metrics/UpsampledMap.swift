@@ -11,7 +11,8 @@ public struct UpsampledMap: Sendable {
     pixels = upsampling.upsample(map.map { max($0, 0) / maximum })
   }
 
-  /// Creates the mean of several layers' maps of the same image, divided by its maximum. Returns `nil` if none of them has a positive value.
+  /// Creates the mean of several layers' maps of the same image, divided by its maximum. Returns `nil` if none of them
+  /// has a positive value.
   public init?(meanOf maps: [UpsampledMap?]) {
     let defined = maps.compactMap(\.self)
     guard let first = defined.first else { return nil }
@@ -38,7 +39,8 @@ public struct UpsampledMap: Sendable {
   }
 }
 
-/// Bilinear upsampling of a map to the size of an image, with half-pixel centers, as in OpenCV, TensorFlow and PyTorch (`align_corners=False`).
+/// Bilinear upsampling of a map to the size of an image, with half-pixel centers, as in OpenCV, TensorFlow and PyTorch
+/// (`align_corners=False`).
 public struct BilinearUpsampling: Sendable {
   public let rows: Int
   public let columns: Int

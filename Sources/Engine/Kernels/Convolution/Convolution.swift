@@ -1,5 +1,6 @@
-/// The sizes of a convolution. The input is batch x height x width x inputChannels; the weights are window rows x window columns x (inputChannels /
-/// groups) x outputChannels; the output is batch x outputHeight x outputWidth x outputChannels.
+/// The sizes of a convolution. The input is batch x height x width x inputChannels; the weights are window rows x
+/// window columns x (inputChannels / groups) x outputChannels; the output is batch x outputHeight x outputWidth x
+/// outputChannels.
 public struct ConvolutionShape: Hashable, Sendable {
   public let batch, height, width, inputChannels: Int
   public let outputChannels: Int

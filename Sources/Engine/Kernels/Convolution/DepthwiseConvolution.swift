@@ -168,8 +168,8 @@ private struct PixelTile {
   }
 }
 
-/// Sums of products, in registers, for some pixels and `vectors` x 8 channels of each. No addition has to wait for the one before, since they belong to
-/// different sums. `count` is `pixels` times `vectors`.
+/// Sums of products, in registers, for some pixels and `vectors` x 8 channels of each. No addition has to wait for the
+/// one before, since they belong to different sums. `count` is `pixels` times `vectors`.
 private struct RegisterSums<let pixels: Int, let vectors: Int, let count: Int> {
   private var sums = InlineArray<count, Lanes>(repeating: .zero)
 

@@ -58,7 +58,8 @@ enum Im2colConvolution {
     }
   }
 
-  /// Sums bands of the output's rows separately, so that the order of summation does not depend on the number of threads.
+  /// Sums bands of the output's rows separately, so that the order of summation does not depend on the number of
+  /// threads.
   static func weightGradient(
     input: Buffer, cotangent: Buffer, poolingIndices: MaxPooling.Indices?, shape: ConvolutionShape
   ) -> Buffer {

@@ -1,14 +1,17 @@
 import Microkernels
 
-/// The im2col matrix of some rows of the output, for one group of channels: the pixels under the window, with a row for each output pixel.
+/// The im2col matrix of some rows of the output, for one group of channels: the pixels under the window, with a row for
+/// each output pixel.
 ///
-/// The matrix can be implicit: it is not stored, and our microkernels read padded copies of the image's rows instead. This requires a single group,
-/// weights that are small enough for these microkernels, and at least eight contiguous floats under each row of the window.
+/// The matrix can be implicit: it is not stored, and our microkernels read padded copies of the image's rows instead.
+/// This requires a single group, weights that are small enough for these microkernels, and at least eight contiguous
+/// floats under each row of the window.
 struct Im2colMatrix {
   let shape: ConvolutionShape
 
-  /// The number of columns, one for each input channel of each element of the window. If the number is odd, a column of zeros makes it even: the
-  /// gradient with respect to the weights has as many rows, and our microkernels process four or six rows at a time.
+  /// The number of columns, one for each input channel of each element of the window. If the number is odd, a column of
+  /// zeros makes it even: the gradient with respect to the weights has as many rows, and our microkernels process four
+  /// or six rows at a time.
   let depth: Int
 
   /// Output pixels x `depth`; empty if the matrix is implicit.
@@ -43,9 +46,9 @@ struct Im2colMatrix {
     (shape.window.elementCount * shape.inputChannels / shape.groups + 1) / 2 * 2
   }
 
-  /// The number of output rows that are processed at once: one if the weights are small enough for our microkernels, so that the matrix stays in the
-  /// first-level cache. Otherwise as many rows as the second-level cache holds, but at least 512 pixels, since oneDNN copies the weights for each
-  /// product.
+  /// The number of output rows that are processed at once: one if the weights are small enough for our microkernels, so
+  /// that the matrix stays in the first-level cache. Otherwise as many rows as the second-level cache holds, but at
+  /// least 512 pixels, since oneDNN copies the weights for each product.
   static func rowsPerBlock(_ shape: ConvolutionShape) -> Int {
     let depth = depth(of: shape)
     guard depth * shape.outputChannels / shape.groups > maxSmallMatrixSize else { return 1 }

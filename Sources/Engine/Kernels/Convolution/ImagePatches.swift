@@ -1,10 +1,11 @@
 import Microkernels
 
-/// Rows or columns of a convolution's output, or of the gradient with respect to its input, that are computed from the same elements of the window.
+/// Rows or columns of a convolution's output, or of the gradient with respect to its input, that are computed from the
+/// same elements of the window.
 ///
-/// The output is a single phase, since each position uses the whole window. The gradient with respect to the input has a phase for each remainder
-/// modulo the stride: with a window of three, a stride of two and a padding of one, even pixels are only ever under the window's middle element, and
-/// odd ones only under its outer two.
+/// The output is a single phase, since each position uses the whole window. The gradient with respect to the input has
+/// a phase for each remainder modulo the stride: with a window of three, a stride of two and a padding of one, even
+/// pixels are only ever under the window's middle element, and odd ones only under its outer two.
 struct StridePhase {
   /// Positions are `first`, `first + step`, and so on.
   let first: Int

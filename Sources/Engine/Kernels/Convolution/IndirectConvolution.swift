@@ -126,8 +126,10 @@ enum IndirectConvolution {
     if isParallel { Threads.parallelFor(blockCount, visit) } else { visit(0..<blockCount) }
   }
 
-  /// The weights of the window's elements that `patches` contains, in panels of 16 result channels: panel x element x source channel x 16.
-  /// - Parameter isTransposed: whether the result is the gradient with respect to the input. Its source, the cotangent, has the output's channels.
+  /// The weights of the window's elements that `patches` contains, in panels of 16 result channels: panel x element x
+  /// source channel x 16.
+  /// - Parameter isTransposed: whether the result is the gradient with respect to the input. Its source, the cotangent,
+  ///   has the output's channels.
   private static func packed(
     _ weights: Buffer, _ shape: ConvolutionShape, for patches: ImagePatches, isTransposed: Bool
   ) -> Buffer {

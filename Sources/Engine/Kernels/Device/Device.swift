@@ -1,9 +1,11 @@
 /// A processor with its own memory, such as a GPU, that computes instead of the CPU.
 ///
-/// Kernel functions call these methods if their operands are in the memory of a device, where the results are stored as well. So code that uses kernel
-/// functions does not need to know the device. The methods may return before the device has finished; only reading its memory waits for it.
+/// Kernel functions call these methods if their operands are in the memory of a device, where the results are stored as
+/// well. So code that uses kernel functions does not need to know the device. The methods may return before the device
+/// has finished; only reading its memory waits for it.
 ///
-/// Methods cannot throw. After an error, such as exhausted memory, results are undefined, and `throwPendingError` throws.
+/// Methods cannot throw. After an error, such as exhausted memory, results are undefined, and `throwPendingError`
+/// throws.
 public protocol Device: AnyObject, Sendable {
   /// Must be called before results are used.
   func throwPendingError() throws
@@ -48,7 +50,8 @@ public protocol Device: AnyObject, Sendable {
   /// One scale and offset per channel.
   func channelAffine(_ x: Buffer, scale: Buffer, offset: Buffer) -> Buffer
 
-  /// The gradients with respect to the operands of `channelAffine`: cotangent * scale, and per channel the sums of cotangent * x and of the cotangent.
+  /// The gradients with respect to the operands of `channelAffine`: cotangent * scale, and per channel the sums of
+  /// cotangent * x and of the cotangent.
   /// - Parameter scale: `nil` if the gradient with respect to x is not needed.
   func channelAffineGradient(
     _ cotangent: Buffer, x: Buffer, scale: Buffer?, channels: Int
@@ -77,8 +80,8 @@ public protocol Device: AnyObject, Sendable {
   func images(_ memory: any DeviceMemory, _ images: StoredImages, at indices: [Int]) -> Buffer
 
   /// Images at transformed positions, interpolated bilinearly; 0 beyond the edges.
-  /// - Parameter transforms: for each image, the 2 x 3 matrix that converts a position (x, y, 1) in the result to the position (x, y) in the original.
-  ///   Positions range from -1 to 1, the outer edges of the image.
+  /// - Parameter transforms: for each image, the 2 x 3 matrix that converts a position (x, y, 1) in the result to the
+  ///   position (x, y) in the original. Positions range from -1 to 1, the outer edges of the image.
   func resample(
     _ x: Buffer, size: (batch: Int, height: Int, width: Int, channels: Int), transforms: [Float]
   ) -> Buffer
@@ -188,7 +191,8 @@ public enum ElementIndices: Sendable {
     case .deviceMemory(let memory, let axis, let count):
       [Int](unsafeUninitializedCapacity: count) { values, initializedCount in
         memory.copy(to: UnsafeMutableRawBufferPointer(values))
-        // The position in the buffer of a row's first element. Only pooling has indices with an inner axis, and does not read them.
+        // The position in the buffer of a row's first element. Only pooling has indices with an inner axis, and does
+        // not read them.
         for index in 0..<count { values[index] += index / (count / axis.outer) * axis.size }
         initializedCount = count
       }

@@ -35,8 +35,8 @@ extension ElementWise {
     return factor.map { device.apply(.multiply, to: value, $0) } ?? value
   }
 
-  /// The polynomial p by which the density φ is multiplied in the derivatives from the second one on, highest power first. The second derivative is
-  /// (2 - x^2) φ(x), and the derivative of p φ is (p' - x p) φ.
+  /// The polynomial p by which the density φ is multiplied in the derivatives from the second one on, highest power
+  /// first. The second derivative is (2 - x^2) φ(x), and the derivative of p φ is (p' - x p) φ.
   private static func densityFactor(derivative: Int) -> [Float] {
     // Lowest power first.
     var polynomial: [Float] = [2, 0, -1]

@@ -3,7 +3,8 @@ import CProcessor
 /// Operations on each channel (the last axis) by itself: scaling, and sums over all pixels.
 public enum PerChannel {
   /// x * scale + offset, with one scale and offset per channel, optionally followed by ReLU; NaN stays NaN.
-  /// - Parameter addend: a buffer of the size of x that is added before ReLU. The result reuses the addend's memory if that is not shared.
+  /// - Parameter addend: a buffer of the size of x that is added before ReLU. The result reuses the addend's memory if
+  ///   that is not shared.
   public static func affine(
     _ x: Buffer, scale: Buffer, offset: Buffer?, adding addend: consuming Buffer? = nil, appliesRelu: Bool = false
   ) -> Buffer {
@@ -122,8 +123,8 @@ public enum PerChannel {
       }.map { $0 / Float(rows) })
   }
 
-  /// How many floats ahead data is prefetched. The hardware prefetcher alone stops at the end of each page of 4 KiB. Loops call `heatsweep_prefetch`
-  /// directly, since a common function for it made them slower.
+  /// How many floats ahead data is prefetched. The hardware prefetcher alone stops at the end of each page of 4 KiB.
+  /// Loops call `heatsweep_prefetch` directly, since a common function for it made them slower.
   static let prefetchDistance = 512
 
   /// In Float32. Partial sums are added in Float64, so that rounding errors do not grow with the batch.
@@ -133,7 +134,8 @@ public enum PerChannel {
   private static let partCount = 8
 
   /// Sums one or several terms over all rows. A row consists of the channels of one pixel.
-  /// - Parameter terms: computes the terms for a group of channels of a row. The group starts at `channel`, which is at `index` in the buffer.
+  /// - Parameter terms: computes the terms for a group of channels of a row. The group starts at `channel`, which is at
+  ///   `index` in the buffer.
   /// - Returns: one sum per channel for each term, term by term.
   @inline(__always) private static func sums<let count: Int>(
     _ rows: Int, _ channels: Int,

@@ -30,7 +30,8 @@ public struct StridedView: Hashable, Sendable {
     return StridedView(offset: offset + start * self.strides[axis], sizes: sizes, strides: strides)
   }
 
-  /// Repeats the axes that are missing or have size 1, by NumPy's broadcasting rules. `nil` if the sizes are incompatible.
+  /// Repeats the axes that are missing or have size 1, by NumPy's broadcasting rules. `nil` if the sizes are
+  /// incompatible.
   public func expanded(to target: [Int]) -> StridedView? {
     let missing = target.count - sizes.count
     guard missing >= 0 else { return nil }

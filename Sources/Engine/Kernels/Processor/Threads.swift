@@ -28,8 +28,8 @@ public enum Threads {
   /// Divides `0..<count` into at most `Threads.count` contiguous ranges, and calls `body` with them in parallel.
   /// - Parameters:
   ///   - grainSize: the fewest indices per thread; with fewer, starting another thread costs more time than it saves.
-  ///   - flushesSubnormals: whether `body` computes with zero instead of numbers below 1.2e-38. They are frequent in the gradient of attention, and
-  ///     x86 is slow with them: a vision transformer would take a fifth longer.
+  ///   - flushesSubnormals: whether `body` computes with zero instead of numbers below 1.2e-38. They are frequent in
+  ///     the gradient of attention, and x86 is slow with them: a vision transformer would take a fifth longer.
   @inline(__always) static func parallelFor(
     _ count: Int, grainSize: Int = 1, flushesSubnormals: Bool = false, _ body: (Range<Int>) -> Void
   ) {

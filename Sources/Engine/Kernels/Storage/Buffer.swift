@@ -37,8 +37,8 @@ public final class Buffer: @unchecked Sendable {
     pointer = Self.invalidPointer
   }
 
-  /// An address in the first page, which is never mapped: a kernel that reads it by mistake crashes instead of computing wrong values. Not zero, so there
-  /// is a pointer.
+  /// An address in the first page, which is never mapped: a kernel that reads it by mistake crashes instead of
+  /// computing wrong values. Not zero, so there is a pointer.
   private static var invalidPointer: UnsafeMutablePointer<Float> { UnsafeMutablePointer(bitPattern: 64)! }
 
   public convenience init(repeating value: Float, count: Int) {
@@ -119,10 +119,11 @@ enum CacheKey: Hashable {
   case winogradWeights(TileSize, inputChannels: Int, outputChannels: Int, isTransposed: Bool)
 }
 
-/// The memory of released buffers, kept for new ones, so that training steps after the first allocate nothing from the system.
+/// The memory of released buffers, kept for new ones, so that training steps after the first allocate nothing from the
+/// system.
 ///
-/// Free blocks are grouped by capacity, which is rounded up so that few sizes exist. Blocks are aligned to 64 bytes, the width of a cache line and of
-/// the widest vector register.
+/// Free blocks are grouped by capacity, which is rounded up so that few sizes exist. Blocks are aligned to 64 bytes,
+/// the width of a cache line and of the widest vector register.
 enum BufferPool {
   private static let hugePageSize = 2 << 20
 

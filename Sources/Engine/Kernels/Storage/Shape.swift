@@ -1,4 +1,5 @@
-/// The sizes of a tensor's axes, outermost first. Images are batch x height x width x channels, with contiguous channels.
+/// The sizes of a tensor's axes, outermost first. Images are batch x height x width x channels, with contiguous
+/// channels.
 public struct Shape: Hashable, Sendable, CustomStringConvertible, ExpressibleByArrayLiteral {
   public let sizes: [Int]
 

@@ -34,8 +34,9 @@ struct WinogradPlan {
 
   /// The plan for products of tiles with weights.
   ///
-  /// A block's tiles and products fit the second-level cache. Weights that do not fit beside them are loaded from memory for every block. This is too
-  /// slow if fewer than 24 tiles fit: a block then has 72 tiles, although these exceed the cache.
+  /// A block's tiles and products fit the second-level cache. Weights that do not fit beside them are loaded from
+  /// memory for every block. This is too slow if fewer than 24 tiles fit: a block then has 72 tiles, although these
+  /// exceed the cache.
   static func convolution(_ grid: TileGrid, inputChannels: Int, outputChannels: Int) -> WinogradPlan {
     let areWeightsCached = grid.tile.frequencyCount * inputChannels * outputChannels <= maxSizeOfCachedWeights
     let blockSize = areWeightsCached ? blockSizeWithCachedWeights : blockSizeWithStreamedWeights
@@ -46,8 +47,9 @@ struct WinogradPlan {
       tilesPerBlockForSmallWeights: areWeightsCached ? max(8, fittingTiles) : fittingTiles >= 24 ? fittingTiles : 72)
   }
 
-  /// The plan for products of input tiles with tiles of the cotangent, the loss's gradient with respect to the output. The sums of these products are
-  /// as large as the weights, and are read and written once per block, so the number of tiles per block grows with the number of channels.
+  /// The plan for products of input tiles with tiles of the cotangent, the loss's gradient with respect to the output.
+  /// The sums of these products are as large as the weights, and are read and written once per block, so the number of
+  /// tiles per block grows with the number of channels.
   static func weightGradient(_ grid: TileGrid, inputChannels: Int, outputChannels: Int) -> WinogradPlan {
     let tiles = (inputChannels + outputChannels) * 3 / 16
     return WinogradPlan(
@@ -72,8 +74,9 @@ struct WinogradPlan {
   /// As many as the AVX-512 microkernels multiply at once.
   private static let panelsPerBlockForLargeWeights = 4
 
-  /// Input channels per block of large weights: so few that the block and its products stay in the second-level cache. For 512 x 512 channels, blocks
-  /// of one panel and all input channels took 1.4 times as long on an Intel Xeon (Skylake).
+  /// Input channels per block of large weights: so few that the block and its products stay in the second-level cache.
+  /// For 512 x 512 channels, blocks of one panel and all input channels took 1.4 times as long on an Intel Xeon
+  /// (Skylake).
   private static let inputChannelsPerBlockForLargeWeights = 64
 
   var tileBlockCount: Int { (grid.count + tilesPerBlock - 1) / tilesPerBlock }

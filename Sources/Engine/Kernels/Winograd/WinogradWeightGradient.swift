@@ -50,8 +50,8 @@ struct WinogradWeightGradient {
         for channels in plan.inputChannelBlocks {
           for block in 0..<plan.tileBlockCount {
             if sharedInput == nil { transformInput(block, 0..<inputChannels / panelWidth, into: inputTiles.matrices) }
-            // Transformed only for the first range of input channels. If there are more ranges, a single block holds all tiles, and the other ranges
-            // reuse its transform.
+            // Transformed only for the first range of input channels. If there are more ranges, a single block holds
+            // all tiles, and the other ranges reuse its transform.
             if channels.lowerBound == 0 { transformCotangent(block, panels, into: cotangentTiles.matrices) }
             multiply(
               block, inputTiles.matrices, channels, cotangentTiles.matrices, panels.count, into: sums.matrices,
@@ -63,8 +63,8 @@ struct WinogradWeightGradient {
     }
   }
 
-  /// For many tiles: divides the blocks of tiles into parts, and the parts among threads. Each part has its own sum. The parts, and the order in
-  /// which their sums are added, do not depend on the number of threads.
+  /// For many tiles: divides the blocks of tiles into parts, and the parts among threads. Each part has its own sum.
+  /// The parts, and the order in which their sums are added, do not depend on the number of threads.
   private func parallelizeOverTiles() {
     let partCount = min(Self.maxPartCount, plan.tileBlockCount)
     let panelCount = outputChannels / panelWidth

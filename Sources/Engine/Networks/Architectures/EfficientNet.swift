@@ -38,7 +38,8 @@ private struct InvertedResidualBuilder {
     if hasActivation { try network.add("\(names.norm[0]).act", activation) }
   }
 
-  /// Adds squeeze-and-excitation: each channel is scaled by a factor between 0 and 1, computed from the means of all channels.
+  /// Adds squeeze-and-excitation: each channel is scaled by a factor between 0 and 1, computed from the means of all
+  /// channels.
   private mutating func addSqueezeExcitation(_ squeezedChannels: Int, _ module: String, timm: String) throws {
     let inputIndex = lastIndex
     let channels = network.layers[lastIndex].shape[2]

@@ -108,8 +108,10 @@ extension Network {
       activationsByLayer: Dictionary(activations) { first, _ in first }, context)
   }
 
-  /// Runs the layers after `start` up to `end` in order, several of them in one pass over memory if possible (`Fusion`).
-  /// - Returns: the output of the last layer and, for the layers in `exposed`, the pixels of the output as an image that requires a gradient.
+  /// Runs the layers after `start` up to `end` in order, several of them in one pass over memory if possible
+  /// (`Fusion`).
+  /// - Returns: the output of the last layer and, for the layers in `exposed`, the pixels of the output as an image
+  ///   that requires a gradient.
   func run(
     _ x: Tensor, after start: Int, to end: Int, _ parameters: Parameters, exposing exposed: Set<Int>,
     _ context: ForwardContext

@@ -4,7 +4,8 @@ import Kernels
 /// The operation of a layer on each image of a batch. To add one, write a new file and add the type to
 /// `OperationRegistry`. Shapes are those of one image.
 public protocol LayerOperation: Codable, Hashable, Sendable {
-  /// - Throws: `NetworkError` if the input shapes or the operation's own settings are invalid, since networks can come from untrusted files.
+  /// - Throws: `NetworkError` if the input shapes or the operation's own settings are invalid, since networks can come
+  ///   from untrusted files.
   func outputShape(for inputs: [Shape]) throws -> Shape
 
   /// The names are unique within the layer, such as `kernel`. Default: none.

@@ -20,7 +20,8 @@ public struct Network: Sendable {
 
   private var chosenAttributionLayers: [String]?
 
-  /// The normalization of the images before the first layer; `nil` for none. The images range from -1 (black) to 1 (white).
+  /// The normalization of the images before the first layer; `nil` for none. The images range from -1 (black) to 1
+  /// (white).
   public var inputNormalization: InputNormalization?
 
   /// The index of the first layer that is trained; `nil` for that of the head.
@@ -170,7 +171,8 @@ extension Network {
 
   public var headParameterNames: [String] { trainableParameterNames(from: headStartIndex) }
 
-  /// Returns the index of the first layer that has a name, or whose name starts with it and a dot; `nil` if there is none.
+  /// Returns the index of the first layer that has a name, or whose name starts with it and a dot; `nil` if there is
+  /// none.
   public func firstIndex(ofLayer name: String) -> Int? {
     layers.firstIndex { $0.name == name || $0.name.hasPrefix(name + ".") }
   }
@@ -187,7 +189,8 @@ extension Network {
         .min() ?? Self.imagesIndex)
   }
 
-  /// The index of the layer whose output is the input of the first trained layer of the head, such as the pooled features of a ResNet.
+  /// The index of the layer whose output is the input of the first trained layer of the head, such as the pooled
+  /// features of a ResNet.
   package var headInputIndex: Int {
     let first = layers[headStartIndex...].firstIndex {
       !$0.localParameterDeclarations.isEmpty || $0.operation is Dropout
@@ -195,7 +198,8 @@ extension Network {
     return lastLayerWithSoleOutput(upTo: (first ?? layers.count) - 1)
   }
 
-  /// Returns the index of the last layer up to `end` whose output is the only one that later layers need; `imagesIndex` if there is none.
+  /// Returns the index of the last layer up to `end` whose output is the only one that later layers need; `imagesIndex`
+  /// if there is none.
   private func lastLayerWithSoleOutput(upTo end: Int) -> Int {
     // The lowest index of a layer whose output is used by the layers that the loop has passed.
     var earliest = Int.max
@@ -244,7 +248,8 @@ extension Network {
         !(layer.operation is MaxPool || layer.operation is AveragePool),
         // In transformers with a class token, as most people do: the normalization before the last attention.
         grid.leadingTokens == 0 || layer.operation is LayerNormalization,
-        // If each pixel is normalized next, the logits do not depend on its scale. HiResCAM, their derivative by the scale, is then zero.
+        // If each pixel is normalized next, the logits do not depend on its scale. HiResCAM, their derivative by the
+        // scale, is then zero.
         consumers[index].isEmpty || !consumers[index].allSatisfy({ layers[$0].operation is LayerNormalization })
       else { return nil }
       return grid
@@ -252,7 +257,8 @@ extension Network {
     var index =
       grids.lastIndex { $0.map { min($0.rows, $0.columns) >= Self.minMapSize } ?? false }
       ?? grids.lastIndex { $0.map { $0.rows * $0.columns > 1 } ?? false } ?? grids.lastIndex { $0 != nil }
-    // An activation function outside of all modules belongs to no layer that can be selected in PyTorch. In DenseNet, it follows `features`.
+    // An activation function outside of all modules belongs to no layer that can be selected in PyTorch. In DenseNet,
+    // it follows `features`.
     if let last = index, layers[last].operation is Activation, !layers[last].name.contains("."),
       let input = layers[last].inputs.first, input >= 0, layers[input].name.contains(".")
     {

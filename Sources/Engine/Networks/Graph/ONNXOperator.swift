@@ -33,7 +33,8 @@ public struct ONNXOperator: Sendable {
   /// Whether parameters and constants precede the layer's inputs in the list of the operator's inputs.
   public let startsWithParameters: Bool
 
-  /// The indices of the layer's parameters that the operator takes; `nil` for all if it is the first operator, and none otherwise.
+  /// The indices of the layer's parameters that the operator takes; `nil` for all if it is the first operator, and none
+  /// otherwise.
   public let parameters: [Int]?
 
   /// Whether the operator takes the layer's inputs or the previous operator's output.

@@ -20,7 +20,8 @@ public struct Activation: LayerOperation {
     /// max(0, min(1, alpha x + beta)).
     case hardSigmoid(alpha: Float, beta: Float)
 
-    /// x Φ(x), with Φ the cumulative distribution function of the standard normal distribution (Hendrycks and Gimpel, 2016).
+    /// x Φ(x), with Φ the cumulative distribution function of the standard normal distribution (Hendrycks and Gimpel,
+    /// 2016).
     case gelu
 
     /// The approximation of `gelu` with the hyperbolic tangent.
@@ -31,7 +32,8 @@ public struct Activation: LayerOperation {
     /// x where it is positive, otherwise x times the slope.
     case leakyRelu(Float)
 
-    /// x where it is positive, otherwise alpha (exp(x) - 1); multiplied by a scale, which is 1 for ELU and 1.0507 for SELU.
+    /// x where it is positive, otherwise alpha (exp(x) - 1); multiplied by a scale, which is 1 for ELU and 1.0507 for
+    /// SELU.
     case elu(alpha: Float, scale: Float)
 
     /// log(1 + exp(x)).

@@ -12,7 +12,8 @@ public struct Interpolation: LayerOperation {
     /// Linear, with the first and last pixels of both images at the same positions (`align_corners` in PyTorch).
     case linearAlignedCorners = "linear_aligned_corners"
 
-    /// Cubic convolution between the centers of pixels (Keys, 1981), with a coefficient of -0.75, as in PyTorch's `bicubic`.
+    /// Cubic convolution between the centers of pixels (Keys, 1981), with a coefficient of -0.75, as in PyTorch's
+    /// `bicubic`.
     case cubic
 
     /// The mean of the pixels that the output pixel covers, as in PyTorch's `AdaptiveAvgPool2d`.
@@ -100,7 +101,8 @@ extension Interpolation.Method {
       let first = center.rounded(.down)
       return (-1...2).map { offset in
         let distance = abs(center - first - Double(offset))
-        // With a = -0.75: (a + 2) d^3 - (a + 3) d^2 + 1 up to a distance d of 1, and a d^3 - 5 a d^2 + 8 a d - 4 a up to 2.
+        // With a = -0.75: (a + 2) d^3 - (a + 3) d^2 + 1 up to a distance d of 1, and a d^3 - 5 a d^2 + 8 a d - 4 a up
+        // to 2.
         let weight =
           distance <= 1
           ? (1.25 * distance - 2.25) * distance * distance + 1

@@ -36,7 +36,8 @@ public struct ConstantParameter: Codable, Hashable, Sendable {
   public var shape: [Int]
   public var isTrainable: Bool
 
-  /// The sizes in PyTorch's `state_dict`, where the elements have the same order; `nil` if the channels come first there.
+  /// The sizes in PyTorch's `state_dict`, where the elements have the same order; `nil` if the channels come first
+  /// there.
   public var storedSizes: [Int]?
 
   public init(name: String = "constant", shape: [Int], isTrainable: Bool = false, storedSizes: [Int]? = nil) {

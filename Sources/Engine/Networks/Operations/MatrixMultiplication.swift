@@ -1,7 +1,8 @@
 import Autodiff
 import Kernels
 
-/// The products of the matrices in two inputs, such as the scores of attention. Axes before the last two are a batch of matrices.
+/// The products of the matrices in two inputs, such as the scores of attention. Axes before the last two are a batch of
+/// matrices.
 public struct MatrixMultiplication: LayerOperation {
   /// Whether the matrices of the first input are transposed before the multiplication.
   public var transposesLeft: Bool

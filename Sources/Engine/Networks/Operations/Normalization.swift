@@ -9,7 +9,8 @@ import Kernels
 public struct BatchNormalization: LayerOperation {
   public var epsilon: Float
 
-  /// The weight of the old value when running statistics are updated, as in ONNX and Keras; PyTorch's momentum is 1 minus this.
+  /// The weight of the old value when running statistics are updated, as in ONNX and Keras; PyTorch's momentum is 1
+  /// minus this.
   public var momentum: Float
 
   public init(epsilon: Float = 1e-5, momentum: Float = 0.9) {
@@ -81,7 +82,8 @@ public struct BatchNormalization: LayerOperation {
   }
 }
 
-/// Group normalization (Wu and He, 2018): standardizes each group of channels per image, then scales and shifts each channel.
+/// Group normalization (Wu and He, 2018): standardizes each group of channels per image, then scales and shifts each
+/// channel.
 public struct GroupNormalization: LayerOperation {
   public var groups: Int
   public var epsilon: Float

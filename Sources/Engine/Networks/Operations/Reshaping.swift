@@ -41,7 +41,8 @@ public struct Reshaping: LayerOperation {
 
   public var summary: String { sizes.count == 1 ? "flatten" : "reshape" }
 
-  /// A flattened image has channels-first order in ONNX, and so do the weights of the dense layer after it (`Network.flattenedMapShape`).
+  /// A flattened image has channels-first order in ONNX, and so do the weights of the dense layer after it
+  /// (`Network.flattenedMapShape`).
   public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
     isChannelsFirst || sizes.count == 1 && inputs[0].rank == 3 ? .channelsFirst : .channelsLast
   }

@@ -81,7 +81,8 @@ public enum Initializer: Codable, Hashable, Sendable {
   /// Normal with standard deviation sqrt(2 / fan-in), for layers followed by ReLU (He et al., 2015).
   case heNormal
 
-  /// Uniform in ±1 / sqrt(fan-in), the default of PyTorch's dense and convolutional layers: smaller than He's by a factor of sqrt(6).
+  /// Uniform in ±1 / sqrt(fan-in), the default of PyTorch's dense and convolutional layers: smaller than He's by a
+  /// factor of sqrt(6).
   case fanInUniform
 
   /// Samples initial values for a shape such as inputs x outputs, or rows x columns x inputs x outputs.

@@ -60,7 +60,8 @@ public struct PretrainedWeights: Sendable {
     self.values = values
   }
 
-  /// Returns a parameter that a file has in the modules of a network, but the network does not, such as that of a squeeze-and-excitation layer.
+  /// Returns a parameter that a file has in the modules of a network, but the network does not, such as that of a
+  /// squeeze-and-excitation layer.
   private static func otherParameter(in storedNames: Set<String>, than names: Set<String>) -> String? {
     func modules(of name: String) -> [String] {
       name.indices.filter { name[$0] == "." }.map { String(name[..<$0]) }

@@ -4,10 +4,12 @@ import Foundation
 import Processes
 import ZeroMQ
 
-/// Starts, restarts and stops the workers of a host while `heatsweep launch`, on the coordinator's machine, is connected to it through ssh.
+/// Starts, restarts and stops the workers of a host while `heatsweep launch`, on the coordinator's machine, is
+/// connected to it through ssh.
 ///
-/// Reads its configuration and commands as lines from standard input, and writes reports as lines to standard output. If the connection is lost,
-/// the agent exits, but its workers keep running, and the next agent finds them by their records.
+/// Reads its configuration and commands as lines from standard input, and writes reports as lines to standard output.
+/// If the connection is lost, the agent exits, but its workers keep running, and the next agent finds them by their
+/// records.
 public final class HostAgent {
   private let configuration: AgentConfiguration
   private let directory: URL
@@ -23,7 +25,8 @@ public final class HostAgent {
 
   private var now: Duration { ContinuousClock.now - start }
 
-  /// `nil` if standard input ends without a configuration. `base`: this program's directory on the host, which contains a directory per study.
+  /// `nil` if standard input ends without a configuration. `base`: this program's directory on the host, which contains
+  /// a directory per study.
   public init?(directory base: URL) throws {
     var line: Data?
     while line == nil {
@@ -81,7 +84,8 @@ public final class HostAgent {
     for worker in workers where worker.isRunning { report(.started(worker: worker.number)) }
   }
 
-  /// Makes this the host's only agent. An older agent may still be waiting on a lost connection, and has no state to lose.
+  /// Makes this the host's only agent. An older agent may still be waiting on a lost connection, and has no state to
+  /// lose.
   private func acquireLock() throws -> FileLock {
     let path = directory.appending(path: "agent.lock").path
     for attempt in 0..<500 {
@@ -147,7 +151,8 @@ public final class HostAgent {
     }
   }
 
-  /// Reports, at most once, that workers cannot reach the coordinator's port. After 15 seconds, a worker that is rejected or crashes has exited.
+  /// Reports, at most once, that workers cannot reach the coordinator's port. After 15 seconds, a worker that is
+  /// rejected or crashes has exited.
   private func checkConnection() {
     guard !hasCheckedConnection, workers.contains(where: { $0.isRunning && now - $0.slot.startTime >= .seconds(15) })
     else { return }
@@ -169,7 +174,8 @@ public final class HostAgent {
   }
 }
 
-/// The first line of the agent's standard input, as a JSON object. Contains secret keys, so it must not be passed as an argument.
+/// The first line of the agent's standard input, as a JSON object. Contains secret keys, so it must not be passed as an
+/// argument.
 struct AgentConfiguration: Codable, Equatable {
   struct Worker: Codable, Equatable {
     var number: Int
@@ -179,7 +185,8 @@ struct AgentConfiguration: Codable, Equatable {
     var logOffset: UInt64
   }
 
-  /// The name of the study's directory on hosts. It contains a directory per host, since hosts may share a home directory.
+  /// The name of the study's directory on hosts. It contains a directory per host, since hosts may share a home
+  /// directory.
   var studyDirectoryName: String
 
   var host: String
@@ -213,7 +220,8 @@ struct AgentConfiguration: Codable, Equatable {
   /// The end of the shell script that starts a worker: executes its command line, `"$@"`.
   var workerScript: String {
     guard nice > 0 else { return "exec \"$@\" </dev/null" }
-    // If the kernel schedules Unix sessions as groups (autogroup), the nice value of a process matters only within its session.
+    // If the kernel schedules Unix sessions as groups (autogroup), the nice value of a process matters only within its
+    // session.
     return "{ echo \(nice) >/proc/$$/autogroup; } 2>/dev/null; exec nice -n \(nice) \"$@\" </dev/null"
   }
 
@@ -262,7 +270,8 @@ package enum AgentReport: Codable, Equatable {
   static let maxLineLength = 131_072
 }
 
-/// A worker process that a `HostAgent` started. It keeps running when the agent exits, and the host's next agent finds it by its `Record`.
+/// A worker process that a `HostAgent` started. It keeps running when the agent exits, and the host's next agent finds
+/// it by its `Record`.
 final class AgentWorker {
   /// Identifies a running process, and what it was started with. Stored in a file next to the worker's log.
   struct Record: Codable {
@@ -327,7 +336,8 @@ final class AgentWorker {
     ]
     // Backtraces need a program of the Swift toolchain, which is not copied to hosts.
     let environment = ["SWIFT_BACKTRACE": "enable=no"].merging(configuration.environment) { $1 }
-    // The shell waits for a line of input before it executes the worker, since the next agent would not find a worker without a record.
+    // The shell waits for a line of input before it executes the worker, since the next agent would not find a worker
+    // without a record.
     let (readEnd, writeEnd) = try makePipe(isBlocking: true)
     defer { for end in [readEnd, writeEnd] { close(end) } }
     let process = try ChildProcess.spawn(
@@ -378,7 +388,8 @@ final class AgentWorker {
 
 /// The kernel's table of TCP connections, which shows whether workers are connected to their coordinator.
 package enum ConnectionTable {
-  /// - Parameter table: lines such as `0: 0100007F:9C40 D12F12C6:15B3 01 ...`: number, local and remote address, and state (01 if established).
+  /// - Parameter table: lines such as `0: 0100007F:9C40 D12F12C6:15B3 01 ...`: number, local and remote address, and
+  ///   state (01 if established).
   package static func hasConnection(toPort port: Int, in table: String) -> Bool {
     table.contains(String(format: ":%04X 01 ", port))
   }

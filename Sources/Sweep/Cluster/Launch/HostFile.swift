@@ -158,7 +158,8 @@ public struct LaunchHost: Sendable, Equatable {
 
   var mayUseGPU: Bool { device == .auto || device == .gpu }
 
-  /// These settings for a study with its own `device`. Every host can train on the CPU, but the host file may exclude GPUs.
+  /// These settings for a study with its own `device`. Every host can train on the CPU, but the host file may exclude
+  /// GPUs.
   package func forStudy(on studyDevice: DeviceSetting) -> LaunchHost {
     var host = self
     if studyDevice == .cpu || device == .auto { host.device = studyDevice }
@@ -171,8 +172,8 @@ public struct LaunchHost: Sendable, Equatable {
   }
 }
 
-/// Settings that a host file can contain for all hosts or for a single host. The file may be from an untrusted source: neither ssh nor a shell can
-/// interpret the allowed characters as options or commands.
+/// Settings that a host file can contain for all hosts or for a single host. The file may be from an untrusted source:
+/// neither ssh nor a shell can interpret the allowed characters as options or commands.
 extension LaunchHost {
   fileprivate static let fieldNames = [
     "user", "port", "jump", "identity", "tunnel", "workers", "threads", "device", "python",

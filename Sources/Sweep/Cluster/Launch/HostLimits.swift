@@ -66,7 +66,8 @@ public struct WorkingHours: Codable, Sendable, Equatable, CustomStringConvertibl
   }
 }
 
-/// Detects whether this machine is in use: by input in a terminal during the last 15 minutes, or by a desktop session that is not idle.
+/// Detects whether this machine is in use: by input in a terminal during the last 15 minutes, or by a desktop session
+/// that is not idle.
 package struct UserActivity {
   private static let terminalTimeout = 900
   private static let checkInterval = Duration.seconds(10)
@@ -113,7 +114,8 @@ package struct UserActivity {
     return process?.outputText ?? ""
   }
 
-  /// The user of a desktop session that is in the foreground and not idle. `sessions`: a line `NAME=VALUE` per property, and an empty line after each.
+  /// The user of a desktop session that is in the foreground and not idle. `sessions`: a line `NAME=VALUE` per
+  /// property, and an empty line after each.
   package static func desktopUser(in sessions: String) -> String? {
     for session in sessions.components(separatedBy: "\n\n") {
       let lines = session.split(separator: "\n")

@@ -4,10 +4,12 @@ import Foundation
 import Processes
 import Randomness
 
-/// Decides how to launch the workers of a host, without processes or a clock: gets the time and the output of ssh, and returns actions.
+/// Decides how to launch the workers of a host, without processes or a clock: gets the time and the output of ssh, and
+/// returns actions.
 ///
-/// One ssh process runs at a time: a check of the host, a copy of the program if the host has none, then the agent, which starts the workers there
-/// (`HostAgent`). A failure is followed by another check, with exponential backoff. Meanwhile the host's workers keep running.
+/// One ssh process runs at a time: a check of the host, a copy of the program if the host has none, then the agent,
+/// which starts the workers there (`HostAgent`). A failure is followed by another check, with exponential backoff.
+/// Meanwhile the host's workers keep running.
 package struct HostStateMachine {
   package enum Phase: Equatable {
     /// Waits for the first attempt or, after a failure, for the next attempt.
@@ -200,7 +202,8 @@ package struct HostStateMachine {
     }
   }
 
-  /// Changes whether the host should run workers. If it is unreachable, its workers are stopped as soon as it can be reached.
+  /// Changes whether the host should run workers. If it is unreachable, its workers are stopped as soon as it can be
+  /// reached.
   package mutating func setGoal(_ new: Goal, at now: Duration) -> [HostAction] {
     guard new != goal, !isEnding else { return [] }
     goal = new
@@ -284,7 +287,8 @@ package struct HostStateMachine {
   /// Called when a worker has exited and the agent does not restart it.
   private mutating func workerGivenUp(_ description: String, _ now: Duration) -> [HostAction] {
     guard failedWorkers.count + dismissedWorkers.count == workerCount else {
-      // The copy of the program may be damaged, so the host is checked again soon. Meanwhile the other workers keep running.
+      // The copy of the program may be damaged, so the host is checked again soon. Meanwhile the other workers keep
+      // running.
       if !failedWorkers.isEmpty, !isReconnecting {
         isReconnecting = true
         deadline = now + Self.failureDelay
@@ -373,13 +377,15 @@ package enum HostAction: Equatable {
 package struct CoordinatorRoute: Equatable {
   package var endpoint: String
 
-  /// The port on the host's loopback interface that ssh forwards to `forwardTarget` on this machine; `nil` if workers connect directly.
+  /// The port on the host's loopback interface that ssh forwards to `forwardTarget` on this machine; `nil` if workers
+  /// connect directly.
   package var forwardedPort: Int?
 
   /// The coordinator as seen from this machine.
   package var forwardTarget: String
 
-  /// A direct route if possible. `clientAddress`: this machine's address as seen by the host. `remotePort`: the port to forward otherwise.
+  /// A direct route if possible. `clientAddress`: this machine's address as seen by the host. `remotePort`: the port to
+  /// forward otherwise.
   package init(
     host: LaunchHost, coordinatorAddress: (address: String, port: Int), clientAddress: String?, remotePort: Int
   ) {

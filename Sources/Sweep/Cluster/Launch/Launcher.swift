@@ -12,8 +12,8 @@ public protocol Launcher: AnyObject {
   /// Starts workers that are due, and returns the events since the last call. Called several times per second.
   func poll(at now: Duration) throws -> [LauncherEvent]
 
-  /// Starts no more workers, and stops those on other machines. If all trials are finished, files there are no longer needed. `poll` must be called
-  /// until `isRunning` is false.
+  /// Starts no more workers, and stops those on other machines. If all trials are finished, files there are no longer
+  /// needed. `poll` must be called until `isRunning` is false.
   func stop(isComplete: Bool, at now: Duration)
 
   /// Kills the launcher's remaining processes on this machine.
@@ -37,7 +37,8 @@ public enum LauncherEvent {
   case notification(Event)
 }
 
-/// Tracks the process of one worker, and decides when to restart it: with exponential backoff, until too many processes in a row have failed.
+/// Tracks the process of one worker, and decides when to restart it: with exponential backoff, until too many processes
+/// in a row have failed.
 final class WorkerSlot {
   struct ExitReport {
     let identity: PeerIdentity
@@ -58,7 +59,8 @@ final class WorkerSlot {
   private(set) var processID: pid_t?
   private(set) var identity = PeerIdentity("")
 
-  /// The time at which the next process is started; `nil` while a process is running, or if no other process will be started.
+  /// The time at which the next process is started; `nil` while a process is running, or if no other process will be
+  /// started.
   private(set) var nextStart: Duration? = .zero
 
   private(set) var startTime: Duration = .zero
@@ -120,13 +122,15 @@ public final class LocalLauncher: Launcher {
   private var endpoint = ""
   private let slots: [WorkerSlot]
 
-  /// A pipe without data. Workers have one end as their standard input, and exit when the system closes the other one, even after a crash.
+  /// A pipe without data. Workers have one end as their standard input, and exit when the system closes the other one,
+  /// even after a crash.
   private let lifeline: (readEnd: Int32, writeEnd: Int32)
 
   private var mayStart = true
   private var lastExit = ""
 
-  /// - Parameter command: the worker's program and arguments; `--connect`, `--name`, `--identity` and `--supervised` are appended.
+  /// - Parameter command: the worker's program and arguments; `--connect`, `--name`, `--identity` and `--supervised`
+  ///   are appended.
   public init(command: [String], count: Int, logs: URL) throws {
     self.command = command
     logDirectory = logs

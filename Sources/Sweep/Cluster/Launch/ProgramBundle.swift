@@ -2,7 +2,8 @@ import Files
 import Foundation
 import Processes
 
-/// The program as `heatsweep`, and its shared libraries in `lib/`. Hosts store them in a directory with the digest as its name.
+/// The program as `heatsweep`, and its shared libraries in `lib/`. Hosts store them in a directory with the digest as
+/// its name.
 public struct ProgramBundle: Sendable {
   public let digest: String
 
@@ -19,12 +20,14 @@ public struct ProgramBundle: Sendable {
 
   package let fileDigests: [String: String]
 
-  /// The open files, by their path in the bundle. Their contents remain available if an upgrade replaces the files during a study.
+  /// The open files, by their path in the bundle. Their contents remain available if an upgrade replaces the files
+  /// during a study.
   let openFiles: [String: FileHandle]
 
   package static let programName = "heatsweep"
 
-  /// The running program, even if its file has been replaced, and others in the same directory, which workers do not need.
+  /// The running program, even if its file has been replaced, and others in the same directory, which workers do not
+  /// need.
   public static func current(with siblings: [String] = []) throws -> ProgramBundle {
     // `/proc/self/exe` would not work: `ldd`, which also gets this path, would find itself there.
     let program = "/proc/\(getpid())/exe"
@@ -68,7 +71,8 @@ public struct ProgramBundle: Sendable {
     return words.map(\.shellWord).joined(separator: " ")
   }
 
-  /// The minor version of glibc that a program or library requires: the highest one among its symbols, such as `GLIBC_2.36`.
+  /// The minor version of glibc that a program or library requires: the highest one among its symbols, such as
+  /// `GLIBC_2.36`.
   private static func newestGlibcVersion(requiredBy file: Data) -> Int {
     let prefix = Array("GLIBC_2.".utf8)
     return file.withUnsafeBytes { bytes in
@@ -119,6 +123,7 @@ package enum SharedLibraries {
 }
 
 extension FileHandle {
-  /// A path of the open file for other processes, valid until this process closes it, even if the file has no name any more.
+  /// A path of the open file for other processes, valid until this process closes it, even if the file has no name any
+  /// more.
   var sharedPath: String { "/proc/\(getpid())/fd/\(fileDescriptor)" }
 }

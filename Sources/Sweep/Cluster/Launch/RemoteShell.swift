@@ -4,8 +4,9 @@ import Processes
 
 /// Scripts that run on hosts. They need a POSIX shell and standard tools, and `runAgent` also needs the program.
 package enum RemoteShell {
-  /// A command for `ssh` that runs a script, regardless of the user's shell on the host: all shells from csh to fish parse a word in single quotes in
-  /// the same way. Scripts must separate commands by semicolons, and must not contain comments, single quotes or backslashes.
+  /// A command for `ssh` that runs a script, regardless of the user's shell on the host: all shells from csh to fish
+  /// parse a word in single quotes in the same way. Scripts must separate commands by semicolons, and must not contain
+  /// comments, single quotes or backslashes.
   package static func command(_ script: String, _ arguments: [String]) -> String {
     let line = script.split(separator: "\n").map { $0.drop(while: \.isWhitespace) }.joined(separator: " ")
     return "exec /bin/sh -c " + ([line, ProgramBundle.programName] + arguments).map(\.shellWord).joined(separator: " ")
@@ -22,9 +23,10 @@ package enum RemoteShell {
     }
   }
 
-  /// Prints the values that `HostFacts` parses. Arguments: the directory on the host, the bundle's digest, and the Python interpreter that can import
-  /// PyTorch; empty if GPUs are not used. Importing it takes seconds, so it is asked only if there is the device file of a GPU, as in `GPUSearch`.
-  /// The file `.digests` caches the digests of the program's files. Its first line changes with the files' names, sizes, inodes and times.
+  /// Prints the values that `HostFacts` parses. Arguments: the directory on the host, the bundle's digest, and the
+  /// Python interpreter that can import PyTorch; empty if GPUs are not used. Importing it takes seconds, so it is asked
+  /// only if there is the device file of a GPU, as in `GPUSearch`. The file `.digests` caches the digests of the
+  /// program's files. Its first line changes with the files' names, sizes, inodes and times.
   package static let check = """
     umask 077;
     say() { echo "\(linePrefix) $*"; };
@@ -57,8 +59,8 @@ package enum RemoteShell {
     say end yes;
     """
 
-  /// Extracts the bundle from standard input. Renames each file to its final path, the program last, since hosts with the same home directory may
-  /// be using an existing copy. Arguments: as for `check`.
+  /// Extracts the bundle from standard input. Renames each file to its final path, the program last, since hosts with
+  /// the same home directory may be using an existing copy. Arguments: as for `check`.
   package static let copy = """
     umask 077;
     programs="$1/programs";
@@ -124,7 +126,8 @@ package struct HostFacts: Equatable {
   }
 
   private var freeBytes: Int? {
-    // The output of `df`, whose first column, the device, may contain spaces. With overflow, since the output of a host is not trusted.
+    // The output of `df`, whose first column, the device, may contain spaces. With overflow, since the output of a host
+    // is not trusted.
     let columns = values["free"]?.split(separator: " ") ?? []
     return columns.count < 6 ? nil : Int(columns[columns.count - 3]).map { $0 &* 1024 }
   }

@@ -5,7 +5,8 @@ import Processes
 
 /// Command lines for OpenSSH's client.
 package enum SSHCommand {
-  /// - Parameter forward: a port on the host's loopback interface, and the address on this machine that it is forwarded to.
+  /// - Parameter forward: a port on the host's loopback interface, and the address on this machine that it is forwarded
+  ///   to.
   package static func arguments(
     for host: LaunchHost, remote: String, forward: (port: Int, to: String)? = nil
   ) -> [String] {
@@ -33,7 +34,8 @@ package enum SSHCommand {
     "ControlMaster=no", "ControlPath=none",
   ]
 
-  /// The reason why an ssh process has exited: the last error message of ssh or the remote command, with a fix if one is known.
+  /// The reason why an ssh process has exited: the last error message of ssh or the remote command, with a fix if one
+  /// is known.
   static func failure(_ status: ExitStatus, _ errors: String, _ host: LaunchHost) -> String {
     let lines = errors.split(whereSeparator: \.isNewline).map { String($0).sanitized() }
     guard let last = lines.last(where: { !$0.allSatisfy(\.isWhitespace) }) else {

@@ -29,7 +29,8 @@ public final class SSHLauncher: Launcher {
     var settings: LaunchHost { state.host }
   }
 
-  /// The file `launch.json` in the output directory, by which the next launch of the study finds its files on the hosts.
+  /// The file `launch.json` in the output directory, by which the next launch of the study finds its files on the
+  /// hosts.
   private struct LaunchRecord: Codable {
     /// Random, because different users and studies may share a host.
     var sweepID = String(UUID().uuidString.lowercased().prefix(13))

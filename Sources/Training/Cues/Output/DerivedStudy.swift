@@ -78,8 +78,8 @@ package struct DerivedStudy {
 
   package var directory: URL { URL(fileURLWithPath: file).deletingLastPathComponent() }
 
-  /// The file of a derived study: `photos-cured.yaml` for `photos`, then `photos-cured-2.yaml` and so on. Names have at most
-  /// 40 characters.
+  /// The file of a derived study: `photos-cured.yaml` for `photos`, then `photos-cured-2.yaml` and so on. Names have at
+  /// most 40 characters.
   /// - Parameter command: replaces the files that it has written before, but no others.
   package func file(suffix: String, command: String) -> (name: String, path: String) {
     var stem = name

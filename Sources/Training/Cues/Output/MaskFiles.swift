@@ -8,8 +8,8 @@ import Kernels
 import Patches
 import Studies
 
-/// Writes masks for all images of a study: as PNG files, and as a COCO file for other tools. Images that are not files of
-/// their own, such as those of an array, are written too, with a table that lists them.
+/// Writes masks for all images of a study: as PNG files, and as a COCO file for other tools. Images that are not files
+/// of their own, such as those of an array, are written too, with a table that lists them.
 package struct MaskFiles {
   /// A kind of region in the masks.
   package struct Category: Sendable {

@@ -8,8 +8,9 @@ import Synchronization
 
 /// Checks whether an exchange of the surroundings removes the whole shortcut.
 ///
-/// In photographs, objects differ with their surroundings: a dog on a lawn is lit, focused and seen differently from one on
-/// a sofa. If all dogs are on lawns, a model can tell them from cats by this light, whatever surroundings it sees.
+/// In photographs, objects differ with their surroundings: a dog on a lawn is lit, focused and seen differently from
+/// one on a sofa. If all dogs are on lawns, a model can tell them from cats by this light, whatever surroundings it
+/// sees.
 package struct RelatedObjects {
   /// If misleading surroundings reduce the accuracy by more, models rely on them, whatever else they use.
   static let minDrop = 0.25
@@ -82,7 +83,8 @@ package struct RelatedObjects {
     return (images.classIndices[image], object + placement(isIrrelevant), rest)
   }
 
-  /// The color, contrast and sharpness of the pixels for which `region` has the value `included`; `nil` for a few pixels.
+  /// The color, contrast and sharpness of the pixels for which `region` has the value `included`; `nil` for a few
+  /// pixels.
   private func appearance(_ pixels: [Float], _ region: [Bool], _ included: Bool) -> [Double]? {
     let channels = images.format.channels
     let width = images.format.width

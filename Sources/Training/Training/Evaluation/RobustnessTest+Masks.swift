@@ -139,9 +139,9 @@ extension RobustnessTest {
     }
   }
 
-  /// An artefact is enlarged by its thickness, but at most by an eighth of the image's side. If a box marks an object, only
-  /// an ellipse in the box counts as the object. Other object masks are not changed: without its edge, an object is
-  /// harder to classify, and the model would rely more on the background even if the mask is exact.
+  /// An artefact is enlarged by its thickness, but at most by an eighth of the image's side. If a box marks an object,
+  /// only an ellipse in the box counts as the object. Other object masks are not changed: without its edge, an object
+  /// is harder to classify, and the model would rely more on the background even if the mask is exact.
   private func enlargedRegion(of image: Int) -> [Bool] {
     let region = images.irrelevantPixels(of: image)
     let format = images.format
