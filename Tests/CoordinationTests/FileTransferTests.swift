@@ -115,7 +115,7 @@ struct FileTransferTests {
       let file = file("1", size: 10_000_000)
       var request = try #require(chunkRequest(machine.receive(offer(file), from: a, at: .zero)))
       var now = Duration.zero
-      var sizes = [Int]()
+      var sizes: [Int] = []
       for _ in 0..<12 {
         sizes.append(request.size)
         now += .seconds(Double(request.size) / bytesPerSecond)

@@ -68,8 +68,8 @@ struct PlantedCue {
   static let corner = [PixelRectangle(rows: 0..<8, columns: 0..<8)]
 
   private static func images(_ count: Int, moves: Bool, seed: UInt64) -> ImageDataset {
-    var pixels = [UInt8]()
-    var masks = [UInt8]()
+    var pixels: [UInt8] = []
+    var masks: [UInt8] = []
     for index in 0..<count {
       var random = RandomGenerator(seed: RandomGenerator.derive(seed, "\(index)"))
       var image = (0..<side * side).map { _ in UInt8(100 + random.uniform(below: 50)) }

@@ -87,8 +87,8 @@ private func sample(channels: Int = 1, bits: Int = 8, count: Int = 3) -> ImageDa
     let imageSize = dataset.format.valuesPerImage * bits / 8
     let maskSize = dataset.format.pixelsPerImage
     var file = Data(repeating: 7, count: 10)
-    var positions = [Int]()
-    var maskPositions = [Int]()
+    var positions: [Int] = []
+    var maskPositions: [Int] = []
     for image in (0..<3).reversed() {
       positions.insert(file.count, at: 0)
       dataset.intensities.slice(dataset.valueRange(of: image)).withUnsafeBytes { file.append(contentsOf: $0) }

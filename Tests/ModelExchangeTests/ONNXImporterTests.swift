@@ -19,7 +19,7 @@ import Testing
   private func train(_ network: Network, _ start: Parameters, steps: Int = 2) -> (losses: [Float], Parameters) {
     var parameters = start
     var optimizer = Adam()
-    var losses = [Float]()
+    var losses: [Float] = []
     let names = network.trainableParameterNames
     let objective = Objective(
       classification: CrossEntropy(),

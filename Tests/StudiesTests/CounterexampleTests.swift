@@ -205,8 +205,8 @@ import Training
     func difference(side: Int, shade: UInt8) -> Double {
       let format = ImageFormat(
         height: 28, width: 28, classes: ["a", "b"], segments: [Segment(value: 1, name: "object", region: .inside)])
-      var pixels = [UInt8]()
-      var labels = [UInt8]()
+      var pixels: [UInt8] = []
+      var labels: [UInt8] = []
       for image in 0..<40 {
         for pixel in 0..<784 {
           let isRegion = pixel / 28 < side && pixel % 28 < side

@@ -9,8 +9,8 @@ import Training
   private static func images(isLit: Bool) -> ImageDataset {
     let count = 200
     let side = 32
-    var bytes = [UInt8]()
-    var masks = [UInt8]()
+    var bytes: [UInt8] = []
+    var masks: [UInt8] = []
     var random = RandomGenerator(seed: 1)
     for image in 0..<count {
       let light = 15 * random.normal()

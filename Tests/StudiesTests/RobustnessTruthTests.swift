@@ -192,9 +192,9 @@ extension RobustnessTruthTests.Scenario {
     var reversed: [[Float]] = []
 
     func draw(_ part: DatasetSplit, _ count: Int) -> ImageDataset {
-      var pixels = [UInt8]()
-      var labels = [UInt8]()
-      var classes = [Int]()
+      var pixels: [UInt8] = []
+      var labels: [UInt8] = []
+      var classes: [Int] = []
       let total = shares.reduce(0, +)
       for (kind, share) in shares.enumerated() {
         for number in 0..<Int(Double(count) * share / total) {

@@ -54,7 +54,7 @@ private func path(
   // Constants count as visited, so that the search does not continue through them.
   var visited = constants
   var pending = [output]
-  var tensors = [Tensor]()
+  var tensors: [Tensor] = []
   while let tensor = pending.popLast() {
     guard visited.insert(ObjectIdentifier(tensor)).inserted else { continue }
     tensors.append(tensor)

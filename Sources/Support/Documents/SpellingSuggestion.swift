@@ -48,7 +48,7 @@ package enum SpellingSuggestion {
     let a = Array(a)
     let b = Array(b)
     // The two rows of the table of distances that precede the current row.
-    var secondLastRow = [Int]()
+    var secondLastRow: [Int] = []
     var lastRow = Array(0...b.count)
     for i in a.indices {
       var row = [i + 1]

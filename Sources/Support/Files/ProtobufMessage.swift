@@ -60,7 +60,7 @@ package struct ProtobufMessage: ExpressibleByDictionaryLiteral, Sendable {
   /// With `data` for texts, bytes and nested messages; `nil` if the data is not a valid message.
   package static func fields(of bytes: Data) -> [(number: Int, value: Value)]? {
     var rest = bytes[...]
-    var fields = [(number: Int, value: Value)]()
+    var fields: [(number: Int, value: Value)] = []
     while !rest.isEmpty {
       guard let tag = integer(&rest), tag >> 3 > 0 else { return nil }
       switch tag & 7 {

@@ -30,7 +30,7 @@ public final class SummaryWriter {
   private static func contents(of record: Data) -> (step: Int, tags: [String])? {
     guard let event = ProtobufMessage.fields(of: record) else { return nil }
     var step = 0
-    var tags = [String]()
+    var tags: [String] = []
     for case (2, .integer(let number)) in event { step = number }
     for case (5, .data(let summary)) in event {
       for case (1, .data(let value)) in ProtobufMessage.fields(of: summary) ?? [] {

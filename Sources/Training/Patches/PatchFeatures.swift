@@ -59,8 +59,8 @@ extension PatchFeatures {
       }
     }
     let step = max(batches.count / Self.sampledBatches, 1)
-    var sampled = [Int: Tensor]()
-    var attention = [Int: [Float]]()
+    var sampled: [Int: Tensor] = [:]
+    var attention: [Int: [Float]] = [:]
     for number in stride(from: 0, to: batches.count, by: step) {
       let (split, images) = batches[number]
       sampled[number] = try transformer.features(split, images)

@@ -100,8 +100,8 @@ public struct Rearrangement: LayerOperation {
   /// Expresses the view as a reshape, a slice and a transpose; `nil` if elements are repeated or strides do not fit.
   private func factorization(of count: Int) -> (axes: [(size: Int, range: Range<Int>)], order: [Int])? {
     let viewAxes = sizes.indices.filter { sizes[$0] > 1 }.sorted { strides[$0] > strides[$1] }
-    var axes = [(size: Int, range: Range<Int>)]()
-    var order = [Int: Int]()
+    var axes: [(size: Int, range: Range<Int>)] = []
+    var order: [Int: Int] = [:]
     // The elements per index of the axis before.
     var remaining = count
     for viewAxis in viewAxes.map(Optional.some) + [nil] {

@@ -110,9 +110,9 @@ public struct SolarCellImages: Codable, Sendable, Equatable {
     guard let timestampPosition else {
       return ImageDataset(format: format, intensities: unmarked, masks: masks, classIndices: classIndices)
     }
-    var positions = [PixelRectangle?]()
-    var patterns = [[UInt8]]()
-    var hasTimestamp = [Bool]()
+    var positions: [PixelRectangle?] = []
+    var patterns: [[UInt8]] = []
+    var hasTimestamp: [Bool] = []
     for (index, classIndex) in classIndices.enumerated() {
       var random = RandomGenerator(seed: RandomGenerator.derive(seed, "timestamp", split.rawValue, "\(index)"))
       let timestamp = Timestamp(

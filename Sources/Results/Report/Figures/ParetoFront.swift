@@ -48,7 +48,7 @@ extension ExperimentAnalysis {
     let xScale = Scale.linear([0, 1], within: 0...1, unit: .fraction, on: plot.xRange)
     let yScale = Scale.linear(models.map(\.accuracy) + [1], within: 0...1, unit: .fraction, on: plot.yRange)
     // A step line: no model reaches a combination of accuracy and localization beyond it.
-    var line = [(Double, Double)]()
+    var line: [(Double, Double)] = []
     var accuracy = plot.yRange.start
     for model in front {
       line.append((xScale.position(model.fractionInside), accuracy))

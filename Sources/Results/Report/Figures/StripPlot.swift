@@ -78,7 +78,7 @@ struct StripPlot {
 
   private func rows(_ scale: Scale, _ plot: Plot) -> [Markup] {
     var top = plot.top
-    var rows = [Markup]()
+    var rows: [Markup] = []
     for group in groups {
       if groups.count > 1 {
         let heading = "Experiment \(group.experiment)"

@@ -34,8 +34,8 @@ package struct Tester {
     var accumulators = [EvaluationAccumulator](repeating: EvaluationAccumulator(), count: classes.count)
     var imageMetrics: [AttributionMethodKind: ImageMetrics] = [:]
     var predictions: [Int] = []
-    var logits = [Float]()
-    var probabilities = [Float]()
+    var logits: [Float] = []
+    var probabilities: [Float] = []
     try evaluator.forEachBatch(input, parameters) { batch, outputs, predicted in
       predictions += predicted
       logits += outputs.logits.array
