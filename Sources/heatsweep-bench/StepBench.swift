@@ -162,7 +162,8 @@ package struct BenchLoss: ExpressibleByArgument, CustomStringConvertible, Sendab
 package struct StepSettings: Sendable {
   package let model: BenchModel
   package let loss: BenchLoss
-  package let batchSize, threads: Int
+  package let batchSize: Int
+  package let threads: Int
 
   package init(model: BenchModel, loss: BenchLoss, batchSize: Int, threads: Int = 1) {
     self.model = model
@@ -232,7 +233,8 @@ package struct BenchStep {
 
 /// What a step asks of a device.
 struct DeviceUsage: Encodable {
-  private let operators, uploads: Int
+  private let operators: Int
+  private let uploads: Int
 
   /// One is for the loss, which a benchmark reads after each step.
   private let synchronizations: Int
@@ -246,11 +248,16 @@ struct DeviceUsage: Encodable {
 
 package struct StepTiming: Encodable {
   package let engine = "heatsweep"
-  package let model, loss: String
-  package let batchSize, threads: Int
+  package let model: String
+  package let loss: String
+  package let batchSize: Int
+  package let threads: Int
 
-  /// Of a step, divided by the batch size.
-  package let medianMilliseconds, minimumMilliseconds: Double
+  /// The median time of a step, divided by the batch size.
+  package let medianMilliseconds: Double
+
+  /// The shortest time of a step, divided by the batch size.
+  package let minimumMilliseconds: Double
 
   /// In MiB.
   package let peakMemory: Int

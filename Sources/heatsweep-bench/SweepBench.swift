@@ -72,15 +72,19 @@ package struct BenchSweepCommand: ParsableCommand {
 
 /// Empty trials in real worker processes, with durable storage of all changes and results.
 struct SweepOverhead: Encodable {
-  let trials, workers: Int
+  let trials: Int
+  let workers: Int
 
   /// From an empty directory to the end of the last worker.
   let seconds: Double
 
   let trialsPerSecond: Double
 
-  /// CPU time per trial.
-  let coordinatorMilliseconds, workerMilliseconds: Double
+  /// The coordinator's CPU time per trial.
+  let coordinatorMilliseconds: Double
+
+  /// The workers' CPU time per trial.
+  let workerMilliseconds: Double
 
   /// For a small file: flushes the file and its directory. Each trial waits for this at the worker, and for two flushes
   /// at the coordinator.
@@ -222,7 +226,10 @@ package struct StudyBenchmark: Encodable {
 
   struct Run: Encodable {
     let workers: Int
-    let seconds, imagesPerSecond, imagesPerBusySecond, computeFraction: Double
+    let seconds: Double
+    let imagesPerSecond: Double
+    let imagesPerBusySecond: Double
+    let computeFraction: Double
   }
 
   /// - Parameter runs: alternately with one and with two workers.

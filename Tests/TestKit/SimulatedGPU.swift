@@ -9,13 +9,18 @@ import Testing
 public struct SimulatedGPU: @unchecked Sendable {
   /// What has happened on a GPU so far.
   public struct Counts: Sendable {
-    public let operators, uploads, downloads: Int
+    public let operators: Int
+    public let uploads: Int
+    public let downloads: Int
 
     /// Requests for memory that was not reserved before.
     public let allocations: Int
 
-    /// The memory of all tensors in bytes, now and at most.
-    public let usedMemory, peakMemory: Int
+    /// The memory of all tensors in bytes.
+    public let usedMemory: Int
+
+    /// The maximum of `usedMemory` so far.
+    public let peakMemory: Int
 
     public static func - (a: Counts, b: Counts) -> Counts {
       Counts(

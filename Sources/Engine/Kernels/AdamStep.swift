@@ -7,7 +7,9 @@ public struct AdamStep: Sendable {
   public let number: Int
 
   public let learningRate: Double
-  public let beta1, beta2, epsilon: Float
+  public let beta1: Float
+  public let beta2: Float
+  public let epsilon: Float
   public let weightDecay: Double
 
   /// The factor of the old parameter: 1 - learningRate * weightDecay.

@@ -2,12 +2,16 @@ import CProcessor
 
 /// The sizes of a max-pooling: the input is batch x height x width x channels.
 public struct PoolingShape: Hashable, Sendable {
-  public let batch, height, width, channels: Int
+  public let batch: Int
+  public let height: Int
+  public let width: Int
+  public let channels: Int
 
   /// Must overlap the image at every position. Padding is never the maximum.
   public let window: Window
 
-  public let outputHeight, outputWidth: Int
+  public let outputHeight: Int
+  public let outputWidth: Int
 
   /// The default window leaves out an odd last row or column, as in PyTorch.
   public init(batch: Int, height: Int, width: Int, channels: Int, window: Window = Window(2, stride: 2)) {

@@ -77,7 +77,8 @@ extension SIMDMicrokernels {
   /// Pointers to up to eight rows of an image, computed from two pointers and multiples of the stride: with eight
   /// pointers, the compiler runs out of registers.
   private struct RowPointers {
-    let upper, lower: UnsafePointer<Float>
+    let upper: UnsafePointer<Float>
+    let lower: UnsafePointer<Float>
     let stride: Int
 
     @inline(__always) init(_ first: UnsafePointer<Float>, stride: Int) {

@@ -122,7 +122,8 @@ public enum SIMDMicrokernels: MicrokernelSet {
 
 /// The addresses of the matrices of one product in a batch.
 struct Operands {
-  private(set) var left, right: UnsafePointer<Float>
+  private(set) var left: UnsafePointer<Float>
+  private(set) var right: UnsafePointer<Float>
   private(set) var result: UnsafeMutablePointer<Float>
 
   @inline(__always) init(_ product: PanelProduct) {

@@ -129,7 +129,8 @@ extension SIMDMicrokernels {
 /// The pixels to which a tile's outputs are written, at most eight rows and columns. A pixel's index is the sum of its
 /// row's entry and its column's; outputs with a negative entry are outside the images.
 struct OutputPixels {
-  let rows, columns: SIMD8<Int>
+  let rows: SIMD8<Int>
+  let columns: SIMD8<Int>
 
   init(_ grid: TileGrid, y: Int, x: Int) {
     let (height, width) = (grid.height, grid.width)

@@ -32,7 +32,10 @@ public struct PanelProduct {
 
   /// Several products of equal size, with operands at constant distances in floats.
   public struct StridedBatch: Sendable {
-    public var count, leftStride, rightStride, resultStride: Int
+    public var count: Int
+    public var leftStride: Int
+    public var rightStride: Int
+    public var resultStride: Int
     public static let single = StridedBatch(count: 1, leftStride: 0, rightStride: 0, resultStride: 0)
 
     public init(count: Int, leftStride: Int, rightStride: Int, resultStride: Int) {
@@ -84,7 +87,8 @@ public struct PanelProduct {
   /// B: 16 contiguous floats per panel and row.
   public struct RightOperand {
     public var pointer: UnsafePointer<Float>
-    public var rowStride, panelStride: Int
+    public var rowStride: Int
+    public var panelStride: Int
 
     public init(_ pointer: UnsafePointer<Float>, rowStride: Int, panelStride: Int) {
       self.pointer = pointer
@@ -96,7 +100,8 @@ public struct PanelProduct {
   /// C: 16 contiguous floats per panel and row.
   public struct ResultMatrix {
     public var pointer: UnsafeMutablePointer<Float>
-    public var rowStride, panelStride: Int
+    public var rowStride: Int
+    public var panelStride: Int
 
     public init(_ pointer: UnsafeMutablePointer<Float>, rowStride: Int, panelStride: Int) {
       self.pointer = pointer

@@ -7,7 +7,8 @@
 /// are separated by two, which keeps the pooling windows aligned with the tiles.
 public struct TileGrid: Sendable {
   public let tile: TileSize
-  public let height, width: Int
+  public let height: Int
+  public let width: Int
 
   /// Images side by side.
   public let imagesAcross: Int
@@ -23,7 +24,8 @@ public struct TileGrid: Sendable {
   /// Whether a tile may cover two images that are one below the other.
   public let sharesTilesVertically: Bool
 
-  public let tilesPerRow, count: Int
+  public let tilesPerRow: Int
+  public let count: Int
 
   /// - Parameter isPooled: whether 2 x 2 windows of the output are pooled.
   public init(_ tile: TileSize, batch: Int, height: Int, width: Int, isPooled: Bool) {
@@ -84,7 +86,8 @@ public struct TileGrid: Sendable {
 public struct ImageTiles {
   public var grid: TileGrid
   public var channels: Int
-  public var indices, panels: Range<Int>
+  public var indices: Range<Int>
+  public var panels: Range<Int>
 
   public init(_ grid: TileGrid, channels: Int, tiles: Range<Int>, panels: Range<Int>) {
     self.grid = grid

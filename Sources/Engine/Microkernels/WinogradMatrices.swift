@@ -62,7 +62,8 @@ public struct WeightPanels {
   /// Unsafe so that loops vectorise without bounds checks.
   public var pointer: UnsafeMutablePointer<Float>
 
-  public var inputChannels, outputChannels: Int
+  public var inputChannels: Int
+  public var outputChannels: Int
 
   /// Input channels.
   public var rows: Range<Int>

@@ -71,7 +71,8 @@ package struct CSVError: Error, Equatable, CustomStringConvertible, LocalizedErr
   package var line: Int?
 
   package var column: String?
-  package var expected, found: String
+  package var expected: String
+  package var found: String
 
   package init(file: String, line: Int? = nil, column: String? = nil, expected: String, found: String) {
     self.file = file

@@ -82,7 +82,8 @@ package struct GroupedColumn: Equatable, Sendable {
 
 /// A condition on the rows of a table, COLUMN=VALUE. The cell must equal the value exactly.
 package struct RowCondition: Equatable, Sendable, CustomStringConvertible {
-  package var column, value: String
+  package var column: String
+  package var value: String
 
   package init(column: String, value: String) {
     self.column = column

@@ -50,7 +50,9 @@ struct YAMLDiagnosis {
 extension YAMLDiagnosis {
   /// A line of the form `- name: value  # comment`, whose hyphen and comment are optional.
   private struct Field {
-    let beginning, value, comment: Substring
+    let beginning: Substring
+    let value: Substring
+    let comment: Substring
 
     init?(_ line: String) {
       guard let match = line.wholeMatch(of: /(\s*(?:- +)*[^\s:#'"\[{][^:]*:\s+)(\S.*?)(\s+#.*|\s*)/) else { return nil }

@@ -30,7 +30,8 @@ struct YAMLParser: ~Copyable {
   static let maxDepth = 100
 
   private let parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
-  private let text, file: String
+  private let text: String
+  private let file: String
 
   init(_ text: String, file: String) {
     self.text = text

@@ -1,7 +1,10 @@
 /// A seeded random number generator with identical numbers on every machine: xoshiro256** (Blackman and Vigna, 2021,
 /// "Scrambled linear pseudorandom number generators"). Its state can be encoded in checkpoints.
 public struct RandomGenerator: RandomNumberGenerator, Sendable, Equatable {
-  private var s0, s1, s2, s3: UInt64
+  private var s0: UInt64
+  private var s1: UInt64
+  private var s2: UInt64
+  private var s3: UInt64
 
   /// The second number of the last pair from the polar method, for the next call of `normal()`.
   var spareNormal: Double?

@@ -3,7 +3,8 @@ import Foundation
 
 /// A long-term Curve25519 key pair (CurveZMQ, ZeroMQ RFC 26). Both keys are encoded as 40 characters of Z85.
 public struct CurveKeyPair: Sendable, Equatable, CustomStringConvertible {
-  public let publicKey, secretKey: String
+  public let publicKey: String
+  public let secretKey: String
 
   /// - Throws: `ZeroMQError`, for example `.curveUnavailable`.
   public static func make() throws -> CurveKeyPair {

@@ -53,14 +53,22 @@ public struct Event: Sendable, Equatable {
   /// Seconds since 1970.
   public var time = 0.0
 
-  public var trial, worker, host, gpu, description: String?
-  public var trialNumber, attempt, pid, threads: Int?
+  public var trial: String?
+  public var worker: String?
+  public var host: String?
+  public var gpu: String?
+  public var description: String?
+  public var trialNumber: Int?
+  public var attempt: Int?
+  public var pid: Int?
+  public var threads: Int?
   public var fraction: Double?
 
   /// A duration that depends on the kind: of a trial, of a worker's silence, until a retry, or of the whole run.
   public var seconds: Double?
 
-  public var isDiverged, isRunning: Bool?
+  public var isDiverged: Bool?
+  public var isRunning: Bool?
 
   /// For `failed`, whether the trial is not retried. For `resultMismatch` and `quarantined`, see `Kind`.
   public var isFinal: Bool?

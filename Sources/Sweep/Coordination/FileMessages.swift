@@ -72,7 +72,8 @@ public struct Receipt: MessageBody, Equatable {
 /// Each request gets one reply, so that large files delay heartbeats by one chunk at most.
 public struct ChunkRequest: MessageBody, Equatable {
   public var digest: String
-  public var offset, size: Int
+  public var offset: Int
+  public var size: Int
 
   public init(digest: String, offset: Int, size: Int = MessageLimits.chunkSize) {
     self.digest = digest

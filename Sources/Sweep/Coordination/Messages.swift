@@ -139,8 +139,11 @@ public struct TrialAttempt: Codable, Sendable, Hashable {
 
 /// Registers a worker. The first message, and the reply to `resync`.
 public struct Hello: MessageBody, Equatable {
-  public var protocolVersion, threads, pid: Int
-  public var build, host: String
+  public var protocolVersion: Int
+  public var threads: Int
+  public var pid: Int
+  public var build: String
+  public var host: String
 
   /// `nil` for the CPU.
   public var gpu: String?
@@ -202,7 +205,8 @@ public struct Hello: MessageBody, Equatable {
 /// A crash caused by a trial, such as a segmentation fault, reported by the next process on the same machine.
 public struct CrashReport: Codable, Sendable, Equatable {
   public var attempt: TrialAttempt
-  public var fingerprint, reason: String
+  public var fingerprint: String
+  public var reason: String
 
   public init(attempt: TrialAttempt, fingerprint: String, reason: String) {
     self.attempt = attempt
@@ -218,7 +222,10 @@ public struct CrashReport: Codable, Sendable, Equatable {
 /// Confirms the registration of a worker.
 public struct Welcome: MessageBody, Equatable {
   public var generation: Int
-  public var study, fingerprint, host, directory: String
+  public var study: String
+  public var fingerprint: String
+  public var host: String
+  public var directory: String
 
   /// See `SharedDirectory`.
   public var nonce: String

@@ -41,7 +41,8 @@ public struct Timing: Sendable, Equatable {
 
 /// Exponential backoff.
 public struct Backoff: Sendable, Equatable {
-  public var initialDelay, maxDelay: Duration
+  public var initialDelay: Duration
+  public var maxDelay: Duration
 
   public init(initialDelay: Duration, maxDelay: Duration) {
     self.initialDelay = initialDelay

@@ -29,7 +29,9 @@ public struct WorkerStateMachine: Sendable {
   private var exitReason: WorkerExit?
 
   private var hasExited = false
-  private var lastSeen, nextHello, nextHeartbeat: Duration
+  private var lastSeen: Duration
+  private var nextHello: Duration
+  private var nextHeartbeat: Duration
   private var helloAttempts = 0
 
   /// When the worker exits even if the trainer is still running.

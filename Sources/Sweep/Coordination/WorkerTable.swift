@@ -25,7 +25,8 @@ public struct WorkerEntry: Sendable {
   public let identity: PeerIdentity
   public internal(set) var hello: Hello
   public let domain: FailureDomain
-  var lastSeen, nextHeartbeat: Duration
+  var lastSeen: Duration
+  var nextHeartbeat: Duration
 
   /// Of the worker's current request for a trial; messages about earlier requests are outdated.
   var requestNumber: Int
@@ -148,7 +149,8 @@ public struct FailureDomain: Codable, Sendable, Hashable {
   /// Empty without authentication. Cannot be forged, unlike the other two properties.
   public var keyName: String
 
-  public var host, machineID: String
+  public var host: String
+  public var machineID: String
 
   public init(keyName: String = "", host: String, machineID: String = "") {
     self.keyName = keyName

@@ -6,8 +6,11 @@ package struct DashboardStudy: Codable, Sendable {
   package struct Arm: Codable, Sendable {
     package var name: String
 
-    /// Colors in light and dark mode, `#RRGGBB`.
-    package var lightColor, darkColor: String
+    /// The color in light mode, `#RRGGBB`.
+    package var lightColor: String
+
+    /// The color in dark mode, `#RRGGBB`.
+    package var darkColor: String
 
     package init(name: String, lightColor: String, darkColor: String) {
       self.name = name
@@ -78,7 +81,9 @@ package struct DashboardTrial: Codable, Sendable, Equatable {
   /// From 0.
   package var number: Int
 
-  package var id, experiment, arm: String
+  package var id: String
+  package var experiment: String
+  package var arm: String
   package var state: State
   package var attempts = 0
 
@@ -115,12 +120,15 @@ package struct DashboardTrial: Codable, Sendable, Equatable {
 /// A model's heatmap for one image.
 package struct DashboardHeatmap: Codable, Sendable {
   package var trial: String
-  package var experiment, arm, className: String
+  package var experiment: String
+  package var arm: String
+  package var className: String
 
   /// The fraction of the heatmap inside the mask, 0...1; `nil` if the heatmap or the mask is empty.
   package var fractionInside: Double?
 
-  package var width, height: Int
+  package var width: Int
+  package var height: Int
   package var png: Data
 
   package init(

@@ -7,8 +7,11 @@ package struct EditablePage: Sendable {
   /// Called for each request.
   let html: @Sendable () -> String
 
-  /// The contents of all `<style>` and `<script>` elements, which are the only ones that the browser allows.
-  let styles, scripts: [String]
+  /// The contents of all `<style>` elements, which are the only ones that the browser allows.
+  let styles: [String]
+
+  /// The contents of all `<script>` elements, which are the only ones that the browser allows.
+  let scripts: [String]
 
   let change: @Sendable ([String: String]) throws(HTTPError) -> String
 

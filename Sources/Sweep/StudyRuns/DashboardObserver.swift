@@ -13,7 +13,8 @@ package final class DashboardObserver: StudyObserver {
   private let directory: URL
   private let address: WebAddress
   private let heatmapProvider: HeatmapRenderer.HeatmapProvider?
-  private var trialWatcher, heatmapWatcher: StudyWatcher?
+  private var trialWatcher: StudyWatcher?
+  private var heatmapWatcher: StudyWatcher?
   private var status: StudyStatus?
 
   /// Starts the web server, so that a port in use is reported before any training starts.

@@ -38,7 +38,8 @@ package struct CueEffect: Codable, Sendable, Equatable {
     }
   }
 
-  package var imageCount, modelCount: Int
+  package var imageCount: Int
+  package var modelCount: Int
 
   /// The images of each class that have the cue.
   package var frequencies: [Double]

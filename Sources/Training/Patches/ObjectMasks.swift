@@ -13,8 +13,11 @@ package struct ObjectMasks: Sendable {
     /// Among the images of all splits.
     package var image: Int
 
-    /// Fractions of the image's height and width.
-    package var row, column: Double
+    /// A fraction of the image's height.
+    package var row: Double
+
+    /// A fraction of the image's width.
+    package var column: Double
 
     package var isObject: Bool
 

@@ -17,8 +17,11 @@ package struct PatchFeatures: Sendable {
 
   package static let weights = "facebook/dinov2-small"
 
-  /// Of the patches of each image.
-  package let rows, columns: Int
+  /// The number of rows of patches per image.
+  package let rows: Int
+
+  /// The number of columns of patches per image.
+  package let columns: Int
 
   /// images x rows x columns x `count`. The training images come first, then those of the validation and test sets.
   let values: [Float]
@@ -102,7 +105,8 @@ private struct PatchTransformer {
 
   private let network: Network
   private let parameters: Parameters
-  private let patchLayer, attentionLayer: Int
+  private let patchLayer: Int
+  private let attentionLayer: Int
   private let sets: ImageSets
   private let size: PixelSize
 

@@ -13,8 +13,11 @@ package struct PatchGroups: Codable, Sendable, Equatable {
   private static let maxSampledPatches = 20_000
   private static let iterations = 20
 
-  /// Of each image.
-  package let rows, columns: Int
+  /// The number of rows of patches per image.
+  package let rows: Int
+
+  /// The number of columns of patches per image.
+  package let columns: Int
 
   /// images x rows x columns: the group of each patch.
   private let numbers: Data

@@ -2,14 +2,18 @@
 /// window columns x (inputChannels / groups) x outputChannels; the output is batch x outputHeight x outputWidth x
 /// outputChannels.
 public struct ConvolutionShape: Hashable, Sendable {
-  public let batch, height, width, inputChannels: Int
+  public let batch: Int
+  public let height: Int
+  public let width: Int
+  public let inputChannels: Int
   public let outputChannels: Int
   public let window: Window
 
   /// Each output channel depends only on the input channels of its group.
   public let groups: Int
 
-  public let outputHeight, outputWidth: Int
+  public let outputHeight: Int
+  public let outputWidth: Int
 
   public init(
     batch: Int, height: Int, width: Int, inputChannels: Int, outputChannels: Int, window: Window = .same3x3,

@@ -25,7 +25,8 @@ struct Im2colMatrix {
   /// In floats.
   private let paddedRowLength: Int
 
-  private let groupInputs, groupOutputs: Int
+  private let groupInputs: Int
+  private let groupOutputs: Int
 
   /// - Parameter holdsGradient: whether the matrix is filled by `setProduct`, not from images.
   init(shape: ConvolutionShape, rows: Int, holdsGradient: Bool = false) {

@@ -50,7 +50,8 @@ struct StridePhase {
 /// For each position of a convolution's output, the pixels under the window; or, for the gradient with respect to the
 /// input, those of the cotangent. Positions are counted image by image and row by row.
 struct ImagePatches {
-  let rows, columns: StridePhase
+  let rows: StridePhase
+  let columns: StridePhase
   let channels: Int
 
   /// Images x `rows.count` x `columns.count`.

@@ -9,7 +9,8 @@ public struct Window: Codable, Hashable, Sendable {
     /// From one element of the window to the next, in pixels.
     public var dilation: Int
 
-    public var paddingBefore, paddingAfter: Int
+    public var paddingBefore: Int
+    public var paddingAfter: Int
 
     public init(_ size: Int, stride: Int = 1, dilation: Int = 1, paddingBefore: Int = 0, paddingAfter: Int = 0) {
       self.size = size
@@ -37,7 +38,8 @@ public struct Window: Codable, Hashable, Sendable {
     func pixel(at position: Int, element: Int) -> Int { position * stride + element * dilation - paddingBefore }
   }
 
-  public var rows, columns: Axis
+  public var rows: Axis
+  public var columns: Axis
 
   public init(rows: Axis, columns: Axis) {
     self.rows = rows

@@ -137,7 +137,8 @@ public enum BinaryFunction: Sendable {
 
 /// The number and size of images that a device stores.
 public struct StoredImages: Sendable, Hashable {
-  public let count, valuesPerImage: Int
+  public let count: Int
+  public let valuesPerImage: Int
 
   /// 8 or 16 per value.
   public let bits: Int
@@ -153,7 +154,9 @@ public struct StoredImages: Sendable, Hashable {
 
 /// The middle axis of a buffer with outer x size x inner elements.
 public struct IndexedAxis: Sendable {
-  public let outer, size, inner: Int
+  public let outer: Int
+  public let size: Int
+  public let inner: Int
 
   public init(outer: Int = 1, size: Int, inner: Int = 1) {
     self.outer = outer

@@ -145,7 +145,10 @@ private struct Plane {
   /// Of the first element in the buffer.
   var index: Int
 
-  let rows, columns, rowStride, columnStride: Int
+  let rows: Int
+  let columns: Int
+  let rowStride: Int
+  let columnStride: Int
 }
 
 extension StridedView {

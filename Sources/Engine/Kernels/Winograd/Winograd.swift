@@ -81,7 +81,8 @@ struct WinogradStorage {
 private struct ConvolutionContext {
   let input: UnsafePointer<Float>
   let grid: TileGrid
-  let inputChannels, outputChannels: Int
+  let inputChannels: Int
+  let outputChannels: Int
   let output: ConvolutionDispatch.Output
   let epilogue: Epilogue
 

@@ -7,7 +7,8 @@ import Microkernels
 /// multiplied by a large block of tiles while it is in the cache.
 struct WinogradPlan {
   let grid: TileGrid
-  let tilesPerBlock, panelsPerBlock: Int
+  let tilesPerBlock: Int
+  let panelsPerBlock: Int
 
   /// All of them, unless the weights are large and a single block holds all tiles.
   let inputChannelsPerBlock: Int

@@ -5,9 +5,11 @@ import Microkernels
 ///
 /// Each frequency has its own matrix product: (input channels x tiles) times (tiles x output channels).
 struct WinogradWeightGradient {
-  private let input, cotangent: UnsafePointer<Float>
+  private let input: UnsafePointer<Float>
+  private let cotangent: UnsafePointer<Float>
   private let grid: TileGrid
-  private let inputChannels, outputChannels: Int
+  private let inputChannels: Int
+  private let outputChannels: Int
   private let plan: WinogradPlan
   private let gradient: Buffer
 

@@ -18,7 +18,8 @@ struct COCOFile: AnnotationFormat, Decodable {
   struct Image: Decodable {
     var id: Identifier
     var fileName: String
-    var width, height: Double?
+    var width: Double?
+    var height: Double?
 
     enum CodingKeys: String, CodingKey {
       case id, width, height

@@ -29,7 +29,8 @@ struct LabelMeFile: AnnotationFormat, Decodable {
   /// The path of the image, relative to the file.
   var imagePath: String?
 
-  var imageHeight, imageWidth: Double?
+  var imageHeight: Double?
+  var imageWidth: Double?
 
   init?(_ contents: AnnotationContents) throws {
     guard case .json(let decoder, let fields) = contents, fields.contains("shapes") else { return nil }

@@ -25,8 +25,14 @@ struct LabelStudioFile: AnnotationFormat {
 
   fileprivate struct Region: Decodable {
     struct Value: Decodable {
-      /// In percent of the image's width or height, as the x and y of each corner of a polygon in `points`.
-      var x, y, width, height, radiusX, radiusY: Double?
+      // Lengths are in percent of the image's width or height, as are the x and y of each corner in `points`.
+      var x: Double?
+
+      var y: Double?
+      var width: Double?
+      var height: Double?
+      var radiusX: Double?
+      var radiusY: Double?
 
       var points: [[Double]]?
 
@@ -36,13 +42,18 @@ struct LabelStudioFile: AnnotationFormat {
       /// A mask that was drawn with a brush.
       var rle: [UInt8]?
 
-      var brushlabels, ellipselabels, polygonlabels, rectanglelabels, labels: [String]?
+      var brushlabels: [String]?
+      var ellipselabels: [String]?
+      var polygonlabels: [String]?
+      var rectanglelabels: [String]?
+      var labels: [String]?
     }
 
     /// `nil` for relations between regions.
     var value: Value?
 
-    var height, width: Double?
+    var height: Double?
+    var width: Double?
 
     enum CodingKeys: String, CodingKey {
       case value

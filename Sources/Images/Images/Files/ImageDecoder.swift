@@ -6,7 +6,8 @@ public struct DecodedImage: Sendable {
   /// The number of images of this size in a DICOM or TIFF file, which are the slices of a volume.
   public private(set) var frameCount = 1
 
-  public var height, width: Int
+  public var height: Int
+  public var width: Int
 
   /// 1 (gray) or 3 (red, green, blue).
   public var channels: Int

@@ -20,7 +20,9 @@ public struct Volume: ImageFileFormat {
   private let format: NumberFormat
 
   /// A voxel's value is its stored number times `slope` plus `intercept`.
-  private let slope, intercept: Double
+  private let slope: Double
+
+  private let intercept: Double
 
   private let voxels: FileBytes
 

@@ -66,7 +66,9 @@ struct ZipEntry: Sendable {
   let name: String
   private let method: UInt16
   private let checksum: UInt32
-  private let compressedSize, size, start: Int
+  private let compressedSize: Int
+  private let size: Int
+  private let start: Int
 
   /// Where the directory begins, and entries end.
   private let limit: Int

@@ -7,7 +7,8 @@ package final class PartialFile {
   /// Received so far, by this and interrupted transfers.
   package private(set) var size = 0
 
-  private let path, digest: String
+  private let path: String
+  private let digest: String
   private let draft: DraftFile
   private var hash = BLAKE2b()
 

@@ -26,7 +26,8 @@ final class FileTransfers: Sendable {
   }
 
   let events: Mailbox<Event>
-  private let modelsDirectory, dataDirectory: URL
+  private let modelsDirectory: URL
+  private let dataDirectory: URL
   private let options: CoordinatorOptions
   private let queue = DispatchQueue(label: "files")
 

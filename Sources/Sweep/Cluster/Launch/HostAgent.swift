@@ -280,7 +280,8 @@ final class AgentWorker {
     /// The process's start time in clock ticks, since process IDs are reused.
     var startTicks: String
 
-    var identity, configurationDigest: String
+    var identity: String
+    var configurationDigest: String
 
     fileprivate var isAlive: Bool { AgentWorker.startTicks(of: processID) == startTicks }
   }

@@ -9,8 +9,11 @@ public struct HostFile: Sendable {
 
   private let path: String
 
-  /// The version that was parsed last, valid or not, and the version at the last check.
-  private var parsedVersion, checkedVersion: FileVersion?
+  /// The version that was parsed last, valid or not.
+  private var parsedVersion: FileVersion?
+
+  /// The version at the last check.
+  private var checkedVersion: FileVersion?
 
   public init(path: String) throws {
     self.path = path

@@ -5,7 +5,10 @@ import Processes
 /// Times of the day at which a host runs workers, such as `20:00-7:00`.
 public struct WorkingHours: Codable, Sendable, Equatable, CustomStringConvertible {
   /// Minutes since midnight. If the end is before the start, it is on the next day.
-  private struct Interval: Codable, Equatable { var start, end: Int }
+  private struct Interval: Codable, Equatable {
+    var start: Int
+    var end: Int
+  }
 
   private var intervals: [Interval]
 

@@ -55,7 +55,8 @@ final class WorkerSlot {
 
   private static let maxConsecutiveFailures = 6
 
-  let name, logPath: String
+  let name: String
+  let logPath: String
   private(set) var processID: pid_t?
   private(set) var identity = PeerIdentity("")
 

@@ -35,8 +35,10 @@ public struct StudyStatus: JSONRepresentable, Sendable, Equatable {
   }
 
   public struct Worker: Codable, Sendable, Equatable {
-    public var name, host: String
-    public var pid, threads: Int
+    public var name: String
+    public var host: String
+    public var pid: Int
+    public var threads: Int
     public var gpu: String?
 
     /// `nil` if the worker is waiting for a trial.
@@ -89,7 +91,10 @@ public struct StudyStatus: JSONRepresentable, Sendable, Equatable {
   }
 
   /// A trial whose results from several hosts differ.
-  public struct Difference: Codable, Sendable, Equatable { public var trial, reason: String }
+  public struct Difference: Codable, Sendable, Equatable {
+    public var trial: String
+    public var reason: String
+  }
 
   /// A host on which workers are launched.
   public struct Host: Codable, Sendable, Equatable {
@@ -127,8 +132,11 @@ public struct StudyStatus: JSONRepresentable, Sendable, Equatable {
   /// The run time of the coordinator, if it is known.
   public var elapsedSeconds: Double?
 
-  /// `nil` if the coordinator is not running, and until they can be estimated.
-  public var trialsPerHour, secondsLeft: Double?
+  /// `nil` if the coordinator is not running, and until it can be estimated.
+  public var trialsPerHour: Double?
+
+  /// `nil` if `trialsPerHour` is.
+  public var secondsLeft: Double?
 
   public var trials = TrialCounts()
 

@@ -7,7 +7,8 @@ import SQLite
 public struct TrialMatching: Sendable {
   /// The edited study has a different trial with the ID of a stored one.
   public struct Conflict: Sendable {
-    public let stored, edited: SweepTrial
+    public let stored: SweepTrial
+    public let edited: SweepTrial
   }
 
   /// By trial of the edited study; `nil` for new trials.

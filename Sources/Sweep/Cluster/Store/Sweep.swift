@@ -4,7 +4,8 @@ import Foundation
 
 /// A study as the cluster runs it: a list of trials, whose payloads only the `TrialRunner` of a worker decodes.
 public struct Sweep: Sendable {
-  public let name, studyText: String
+  public let name: String
+  public let studyText: String
 
   /// The comparisons that were planned before results were known.
   public let analysisPlan: Data

@@ -21,7 +21,8 @@ public struct WorkerOptions: Sendable {
   public var directory: URL?
 
   public var threads = 1
-  public var gpu, instructionSet: String?
+  public var gpu: String?
+  public var instructionSet: String?
 
   /// Whether a coordinator on this machine started the worker, which then exits when its standard input is closed.
   public var isSupervised = false

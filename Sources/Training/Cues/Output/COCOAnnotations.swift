@@ -35,15 +35,19 @@ struct COCOAnnotations: Encodable {
   private struct Image: Encodable {
     let id: Int
     let fileName: String
-    let width, height: Int
+    let width: Int
+    let height: Int
   }
 
   private struct Annotation: Encodable {
     struct Segmentation: Encodable {
-      let size, counts: [Int]
+      let size: [Int]
+      let counts: [Int]
     }
 
-    let id, imageId, categoryId: Int
+    let id: Int
+    let imageId: Int
+    let categoryId: Int
     let segmentation: Segmentation
     let area: Int
     let bbox: [Int]

@@ -15,13 +15,16 @@ package struct DerivedStudy {
 
   private static let imageFields = ["scenario", "dataset", "shortcut_strength", "images", "data"]
   private static let maskFields = ["masks", "annotations", "ignore", "relevant", "irrelevant", "regions"]
-  package let name, experiment: String
+  package let name: String
+  package let experiment: String
 
   /// The first arm without a mitigation, or else the first arm.
   package let plainArm: String
 
   private let file: String
-  private let root, experimentFields, armFields: [(name: String, value: YAMLNode)]
+  private let root: [(name: String, value: YAMLNode)]
+  private let experimentFields: [(name: String, value: YAMLNode)]
+  private let armFields: [(name: String, value: YAMLNode)]
 
   /// - Parameter experiment: `nil` for the first one.
   /// - Throws: `DocumentError` if there is no such experiment.
