@@ -16,9 +16,9 @@ package struct BenchStepCommand: ParsableCommand {
   package static let configuration = CommandConfiguration(
     commandName: "step", abstract: "Measure the time of a training step.",
     discussion: """
-      A step consists of forward pass, loss, backward pass and Adam update. Uses random images, of 105 x 135 pixels for compact and \
-      vgg16 and 224 x 224 pixels for other architectures. Prints the median and minimum time per image after two warm-up steps, \
-      and the peak memory.
+      A step consists of forward pass, loss, backward pass and Adam update. Uses random images, of 105 x 135 pixels \
+      for compact and vgg16 and 224 x 224 pixels for other architectures. Prints the median and minimum time per image \
+      after two warm-up steps, and the peak memory.
       """)
 
   @Option(help: "Architecture, such as compact, vgg16 or resnet18, or an ONNX file.") var model: BenchModel = .compact

@@ -13,9 +13,9 @@ package struct BenchSweepCommand: ParsableCommand {
     discussion: """
       Without a study: runs empty trials in real worker processes, with durable storage, and prints trials per second.
 
-      With a study: runs a subset of it, including checkpoints and report, with one and with two workers. Prints images per second \
-      (over all training, validation and test passes), the fraction of time spent on computing, and the estimated duration of the \
-      full study.
+      With a study: runs a subset of it, including checkpoints and report, with one and with two workers. Prints \
+      images per second (over all training, validation and test passes), the fraction of time spent on computing, and \
+      the estimated duration of the full study.
       """)
 
   @Argument(help: ArgumentHelp("Study file (YAML).", valueName: "study")) var study: String?

@@ -195,7 +195,10 @@ import ZeroMQ
     ]
     for id in ids {
       let json =
-        #"{"attempt":{"trial":0,"number":1,"token":""},"request":\#(request),"trialID":"\#(id)","checkpoints":[],"isIsolated":false}"#
+        #"""
+        {"attempt":{"trial":0,"number":1,"token":""},"request":\#(request),\#
+        "trialID":"\#(id)","checkpoints":[],"isIsolated":false}
+        """#
       try send([header, Data(json.utf8), Data("plain".utf8)])
     }
     let nested = String(repeating: "[", count: 100_000)

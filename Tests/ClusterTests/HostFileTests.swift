@@ -77,7 +77,10 @@ import Testing
     ),
     (
       "hosts: [worker]",
-      "hosts.yaml:1: hosts[0]: expected another `name`, since `worker-1` and so on are the names of local workers, found `worker`"
+      """
+      hosts.yaml:1: hosts[0]: expected another `name`, since `worker-1` and so on are the names of local workers, \
+      found `worker`
+      """
     ),
     ("hosts:\n  - {port: 22}", "hosts.yaml:2: hosts[0]: missing field `host`"),
     (
@@ -112,7 +115,10 @@ import Testing
     ),
     (
       "hosts: [\(String(repeating: "a", count: 60))]",
-      "hosts.yaml:1: hosts[0]: expected an additional `name` of at most 48 characters for this long address, found `\(String(repeating: "a", count: 40))...`"
+      """
+      hosts.yaml:1: hosts[0]: expected an additional `name` of at most 48 characters for this long address, found \
+      `\(String(repeating: "a", count: 40))...`
+      """
     ),
   ])
   func `errors are reported with their line`(text: String, line: String) {

@@ -157,7 +157,8 @@ struct HistoryCheckerTests {
       try replacing(recorded, by: (2, receipt), (2, recorded)),
       try adding((3, removed), after: receipt),
       try replacing(
-        .fileRecorded(Self.second, "weights", digest: "w"), by: (33, .fileRecorded(Self.first, "weights", digest: "v"))),
+        .fileRecorded(Self.second, "weights", digest: "w"),
+        by: (33, .fileRecorded(Self.first, "weights", digest: "v"))),
       try replacing(.fileRecorded(Self.second, "weights", digest: "w")),
       try replacing(
         .trainingStarted(Self.second, Self.b, step: 1), by: (33, .trainingStarted(Self.second, Self.b, step: 0))),

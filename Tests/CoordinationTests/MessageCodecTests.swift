@@ -88,7 +88,9 @@ struct MessageCodecTests {
   func `trial ID that escapes its directory is an error`(id: String) {
     func decode(_ id: String) throws -> CoordinatorMessage {
       let json =
-        #"{"attempt":{"trial":1,"number":1,"token":""},"request":1,"trialID":"\#(id)","checkpoints":[],"isIsolated":false}"#
+        #"""
+        {"attempt":{"trial":1,"number":1,"token":""},"request":1,"trialID":"\#(id)","checkpoints":[],"isIsolated":false}
+        """#
       let header = Data("heatsweep \(MessageCodec.protocolVersion) assign".utf8)
       return try MessageCodec.decodeCoordinatorMessage([header, Data(json.utf8), Data()])
     }

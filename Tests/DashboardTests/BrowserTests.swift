@@ -243,7 +243,8 @@ enum PageWatch {
     globalThis.watch = { changes: 0, tasks: [], rows: 0, frames: 0 };
     const frame = () => { watch.frames += 1; requestAnimationFrame(frame); };
     requestAnimationFrame(frame);
-    new PerformanceObserver((list) => watch.tasks.push(...list.getEntries().map((entry) => entry.duration))).observe({ type: "longtask", buffered: true });
+    new PerformanceObserver((list) => watch.tasks.push(...list.getEntries().map((entry) => \#
+    entry.duration))).observe({ type: "longtask", buffered: true });
     addEventListener("DOMContentLoaded", () => {
       new MutationObserver((changes) => {
         watch.changes += changes.length;

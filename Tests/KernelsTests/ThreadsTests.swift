@@ -17,7 +17,8 @@ import Testing
       window: Window(3, stride: 2, padding: 1)),
     ConvolutionShape(batch: 3, height: 30, width: 30, inputChannels: 16, outputChannels: 700, window: Window(1)),
     ConvolutionShape(
-      batch: 3, height: 15, width: 13, inputChannels: 40, outputChannels: 40, window: Window(5, padding: 2), groups: 40),
+      batch: 3, height: 15, width: 13, inputChannels: 40, outputChannels: 40, window: Window(5, padding: 2),
+      groups: 40),
   ])
   func `convolutions do not depend on the number of threads`(shape: ConvolutionShape) {
     let naive = NaiveConvolution(shape, seed: 1)

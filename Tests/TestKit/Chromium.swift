@@ -222,7 +222,8 @@ package final class BrowserPage {
         if (element.matches("title, desc, style, script, .on-dark, .on-light")) return false;
         if (element.getClientRects().length === 0) return false;
         const style = getComputedStyle(element);
-        const [a, b] = [luminance(element instanceof SVGElement ? style.fill : style.color), luminance(background(element))];
+        const [a, b] = [luminance(element instanceof SVGElement ? style.fill : style.color), \#
+    luminance(background(element))];
         return (Math.max(a, b) + 0.05) / (Math.min(a, b) + 0.05) < 4.5;
       };
       return [...document.body.querySelectorAll("*")].filter(hasLowContrast)

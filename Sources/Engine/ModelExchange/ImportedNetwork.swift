@@ -33,8 +33,10 @@ public struct ImportedNetwork {
           (try? Self(file, name: name, inputShape: [fileSize.rows, fileSize.columns, channels])) != nil
         else { throw error }
         throw NetworkError(
-          "the network was exported for images of \(fileSize.rows) x \(fileSize.columns) pixels and takes no others; resize the images, "
-            + "or export it for \(chosen.rows) x \(chosen.columns) (\(error))")
+          """
+          the network was exported for images of \(fileSize.rows) x \(fileSize.columns) pixels and takes no others; \
+          resize the images, or export it for \(chosen.rows) x \(chosen.columns) (\(error))
+          """)
       }
     }
   }

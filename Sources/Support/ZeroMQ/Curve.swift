@@ -46,7 +46,10 @@ public enum Curve {
     guard zmq_has("curve") == 1 else {
       throw ZeroMQError(
         .curveUnavailable,
-        "the ZeroMQ library on this machine does not support CURVE, which tcp:// requires; install a version with libsodium"
+        """
+        the ZeroMQ library on this machine does not support CURVE, which tcp:// requires; install a version with \
+        libsodium
+        """
       )
     }
   }

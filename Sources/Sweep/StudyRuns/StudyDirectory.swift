@@ -50,8 +50,10 @@ package struct StudyDirectory: Sendable {
   /// - Parameter part: what cannot be read, in the plural.
   static func incompatibleVersion(_ part: String, _ directory: URL) -> HeatsweepError {
     HeatsweepError(
-      "\(directory.path): heatsweep \(CurrentExecutable.version) cannot read the \(part) of another version; use the version that the study "
-        + "was started with")
+      """
+      \(directory.path): heatsweep \(CurrentExecutable.version) cannot read the \(part) of another version; use the \
+      version that the study was started with
+      """)
   }
 
   /// Throws `HeatsweepError` if another version started the study, so that results of different versions are not mixed.
@@ -72,7 +74,10 @@ package struct StudyDirectory: Sendable {
       let other = files.sorted().first(where: { !$0.hasPrefix(".") && !studyFiles.contains($0) })
     else { return }
     throw HeatsweepError(
-      "\(directory.path): the output directory contains unrelated files, such as '\(other)'; choose another one with --output"
+      """
+      \(directory.path): the output directory contains unrelated files, such as '\(other)'; choose another one with \
+      --output
+      """
     )
   }
 

@@ -32,8 +32,11 @@ extension StudyRun {
       storedStudy.subset?.imagesPerSplit != study.subset?.imagesPerSplit
     else { return }
     throw HeatsweepError(
-      "\(directory.path): contains results of \(storedStudy.subset.map { "a subset (\($0.description))" } ?? "the full study"), not of "
-        + "\(study.subset?.description ?? "the full study"); choose another directory with --output")
+      """
+      \(directory.path): contains results of \
+      \(storedStudy.subset.map { "a subset (\($0.description))" } ?? "the full study"), not of \
+      \(study.subset?.description ?? "the full study"); choose another directory with --output
+      """)
   }
 }
 
@@ -70,7 +73,10 @@ package struct StudyEdit {
     let matching = TrialMatching(of: edited.sweep, in: stored)
     guard stored.sweep.name == edited.study.name || matching.storedNumbers.contains(where: { $0 != nil }) else {
       throw HeatsweepError(
-        "\(edited.directory.path): contains the results of another study, `\(stored.sweep.name)`; choose another directory with --output"
+        """
+        \(edited.directory.path): contains the results of another study, `\(stored.sweep.name)`; choose another \
+        directory with --output
+        """
       )
     }
     let storedTrials = try matching.storedNumbers.map { number in
@@ -109,7 +115,10 @@ package struct StudyEdit {
     let choice =
       changes.contains("seed")
       ? "restore the seed, or choose another directory with --output"
-      : "restore the settings, or give \(arms.count == 1 ? "the arm a new name" : "the arms new names") to train them beside the old results"
+      : """
+      restore the settings, or give \(arms.count == 1 ? "the arm a new name" : "the arms new names") to train them \
+      beside the old results
+      """
     return Conflict(
       changes: changes, message: "\(subject) results with other settings: \(changes.joined(separator: ", ")); \(choice)"
     )

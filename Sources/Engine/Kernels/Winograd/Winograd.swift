@@ -154,7 +154,8 @@ struct WinogradWeights {
     guard isTransposed else {
       return microkernels.transformWeights(
         WeightPanels(
-          weights.pointer, inputChannels: inputChannels, outputChannels: outputChannels, rows: channels, panels: panels),
+          weights.pointer, inputChannels: inputChannels, outputChannels: outputChannels, rows: channels,
+          panels: panels),
         into: target)
     }
     let outputCount = panels.count * panelWidth

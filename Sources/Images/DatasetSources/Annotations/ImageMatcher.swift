@@ -109,8 +109,11 @@ struct ImageMatcher {
     guard best.count == 1 else {
       throw DatasetError(
         location,
-        "\(quoted(path.name)) can be \(candidates.prefix(2).map { quoted(images[$0.index].name) }.joined(separator: " or ")). "
-          + "Add the folder to its path")
+        """
+        \(quoted(path.name)) can be \
+        \(candidates.prefix(2).map { quoted(images[$0.index].name) }.joined(separator: " or ")). Add the folder to its \
+        path
+        """)
     }
     return best[0]
   }

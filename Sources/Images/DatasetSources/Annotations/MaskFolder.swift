@@ -58,7 +58,9 @@ extension DatasetManifest {
     entries.removeAll { sources.contains($0.pixels) }
     if let first = unmatched.first {
       notes.append(
-        "\(unmatched.count.counted("mask")) in \(folder) without an image in the dataset, such as \(quoted(first.path))."
+        """
+        \(unmatched.count.counted("mask")) in \(folder) without an image in the dataset, such as \(quoted(first.path)).
+        """
       )
     }
   }

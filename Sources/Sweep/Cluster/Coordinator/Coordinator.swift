@@ -464,7 +464,9 @@ private final class OutputDirectory {
     return HeatsweepError(
       newPath == path || newPath.hasSuffix(" (deleted)")
         ? "\(path): the output directory was replaced or removed during the study"
-        : "\(path): the output directory was moved to \(newPath) during the study; nothing was lost. To resume, run the same command with "
-          + "--output \(newPath)")
+        : """
+        \(path): the output directory was moved to \(newPath) during the study; nothing was lost. To resume, run the \
+        same command with --output \(newPath)
+        """)
   }
 }

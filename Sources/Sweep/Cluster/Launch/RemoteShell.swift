@@ -37,7 +37,8 @@ package enum RemoteShell {
     say cores "$cores";
     say instructions "$(grep -m 1 -E "^(flags|Features)" /proc/cpuinfo | cut -d : -f 2)";
     say connection "$SSH_CONNECTION";
-    if test -n "$3" && (ls /dev; ls /sys/bus/pci/drivers/xe 2>/dev/null) | grep -qE "^(nvidia[0-9]+|nvhost-gpu|kfd|dxg)$|:"; then
+    if test -n "$3" && (ls /dev; ls /sys/bus/pci/drivers/xe 2>/dev/null) | grep -qE \
+    "^(nvidia[0-9]+|nvhost-gpu|kfd|dxg)$|:"; then
     say gpus "$("$3" -c "import torch; print(torch.accelerator.device_count())" 2>/dev/null)";
     fi;
     command -v tar >/dev/null && command -v gzip >/dev/null && say tar yes;
@@ -52,7 +53,8 @@ package enum RemoteShell {
     if cd "$1/programs/$2" 2>/dev/null; then
     files="$(find . -type f ! -name ".digests*" -exec stat -c "%n %s %i %Z" "{}" "+" | sort | b2sum -l 256)";
     if test "$files" != "$(head -n 1 .digests 2>/dev/null)"; then
-    (echo "$files"; find . -type f ! -name ".digests*" -exec b2sum -l 256 "{}" "+") >".digests.$$" && mv -f ".digests.$$" .digests;
+    (echo "$files"; find . -type f ! -name ".digests*" -exec b2sum -l 256 "{}" "+") >".digests.$$" && mv -f \
+    ".digests.$$" .digests;
     fi;
     tail -n +2 .digests | while read -r file; do say file "$file"; done;
     fi;
@@ -77,7 +79,8 @@ package enum RemoteShell {
   package static let runAgent = """
     umask 077;
     cd "$1" || exit 1;
-    SWIFT_BACKTRACE=enable=no LD_LIBRARY_PATH="$PWD/programs/$2/lib" exec "$PWD/programs/$2/\(ProgramBundle.programName)" agent;
+    SWIFT_BACKTRACE=enable=no LD_LIBRARY_PATH="$PWD/programs/$2/lib" exec \
+    "$PWD/programs/$2/\(ProgramBundle.programName)" agent;
     """
 }
 

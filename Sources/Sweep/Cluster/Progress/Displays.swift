@@ -40,7 +40,10 @@ extension StudyStatus {
     case .finished:
       let left = isComplete ? "" : secondsLeft.map { ", \($0.formattedDuration) left" } ?? ""
       return
-        "\(trial) \(event.isDiverged == true ? "diverged" : "done") in \((event.seconds ?? 0).formattedDuration) on \(worker) (\(count)\(left))"
+        """
+        \(trial) \(event.isDiverged == true ? "diverged" : "done") in \((event.seconds ?? 0).formattedDuration) on \
+        \(worker) (\(count)\(left))
+        """
     case .failed:
       return "\(trial) failed on \(worker): \(reason)"
         + (event.isFinal == true ? "; not retried (\(count))" : "; retrying")
@@ -56,7 +59,9 @@ extension StudyStatus {
       return "\(event.host ?? "") gets no more trials, and other hosts replace its results: \(reason)"
     case .quarantined:
       return
-        "\(event.host ?? "") gets no trials for a while: several failed there and none succeeded. Last failure: \(reason)"
+        """
+        \(event.host ?? "") gets no trials for a while: several failed there and none succeeded. Last failure: \(reason)
+        """
     case .workerFault: return "\(worker) stopped: \(reason)"
     case .assigned: return event.reason.map { "\(trial) is also assigned to \(worker): \($0)" }
     case .reattached: return "\(trial) resumed on its previous worker"
@@ -143,7 +148,10 @@ public final class TerminalDisplay: StudyObserver {
     let planned = status.trials.planned
     let left = status.secondsLeft.map { "\($0.formattedDuration) left" } ?? "estimating time left"
     let total =
-      "\(finished)/\(planned) trials  \(progressBar(planned > 0 ? Double(finished) / Double(planned) : 1))  \(left)\(hostCount)"
+      """
+      \(finished)/\(planned) trials  \(progressBar(planned > 0 ? Double(finished) / Double(planned) : 1))  \
+      \(left)\(hostCount)
+      """
     return screen.fitted(TextTable(workers, textColumns: .max).lines + hostLines, noun: "workers", footer: [total])
   }
 

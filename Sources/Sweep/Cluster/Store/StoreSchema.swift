@@ -12,7 +12,8 @@ enum StoreSchema {
     PRAGMA user_version = \(version);
     CREATE TABLE study (
       id INTEGER PRIMARY KEY CHECK (id = 1), name TEXT NOT NULL, fingerprint TEXT NOT NULL, text TEXT NOT NULL,
-      plan BLOB NOT NULL, trials INTEGER NOT NULL, generation INTEGER NOT NULL, secret TEXT NOT NULL, checksum TEXT) STRICT;
+      plan BLOB NOT NULL, trials INTEGER NOT NULL, generation INTEGER NOT NULL, secret TEXT NOT NULL, checksum TEXT) \
+    STRICT;
     CREATE TABLE trial (
       number INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE, identity TEXT NOT NULL, payload BLOB NOT NULL,
       state TEXT NOT NULL,
@@ -59,8 +60,10 @@ enum StoreSchema {
     let found: Int = try database.value("PRAGMA user_version") ?? 0
     guard found == version else {
       throw HeatsweepError(
-        "\(path): was created by \(found < version ? "an older" : "a newer") version of heatsweep; use that version, or choose another "
-          + "directory with --output")
+        """
+        \(path): was created by \(found < version ? "an older" : "a newer") version of heatsweep; use that version, or \
+        choose another directory with --output
+        """)
     }
     let schema = try description(of: database)
     guard let expectedSchema, expectedSchema.allSatisfy(schema.contains) else { throw Database.Failure.corrupted }
