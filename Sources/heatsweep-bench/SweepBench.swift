@@ -273,8 +273,8 @@ final class ActivityRecorder: StudyObserver {
   var activeSeconds: Double { activePeriods.values.reduce(0) { $0 + ($1.end - $1.start) / .seconds(1) } }
 
   func handle(_ event: Event, status: StudyStatus) {
-    guard event.kind == .finished, let worker = event.worker, let seconds = event.seconds else { return }
+    guard case .finished(_, let worker, let seconds, _) = event else { return }
     let now = ContinuousClock.now
-    activePeriods[worker, default: (now - .seconds(seconds), now)].end = now
+    activePeriods[worker.name, default: (now - .seconds(seconds), now)].end = now
   }
 }

@@ -174,7 +174,7 @@ final class TensorBoardObserver: StudyObserver, Sendable {
   init(directory: URL) { self.directory = directory }
 
   func handle(_ event: Event, status: StudyStatus) {
-    switch event.kind {
+    switch event {
     case .began: watcher.withLock { $0 = StudyWatcher(directory, makeUpdateHandler) }
     // Waits until all files are written: the time limit of 11 days is never reached.
     case .ended: watcher.withLock(\.self)?.finish(within: 1e6)

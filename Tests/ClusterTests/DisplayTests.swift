@@ -10,11 +10,11 @@ struct DisplayTests {
   private func sweep(workers: Int = 1) -> StudyStatus {
     var status = StudyStatus(study: "s", generation: 1, trials: Self.trials(3), time: 0)
     for number in 0..<workers {
-      status.apply(Self.event(.joined, worker: number))
-      if number < 3 { status.apply(Self.event(.assigned, trial: number, worker: number)) }
+      status.apply(.joined(worker(number)), at: 0)
+      if number < 3 { status.apply(assigned(number, to: number), at: 0) }
     }
-    status.apply(Self.progressed(0, 0, at: 0))
-    status.apply(Self.progressed(0, 0.5, at: 10))
+    status.apply(progressed(0, 0), at: 0)
+    status.apply(progressed(0, 0.5), at: 10)
     status.advance(to: 10)
     return status
   }
@@ -23,34 +23,24 @@ struct DisplayTests {
     (0..<count).map { SweepTrial(number: $0, id: "trial-\($0)", payload: Data(), state: state) }
   }
 
-  private static func event(
-    _ kind: Event.Kind, trial: Int? = nil, worker: Int = 0, at time: Double = 0,
-    _ update: (inout Event) -> Void = { _ in }
-  ) -> Event {
-    Event(kind) { event in
-      event.worker = "worker-\(worker)"
-      event.host = "h"
-      event.pid = 1
-      event.time = time
-      event.trialNumber = trial
-      event.trial = trial.map { "trial-\($0)" }
-      event.attempt = 1
-      update(&event)
-    }
+  private func worker(_ number: Int) -> Event.Worker {
+    Event.Worker(identity: PeerIdentity("\(number)"), name: "worker-\(number)", host: "h", pid: 1, threads: 1)
   }
 
-  private static func progressed(_ trial: Int, _ fraction: Double, worker: Int = 0, at time: Double) -> Event {
-    event(.progressed, trial: trial, worker: worker, at: time) { event in
-      event.fraction = fraction
-      event.description = "epoch 1/2"
-    }
+  private func attempt(_ trial: Int) -> Event.Attempt {
+    Event.Attempt(trialID: "trial-\(trial)", trialNumber: trial, number: 1)
   }
 
-  private static func finished(_ trial: Int, _ seconds: Double, at time: Double) -> Event {
-    event(.finished, trial: trial, at: time) {
-      $0.seconds = seconds
-      $0.isDiverged = false
-    }
+  private func assigned(_ trial: Int, to number: Int) -> Event {
+    .assigned(attempt(trial), worker(number), backupReason: nil)
+  }
+
+  private func progressed(_ trial: Int, _ fraction: Double) -> Event {
+    .progressed(attempt(trial), worker(0), fraction: fraction, description: "epoch 1/2")
+  }
+
+  private func finished(_ trial: Int, _ seconds: Double, on number: Int = 0) -> Event {
+    .finished(attempt(trial), worker(number), seconds: seconds, isDiverged: false)
   }
 
   @Test func `backup and verification are shown as trials of their workers`() throws {
@@ -64,28 +54,21 @@ struct DisplayTests {
     }
 
     // The fourth worker also gets the first trial.
-    let backup = Self.event(.assigned, trial: 0, worker: 3) { $0.reason = "worker-0 does not respond" }
-    status.apply(backup)
+    let backup = Event.assigned(attempt(0), worker(3), backupReason: "worker-0 does not respond")
+    status.apply(backup, at: 0)
     #expect(line(for: backup) == "trial-0 is also assigned to worker-3: worker-0 does not respond")
-    let excluded = Event(.quarantined) {
-      $0.host = "lab2"
-      $0.reason = "r"
-      $0.isFinal = true
-    }
+    let excluded = Event.excluded(host: "lab2", reason: "r")
     #expect(line(for: excluded) == "lab2 gets no more trials, and other hosts replace its results: r")
     #expect(trials() == ["trial-0", "trial-1", "trial-2", "trial-0", nil] && status.trials.running == 3)
-    status.apply(Self.event(.stopped, trial: 0, worker: 0))
+    status.apply(.stopped(attempt(0), worker(0)), at: 0)
     #expect(trials() == [nil, "trial-1", "trial-2", "trial-0", nil] && status.trials.running == 3)
-    status.apply(Self.event(.failed, trial: 0, worker: 3))
+    status.apply(.failed(attempt(0), worker(3), reason: "r", willRetry: true), at: 0)
     #expect(trials()[3] == nil && status.trials.retrying == 1)
-    status.apply(Self.event(.finished, trial: 1, worker: 1))
-    status.apply(Self.event(.verifying, trial: 1, worker: 4))
+    status.apply(finished(1, 0, on: 1), at: 0)
+    status.apply(.verifying(attempt(1), worker(4)), at: 0)
     #expect(trials() == [nil, nil, "trial-2", nil, "trial-1"] && status.trials.done == 1)
-    let difference = Self.event(.resultMismatch, trial: 1, worker: 4) {
-      $0.reason = "b differs"
-      $0.isFinal = false
-    }
-    status.apply(difference)
+    let difference = Event.hostsDisagree(attempt(1), worker(4), difference: "b differs", needsOtherHost: true)
+    status.apply(difference, at: 0)
     #expect(trials()[4] == nil && status.trials.done == 1)
     #expect(line(for: difference) == "WARNING: trial-1: b differs")
     #expect(status.differences?.map(\.trial) == ["trial-1"] && status.lines.last == "WARNING: trial-1: b differs")
@@ -100,31 +83,22 @@ struct DisplayTests {
     var status = sweep()
     // Half a trial took ten seconds, and two and a half are left.
     #expect(status.secondsLeft == 50)
-    status.apply(Self.finished(0, 12, at: 12))
+    status.apply(finished(0, 12), at: 12)
     #expect(status.secondsLeft == 24)
     #expect(status.trials.finished == 1)
   }
 
   @Test func `trial counts follow the events`() {
     var status = sweep()
-
-    func failed(_ isFinal: Bool) -> Event {
-      Self.event(.failed, trial: 1, at: 11) { $0.isFinal = isFinal }
-    }
-
-    status.apply(failed(false))
+    status.apply(.failed(attempt(1), worker(0), reason: "r", willRetry: true), at: 11)
     #expect(status.trials.finished == 0 && status.trials.retrying == 1 && status.trials.pending == 2)
-    status.apply(failed(true))
+    status.apply(.failed(attempt(1), worker(0), reason: "r", willRetry: false), at: 11)
     #expect(status.trials.failed == 1 && status.trials.finished == 1)
     #expect(status.incidents.failuresRetried == 1 && status.incidents.trialsFailed == 1)
-    status.apply(
-      Self.event(.finished, trial: 0, at: 12) {
-        $0.seconds = 10
-        $0.isDiverged = true
-      })
+    status.apply(.finished(attempt(0), worker(0), seconds: 10, isDiverged: true), at: 12)
     #expect(status.trials.diverged == 1 && status.trials.finished == 2 && status.trials.running == 0)
     // A late result.
-    status.apply(Self.finished(1, 10, at: 12))
+    status.apply(finished(1, 10), at: 12)
     #expect(status.trials.failed == 0 && status.trials.done == 1 && status.trials.finished == 2)
     #expect(status.failures.isEmpty)
   }
@@ -133,39 +107,39 @@ struct DisplayTests {
     var status = sweep(workers: 2)
     func trials() -> [String?] { status.workers.map(\.trial) }
     #expect(trials() == ["trial-0", "trial-1"])
-    status.apply(Self.event(.requeued, trial: 1, worker: 1))
+    status.apply(.requeued(attempt(1), worker(1), reason: nil), at: 0)
     #expect(trials() == ["trial-0", nil] && status.trials.pending == 2)
     // Another worker delivers the result.
-    status.apply(Self.event(.finished, trial: 0, worker: 1) { $0.seconds = 1 })
+    status.apply(finished(0, 1, on: 1), at: 0)
     #expect(trials() == [nil, nil])
-    status.apply(Self.event(.suspect, worker: 1, at: 20) { $0.seconds = 5 })
+    status.apply(.suspect(worker(1), silentSeconds: 5), at: 20)
     status.advance(to: 22)
     #expect(status.workers.map(\.secondsSinceLastSeen) == [0, 7])
-    status.apply(Self.event(.lost, worker: 1, at: 40))
+    status.apply(.lost(worker(1), holding: nil, reason: "silent"), at: 40)
     #expect(status.workers.map(\.name) == ["worker-0"])
   }
 
   @Test func `remaining time accounts for idle workers at the end`() {
     var status = sweep(workers: 8)
-    status.apply(Self.finished(1, 10, at: 10))
-    status.apply(Self.finished(2, 10, at: 10))
+    status.apply(finished(1, 10), at: 10)
+    status.apply(finished(2, 10), at: 10)
     // Half a trial is left for one worker.
     #expect(status.secondsLeft == 5)
-    for worker in 0..<8 { status.apply(Self.event(.left, worker: worker)) }
+    for number in 0..<8 { status.apply(.left(worker(number)), at: 0) }
     #expect(status.secondsLeft == nil)
   }
 
   /// Trials that were almost done when the coordinator restarted do not show how long a full trial takes.
   @Test func `remaining time after a restart is based on full trials`() {
     var status = StudyStatus(study: "s", generation: 2, trials: Self.trials(3, .leased), time: 0)
-    status.apply(Self.event(.joined))
-    status.apply(Self.event(.reattached, trial: 0, at: 10))
+    status.apply(.joined(worker(0)), at: 0)
+    status.apply(.reattached(attempt(0), worker(0)), at: 10)
     // The result was finished before the restart.
-    status.apply(Self.finished(0, 0.01, at: 10))
+    status.apply(finished(0, 0.01), at: 10)
     #expect(status.secondsLeft == nil)
-    status.apply(Self.event(.reattached, trial: 1, at: 10))
-    for fraction in [0.75, 0.9] { status.apply(Self.progressed(1, fraction, at: 11)) }
-    status.apply(Self.finished(1, 5, at: 15))
+    status.apply(.reattached(attempt(1), worker(0)), at: 10)
+    for fraction in [0.75, 0.9] { status.apply(progressed(1, fraction), at: 11) }
+    status.apply(finished(1, 5), at: 15)
     // A quarter of a trial took five seconds, and one trial is left.
     #expect(status.secondsLeft == 20)
     // The same throughput is shown for the worker.
@@ -175,12 +149,12 @@ struct DisplayTests {
   /// The remaining time equals the number of remaining trials divided by the throughput.
   @Test func `throughput and remaining time are consistent`() throws {
     var status = StudyStatus(study: "s", generation: 1, trials: Self.trials(15), time: 0)
-    for worker in 0..<8 {
-      status.apply(Self.event(.joined, worker: worker))
-      status.apply(Self.event(.assigned, trial: worker, worker: worker))
+    for number in 0..<8 {
+      status.apply(.joined(worker(number)), at: 0)
+      status.apply(assigned(number, to: number), at: 0)
     }
     // The first of eight workers is done after 30 s.
-    status.apply(Self.finished(0, 30, at: 30))
+    status.apply(finished(0, 30), at: 30)
     let trialsPerHour = try #require(status.trialsPerHour)
     let secondsLeft = try #require(status.secondsLeft)
     #expect(abs(14 / trialsPerHour * 3600 - secondsLeft) < 1e-9)
@@ -195,13 +169,13 @@ struct DisplayTests {
     }
 
     #expect(throughput(at: 30) == 60)
-    status.apply(Self.finished(0, 100, at: 100))
-    status.apply(Self.event(.assigned, trial: 1, at: 100))
+    status.apply(finished(0, 100), at: 100)
+    status.apply(assigned(1, to: 0), at: 100)
     #expect(throughput(at: 150) == 36)
     // A single progress report has no effect.
-    status.apply(Self.progressed(1, 0, at: 110))
+    status.apply(progressed(1, 0), at: 110)
     #expect(throughput(at: 150) == 36)
-    status.apply(Self.progressed(1, 0.5, at: 150))
+    status.apply(progressed(1, 0.5), at: 150)
     #expect(throughput(at: 150) == 36)
   }
 
@@ -210,35 +184,20 @@ struct DisplayTests {
     let display = PlainDisplay { lines.append($0) }
     var status = sweep()
 
-    func handle(_ event: Event) {
-      status.apply(event)
+    func handle(_ event: Event, at time: Double) {
+      status.apply(event, at: time)
       display.handle(event, status: status)
     }
 
-    handle(Event(.began))
+    handle(.began, at: 0)
     display.refresh(status)
-    handle(Self.finished(0, 12, at: 12))
-    handle(
-      Self.event(.failed, trial: 1, at: 12) {
-        $0.reason = "why"
-        $0.isFinal = true
-      })
-    handle(
-      Event(.hostChanged) {
-        $0.host = "lab1"
-        $0.description = "no answer"
-        $0.seconds = 4
-        $0.time = 12
-      })
+    handle(finished(0, 12), at: 12)
+    handle(.failed(attempt(1), worker(0), reason: "why", willRetry: false), at: 12)
+    handle(.hostChanged(Event.Host(name: "lab1", state: "no answer", isRunning: false, secondsUntilRetry: 4)), at: 12)
     #expect(status.hosts?.map(\.name) == ["lab1"])
-    // The host no longer takes part.
-    handle(
-      Event(.hostChanged) {
-        $0.host = "lab1"
-        $0.time = 12
-      })
+    handle(.hostRemoved(name: "lab1"), at: 12)
     #expect(status.hosts == nil)
-    handle(Event(.ended) { $0.seconds = 20 })
+    handle(.ended(seconds: 20, error: nil), at: 20)
     #expect(
       lines == [
         "s: 3 trials", "trial-0 done in 12 s on worker-0 (1/3, 24 s left)",
@@ -253,18 +212,15 @@ struct DisplayTests {
     let display = PlainDisplay { lines.append($0) }
     var status = StudyStatus(study: "s", generation: 1, trials: Self.trials(2), time: 0)
     for number in 0..<2 {
-      status.apply(Self.event(.joined, worker: number))
-      status.apply(Self.event(.assigned, trial: number, worker: number))
+      status.apply(.joined(worker(number)), at: 0)
+      status.apply(assigned(number, to: number), at: 0)
     }
     for second in 1...45 {
       let time = Double(second)
       let isTraining = second > 35
       for (number, text) in ["waiting for features", "features, image \(second)/40"].enumerated() {
         status.apply(
-          Self.event(.progressed, trial: number, worker: number, at: time) {
-            $0.fraction = isTraining ? 0.1 : 0
-            $0.description = text
-          })
+          .progressed(attempt(number), worker(number), fraction: isTraining ? 0.1 : 0, description: text), at: time)
       }
       status.advance(to: time)
       display.refresh(status)

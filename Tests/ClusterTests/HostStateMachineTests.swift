@@ -67,7 +67,7 @@ import ZeroMQ
       willRestart: false)
   }
 
-  private func description(_ machine: HostStateMachine) -> String? { machine.statusEvent(at: .zero).description }
+  private func description(_ machine: HostStateMachine) -> String? { machine.status(at: .zero).state }
 
   @Test func `the program is not copied to a host that has it`() throws {
     var machine = try machine(workers: nil)
@@ -290,7 +290,7 @@ import ZeroMQ
     var machine = try running()
     #expect(description(machine) == "running 2 workers")
     #expect(machine.handle(.restriction(reason: "alice is using it"), at: .zero) == [.statusChanged])
-    #expect(description(machine) == "alice is using it" && machine.statusEvent(at: .zero).isRunning == false)
+    #expect(description(machine) == "alice is using it" && !machine.status(at: .zero).isRunning)
     let stopped = AgentReport.exited(
       worker: 1, identity: "w", description: "ended", crash: nil, isClean: true, willRestart: true)
     // The exit is expected, so it is not displayed.

@@ -242,6 +242,8 @@ final class IncidentTests {
 
   private func status() throws -> StudyStatus { try StudyStatus(directory: directory) { _ in "a subset" } }
 
+  private static let worker = Event.Worker(identity: PeerIdentity("a"), name: "a", host: "h", pid: 1, threads: 1)
+
   @Test func `incidents are counted once and stored`() throws {
     let first = TrialAttempt(trialNumber: 0, number: 1)
     let other = ResultReport(attempt: first, requestNumber: 1, digest: "e", isDiverged: false, payload: Data())
@@ -249,21 +251,16 @@ final class IncidentTests {
       let store = try store()
       try store.apply([.leased(first, worker: "a"), .leased(TrialAttempt(trialNumber: 1, number: 1), worker: "b")])
 
-      func event(_ kind: Event.Kind, attempt: Int? = 1) -> Event {
-        Event(kind) { event in
-          event.time = 1
-          event.trialNumber = 0
-          event.attempt = attempt
-          event.worker = "a"
-          event.trial = "t0"
-          event.isFenced = true
-        }
-      }
-
-      let events = [event(.requeued), event(.resultMismatch), event(.lost), event(.duplicate), event(.progressed)]
+      let attempt = Event.Attempt(trialID: "t0", trialNumber: 0, number: 1)
+      let duplicate = Event.duplicate(attempt, Self.worker, isFenced: true)
+      let events: [Event] = [
+        .requeued(attempt, Self.worker, reason: nil), .resultMismatch(attempt, Self.worker, digest: "e"),
+        .lost(Self.worker, holding: attempt, reason: "silent"), duplicate,
+        .progressed(attempt, Self.worker, fraction: 0.5, description: ""),
+      ]
       #expect(try store.apply([.requeued(trial: 0), .mismatched(other, worker: "a")], events: events) == events)
       // A repeated result is not recorded again.
-      #expect(try store.apply([.mismatched(other, worker: "a")], events: [event(.duplicate)]) == [])
+      #expect(try store.apply([.mismatched(other, worker: "a")], events: [duplicate]) == [])
     }
     let counts = try store().incidents()
     #expect(counts == (try status().incidents))
@@ -277,11 +274,8 @@ final class IncidentTests {
     let store = try store()
     let attempt = TrialAttempt(trialNumber: 1, number: 3)
     try store.apply([.leased(attempt, worker: "a")])
-    let failed = Event(.failed) {
-      $0.trialNumber = 1
-      $0.attempt = 3
-      $0.isFinal = true
-    }
+    let failed = Event.failed(
+      Event.Attempt(trialID: "t1", trialNumber: 1, number: 3), Self.worker, reason: "why", willRetry: false)
     try store.apply(
       [.failed(attempt, failures: 3, reason: "why\nlog", domains: [], state: .failed)], events: [failed])
     let status = try status()

@@ -8,9 +8,9 @@ struct BackupTests {
     lab.join("a", keyName: "a")
     lab.join("b", keyName: "b")
     let first = try #require(lab.attempt("a"))
-    #expect(!lab.wait(4, heartbeats: ["b"]).emits(.assigned))
-    let backup = lab.wait(2, heartbeats: ["b"]).events.first { $0.kind == .assigned }
-    #expect(backup?.worker == "b" && backup?.reason == "a does not respond")
+    #expect(lab.wait(4, heartbeats: ["b"]).assignment == nil)
+    let backup = lab.wait(2, heartbeats: ["b"]).assignment
+    #expect(backup?.worker == "b" && backup?.backupReason == "a does not respond")
     #expect(lab.attempt("a") == first && lab.attempt("b")?.number == 2)
     // The first worker was only slow.
     lab.wait(5, heartbeats: ["a", "b"])
@@ -26,7 +26,7 @@ struct BackupTests {
     lab.join("a")
     lab.join("b")
     lab.join("c")
-    #expect(!lab.wait(59, heartbeats: ["a", "b", "c"], reportsProgress: false).emits(.assigned))
+    #expect(lab.wait(59, heartbeats: ["a", "b", "c"], reportsProgress: false).assignment == nil)
     lab.wait(50, heartbeats: ["a", "b", "c"], reportsProgress: false)
     #expect(lab.attempt("b") != nil && lab.attempt("c") == nil)
   }
@@ -48,7 +48,7 @@ struct BackupTests {
     var lab = CoordinatorLab(trials: 1)
     lab.join("a", keyName: "a")
     lab.join("b", keyName: "b")
-    #expect(!lab.wait(1000, heartbeats: ["a", "b"]).emits(.assigned))
+    #expect(lab.wait(1000, heartbeats: ["a", "b"]).assignment == nil)
   }
 
   @Test func `worker that reports progress forever does not hold a trial forever`() throws {
@@ -57,8 +57,8 @@ struct BackupTests {
     lab.join("b", keyName: "b")
     lab.wait(100, heartbeats: ["slow", "b"])
     try lab.finish("b")
-    #expect(!lab.wait(90, heartbeats: ["slow", "b"]).emits(.assigned))
-    #expect(lab.wait(20, heartbeats: ["slow", "b"]).events.first { $0.kind == .assigned }?.worker == "b")
+    #expect(lab.wait(90, heartbeats: ["slow", "b"]).assignment == nil)
+    #expect(lab.wait(20, heartbeats: ["slow", "b"]).assignment?.worker == "b")
   }
 
   @Test func `workers that repeat the same report hold a trial only for half an hour`() {
@@ -98,7 +98,7 @@ struct BackupTests {
     let greedy = (0..<4).map { "greedy\($0)" }
     for name in greedy { lab.join(name, keyName: "greedy") }
     for name in ["a", "b"] { lab.join(name, keyName: "modest") }
-    #expect(!lab.wait(59, heartbeats: greedy + ["a", "b"]).emits(.assigned))
+    #expect(lab.wait(59, heartbeats: greedy + ["a", "b"]).assignment == nil)
     lab.wait(2, heartbeats: greedy + ["a", "b"])
     #expect(lab.attempt("a")?.trialNumber == 0 && lab.attempt("b")?.trialNumber == 1)
   }

@@ -100,9 +100,9 @@ struct CoordinatorStateMachineTests {
   @Test func `silent worker is suspect after 5 s and lost after 30 s`() {
     var machine = machine()
     _ = join(&machine, a)
-    #expect(!silence(&machine, until: 4).emits(.suspect))
-    #expect(!machine.tick(at: .seconds(4.9)).emits(.suspect))
-    #expect(machine.tick(at: .seconds(5)).emits(.suspect))
+    #expect(silence(&machine, until: 4).suspectWorker == nil)
+    #expect(machine.tick(at: .seconds(4.9)).suspectWorker == nil)
+    #expect(machine.tick(at: .seconds(5)).suspectWorker != nil)
     #expect(machine.trials[0].owner == a)
     #expect(!silence(&machine, until: 29).changes.contains(.requeued(trial: 0)))
     #expect(!machine.tick(at: .seconds(29.9)).changes.contains(.requeued(trial: 0)))
@@ -116,7 +116,7 @@ struct CoordinatorStateMachineTests {
     let progress = ProgressReport(attempt: TrialAttempt(trialNumber: 0, number: 1), fraction: 0.1, description: "")
     for second in stride(from: 4, through: 100, by: 4) {
       _ = machine.receive(.progress(progress), from: a, at: .seconds(second))
-      #expect(!machine.tick(at: .seconds(second)).emits(.suspect))
+      #expect(machine.tick(at: .seconds(second)).suspectWorker == nil)
     }
     #expect(machine.trials[0].state == .running)
   }
@@ -182,9 +182,9 @@ struct CoordinatorStateMachineTests {
       second.messages.contains(
         OutgoingMessage(
           .acknowledge(Acknowledgement(attempt: TrialAttempt(trialNumber: 0, number: 2), status: .duplicate)), to: b)))
-    #expect(second.events.first { $0.kind == .duplicate }?.isFenced == true)
+    #expect(second.isDuplicateFenced == true)
     let third = machine.receive(result(1, "another"), from: a, at: .seconds(33))
-    #expect(third.emits(.resultMismatch))
+    #expect(third.mismatchedDigest != nil)
     #expect(machine.trials[0].resultDigest == "d")
   }
 
@@ -205,7 +205,7 @@ struct CoordinatorStateMachineTests {
     var machine = machine(entries: [entry], reattachment: .seconds(30))
     let attempt = TrialAttempt(trialNumber: 0, number: 4)
     var other = machine
-    #expect(machine.receive(hello(attempt: attempt), from: a, at: .seconds(1)).emits(.reattached))
+    #expect(machine.receive(hello(attempt: attempt), from: a, at: .seconds(1)).reattachedAttempt != nil)
     #expect(machine.trials[0].attempts == 4 && machine.trials[0].owner == a)
 
     _ = join(&other, b)
@@ -271,7 +271,7 @@ struct CoordinatorStateMachineTests {
     var machine = machine()
     _ = join(&machine, a)
     // The process was paused for 100 s, and the messages that workers sent meanwhile are still queued.
-    #expect(!machine.tick(at: .seconds(100)).emits(.suspect))
+    #expect(machine.tick(at: .seconds(100)).suspectWorker == nil)
     #expect(machine.trials[0].owner == a)
     for second in 101..<130 { #expect(!machine.tick(at: .seconds(second)).changes.contains(.requeued(trial: 0))) }
     #expect(machine.tick(at: .seconds(130)).changes.contains(.requeued(trial: 0)))
@@ -307,7 +307,7 @@ struct CoordinatorStateMachineTests {
     let crash = CrashReport(attempt: first, fingerprint: "f", reason: "signal 11")
     let c = PeerIdentity("c")
     let fromOtherStudy = hello(crash: CrashReport(attempt: first, fingerprint: "other", reason: "signal 11"))
-    #expect(!machine.receive(fromOtherStudy, from: c, at: .seconds(31)).emits(.failed))
+    #expect(machine.receive(fromOtherStudy, from: c, at: .seconds(31)).failure == nil)
     let actions = machine.receive(hello(crash: crash), from: c, at: .seconds(31))
     #expect(
       actions.changes == [

@@ -55,8 +55,8 @@ struct DeviceMatchingTests {
 
   @Test func `worker without GPU is rejected if the study requires one`() {
     var lab = lab(requiresGPU: true)
-    let rejection = lab.join("cpu").events.first { $0.kind == .rejected }
-    #expect(rejection?.reason?.contains("`device: gpu`") == true)
+    let rejection = lab.join("cpu").rejectionReason
+    #expect(rejection?.contains("`device: gpu`") == true)
     lab.join("gpu", gpu: "G")
     #expect(trial("gpu", lab) == 0)
   }

@@ -175,7 +175,7 @@ struct FileTransferTests {
       var hasFailed = false
       for number in 1000..<1700 {
         _ = machine.receive(transfer(999), from: a, at: .seconds(3 * number))
-        hasFailed = hasFailed || machine.tick(at: .seconds(3 * number)).emits(.failed)
+        hasFailed = hasFailed || machine.tick(at: .seconds(3 * number)).failure != nil
       }
       #expect(hasFailed)
     }
@@ -214,7 +214,7 @@ struct FileTransferTests {
     #expect(machine.receive(.result(report), from: a, at: .zero).changes == [.accepted(report, worker: "a")])
     // The same result of another worker needs no payload.
     let repeated = machine.receive(.result(announcement), from: a, at: .zero)
-    #expect(repeated.fileTasks.isEmpty && repeated.emits(.duplicate))
+    #expect(repeated.fileTasks.isEmpty && repeated.isDuplicateFenced != nil)
     #expect(requestsChunk(machine.receive(.result(largeResult("other")), from: a, at: .zero), at: 0))
   }
 

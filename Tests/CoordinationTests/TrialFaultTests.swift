@@ -18,7 +18,7 @@ struct TrialFaultTests {
     // Both hosts have failed it.
     let last = try #require(["a1", "a2", "b1"].first { lab.attempt($0) != nil })
     let actions = lab.end(last, crash: "signal 11", keyName: String(last.prefix(1)))
-    #expect(actions.events.first { $0.kind == .failed }?.reason == "signal 11")
+    #expect(actions.failure?.reason == "signal 11")
     #expect(lab.machine.trials[0].state == .failed && lab.machine.trials[0].failures == 3)
   }
 
@@ -42,9 +42,9 @@ struct TrialFaultTests {
       #expect(lab.attempt("a")?.trialNumber == 1)
       lab.end("a")
     }
-    let failure = lab.end("a").events.first { $0.kind == .failed }
+    let failure = lab.end("a").failure
     #expect(failure?.reason == "5 workers exited while training it; the last one: killed")
-    #expect(failure?.isFinal == true && lab.machine.trials[1].state == .failed)
+    #expect(failure?.willRetry == false && lab.machine.trials[1].state == .failed)
   }
 
   @Test func `other trials are assigned before one whose workers were killed twice`() {

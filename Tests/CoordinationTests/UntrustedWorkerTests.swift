@@ -145,7 +145,7 @@ struct UntrustedWorkerTests {
     lab.join("healthy", host: "one")
     lab.join("faulty", host: "two")
     let actions = try (0..<3).map { _ in try lab.fail("faulty") }.combined
-    #expect(actions.events.contains { $0.kind == .quarantined && $0.host == "two" && $0.reason == "r" })
+    #expect(actions.events.contains(.quarantined(host: "two", lastFailure: "r")))
     let notified = actions.messages.compactMap { if case .notice = $0.message { $0.recipient } else { nil } }
     #expect(notified == [PeerIdentity("faulty")], "the worker logs why it is idle")
     #expect(lab.attempt("faulty") == nil && lab.attempt("healthy") != nil)

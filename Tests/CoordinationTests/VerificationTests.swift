@@ -35,7 +35,7 @@ struct VerificationTests {
     #expect(assignment?.trialID == "t0" && assignment?.isIsolated == true && assignment?.checkpoints.isEmpty == true)
     #expect(!lab.machine.isComplete)
     let actions = try lab.finish("b", digest: "different in the last bit")
-    #expect(actions.emits(.verified) && !actions.emits(.resultMismatch))
+    #expect(actions.verifiedAttempt != nil && actions.mismatchedDigest == nil && actions.disagreement == nil)
     #expect(status(actions) == .duplicate && lab.machine.isComplete)
   }
 
@@ -47,20 +47,20 @@ struct VerificationTests {
       #expect(lab.attempt("c")?.trialNumber == 0)
       let second = try lab.finish("c", digest: digest("c"))
       if wrong == "b" {
-        #expect(second.emits(.verified) && lab.attempt("b")?.trialNumber == 1)
+        #expect(second.verifiedAttempt != nil && lab.attempt("b")?.trialNumber == 1)
         continue
       }
-      let difference = second.events.first { $0.kind == .resultMismatch }
-      #expect(
-        difference?.reason?.contains("it is unknown which of them is wrong") == true && difference?.isFinal == false)
+      let disagreement = try #require(second.disagreement)
+      #expect(disagreement.difference.contains("it is unknown which of them is wrong") && disagreement.needsOtherHost)
       #expect(status(second) == .mismatch)
       #expect(second.changes.contains { if case .mismatched = $0 { true } else { false } })
       try lab.finish("b")
       #expect(lab.attempt("b")?.trialNumber == 0)
-      let third = try lab.finish("b", digest: "right").events.first { $0.kind == .resultMismatch }
+      let third = try lab.finish("b", digest: "right")
       let agreeing = ["a", "c", "b"].filter { $0 != wrong }.joined(separator: " and ")
-      #expect(third?.reason == "\(wrong) gave another result than \(agreeing): wrong instead of right")
-      #expect(third?.isFinal == true && third?.incident == nil)
+      #expect(third.disagreement?.difference == "\(wrong) gave another result than \(agreeing): wrong instead of right")
+      #expect(
+        third.disagreement?.needsOtherHost == false && !third.events.contains { $0.incident?.kind == .resultMismatch })
       // The accepted result was that of the first host.
       #expect(lab.machine.isComplete == (wrong != "a"))
     }
@@ -75,7 +75,7 @@ struct VerificationTests {
     for host in ["b", "b", "c"] { try lab.finish(host) }
     #expect(lab.attempt("c")?.trialNumber == 0)
     let actions = try lab.finish("c")
-    #expect(actions.events.contains { $0.kind == .quarantined && $0.host == "wrong" && $0.isFinal == true })
+    #expect(actions.excludedHosts.contains("wrong"))
     #expect(lab.machine.trials.filter { $0.worker == "wrong" }.allSatisfy { $0.state != .done })
     #expect(status(try lab.finish("wrong", current, digest: "wrong")) == .unknownTrial)
     #expect(lab.attempt("wrong") == nil)
@@ -98,7 +98,7 @@ struct VerificationTests {
       trials: [trial], configuration: configuration, timing: Timing(), reattachmentTimeout: .zero)
     let actions = machine.step(.start, at: .zero)
     #expect(actions.changes.isEmpty && machine.isComplete)
-    #expect(actions.events.first { $0.kind == .quarantined }?.host == "host0")
+    #expect(actions.excludedHosts.first == "host0")
   }
 
   @Test func `trial that was resumed from a faulty host starts over without its files`() throws {
@@ -129,7 +129,7 @@ struct VerificationTests {
     try lab.finish("wrong1", digest: "wrong")
     for host in ["b", "c"] { try lab.finish(host) }
     let actions = try lab.finish("wrong2", digest: "wrong")
-    #expect(actions.events.contains { $0.kind == .quarantined && $0.host == "wrong2" && $0.isFinal == true })
+    #expect(actions.excludedHosts.contains("wrong2"))
     let host = try #require(["b", "c"].first { lab.attempt($0) != nil })
     try lab.finish(host)
     #expect(lab.machine.isComplete && lab.machine.trials[0].worker == host)

@@ -36,7 +36,7 @@ extension CoordinatorStateMachine {
       lease(attempt, to: worker)
       trials[attempt.trialNumber].recordProgress(of: identity, at: now)
       actions.changes.append(.leased(attempt, worker: worker.hello.name))
-      emit(.reattached, attempt, by: worker)
+      emit(.reattached(named(attempt), Event.Worker(worker)))
     } else {
       // The worker may finish before it receives the message, so its token stays valid.
       if !worker.formerAttempts.contains(attempt), hasValidToken(attempt, from: identity) {
@@ -58,10 +58,9 @@ extension CoordinatorStateMachine {
   mutating func handle(_ report: ProgressReport, from identity: PeerIdentity) {
     guard let worker = workers[identity], report.attempt == lease(of: identity)?.attempt else { return }
     trials[report.attempt.trialNumber].recordProgress(of: identity, report, at: now)
-    emit(.progressed, report.attempt, by: worker) {
-      $0.fraction = report.fraction
-      $0.description = report.description
-    }
+    emit(
+      .progressed(
+        named(report.attempt), Event.Worker(worker), fraction: report.fraction, description: report.description))
   }
 
   // MARK: Assignment
@@ -152,7 +151,11 @@ extension CoordinatorStateMachine {
       record(ComparedResult(attempt: attempt.number, domain: worker.domain), of: number)
     }
     sendAssignment(lease)
-    emit(isVerification ? .verifying : .assigned, attempt, by: worker) { $0.reason = reason }
+    if isVerification {
+      emit(.verifying(named(attempt), Event.Worker(worker)))
+    } else {
+      emit(.assigned(named(attempt), Event.Worker(worker), backupReason: reason))
+    }
   }
 
   private mutating func sendAssignment(_ lease: Lease) {
@@ -179,14 +182,15 @@ extension CoordinatorStateMachine {
       status = verify(report, of: trial, from: worker)
     } else if trial.resultDigest == report.digest {
       status = .duplicate
-      emit(.duplicate, report.attempt, by: worker) { $0.isFenced = trial.acceptedAttempt != report.attempt.number }
+      let isFenced = trial.acceptedAttempt != report.attempt.number
+      emit(.duplicate(named(report.attempt), Event.Worker(worker), isFenced: isFenced))
     } else if let reason = rejectionReason(of: report, for: trial) {
       status = .attemptFailed
       recordFailure(of: report.attempt, on: worker, reason: "invalid result: \(reason)")
     } else if trial.resultDigest != nil {
       status = .mismatch
       if storeMismatch(report, from: worker) {
-        emit(.resultMismatch, report.attempt, by: worker) { $0.reason = "digest \(report.digest)" }
+        emit(.resultMismatch(named(report.attempt), Event.Worker(worker), digest: report.digest))
       }
     } else {
       status = .accepted
@@ -206,10 +210,8 @@ extension CoordinatorStateMachine {
     let lease = trial.leases.first { $0.attempt == report.attempt } ?? trial.leases.first
     let duration = now - (lease?.startTime ?? now)
     longestDuration = max(longestDuration, duration)
-    emit(.finished, report.attempt, by: worker) {
-      $0.isDiverged = report.isDiverged
-      $0.seconds = duration / .seconds(1)
-    }
+    let seconds = duration / .seconds(1)
+    emit(.finished(named(report.attempt), Event.Worker(worker), seconds: seconds, isDiverged: report.isDiverged))
     _ = compare(report, from: worker)
   }
 
@@ -230,7 +232,7 @@ extension CoordinatorStateMachine {
       return .attemptFailed
     }
     cancelLeases(of: trial.number, except: worker.identity)
-    if outcome.difference == nil { emit(.verified, report.attempt, by: worker) }
+    if outcome.difference == nil { emit(.verified(named(report.attempt), Event.Worker(worker))) }
     return outcome.difference == nil || report.digest == trial.resultDigest ? .duplicate : .mismatch
   }
 
@@ -253,10 +255,9 @@ extension CoordinatorStateMachine {
     trials[number].needsVerification = outcome.needsOtherHost
     guard let difference = outcome.difference else { return outcome }
     _ = storeMismatch(report, from: worker)
-    emit(.resultMismatch, report.attempt, by: worker) {
-      $0.reason = difference
-      $0.isFinal = !outcome.needsOtherHost
-    }
+    emit(
+      .hostsDisagree(
+        named(report.attempt), Event.Worker(worker), difference: difference, needsOtherHost: outcome.needsOtherHost))
     for domain in outcome.wrongDomains { exclude(domain, reason: difference) }
     return outcome
   }
@@ -269,7 +270,7 @@ extension CoordinatorStateMachine {
 
   /// Sets a host aside that has returned a wrong result. All trials that it has worked on start over.
   private mutating func exclude(_ domain: FailureDomain, reason: String) {
-    quarantine(domain, isFinal: true, reason: reason)
+    excludeFromTrials(domain, reason: reason)
     for trial in trials {
       let results = trial.comparedResults.filter { $0.domain == domain }
       for var result in results {
@@ -283,7 +284,7 @@ extension CoordinatorStateMachine {
       trials[trial.number].restart()
       removeUnreferenced(trial.checkpoints, of: trial.number)
       actions.changes.append(.restarted(trial: trial.number))
-      emit(.requeued, trial.latestAttempt)
+      emit(.requeued(named(trial.latestAttempt), nil, reason: nil))
     }
   }
 
@@ -344,8 +345,8 @@ extension CoordinatorStateMachine {
     }
     if trials[number].leases.isEmpty, !trials[number].state.isFinal {
       requeue(lease.attempt, by: owner)
-    } else {
-      emit(.stopped, lease.attempt, by: owner)
+    } else if let owner {
+      emit(.stopped(named(lease.attempt), Event.Worker(owner)))
     }
   }
 
@@ -368,7 +369,7 @@ extension CoordinatorStateMachine {
       trials[number].requeueTime = now + timing.failureBackoff.delay(forAttempt: losses - 2)
     }
     actions.changes.append(.requeued(trial: number))
-    emit(.requeued, attempt, by: worker) { $0.reason = reason }
+    emit(.requeued(named(attempt), worker.map { Event.Worker($0) }, reason: reason))
   }
 
   /// Makes trials pending when their backoff ends, or when their worker has not reconnected in time after a restart.
@@ -391,7 +392,7 @@ extension CoordinatorStateMachine {
       }
       if report.cause == .worker {
         giveUpAttempts(of: identity)
-        emit(.workerFault, by: worker) { $0.reason = report.reason.firstLine }
+        emit(.workerFault(Event.Worker(worker), reason: report.reason.firstLine))
       }
       finishRequest(report.requestNumber, of: identity)
     }
@@ -433,7 +434,7 @@ extension CoordinatorStateMachine {
     if !hasFailedElsewhere,
       workers.recordFailure(of: trial.number, in: worker.domain, quarantine: timing.quarantineDuration)
     {
-      quarantine(worker.domain, isFinal: false, reason: reason)
+      quarantine(worker.domain, lastFailure: reason)
     }
     var failed = trials[trial.number]
     failed.failures = failures
@@ -450,26 +451,27 @@ extension CoordinatorStateMachine {
     trials[trial.number] = failed
     let state = failed.state == .running ? .leased : failed.state
     actions.changes.append(.failed(attempt, failures: failures, reason: reason, domains: domains, state: state))
-    emit(.failed, attempt, by: worker) {
-      $0.reason = reason.firstLine
-      $0.isFinal = isFinal
-    }
+    emit(.failed(named(attempt), Event.Worker(worker), reason: reason.firstLine, willRetry: !isFinal))
   }
 
-  mutating func quarantine(_ domain: FailureDomain, isFinal: Bool, reason: String) {
-    if isFinal { workers.recordWrongResult(in: domain) }
-    let problem =
-      isFinal
-      ? "no more trials are assigned: this machine returned a wrong result"
-      : "no trials are assigned for a while: several failed on this machine and none succeeded"
+  private mutating func quarantine(_ domain: FailureDomain, lastFailure: String) {
+    let problem = "no trials are assigned for a while: several failed on this machine and none succeeded"
+    withholdTrials(from: domain, problem: problem)
+    emit(.quarantined(host: domain.host, lastFailure: lastFailure.firstLine))
+  }
+
+  /// Assigns no more trials to a host that has returned a wrong result.
+  mutating func excludeFromTrials(_ domain: FailureDomain, reason: String) {
+    workers.recordWrongResult(in: domain)
+    withholdTrials(from: domain, problem: "no more trials are assigned: this machine returned a wrong result")
+    emit(.excluded(host: domain.host, reason: reason.firstLine))
+  }
+
+  /// Removes the workers of a host from the queue, and tells them why.
+  private mutating func withholdTrials(from domain: FailureDomain, problem: String) {
     for member in workers where member.domain == domain {
       workers.update(member.identity) { $0.isWaiting = false }
       send(.notice(Notice(text: problem)), to: member.identity)
-    }
-    emit(.quarantined) {
-      $0.host = domain.host
-      $0.reason = reason.firstLine
-      $0.isFinal = isFinal ? true : nil
     }
   }
 }

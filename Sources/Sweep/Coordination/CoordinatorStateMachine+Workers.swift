@@ -15,15 +15,7 @@ extension CoordinatorStateMachine {
     let isNew = workers[identity] == nil
     if let reason = incompatibility(of: hello) {
       send(.reject(Reason(reason)), to: identity)
-      if isNew {
-        emit(.rejected) {
-          $0.worker = hello.name
-          $0.host = hello.host
-          $0.reason = reason.firstLine
-          $0.identity = identity
-          $0.domain = FailureDomain(keyName: keyName, host: hello.host)
-        }
-      }
+      if isNew { emit(.rejected(Event.Worker(identity: identity, hello: hello), reason: reason.firstLine)) }
       return
     }
     if isNew {
@@ -32,7 +24,7 @@ extension CoordinatorStateMachine {
         domain: FailureDomain(keyName: keyName, host: hello.host, machineID: hello.machineID), lastSeen: now,
         nextHeartbeat: now + timing.heartbeatInterval, requestNumber: hello.status.requestNumber)
       workers.add(worker)
-      emit(.joined, by: worker)
+      emit(.joined(Event.Worker(worker)))
     } else {
       markAlive(identity)
       // Failures are recorded by name, and one worker must not count as two.
@@ -76,7 +68,7 @@ extension CoordinatorStateMachine {
       worker.lastSeen = now
       worker.isSuspect = false
     }
-    if wasSuspect { emit(.recovered, by: workers[identity]) }
+    if wasSuspect, let worker = workers[identity] { emit(.recovered(Event.Worker(worker))) }
   }
 
   mutating func receive(_ message: WorkerMessage, from identity: PeerIdentity) {
@@ -100,7 +92,7 @@ extension CoordinatorStateMachine {
     // Workers without a trial get no data: they need none, and queued replies take memory.
     case .dataQuery(let query): addFileTask(for: identity) { .sendDataInfo(query, trial: $0, to: identity) }
     case .query(let query): addFileTask(for: identity) { .answerQuery(query, trial: $0, to: identity) }
-    case .bye(let bye): if let worker = workers[identity] { deregister(worker, as: .left, reason: bye.reason) }
+    case .bye: if let worker = workers[identity] { deregister(leaving: worker) }
     }
   }
 
@@ -115,7 +107,7 @@ extension CoordinatorStateMachine {
   }
 
   /// - Parameter mayReturn: whether the worker may still be training, so that the tokens of its attempts stay valid.
-  mutating func deregister(_ worker: WorkerEntry, as kind: Event.Kind, reason: String, mayReturn: Bool = false) {
+  mutating func deregister(lost worker: WorkerEntry, reason: String, mayReturn: Bool = false) {
     // `worker` may be an outdated copy: its trial may have failed in the meantime.
     let held = lease(of: worker.identity)
     if !mayReturn {
@@ -124,9 +116,16 @@ extension CoordinatorStateMachine {
       release(held)
     }
     workers.remove(worker.identity)
-    if kind == .left { workers.recordDeparture(from: worker.domain) }
     cancelUpload(from: worker.identity)
-    emit(kind, held?.attempt, by: worker) { $0.reason = reason.firstLine }
+    emit(.lost(Event.Worker(worker), holding: held.map { named($0.attempt) }, reason: reason.firstLine))
+  }
+
+  private mutating func deregister(leaving worker: WorkerEntry) {
+    giveUpAttempts(of: worker.identity)
+    workers.remove(worker.identity)
+    workers.recordDeparture(from: worker.domain)
+    cancelUpload(from: worker.identity)
+    emit(.left(Event.Worker(worker)))
   }
 
   /// Checks all workers for timeouts, and sends heartbeats.
@@ -136,7 +135,7 @@ extension CoordinatorStateMachine {
       let silence = now - max(worker.lastSeen, lastPauseEnd)
       if silence >= timing.leaseDuration {
         let reason = "silent for \(timing.leaseDuration.components.seconds) s"
-        deregister(worker, as: .lost, reason: reason, mayReturn: true)
+        deregister(lost: worker, reason: reason, mayReturn: true)
         continue
       }
       if silence >= timing.suspectTimeout, !worker.isSuspect {
@@ -145,7 +144,7 @@ extension CoordinatorStateMachine {
           $0.isSuspect = true
           $0.isWaiting = false
         }
-        emit(.suspect, by: worker) { $0.seconds = silence / .seconds(1) }
+        emit(.suspect(Event.Worker(worker), silentSeconds: silence / .seconds(1)))
       }
       // Without a new trial by now, the worker no longer counts as active in its failure domain.
       if let lastFinished = worker.lastFinished, now - lastFinished >= timing.suspectTimeout {

@@ -119,11 +119,11 @@ public struct CoordinatorStateMachine: Sendable {
     case .workerExited(let identity, let description, let crash):
       guard let worker = workers[identity] else { break }
       recordExit(of: worker, description: description, crash: crash)
-      deregister(worker, as: .lost, reason: description)
+      deregister(lost: worker, reason: description)
     case .accessRevoked(let identity, let reason):
       guard let worker = workers[identity] else { break }
       send(.reject(Reason(reason)), to: identity)
-      deregister(worker, as: .lost, reason: reason)
+      deregister(lost: worker, reason: reason)
       workers.recordDeparture(from: worker.domain)
     case .drain(let reason): drain(reason)
     }
@@ -141,7 +141,7 @@ public struct CoordinatorStateMachine: Sendable {
     for (number, usedGPU) in configuration.deviceMatching.usedGPU { matchDevice(of: number, usesGPU: usedGPU) }
     // Hosts that an earlier coordinator has found to be faulty.
     for host in Set(trials.flatMap { $0.comparedResults.filter(\.isVoid).map(\.domain) }) {
-      quarantine(host, isFinal: true, reason: "it returned a wrong result")
+      excludeFromTrials(host, reason: "it returned a wrong result")
     }
     for entry in trials {
       switch entry.state {
@@ -173,29 +173,13 @@ public struct CoordinatorStateMachine: Sendable {
     actions.messages.append(OutgoingMessage(message, to: identity))
   }
 
-  mutating func emit(
-    _ kind: Event.Kind, _ attempt: TrialAttempt? = nil, by worker: WorkerEntry? = nil,
-    _ fill: (inout Event) -> Void = { _ in }
-  ) {
-    var event = Event(kind)
-    if let attempt {
-      let number = attempt.trialNumber
-      event.trial = trials[number].id
-      event.trialNumber = number
-      event.attempt = attempt.number
-    }
-    if let worker {
-      let hello = worker.hello
-      event.worker = hello.name
-      event.host = hello.host
-      event.pid = hello.pid
-      event.threads = hello.threads
-      event.gpu = hello.gpu
-      event.identity = worker.identity
-      event.domain = worker.domain
-    }
-    fill(&event)
+  mutating func emit(_ event: Event) {
     actions.events.append(event)
+  }
+
+  /// Returns an attempt as events name it.
+  func named(_ attempt: TrialAttempt) -> Event.Attempt {
+    Event.Attempt(trialID: trials[attempt.trialNumber].id, trialNumber: attempt.trialNumber, number: attempt.number)
   }
 
   /// Whether the attempt was assigned to a worker with the sender's key, and has not ended. Always `false` for hosts

@@ -1,120 +1,154 @@
 /// An event in the course of a study. Displays derive the state of the study from its events; see `StudyStatus`.
-public struct Event: Sendable, Equatable {
-  public enum Kind: Sendable {
-    /// The coordinator started; every trial is done or has failed; the coordinator stopped, which is the last event.
-    case began, complete, ended
+public enum Event: Sendable, Equatable {
+  // MARK: The study
 
-    case joined, rejected
+  /// The coordinator started.
+  case began
 
-    /// A worker has been silent for `seconds` and may be lost, or responds again.
-    case suspect, recovered
+  /// Every trial is done or has failed.
+  case complete
 
-    /// A worker was removed, since it was silent for too long, exited or lost its access; or it signed off.
-    case lost, left
+  /// The coordinator stopped after `seconds`, because of `error` if there is one. This is the last event.
+  case ended(seconds: Double, error: String?)
 
-    /// A trial was assigned to a worker. With a `reason` if it is a backup for a worker that makes no progress.
-    case assigned
+  /// A message for the user.
+  case notice(String)
 
-    /// A worker reconnected and continues its trial.
-    case reattached
+  // MARK: Workers
 
-    /// See `fraction` and `description`. Frequent reports may be dropped.
-    case progressed
+  case joined(Worker)
 
-    /// A trial was requeued without counting a failure.
-    case requeued
+  case rejected(Worker, reason: String)
 
-    /// A worker stopped a trial that another worker also runs, or that is finished.
-    case stopped
+  /// A worker has been silent for a while and may be lost.
+  case suspect(Worker, silentSeconds: Double)
 
-    /// A finished trial was assigned to another host, to compare the results; or that host confirmed the result.
-    case verifying, verified
+  /// A suspect worker responds again.
+  case recovered(Worker)
 
-    /// If results of several hosts were compared, `isFinal` tells whether a third host has shown which one is wrong.
-    case resultMismatch
+  /// A worker was removed, since it was silent for too long, exited or lost its access.
+  case lost(Worker, holding: Attempt?, reason: String)
 
-    case duplicate, failed, finished
+  /// A worker signed off.
+  case left(Worker)
 
-    /// A worker had to stop because of its environment, such as a full disk.
-    case workerFault
+  /// A worker had to stop because of its environment, such as a full disk.
+  case workerFault(Worker, reason: String)
 
-    /// A machine gets no trials for a while, since several failed there; or, with `isFinal`, never again.
-    case quarantined
+  // MARK: Trials
 
-    /// See `description` and `isRunning`. Without a description, the host no longer takes part.
-    case hostChanged
+  /// A trial was assigned to a worker. With a `backupReason` if another worker holds it, too.
+  case assigned(Attempt, Worker, backupReason: String?)
 
-    /// A message for the user, in `reason`.
-    case notice
-  }
+  /// A worker reconnected and continues its trial.
+  case reattached(Attempt, Worker)
 
-  public var kind: Kind
+  /// A worker reported its progress. Frequent reports may be dropped.
+  case progressed(Attempt, Worker, fraction: Double, description: String)
 
-  /// Seconds since 1970.
-  public var time = 0.0
+  /// A trial was requeued without counting a failure. The worker is `nil` if none held the trial.
+  case requeued(Attempt, Worker?, reason: String?)
 
-  public var trial: String?
-  public var worker: String?
-  public var host: String?
-  public var gpu: String?
-  public var description: String?
-  public var trialNumber: Int?
-  public var attempt: Int?
-  public var pid: Int?
-  public var threads: Int?
-  public var fraction: Double?
+  /// A worker stopped a trial that another worker also runs, or that is finished.
+  case stopped(Attempt, Worker)
 
-  /// A duration that depends on the kind: of a trial, of a worker's silence, until a retry, or of the whole run.
-  public var seconds: Double?
+  case failed(Attempt, Worker, reason: String, willRetry: Bool)
 
-  public var isDiverged: Bool?
-  public var isRunning: Bool?
+  // MARK: Results
 
-  /// For `failed`, whether the trial is not retried. For `resultMismatch` and `quarantined`, see `Kind`.
-  public var isFinal: Bool?
+  /// A result was accepted, `seconds` after its trial was assigned.
+  case finished(Attempt, Worker, seconds: Double, isDiverged: Bool)
 
-  /// For `duplicate`, whether the result is from another attempt than the accepted one.
-  public var isFenced: Bool?
+  /// The accepted result was delivered again; by another attempt than the accepted one if `isFenced`.
+  case duplicate(Attempt, Worker, isFenced: Bool)
 
-  /// The cause of the event or the text of a notice, in a single line.
-  public var reason: String?
+  /// A later result, with this digest, differs from the accepted one.
+  case resultMismatch(Attempt, Worker, digest: String)
 
-  public var identity: PeerIdentity?
-  public var domain: FailureDomain?
+  /// A finished trial was assigned to another host, to compare the results.
+  case verifying(Attempt, Worker)
 
-  public init(_ kind: Kind, _ fill: (inout Event) -> Void = { _ in }) {
-    self.kind = kind
-    fill(&self)
-  }
+  /// Another host confirmed a result.
+  case verified(Attempt, Worker)
 
-  /// The kind of incident that the event is counted as.
-  public var incident: Incident? {
-    switch kind {
-    case .lost: trial == nil ? nil : .workerLost
-    case .requeued: .trialRequeued
-    case .failed: isFinal == true ? .trialFailed : .failureRetried
-    case .duplicate: isFenced == true ? .fencedResult : .duplicateResult
-    case .resultMismatch: isFinal == true ? nil : .resultMismatch
-    default: nil
-    }
-  }
+  /// The results of several hosts differ. `difference` names the hosts. If `needsOtherHost`, one more host has to show
+  /// which of them is wrong.
+  case hostsDisagree(Attempt, Worker, difference: String, needsOtherHost: Bool)
+
+  // MARK: Hosts
+
+  /// A host gets no trials for a while, since several failed there.
+  case quarantined(host: String, lastFailure: String)
+
+  /// A host gets no more trials, since it returned a wrong result.
+  case excluded(host: String, reason: String)
+
+  /// The state of a host on which workers are launched has changed.
+  case hostChanged(Host)
+
+  /// A host on which workers were launched no longer takes part.
+  case hostRemoved(name: String)
 }
 
-/// A problem with a worker, trial or result, counted across restarts of the coordinator.
-public enum Incident: String, Sendable, CaseIterable {
-  /// A worker was lost while it held a trial.
-  case workerLost = "worker_lost"
+extension Event {
+  /// The worker that an event is about.
+  public struct Worker: Sendable, Equatable {
+    public var identity: PeerIdentity
+    public var name: String
+    public var host: String
+    public var pid: Int
+    public var threads: Int
+    public var gpu: String?
 
-  case trialRequeued = "trial_requeued"
-  case failureRetried = "failure_retried"
-  case trialFailed = "trial_failed"
+    public init(identity: PeerIdentity, name: String, host: String, pid: Int, threads: Int, gpu: String? = nil) {
+      self.identity = identity
+      self.name = name
+      self.host = host
+      self.pid = pid
+      self.threads = threads
+      self.gpu = gpu
+    }
 
-  /// A worker delivered the accepted result again, usually because the acknowledgement was delayed or lost.
-  case duplicateResult = "duplicate_result"
+    init(identity: PeerIdentity, hello: Hello) {
+      self.init(
+        identity: identity, name: hello.name, host: hello.host, pid: hello.pid, threads: hello.threads, gpu: hello.gpu)
+    }
 
-  /// Another attempt delivered the accepted result again, usually because its worker had lost the lease.
-  case fencedResult = "fenced_result"
+    init(_ entry: WorkerEntry) {
+      self.init(identity: entry.identity, hello: entry.hello)
+    }
+  }
 
-  /// A result differs from the accepted result. The first such result of a trial is kept, too.
-  case resultMismatch = "result_mismatch"
+  /// The attempt that an event is about. Unlike `TrialAttempt`, it names its trial and contains no secret.
+  public struct Attempt: Sendable, Equatable {
+    public var trialID: String
+    public var trialNumber: Int
+    public var number: Int
+
+    public init(trialID: String, trialNumber: Int, number: Int) {
+      self.trialID = trialID
+      self.trialNumber = trialNumber
+      self.number = number
+    }
+  }
+
+  /// A host on which workers are launched.
+  public struct Host: Sendable, Equatable {
+    public var name: String
+
+    /// For example `running 4 workers`.
+    public var state: String
+
+    public var isRunning: Bool
+
+    /// The time until the next attempt to start its workers, or `nil` if none is planned.
+    public var secondsUntilRetry: Double?
+
+    public init(name: String, state: String, isRunning: Bool, secondsUntilRetry: Double?) {
+      self.name = name
+      self.state = state
+      self.isRunning = isRunning
+      self.secondsUntilRetry = secondsUntilRetry
+    }
+  }
 }

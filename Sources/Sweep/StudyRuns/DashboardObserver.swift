@@ -45,7 +45,9 @@ package final class DashboardObserver: StudyObserver {
     return server.url(token: token)
   }
 
-  package func handle(_ event: Event, status: StudyStatus) { if event.kind == .ended { publish(status) } }
+  package func handle(_ event: Event, status: StudyStatus) {
+    if case .ended = event { publish(status) }
+  }
 
   package func refresh(_ status: StudyStatus) {
     if status.time >= (self.status?.time ?? 0) + 1 { publish(status) }

@@ -7,10 +7,9 @@ final class FixtureDisplay: StudyObserver {
   private let plain = PlainDisplay()
 
   func handle(_ event: Event, status: StudyStatus) {
-    if event.kind == .duplicate, let worker = event.worker, let trial = event.trial, let attempt = event.attempt {
-      plain.handle(
-        Event(.notice) { $0.reason = "warning: \(worker) delivered \(trial) again, from attempt \(attempt)" },
-        status: status)
+    if case .duplicate(let attempt, let worker, _) = event {
+      let warning = "warning: \(worker.name) delivered \(attempt.trialID) again, from attempt \(attempt.number)"
+      plain.handle(.notice(warning), status: status)
     }
     plain.handle(event, status: status)
   }

@@ -75,9 +75,9 @@ extension SimulatedCluster {
     // Checking thousands of trials after each of a million steps would take hours.
     if trials.count < 100, let violation = coordinator?.violatedInvariant { record(.invariantViolated(violation)) }
     faultInjector?(&actions)
-    for event in actions.events where event.kind == .stopped {
-      if let process = process(of: event), let trial = event.trialNumber, let attempt = event.attempt {
-        record(.stopped(TrialAttempt(trialNumber: trial, number: attempt), process))
+    for case .stopped(let attempt, let worker) in actions.events {
+      if let process = process(of: worker) {
+        record(.stopped(TrialAttempt(trialNumber: attempt.trialNumber, number: attempt.number), process))
       }
     }
     if !actions.changes.isEmpty {
@@ -202,12 +202,7 @@ extension SimulatedCluster {
   private mutating func record(_ change: DurableChange, _ events: [Event]) {
     switch change {
     case .leased(let attempt, _):
-      let lease = events.first {
-        [.assigned, .reattached, .verifying].contains($0.kind) && $0.trialNumber == attempt.trialNumber
-          && $0.attempt == attempt.number
-      }
-      guard let lease, let process = process(of: lease) else { return }
-      record(lease.kind == .verifying ? .verifying(attempt, process) : .leased(attempt, process))
+      recordLease(of: attempt, events)
     case .givenUp: break
     case .requeued(let trial): record(.requeued(trial: trial))
     case .restarted(let trial): record(.restarted(trial: trial))
@@ -227,12 +222,31 @@ extension SimulatedCluster {
     }
   }
 
-  /// The process that an event is about; `nil` for malicious workers, which have none.
-  private func process(of event: Event) -> WorkerProcess? {
-    guard let name = event.worker, name.hasPrefix(Self.workerPrefix),
-      let slot = Int(name.dropFirst(Self.workerPrefix.count)), let incarnation = event.pid
+  private mutating func recordLease(of attempt: TrialAttempt, _ events: [Event]) {
+    func isLeased(_ other: Event.Attempt) -> Bool {
+      other.trialNumber == attempt.trialNumber && other.number == attempt.number
+    }
+
+    for event in events {
+      switch event {
+      case .assigned(let other, let worker, _) where isLeased(other),
+        .reattached(let other, let worker) where isLeased(other):
+        if let process = process(of: worker) { record(.leased(attempt, process)) }
+        return
+      case .verifying(let other, let worker) where isLeased(other):
+        if let process = process(of: worker) { record(.verifying(attempt, process)) }
+        return
+      default:
+        continue
+      }
+    }
+  }
+
+  /// The process of a worker; `nil` for malicious workers, which have none.
+  private func process(of worker: Event.Worker) -> WorkerProcess? {
+    guard worker.name.hasPrefix(Self.workerPrefix), let slot = Int(worker.name.dropFirst(Self.workerPrefix.count))
     else { return nil }
-    return WorkerProcess(slot: slot, incarnation: incarnation)
+    return WorkerProcess(slot: slot, incarnation: worker.pid)
   }
 }
 

@@ -196,7 +196,7 @@ public final class Coordinator {
   }
 
   private func begin() throws {
-    pendingActions.events.append(Event(.began))
+    pendingActions.events.append(.began)
     step(.start)
     try applyActions()
     try refreshDisplays()
@@ -336,11 +336,11 @@ public final class Coordinator {
   }
 
   private func applyActions() throws {
-    var actions = pendingActions
+    let actions = pendingActions
     let time = time
-    for index in actions.events.indices { actions.events[index].time = time }
     // Otherwise, the next call tries again, and nothing is sent before it is stored.
-    guard let newEvents = try waitingForSpace({ try store.apply(actions.changes, events: actions.events) }) else {
+    let newEvents = try waitingForSpace { try store.apply(actions.changes, events: actions.events, at: time) }
+    guard let newEvents else {
       // The protocol repeats lost messages. If the disk stays full for days, heartbeats would fill the memory.
       if pendingActions.messages.count > 10_000 { pendingActions.messages = [] }
       return
@@ -351,7 +351,7 @@ public final class Coordinator {
     for outgoing in actions.messages {
       _ = try socket.send([outgoing.recipient.bytes] + MessageCodec.encode(outgoing.message))
     }
-    for event in newEvents { try publish(event) }
+    for event in newEvents { try publish(event, at: time) }
     if !actions.changes.isEmpty { FaultPoint.messagesSent.hit() }
   }
 
@@ -360,28 +360,24 @@ public final class Coordinator {
     do { return try write() } catch let error where error.isDiskFull && options.localWorkers == 0 {
       let line = "\(directory.path): no space left on the disk; the study continues as soon as there is some"
       if let line = logLimiters["", default: LogRateLimiter()].filter(line, at: now) {
-        try publish(
-          Event(.notice) {
-            $0.time = time
-            $0.reason = line
-          })
+        try publish(.notice(line), at: time)
       }
       return nil
     }
   }
 
-  private func publish(_ event: Event) throws {
-    var event = event
-    event.seconds = event.seconds?.rounded(places: 3)
-    event.fraction = event.fraction?.rounded(places: 3)
-    status.apply(event)
+  private func publish(_ event: Event, at time: Double) throws {
+    status.apply(event, at: time)
     for observer in observers { observer.handle(event, status: status) }
     for launcher in launchers { launcher.handle(event) }
     // Local workers share the coordinator's disk and executable: another local worker would fail in the same way.
-    if event.kind == .workerFault || event.kind == .rejected, let identity = event.identity,
-      localLauncher.owns(identity), let reason = event.reason
-    {
-      throw HeatsweepError(event.kind == .rejected ? "\(event.worker ?? "") was rejected: \(reason)" : reason)
+    switch event {
+    case .workerFault(let worker, let reason) where localLauncher.owns(worker.identity):
+      throw HeatsweepError(reason)
+    case .rejected(let worker, let reason) where localLauncher.owns(worker.identity):
+      throw HeatsweepError("\(worker.name) was rejected: \(reason)")
+    default:
+      break
     }
   }
 
@@ -390,7 +386,7 @@ public final class Coordinator {
     if let line = logLimiters[keyName, default: LogRateLimiter()].filter(line, at: now) { notice("warning: \(line)") }
   }
 
-  private func notice(_ line: String) { pendingActions.events.append(Event(.notice) { $0.reason = line }) }
+  private func notice(_ line: String) { pendingActions.events.append(.notice(line)) }
 
   private func refreshDisplays() throws {
     if now >= nextRefresh {
@@ -411,12 +407,7 @@ public final class Coordinator {
   private func publishEnd(_ error: HeatsweepError? = nil) throws {
     status.advance(to: time)
     status.end()
-    let seconds = now / .seconds(1)
-    pendingActions.events.append(
-      Event(.ended) {
-        $0.seconds = seconds
-        $0.reason = error?.description
-      })
+    pendingActions.events.append(.ended(seconds: now / .seconds(1), error: error?.description))
     try applyActions()
   }
 

@@ -108,7 +108,7 @@ package struct HostStateMachine {
     remotePort = Self.randomPort(&random)
   }
 
-  package func statusEvent(at now: Duration) -> Event {
+  package func status(at now: Duration) -> Event.Host {
     let state =
       switch phase {
       case .waiting where !reason.isEmpty: (goal == .run ? "" : "cannot stop its workers: ") + reason
@@ -119,12 +119,8 @@ package struct HostStateMachine {
       case .stopping, .stopped: "stopping its workers"
       }
     let seconds = phase == .waiting && !reason.isEmpty ? max(0, (nextAttempt - now) / .seconds(1)) : nil
-    return Event(.hostChanged) { event in
-      event.host = host.name
-      event.description = state
-      event.seconds = seconds
-      event.isRunning = phase == .running && restriction.isEmpty
-    }
+    let isRunning = phase == .running && restriction.isEmpty
+    return Event.Host(name: host.name, state: state, isRunning: isRunning, secondsUntilRetry: seconds)
   }
 
   private var isEnding: Bool { if case .end = goal { true } else { false } }

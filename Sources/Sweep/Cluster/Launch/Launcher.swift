@@ -177,7 +177,8 @@ public final class LocalLauncher: Launcher {
   }
 
   public func handle(_ event: Event) {
-    if event.kind == .assigned { slots.first { $0.name == event.worker }?.resetFailures() }
+    guard case .assigned(_, let worker, _) = event else { return }
+    slots.first { $0.name == worker.name }?.resetFailures()
   }
 
   public var isRunning: Bool { slots.contains { $0.processID != nil } }

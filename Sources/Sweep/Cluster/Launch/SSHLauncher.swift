@@ -117,11 +117,16 @@ public final class SSHLauncher: Launcher {
   }
 
   public func handle(_ event: Event) {
-    guard let host = host(of: event.worker ?? "") else { return }
-    if event.kind == .finished { host.finishedTrials += 1 }
-    guard event.kind == .assigned, host.hasFailures, host.state.phase == .running else { return }
-    host.hasFailures = false
-    host.process?.write(Data("\(AgentCommand.resetFailures.rawValue)\n".utf8))
+    switch event {
+    case .finished(_, let worker, _, _):
+      host(of: worker.name)?.finishedTrials += 1
+    case .assigned(_, let worker, _):
+      guard let host = host(of: worker.name), host.hasFailures, host.state.phase == .running else { return }
+      host.hasFailures = false
+      host.process?.write(Data("\(AgentCommand.resetFailures.rawValue)\n".utf8))
+    default:
+      break
+    }
   }
 
   private func host(of worker: String) -> ManagedHost? {
@@ -151,9 +156,8 @@ public final class SSHLauncher: Launcher {
   }
 
   private func displayStatus(of host: ManagedHost, _ now: Duration) {
-    // Without a description, the host disappears from displays.
     let isRemoved = host.state.goal == .leave
-    let status = isRemoved ? Event(.hostChanged) { $0.host = host.settings.name } : host.state.statusEvent(at: now)
+    let status: Event = isRemoved ? .hostRemoved(name: host.settings.name) : .hostChanged(host.state.status(at: now))
     guard !isStopping, status != host.lastStatus else { return }
     host.lastStatus = status
     events.append(.notification(status))
@@ -213,16 +217,10 @@ public final class SSHLauncher: Launcher {
 
   private func notify(_ line: String, _ host: ManagedHost, _ now: Duration) {
     guard let line = host.noticeLimiter.filter(line, at: now) else { return }
-    let name = host.settings.name
-    events.append(
-      .notification(
-        Event(.notice) {
-          $0.reason = "\(name): \(line)"
-          $0.host = name
-        }))
+    notify("\(host.settings.name): \(line)")
   }
 
-  private func notify(_ line: String) { events.append(.notification(Event(.notice) { $0.reason = line })) }
+  private func notify(_ line: String) { events.append(.notification(.notice(line))) }
 
   /// - Parameter input: a shell command whose output the script reads; `nil` if the input is written to `host.process`.
   private func startSSH(

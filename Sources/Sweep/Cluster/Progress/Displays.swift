@@ -29,53 +29,55 @@ public func makeDisplay() -> any StudyObserver {
 extension StudyStatus {
   /// `nil` for events that only live displays show.
   func line(for event: Event) -> String? {
-    let worker = event.worker ?? ""
-    let trial = event.trial ?? ""
-    let reason = event.reason ?? ""
     let count = "\(trials.finished)/\(trials.planned)"
-    switch event.kind {
+    switch event {
     case .began:
-      return "\(study): \(trials.planned.counted("trial"))"
-        + (trials.finished > 0 ? ", \(trials.finished) already finished" : "")
-    case .finished:
-      let left = isComplete ? "" : secondsLeft.map { ", \($0.formattedDuration) left" } ?? ""
-      return
-        """
-        \(trial) \(event.isDiverged == true ? "diverged" : "done") in \((event.seconds ?? 0).formattedDuration) on \
-        \(worker) (\(count)\(left))
-        """
-    case .failed:
-      return "\(trial) failed on \(worker): \(reason)"
-        + (event.isFinal == true ? "; not retried (\(count))" : "; retrying")
-    // Losing an idle worker affects no trial.
-    case .lost: return event.trial.map { "lost \(worker) (\(reason)); requeued \($0)" }
-    case .rejected: return "\(worker) was rejected: \(reason)"
-    // The result was compared with the results of other hosts, and the reason names the hosts that differ.
-    case .resultMismatch where event.isFinal != nil: return "WARNING: \(trial): \(reason)"
-    case .resultMismatch:
-      return "WARNING: \(worker) returned a different result for \(trial); both are stored. "
-        + "A trial must give the same result on every machine"
-    case .quarantined where event.isFinal == true:
-      return "\(event.host ?? "") gets no more trials, and other hosts replace its results: \(reason)"
-    case .quarantined:
-      return
-        """
-        \(event.host ?? "") gets no trials for a while: several failed there and none succeeded. Last failure: \(reason)
-        """
-    case .workerFault: return "\(worker) stopped: \(reason)"
-    case .assigned: return event.reason.map { "\(trial) is also assigned to \(worker): \($0)" }
-    case .reattached: return "\(trial) resumed on its previous worker"
-    case .hostChanged: return hosts?.first { $0.name == event.host }?.line(at: event.time)
-    case .notice: return reason
-    // The error is printed last, by the command.
-    case .ended where event.reason != nil: return nil
-    case .ended:
+      let finished = trials.finished > 0 ? ", \(trials.finished) already finished" : ""
+      return "\(study): \(trials.planned.counted("trial"))\(finished)"
+    case .ended(let seconds, error: nil):
       var line = "\(count) trials finished"
       if trials.diverged > 0 { line += ", \(trials.diverged) diverged" }
       if trials.failed > 0 { line += ", \(trials.failed) failed" }
-      return line + ", in \((event.seconds ?? 0).formattedDuration)"
-    case .joined, .suspect, .recovered, .left, .progressed, .requeued, .stopped, .verifying, .verified, .duplicate,
-      .complete:
+      return line + ", in \(seconds.formattedDuration)"
+    case .ended:
+      // The error is printed last, by the command.
+      return nil
+    case .notice(let text):
+      return text
+    case .rejected(let worker, let reason):
+      return "\(worker.name) was rejected: \(reason)"
+    case .lost(let worker, let attempt, let reason):
+      // Losing an idle worker affects no trial.
+      return attempt.map { "lost \(worker.name) (\(reason)); requeued \($0.trialID)" }
+    case .workerFault(let worker, let reason):
+      return "\(worker.name) stopped: \(reason)"
+    case .assigned(let attempt, let worker, let backupReason):
+      return backupReason.map { "\(attempt.trialID) is also assigned to \(worker.name): \($0)" }
+    case .reattached(let attempt, _):
+      return "\(attempt.trialID) resumed on its previous worker"
+    case .failed(let attempt, let worker, let reason, let willRetry):
+      let consequence = willRetry ? "retrying" : "not retried (\(count))"
+      return "\(attempt.trialID) failed on \(worker.name): \(reason); \(consequence)"
+    case .finished(let attempt, let worker, let seconds, let isDiverged):
+      let outcome = isDiverged ? "diverged" : "done"
+      var progress = count
+      if !isComplete, let secondsLeft { progress += ", \(secondsLeft.formattedDuration) left" }
+      return "\(attempt.trialID) \(outcome) in \(seconds.formattedDuration) on \(worker.name) (\(progress))"
+    case .resultMismatch(let attempt, let worker, _):
+      return """
+        WARNING: \(worker.name) returned a different result for \(attempt.trialID); both are stored. A trial must give \
+        the same result on every machine
+        """
+    case .hostsDisagree(let attempt, _, let difference, _):
+      return "WARNING: \(attempt.trialID): \(difference)"
+    case .quarantined(let host, let lastFailure):
+      return "\(host) gets no trials for a while: several failed there and none succeeded. Last failure: \(lastFailure)"
+    case .excluded(let host, let reason):
+      return "\(host) gets no more trials, and other hosts replace its results: \(reason)"
+    case .hostChanged(let host):
+      return hosts?.first { $0.name == host.name }?.line(at: time)
+    case .complete, .joined, .suspect, .recovered, .left, .progressed, .requeued, .stopped, .duplicate, .verifying,
+      .verified, .hostRemoved:
       return nil
     }
   }
@@ -123,7 +125,11 @@ public final class TerminalDisplay: StudyObserver {
 
   public func handle(_ event: Event, status: StudyStatus) {
     guard let line = status.line(for: event) else { return }
-    screen.draw(event.kind == .ended ? [] : lines(status), above: [line])
+    if case .ended = event {
+      screen.draw([], above: [line])
+    } else {
+      screen.draw(lines(status), above: [line])
+    }
   }
 
   public func refresh(_ status: StudyStatus) { screen.draw(lines(status)) }

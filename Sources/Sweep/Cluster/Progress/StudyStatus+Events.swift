@@ -37,7 +37,7 @@ extension StudyStatus {
   /// Called when the coordinator stops: trials that were running are pending again.
   mutating func end() {
     isRunning = false
-    trials.pending = trials.pending + trials.running
+    trials.pending += trials.running
     trials.running = 0
     workers = []
     omittedWorkers = 0
@@ -46,43 +46,57 @@ extension StudyStatus {
     secondsLeft = nil
   }
 
-  public mutating func apply(_ event: Event) {
-    if let incident = event.incident { incidents[incident] += 1 }
-    switch event.kind {
-    case .joined: add(Worker(event))
-    case .lost, .left: removeWorker(event.worker)
-    case .suspect:
-      update(event.worker) {
+  /// - Parameter time: the time of the event, in seconds since 1970.
+  public mutating func apply(_ event: Event, at time: Double) {
+    if let incident = event.incident { incidents[incident.kind] += 1 }
+    switch event {
+    case .joined(let worker):
+      add(Worker(name: worker.name, host: worker.host, pid: worker.pid, threads: worker.threads, gpu: worker.gpu))
+    case .lost(let worker, _, _), .left(let worker):
+      remove(worker)
+    case .suspect(let worker, let silentSeconds):
+      update(worker) {
         $0.isSilent = true
-        $0.lastSeen = event.time - (event.seconds ?? 0)
+        $0.lastSeen = time - silentSeconds
       }
-    case .recovered: update(event.worker) { $0.isSilent = false }
-    case .assigned, .reattached:
-      updateTrial(event, to: .leased)
-      update(event.worker) { $0.begin(event) }
-    case .verifying: update(event.worker) { $0.begin(event) }
-    case .stopped, .verified: update(event.worker) { $0.end(event.trial) }
-    case .resultMismatch:
-      update(event.worker) { $0.end(event.trial) }
-      // Only differences that were found by comparing hosts.
-      guard event.isFinal != nil, let number = event.trialNumber, storedTrials.indices.contains(number) else { break }
-      storedTrials[number].difference = event.reason
-      listProblems()
-    case .progressed:
-      update(event.worker) { $0.recordProgress(event) }
+    case .recovered(let worker):
+      update(worker) { $0.isSilent = false }
+    case .assigned(let attempt, let worker, _):
+      updateTrial(of: attempt, to: .leased)
+      update(worker) { $0.begin(attempt, at: time) }
+    case .reattached(let attempt, let worker):
+      updateTrial(of: attempt, to: .leased)
+      // The progress is unknown. With a start fraction of 1, none counts until the next report.
+      update(worker) { $0.begin(attempt, at: time, startFraction: 1) }
+    case .verifying(let attempt, let worker):
+      update(worker) { $0.begin(attempt, at: time) }
+    case .stopped(let attempt, let worker), .verified(let attempt, let worker),
+      .resultMismatch(let attempt, let worker, _):
+      update(worker) { $0.end(attempt) }
+    case .hostsDisagree(let attempt, let worker, let difference, _):
+      update(worker) { $0.end(attempt) }
+      recordDifference(difference, in: attempt)
+    case .progressed(_, let worker, let fraction, let description):
+      update(worker) { $0.recordProgress(fraction.rounded(places: 3), description: description) }
       // Too frequent to update everything else.
       return
-    case .requeued: updateTrial(event, to: .pending)
-    case .finished: finishTrial(event)
-    case .failed:
-      update(event.worker) { $0.end(event.trial) }
-      // Another worker may still be training the trial.
-      let isHeld = workers.contains { $0.trial == event.trial }
-      updateTrial(event, to: event.isFinal == true ? .failed : isHeld ? .leased : .backoff)
-    case .hostChanged: updateHost(event)
-    case .began, .rejected, .duplicate, .workerFault, .quarantined, .notice, .complete, .ended: break
+    case .requeued(let attempt, _, _):
+      updateTrial(of: attempt, to: .pending)
+    case .finished(let attempt, let worker, let seconds, let isDiverged):
+      recordResult(of: attempt, from: worker, seconds: seconds.rounded(places: 3))
+      updateTrial(of: attempt, to: .done) { $0.isDiverged = isDiverged }
+    case .failed(let attempt, let worker, let reason, let willRetry):
+      update(worker) { $0.end(attempt) }
+      updateTrial(of: attempt, to: willRetry ? stateBeforeRetry(of: attempt) : .failed) { $0.failureReason = reason }
+    case .hostChanged(let host):
+      update(host, at: time)
+    case .hostRemoved(let name):
+      hosts?.removeAll { $0.name == name }
+      if hosts?.isEmpty == true { hosts = nil }
+    case .began, .complete, .ended, .notice, .rejected, .workerFault, .duplicate, .quarantined, .excluded:
+      break
     }
-    advance(to: event.time)
+    advance(to: time)
   }
 
   private mutating func add(_ worker: Worker) {
@@ -91,39 +105,52 @@ extension StudyStatus {
     if workers.count < Self.maxWorkers { workers.append(worker) } else { omittedWorkers += 1 }
   }
 
-  private mutating func removeWorker(_ name: String?) {
-    if let index = workers.firstIndex(where: { $0.name == name }) {
+  private mutating func remove(_ worker: Event.Worker) {
+    if let index = workers.firstIndex(where: { $0.name == worker.name }) {
       workers.remove(at: index)
     } else {
       omittedWorkers = max(0, omittedWorkers - 1)
     }
   }
 
-  private mutating func update(_ worker: String?, _ change: (inout Worker) -> Void) {
-    if let index = workers.firstIndex(where: { $0.name == worker }) { change(&workers[index]) }
+  private mutating func update(_ worker: Event.Worker, _ change: (inout Worker) -> Void) {
+    if let index = workers.firstIndex(where: { $0.name == worker.name }) { change(&workers[index]) }
   }
 
-  private mutating func finishTrial(_ event: Event) {
+  private mutating func recordResult(of attempt: Event.Attempt, from worker: Event.Worker, seconds: Double) {
     // The worker that delivers the result need not hold the trial.
-    let completedFraction = 1 - (workers.first { $0.trial == event.trial }?.startFraction ?? 0)
-    completed.add(trials: completedFraction, seconds: event.seconds ?? 0)
-    update(event.worker) { worker in
-      worker.completed.add(trials: completedFraction, seconds: event.seconds ?? 0)
+    let completedFraction = 1 - (workers.first { $0.trial == attempt.trialID }?.startFraction ?? 0)
+    completed.add(trials: completedFraction, seconds: seconds)
+    update(worker) { worker in
+      worker.completed.add(trials: completedFraction, seconds: seconds)
       worker.finished += 1
     }
-    updateTrial(event, to: .done)
   }
 
-  private mutating func updateTrial(_ event: Event, to state: TrialState) {
-    guard let number = event.trialNumber, storedTrials.indices.contains(number) else { return }
+  private mutating func recordDifference(_ difference: String, in attempt: Event.Attempt) {
+    guard storedTrials.indices.contains(attempt.trialNumber) else { return }
+    storedTrials[attempt.trialNumber].difference = difference
+    listProblems()
+  }
+
+  /// Another worker may still be training the trial of a failed attempt.
+  private func stateBeforeRetry(of attempt: Event.Attempt) -> TrialState {
+    workers.contains { $0.trial == attempt.trialID } ? .leased : .backoff
+  }
+
+  private mutating func updateTrial(
+    of attempt: Event.Attempt, to state: TrialState, _ change: (inout SweepTrial) -> Void = { _ in }
+  ) {
+    let number = attempt.trialNumber
+    guard storedTrials.indices.contains(number) else { return }
     trials.adjustCount(of: storedTrials[number], by: -1)
     storedTrials[number].state = state
-    storedTrials[number].isDiverged = event.isDiverged == true
-    if let attempt = event.attempt { storedTrials[number].attempts = attempt }
-    if event.kind == .failed { storedTrials[number].failureReason = event.reason }
+    storedTrials[number].attempts = attempt.number
+    change(&storedTrials[number])
     trials.adjustCount(of: storedTrials[number], by: 1)
     if storedTrials[number].failureReason != nil { listProblems() }
-    if state != .leased { for index in workers.indices { workers[index].end(event.trial) } }
+    guard state != .leased else { return }
+    for index in workers.indices { workers[index].end(attempt) }
   }
 
   private mutating func listProblems() {
@@ -140,19 +167,16 @@ extension StudyStatus {
     differences = differing.isEmpty ? nil : Array(differing.prefix(Self.maxFailures))
   }
 
-  /// Without a description, the host no longer takes part.
-  private mutating func updateHost(_ event: Event) {
+  private mutating func update(_ changed: Event.Host, at time: Double) {
+    let nextRetry = changed.secondsUntilRetry.map { time + $0.rounded(places: 3) }
+    let host = Host(name: changed.name, state: changed.state, isRunning: changed.isRunning, nextRetry: nextRetry)
     var hosts = hosts ?? []
-    let index = hosts.firstIndex { $0.name == event.host }
-    if let state = event.description {
-      let host = Host(
-        name: event.host ?? "", state: state, isRunning: event.isRunning == true,
-        nextRetry: event.seconds.map { event.time + $0 })
-      if let index { hosts[index] = host } else { hosts.append(host) }
-    } else if let index {
-      hosts.remove(at: index)
+    if let index = hosts.firstIndex(where: { $0.name == host.name }) {
+      hosts[index] = host
+    } else {
+      hosts.append(host)
     }
-    self.hosts = hosts.isEmpty ? nil : hosts
+    self.hosts = hosts
   }
 
   /// Estimated from finished trials or, if there are none, from running trials; `nil` if unknown.
@@ -176,35 +200,27 @@ extension StudyStatus {
 }
 
 extension StudyStatus.Worker {
-  fileprivate init(_ event: Event) {
-    self.init(
-      name: event.worker ?? "", host: event.host ?? "", pid: event.pid ?? 0, threads: event.threads ?? 1, gpu: event.gpu
-    )
-  }
-
-  fileprivate mutating func begin(_ event: Event) {
-    trial = event.trial
+  fileprivate mutating func begin(_ attempt: Event.Attempt, at time: Double, startFraction: Double = 0) {
+    trial = attempt.trialID
     fraction = nil
     description = nil
-    assignedAt = event.time
-    // After a reconnect, the progress is unknown. With a start fraction of 1, none counts until the next report.
-    startFraction = event.kind == .reattached ? 1 : 0
+    assignedAt = time
+    self.startFraction = startFraction
   }
 
-  fileprivate mutating func recordProgress(_ event: Event) {
+  fileprivate mutating func recordProgress(_ fraction: Double, description: String) {
     // The first report shows where the trial resumed.
-    if fraction == nil { startFraction = event.fraction ?? 0 }
-    fraction = event.fraction
-    description = event.description
+    if self.fraction == nil { startFraction = fraction }
+    self.fraction = fraction
+    self.description = description
   }
 
   /// Does nothing if the worker has another trial.
-  fileprivate mutating func end(_ trial: String?) {
-    if self.trial == trial {
-      self.trial = nil
-      fraction = nil
-      description = nil
-    }
+  fileprivate mutating func end(_ attempt: Event.Attempt) {
+    guard trial == attempt.trialID else { return }
+    trial = nil
+    fraction = nil
+    description = nil
   }
 
   fileprivate mutating func advance(to time: Double) {
@@ -226,8 +242,8 @@ struct Throughput: Sendable, Equatable {
   mutating func add(trials newTrials: Double, seconds newSeconds: Double) {
     // If a result was finished before the coordinator started, its duration is unknown and 0 here.
     if newTrials > 0, newSeconds > 0 {
-      trials = trials + newTrials
-      seconds = seconds + newSeconds
+      trials += newTrials
+      seconds += newSeconds
     }
   }
 }

@@ -25,8 +25,8 @@ public struct StudyStatus: JSONRepresentable, Sendable, Equatable {
       switch trial.state {
       case .pending: pending += change
       case .backoff:
-        pending = pending + change
-        retrying = retrying + change
+        pending += change
+        retrying += change
       case .leased, .running: running += change
       case .done: if trial.isDiverged { diverged += change } else { done += change }
       case .failed: failed += change

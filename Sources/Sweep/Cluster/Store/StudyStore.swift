@@ -129,11 +129,15 @@ public final class StudyStore {
   }
 
   /// In one transaction. Returns the events, except duplicate results that were recorded before.
-  @discardableResult public func apply(_ changes: [DurableChange], events: [Event] = []) throws -> [Event] {
+  /// - Parameter time: the time of the events, in seconds since 1970.
+  @discardableResult
+  public func apply(_ changes: [DurableChange], events: [Event] = [], at time: Double = Date().timeIntervalSince1970)
+    throws -> [Event]
+  {
     guard !changes.isEmpty || events.contains(where: { $0.incident != nil }) else { return events }
     return try writeTransaction {
       for change in changes { try change.write(to: database) }
-      return try events.filter { try $0.record(in: database) }
+      return try events.filter { try $0.record(in: database, at: time) }
     }
   }
 
@@ -268,11 +272,15 @@ extension ResultReport {
 
 extension Event {
   /// Returns `false` for a repeated `duplicate` event, since workers send a result until it is acknowledged.
-  func record(in database: Database) throws -> Bool {
+  func record(in database: Database, at time: Double) throws -> Bool {
     guard let incident else { return true }
     try database.execute(
       "INSERT OR IGNORE INTO incident VALUES (?, ?, ?, ?, ?, ?)",
-      [time, incident.rawValue, trialNumber, attempt, worker, reason])
-    return kind != .duplicate || database.changes > 0
+      [
+        time, incident.kind.rawValue, incident.attempt.trialNumber, incident.attempt.number, incident.worker,
+        incident.reason,
+      ])
+    if case .duplicate = self { return database.changes > 0 }
+    return true
   }
 }
