@@ -265,6 +265,18 @@ struct DisplayTests {
     #expect(screen.text.contains("worker-0  trial-0  \(end)\n"), "\(screen.text)")
   }
 
+  @Test(arguments: [80, 30])
+  func `silent worker is yellow however its line is truncated`(columns: Int) {
+    let screen = Screen()
+    screen.size.columns = columns
+    let display = TerminalDisplay(hasColor: true, size: { screen.size }, write: { screen.text += $0 })
+    var status = sweep(workers: 2)
+    status.apply(.suspect(worker(1), silentSeconds: 5), at: 10)
+    display.refresh(status)
+    #expect(screen.text.contains("\u{1B}[2mworker-0"))
+    #expect(screen.text.contains("\u{1B}[33mworker-1"))
+  }
+
   @Test func `terminal display counts workers that do not fit`() {
     let screen = Screen()
     screen.size.rows = 5

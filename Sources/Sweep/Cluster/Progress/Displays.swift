@@ -116,11 +116,7 @@ public final class TerminalDisplay: StudyObserver {
     hasColor: Bool, size: @escaping () -> (columns: Int, rows: Int) = { terminalSize(of: STDERR_FILENO) },
     write: @escaping (String) -> Void = writeToStandardError
   ) {
-    screen = Screen(size: size, write: write) { line in
-      guard hasColor else { return line }
-      // Yellow for silent workers, dim for other lines.
-      return line.hasSuffix("(silent)") ? "\u{1B}[33m\(line)\u{1B}[0m" : "\u{1B}[2m\(line)\u{1B}[0m"
-    }
+    screen = Screen(size: size, write: write, hasColor: hasColor)
   }
 
   public func handle(_ event: Event, status: StudyStatus) {
@@ -134,31 +130,40 @@ public final class TerminalDisplay: StudyObserver {
 
   public func refresh(_ status: StudyStatus) { screen.draw(lines(status)) }
 
-  private func lines(_ status: StudyStatus) -> [String] {
-    var workers = status.workers.map { worker in
-      [
-        worker.name, worker.trial ?? "waiting", worker.trial == nil ? "" : progressBar(worker.fraction ?? 0),
-        worker.description ?? "", worker.trialsPerHour.map { "\((3600 / $0).formattedDuration)/trial" } ?? "",
-        worker.isSilent ? "(silent)" : "",
-      ]
+  private func lines(_ status: StudyStatus) -> [Screen.Line] {
+    // Running hosts are represented by their workers.
+    let otherHosts = (status.hosts ?? []).filter { !$0.isRunning }
+    let hostLines = otherHosts.map { Screen.Line(text: $0.line(at: status.time)) }
+    return screen.fitted(workerLines(status) + hostLines, noun: "workers", footer: [totalLine(status)])
+  }
+
+  private func workerLines(_ status: StudyStatus) -> [Screen.Line] {
+    var rows = status.workers.map { worker in
+      let bar = worker.trial == nil ? "" : progressBar(worker.fraction ?? 0)
+      let timePerTrial = worker.trialsPerHour.map { "\((3600 / $0).formattedDuration)/trial" } ?? ""
+      let remark = worker.isSilent ? "(silent)" : ""
+      return [worker.name, worker.trial ?? "waiting", bar, worker.description ?? "", timePerTrial, remark]
     }
+    var texts = TextTable(rows, textColumns: .max).lines
     // On a narrow terminal, omits the time per trial and the description, instead of cutting off their units.
     let columns = screen.size().columns
-    for column in [4, 3] where TextTable(workers, textColumns: .max).lines.contains(where: { $0.count >= columns }) {
-      for row in workers.indices { workers[row][column] = "" }
+    for column in [4, 3] where texts.contains(where: { $0.count >= columns }) {
+      for row in rows.indices { rows[row][column] = "" }
+      texts = TextTable(rows, textColumns: .max).lines
     }
-    // Running hosts are represented by their workers.
-    let hostLines = (status.hosts ?? []).filter { !$0.isRunning }.map { $0.line(at: status.time) }
-    let hostCount = status.hosts.map { hosts in "  \(hosts.count { $0.isRunning }) of \(hosts.count) hosts" } ?? ""
+    return zip(status.workers, texts).map { worker, text in
+      Screen.Line(text: text, style: worker.isSilent ? .yellow : .dim)
+    }
+  }
+
+  private func totalLine(_ status: StudyStatus) -> Screen.Line {
     let finished = status.trials.finished
     let planned = status.trials.planned
+    let bar = progressBar(planned > 0 ? Double(finished) / Double(planned) : 1)
     let left = status.secondsLeft.map { "\($0.formattedDuration) left" } ?? "estimating time left"
-    let total =
-      """
-      \(finished)/\(planned) trials  \(progressBar(planned > 0 ? Double(finished) / Double(planned) : 1))  \
-      \(left)\(hostCount)
-      """
-    return screen.fitted(TextTable(workers, textColumns: .max).lines + hostLines, noun: "workers", footer: [total])
+    var text = "\(finished)/\(planned) trials  \(bar)  \(left)"
+    if let hosts = status.hosts { text += "  \(hosts.count(where: \.isRunning)) of \(hosts.count) hosts" }
+    return Screen.Line(text: text)
   }
 
   private func progressBar(_ fraction: Double) -> String {

@@ -52,7 +52,7 @@ public final class ProgressLine: Sendable {
       let time = now()
       guard let line = state.line, time >= state.nextOutput else { return }
       state.nextOutput = time + (isLive ? .milliseconds(200) : .seconds(10))
-      if isLive { state.screen.draw([line]) } else { write(line + "\n") }
+      if isLive { state.screen.draw([Screen.Line(text: line)]) } else { write(line + "\n") }
     }
   }
 

@@ -2,39 +2,55 @@ import Foundation
 
 /// Terminal lines that are updated in place, with a single write.
 struct Screen {
+  /// A line that is updated in place.
+  struct Line {
+    /// The parameter of the terminal's escape sequence "Select Graphic Rendition".
+    enum Style: Int {
+      case dim = 2
+      case yellow = 33
+    }
+
+    var text: String
+    var style = Style.dim
+  }
+
   let size: () -> (columns: Int, rows: Int)
   let write: (String) -> Void
 
   /// Whether the cursor stays below the last line instead of at its end.
   var endsWithNewline = false
 
-  /// Adds colors to a line after it was truncated.
-  var style: (String) -> String = { $0 }
+  /// Whether the styles of lines are shown.
+  var hasColor = false
 
   /// To compute the rows of the lines after the terminal was resized.
   var drawnWidths: [Int] = []
 
   /// - Parameter above: lines that stay on the terminal and scroll up.
-  mutating func draw(_ newLines: [String], above: [String] = []) {
+  mutating func draw(_ newLines: [Line], above: [String] = []) {
     let columns = size().columns
     // One cell stays empty, because some terminals wrap full lines.
-    let lines = newLines.map { String($0.prefix(max(1, columns - 1))) }
+    let lines = newLines.map { Line(text: String($0.text.prefix(max(1, columns - 1))), style: $0.style) }
     let rows = drawnWidths.reduce(0) { $0 + max(1, ($1 + columns - 1) / max(1, columns)) }
     let up = endsWithNewline ? rows : rows - 1
     let erase = drawnWidths.isEmpty ? "" : "\r" + (up > 0 ? "\u{1B}[\(up)A" : "") + "\u{1B}[J"
     // Between ?2026h and ?2026l, the terminal collects changes and shows them at once, without flicker.
     write(
-      "\u{1B}[?2026h" + erase + above.map { $0 + "\n" }.joined() + lines.map(style).joined(separator: "\n")
+      "\u{1B}[?2026h" + erase + above.map { $0 + "\n" }.joined() + lines.map(styledText).joined(separator: "\n")
         + (endsWithNewline ? "\n" : "") + "\u{1B}[?2026l")
-    drawnWidths = lines.map(\.count)
+    drawnWidths = lines.map(\.text.count)
+  }
+
+  private func styledText(of line: Line) -> String {
+    hasColor ? "\u{1B}[\(line.style.rawValue)m\(line.text)\u{1B}[0m" : line.text
   }
 
   /// The lines that fit on the screen, followed by the number of omitted lines and the footer.
-  func fitted(_ lines: [String], noun: String, footer: [String] = []) -> [String] {
+  func fitted(_ lines: [Line], noun: String, footer: [Line] = []) -> [Line] {
     // One row stays free: the cursor needs it if `endsWithNewline` is set.
     let room = max(1, size().rows - 1 - footer.count)
     guard lines.count > room else { return lines + footer }
-    return lines.prefix(room - 1) + ["... and \(lines.count - room + 1) more \(noun)"] + footer
+    return lines.prefix(room - 1) + [Line(text: "... and \(lines.count - room + 1) more \(noun)")] + footer
   }
 }
 

@@ -31,7 +31,7 @@ public struct StatusWatch {
 
   package mutating func show(_ status: StudyStatus) throws {
     switch mode {
-    case .screen: screen.draw(screen.fitted(status.lines, noun: "lines"))
+    case .screen: screen.draw(screen.fitted(status.lines.map { Screen.Line(text: $0) }, noun: "lines"))
     case .json: screen.write(String(decoding: try status.json(), as: UTF8.self) + "\n")
     case .lines:
       // Without times, which always change.
