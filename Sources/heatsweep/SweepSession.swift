@@ -32,9 +32,9 @@ struct SweepSession {
 
   private var directory: URL { studyRun.directory }
 
-  /// Runs the study, writes the report and exits: with 0 if all trials finished, 1 if some failed, and 130 after
-  /// Ctrl-C.
-  func run() throws -> Never {
+  /// Runs the study and writes the report.
+  /// - Throws: `ExitCode` 1 if some trials failed, and 130 after Ctrl-C.
+  func run() throws {
     let webAddress = try options.web.map { try WebAddress($0) }
     let isFirstRun = try prepareDirectory()
     let device = try options.device.setting(for: study.device)
@@ -53,7 +53,7 @@ struct SweepSession {
     let trials = try waitForTrials(coordinator, launcher, dashboard)
     try writeReport(dashboard)
     logSubset(workers: localWorkers.count, seconds: (ContinuousClock.now - start) / .seconds(1))
-    throw exitCode(trials)
+    try requireSuccess(of: trials)
   }
 
   /// Adapts the output directory if the study file was edited since the last run. Returns whether this is the first
@@ -179,13 +179,13 @@ struct SweepSession {
       finding: report.finding, caveats: report.caveats, report: (try? String(contentsOf: file, encoding: .utf8)) ?? "")
   }
 
-  /// Logs the failed trials.
-  private func exitCode(_ trials: [SweepTrial]) -> ExitCode {
+  /// Logs the failed trials, and throws `ExitCode.failure` if there are any.
+  private func requireSuccess(of trials: [SweepTrial]) throws {
     let failed = trials.filter { $0.state == .failed }
+    guard !failed.isEmpty else { return }
     for trial in failed { Self.log("\(trial.id) failed: \(trial.failureReason?.firstLine ?? "unknown reason")") }
-    guard !failed.isEmpty else { return .success }
     Self.log("to retry failed trials, run: \(CurrentExecutable.commandLine)")
-    return .failure
+    throw ExitCode.failure
   }
 
   static func log(_ line: String) { writeToStandardError("\(line)\n") }

@@ -179,12 +179,10 @@ struct ShortcutsCommand: ParsableCommand {
       data: .original, trials: study.isCrossValidation ? 1 : Self.modelCount)
     let parsed = try StudyFile.parse(text: text, name: name, directory: study.directory)
     try output.makeDirectory()
-    do {
-      try SweepSession(
-        studyRun: StudyRun(parsed, text: text, directory: output), workers: workers.count, options: options,
-        printsConclusion: false
-      ).run()
-    } catch let code as ExitCode where code == .success {}
+    let session = SweepSession(
+      studyRun: try StudyRun(parsed, text: text, directory: output), workers: workers.count, options: options,
+      printsConclusion: false)
+    try session.run()
   }
 }
 
