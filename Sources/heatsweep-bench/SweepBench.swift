@@ -105,7 +105,7 @@ struct SweepOverhead: Encodable {
     let workerStart = ResourceUsage.cpuSeconds(of: RUSAGE_CHILDREN)
     let elapsed = try ContinuousClock().measure {
       let sweep = try Sweep(
-        name: "empty", studyText: "", trials: (0..<trials).map { SweepTrial(id: "empty-\($0)", payload: payload) })
+        name: "empty", studyText: "", trials: (0..<trials).map { PlannedTrial(id: "empty-\($0)", payload: payload) })
       let options = CoordinatorOptions(
         localWorkers: workers, workerCommand: [CurrentExecutable.path, "worker"],
         build: try CurrentExecutable.buildID())

@@ -143,8 +143,8 @@ struct SweepSession {
   /// Returns the trials when all are finished. Throws an `ExitCode` if a signal stopped the study.
   private func waitForTrials(
     _ coordinator: Coordinator, _ launcher: SSHLauncher?, _ dashboard: DashboardObserver?
-  ) throws -> [SweepTrial] {
-    let trials: [SweepTrial]?
+  ) throws -> [StoredTrial] {
+    let trials: [StoredTrial]?
     do { trials = try coordinator.run() } catch {
       dashboard?.finish(.failed)
       throw error
@@ -180,7 +180,7 @@ struct SweepSession {
   }
 
   /// Logs the failed trials, and throws `ExitCode.failure` if there are any.
-  private func requireSuccess(of trials: [SweepTrial]) throws {
+  private func requireSuccess(of trials: [StoredTrial]) throws {
     let failed = trials.filter { $0.state == .failed }
     guard !failed.isEmpty else { return }
     for trial in failed { Self.log("\(trial.id) failed: \(trial.failureReason?.firstLine ?? "unknown reason")") }

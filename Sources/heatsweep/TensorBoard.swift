@@ -196,7 +196,7 @@ final class TensorBoardObserver: StudyObserver, Sendable {
       let study = try StudyDirectory(directory)
       var eventFiles = try TensorBoardDirectory(of: study)
       // Trials that changed in the store, and all running trials, which may have a new checkpoint, by number.
-      var pending: [Int: SweepTrial] = [:]
+      var pending: [Int: StoredTrial] = [:]
       return { changes, _ in
         for stored in changes { pending[stored.number] = stored }
         for (number, stored) in pending.sorted(by: { $0.key < $1.key }) {

@@ -22,7 +22,7 @@ final class DamagedStoreTests {
     try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
     sweep = try Sweep(
       name: "study", studyText: "text of the study",
-      trials: (0..<4).map { SweepTrial(id: "t\($0)", payload: Data("payload of \($0)".utf8)) })
+      trials: (0..<4).map { PlannedTrial(id: "t\($0)", payload: Data("payload of \($0)".utf8)) })
     do {
       let store = try StudyStore(directory: directory, sweep: sweep)
       _ = try store.beginGeneration()

@@ -19,8 +19,8 @@ struct DisplayTests {
     return status
   }
 
-  private static func trials(_ count: Int, _ state: TrialState = .pending) -> [SweepTrial] {
-    (0..<count).map { SweepTrial(number: $0, id: "trial-\($0)", payload: Data(), state: state) }
+  private static func trials(_ count: Int, _ state: TrialState = .pending) -> [StoredTrial] {
+    (0..<count).map { StoredTrial(PlannedTrial(number: $0, id: "trial-\($0)", payload: Data()), state: state) }
   }
 
   private func worker(_ number: Int) -> Event.Worker {

@@ -17,7 +17,8 @@ final class StoreTests {
 
   private func sweep(_ payload: String = "p", trials: Int = 3) throws -> Sweep {
     try Sweep(
-      name: "n", studyText: "text", trials: (0..<trials).map { SweepTrial(id: "t\($0)", payload: Data(payload.utf8)) })
+      name: "n", studyText: "text", trials: (0..<trials).map { PlannedTrial(id: "t\($0)", payload: Data(payload.utf8)) }
+    )
   }
 
   private func result(_ trial: Int, _ digest: String) -> ResultReport {
@@ -173,12 +174,12 @@ final class StoreTests {
   @Test(arguments: ["", ".", "..", "a/b", "/etc", ".hidden", "ä", "a b", String(repeating: "x", count: 129)])
   func `trial ID that escapes its directory is rejected`(id: String) {
     #expect(throws: HeatsweepError.self) {
-      try Sweep(name: "n", studyText: "", trials: [SweepTrial(id: id, payload: Data())])
+      try Sweep(name: "n", studyText: "", trials: [PlannedTrial(id: id, payload: Data())])
     }
   }
 
   @Test func `duplicate trial ID is rejected`() {
-    let trial = SweepTrial(id: "a", payload: Data())
+    let trial = PlannedTrial(id: "a", payload: Data())
     #expect(throws: HeatsweepError.self) { try Sweep(name: "n", studyText: "", trials: [trial, trial]) }
   }
 }
@@ -192,7 +193,7 @@ final class StudyReaderTests {
   deinit { try? FileManager.default.removeItem(at: directory) }
 
   @Test func `reader returns all trials first, then only changed ones`() throws {
-    let trials = (0..<3).map { SweepTrial(id: "t\($0)", payload: Data("p".utf8)) }
+    let trials = (0..<3).map { PlannedTrial(id: "t\($0)", payload: Data("p".utf8)) }
     let store = try StudyStore(directory: directory, sweep: Sweep(name: "n", studyText: "text", trials: trials))
     let reader = try StudyReader(directory: directory)
     #expect(try reader.changedTrials().map(\.id) == ["t0", "t1", "t2"])

@@ -19,7 +19,7 @@ final class StudyUpdateTests {
       name: "n", studyText: text,
       trials: trials.split(separator: " ").map { trial in
         let parts = trial.split(separator: "=").map(String.init)
-        return SweepTrial(id: parts[0], payload: Data("\(trial) \(text)".utf8), identity: parts[1])
+        return PlannedTrial(id: parts[0], payload: Data("\(trial) \(text)".utf8), identity: parts[1])
       })
   }
 

@@ -22,8 +22,9 @@ struct CoordinatorLab {
     configuration.deviceMatching = deviceMatching
     machine = CoordinatorStateMachine(
       trials: (0..<trials).map { number in
-        SweepTrial(
-          number: number, id: "t\(number)", payload: Data([UInt8(number)]), state: isRestarted ? .leased : .pending,
+        StoredTrial(
+          PlannedTrial(number: number, id: "t\(number)", payload: Data([UInt8(number)])),
+          state: isRestarted ? .leased : .pending,
           attempts: isRestarted ? 1 : 0, openAttempts: isRestarted ? [1] : [])
       }, configuration: configuration, timing: timing, reattachmentTimeout: timing.leaseDuration)
     _ = machine.step(.start, at: .zero)

@@ -6,12 +6,12 @@ struct CoordinatorStateMachineTests {
   private let a = PeerIdentity("a")
   private let b = PeerIdentity("b")
 
-  private func machine(_ trials: Int = 1, entries: [SweepTrial]? = nil, reattachment: Duration = .zero)
+  private func machine(_ trials: Int = 1, entries: [StoredTrial]? = nil, reattachment: Duration = .zero)
     -> CoordinatorStateMachine
   {
     let welcome = Welcome(generation: 3, study: "s", fingerprint: "f", host: "h", directory: "/")
     var machine = CoordinatorStateMachine(
-      trials: entries ?? (0..<trials).map { SweepTrial(number: $0, id: "t\($0)", payload: Data()) },
+      trials: entries ?? (0..<trials).map { StoredTrial(PlannedTrial(number: $0, id: "t\($0)", payload: Data())) },
       configuration: .init(welcome: welcome, build: "build"), timing: Timing(),
       reattachmentTimeout: reattachment)
     _ = machine.step(.start, at: .zero)
@@ -107,7 +107,7 @@ struct CoordinatorStateMachineTests {
     #expect(!silence(&machine, until: 29).changes.contains(.requeued(trial: 0)))
     #expect(!machine.tick(at: .seconds(29.9)).changes.contains(.requeued(trial: 0)))
     #expect(machine.tick(at: .seconds(30)).changes.contains(.requeued(trial: 0)))
-    #expect(machine.trials[0].failures == 0 && machine.trials[0].state == .pending && machine.workers.isEmpty)
+    #expect(machine.trials[0].stored.failures == 0 && machine.trials[0].state == .pending && machine.workers.isEmpty)
   }
 
   @Test func `any message counts as a heartbeat`() {
@@ -136,10 +136,10 @@ struct CoordinatorStateMachineTests {
             state: isLast ? .failed : .backoff))
       )
       _ = machine.receive(failure(attempt, request: attempt), from: a, at: now)
-      #expect(machine.trials[0].failures == attempt)
+      #expect(machine.trials[0].stored.failures == attempt)
       #expect(machine.trials[0].state == (isLast ? .failed : .backoff))
       _ = machine.receive(.heartbeat(WorkerStatus(requestNumber: attempt + 1, attempt: nil)), from: a, at: now)
-      #expect(machine.trials[0].attempts == attempt, "retried before the end of its backoff")
+      #expect(machine.trials[0].stored.attempts == attempt, "retried before the end of its backoff")
       now += .seconds(4)
       _ = machine.receive(.heartbeat(WorkerStatus(requestNumber: attempt + 1, attempt: nil)), from: a, at: now)
       _ = machine.tick(at: now)
@@ -151,17 +151,17 @@ struct CoordinatorStateMachineTests {
     var machine = machine()
     _ = join(&machine, a)
     _ = machine.receive(failure(1, request: 1, cause: .worker), from: a, at: .zero)
-    #expect(machine.trials[0].state == .pending && machine.trials[0].failures == 0)
+    #expect(machine.trials[0].state == .pending && machine.trials[0].stored.failures == 0)
     _ = join(&machine, b)
     _ = machine.workerExited(b, crash: nil, at: .zero)
-    #expect(machine.trials[0].state == .pending && machine.trials[0].failures == 0)
+    #expect(machine.trials[0].state == .pending && machine.trials[0].stored.failures == 0)
   }
 
   @Test func `crash counts as a failure of the trial`() {
     var machine = machine()
     _ = join(&machine, a)
     _ = machine.workerExited(a, crash: "signal 11", at: .zero)
-    #expect(machine.trials[0].failures == 1 && machine.trials[0].state == .backoff)
+    #expect(machine.trials[0].stored.failures == 1 && machine.trials[0].state == .backoff)
   }
 
   @Test func `first result is accepted and later ones are compared with it`() {
@@ -169,7 +169,7 @@ struct CoordinatorStateMachineTests {
     _ = join(&machine, a)
     _ = silence(&machine, until: 30)
     _ = join(&machine, b, at: .seconds(30))
-    #expect(machine.trials[0].attempts == 2)
+    #expect(machine.trials[0].stored.attempts == 2)
     // The first worker reconnects with its result, which is accepted; the second one is told to stop.
     _ = machine.receive(hello(attempt: TrialAttempt(trialNumber: 0, number: 1)), from: a, at: .seconds(31))
     let first = machine.receive(result(1), from: a, at: .seconds(31))
@@ -185,7 +185,7 @@ struct CoordinatorStateMachineTests {
     #expect(second.isDuplicateFenced == true)
     let third = machine.receive(result(1, "another"), from: a, at: .seconds(33))
     #expect(third.mismatchedDigest != nil)
-    #expect(machine.trials[0].resultDigest == "d")
+    #expect(machine.trials[0].stored.resultDigest == "d")
   }
 
   @Test func `worker that lost its lease is told to stop`() {
@@ -201,12 +201,13 @@ struct CoordinatorStateMachineTests {
   }
 
   @Test func `workers can reconnect for one lease duration after a restart`() {
-    let entry = SweepTrial(number: 0, id: "t0", payload: Data(), state: .leased, attempts: 4, openAttempts: [4])
+    let entry = StoredTrial(
+      PlannedTrial(number: 0, id: "t0", payload: Data()), state: .leased, attempts: 4, openAttempts: [4])
     var machine = machine(entries: [entry], reattachment: .seconds(30))
     let attempt = TrialAttempt(trialNumber: 0, number: 4)
     var other = machine
     #expect(machine.receive(hello(attempt: attempt), from: a, at: .seconds(1)).reattachedAttempt != nil)
-    #expect(machine.trials[0].attempts == 4 && machine.trials[0].owner == a)
+    #expect(machine.trials[0].stored.attempts == 4 && machine.trials[0].owner == a)
 
     _ = join(&other, b)
     #expect(other.tick(at: .seconds(29)).changes.isEmpty)
@@ -214,10 +215,11 @@ struct CoordinatorStateMachineTests {
   }
 
   @Test func `leased trials are reassigned at once if workers cannot reconnect`() {
-    let entry = SweepTrial(number: 0, id: "t0", payload: Data(), state: .leased, attempts: 4, openAttempts: [4])
+    let entry = StoredTrial(
+      PlannedTrial(number: 0, id: "t0", payload: Data()), state: .leased, attempts: 4, openAttempts: [4])
     var machine = machine(entries: [entry])
     _ = join(&machine, a)
-    #expect(machine.trials[0].attempts == 5)
+    #expect(machine.trials[0].stored.attempts == 5)
   }
 
   @Test func `lost assignment is sent again`() {
@@ -279,7 +281,9 @@ struct CoordinatorStateMachineTests {
 
   @Test func `worker that waited longest is assigned first`() {
     var machine = machine(entries: [])
-    let trials = (0..<2).map { SweepTrial(number: $0, id: "t\($0)", payload: Data(), state: .leased, attempts: 1) }
+    let trials = (0..<2).map {
+      StoredTrial(PlannedTrial(number: $0, id: "t\($0)", payload: Data()), state: .leased, attempts: 1)
+    }
     machine = self.machine(entries: trials, reattachment: .seconds(30))
     let c = PeerIdentity("c")
     for worker in [c, a, b] { _ = join(&machine, worker) }
@@ -320,7 +324,7 @@ struct CoordinatorStateMachineTests {
       return
     }
     _ = machine.receive(hello(crash: crash), from: c, at: .seconds(31))
-    #expect(machine.trials[0].failures == 1 && machine.trials[0].owner == b, "the next attempt continues")
+    #expect(machine.trials[0].stored.failures == 1 && machine.trials[0].owner == b, "the next attempt continues")
   }
 
   @Test func `stalled trial is cancelled and counts as a failure`() {

@@ -42,7 +42,7 @@ struct FileTransferTests {
   private func coordinator(_ configuration: CoordinatorStateMachine.Configuration? = nil) -> CoordinatorStateMachine {
     let welcome = Welcome(generation: 1, study: "s", fingerprint: "f", host: "h", directory: "/")
     var machine = CoordinatorStateMachine(
-      trials: [SweepTrial(number: 0, id: "t0", payload: Data())],
+      trials: [StoredTrial(PlannedTrial(number: 0, id: "t0", payload: Data()))],
       configuration: configuration ?? .init(welcome: welcome, build: "b"), timing: Timing(), reattachmentTimeout: .zero)
     _ = machine.receive(hello("a"), from: a, at: .zero)
     _ = machine.receive(.heartbeat(WorkerStatus(requestNumber: 1, attempt: nil)), from: a, at: .zero)
@@ -226,7 +226,7 @@ struct FileTransferTests {
     let third = try upload(file("3"), &machine)
     #expect(third.changes == [.fileStored(attempt, file("3"), .checkpoint)])
     #expect(third.fileTasks == [.remove(["checkpoint-1"], trial: 0)])
-    #expect(machine.trials[0].checkpoints == [file("3"), file("2")])
+    #expect(machine.trials[0].stored.checkpoints == [file("3"), file("2")])
   }
 
   @Test func `assignment lists the checkpoints to resume from`() throws {
@@ -249,7 +249,7 @@ struct FileTransferTests {
     _ = machine.receive(offer(file("1")), from: a, at: .zero)
     let complete = machine.receive(chunk(file("1"), 0, 10), from: a, at: .zero)
     #expect(machine.uploadFinished(try finishedUpload(complete), from: a, isIntact: false).isEmpty)
-    #expect(machine.trials[0].checkpoints.isEmpty)
+    #expect(machine.trials[0].stored.checkpoints.isEmpty)
     #expect(requestsChunk(machine.receive(offer(file("1")), from: a, at: .zero), at: 0))
   }
 
@@ -260,7 +260,7 @@ struct FileTransferTests {
     _ = machine.receive(offer(file("2")), from: a, at: .zero)
     let actions = machine.uploadFinished(upload, from: a, isIntact: true)
     #expect(actions == CoordinatorActions(changes: [.fileStored(attempt, file("1"), .checkpoint)]))
-    #expect(machine.trials[0].checkpoints == [file("1")])
+    #expect(machine.trials[0].stored.checkpoints == [file("1")])
   }
 
   @Test func `checkpoint that is stored after its trial is done is removed`() throws {
@@ -280,7 +280,7 @@ struct FileTransferTests {
     for second in 1...31 { _ = machine.tick(at: .seconds(second)) }
     _ = machine.receive(hello("b"), from: b, at: .seconds(31))
     _ = machine.receive(.heartbeat(WorkerStatus(requestNumber: 1, attempt: nil)), from: b, at: .seconds(31))
-    #expect(machine.trials[0].attempts == 2)
+    #expect(machine.trials[0].stored.attempts == 2)
     _ = machine.receive(hello("a"), from: a, at: .seconds(32))
     #expect(receipt(machine.receive(offer(file("1")), from: a, at: .seconds(32))) == .notNeeded)
     // Artifacts are needed until a result is accepted, whichever attempt they are from.

@@ -24,7 +24,7 @@ extension CoordinatorStateMachine {
   }
 }
 
-extension SweepTrial {
+extension ScheduledTrial {
   /// The worker that holds the trial; the first worker if two hold it.
   var owner: PeerIdentity? { leases.first?.owner }
 }

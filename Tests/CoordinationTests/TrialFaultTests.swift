@@ -19,7 +19,7 @@ struct TrialFaultTests {
     let last = try #require(["a1", "a2", "b1"].first { lab.attempt($0) != nil })
     let actions = lab.end(last, crash: "signal 11", keyName: String(last.prefix(1)))
     #expect(actions.failure?.reason == "signal 11")
-    #expect(lab.machine.trials[0].state == .failed && lab.machine.trials[0].failures == 3)
+    #expect(lab.machine.trials[0].state == .failed && lab.machine.trials[0].stored.failures == 3)
   }
 
   /// A healthy host may join.
@@ -69,7 +69,7 @@ struct TrialFaultTests {
       }
       lab.end("a")
     }
-    #expect(lab.machine.trials[0].failures == 0 && lab.attempt("a") != nil)
+    #expect(lab.machine.trials[0].stored.failures == 0 && lab.attempt("a") != nil)
   }
 
   @Test func `worker that returns every trial does not keep one from failing`() throws {
@@ -166,7 +166,7 @@ struct TokenTests {
     let attempt = try #require(lab.attempt("a"))
     lab.wait(31, heartbeats: [])
     #expect(lab.machine.trials[0].state == .pending)
-    #expect(lab.machine.trials[0].openAttempts == [1])
+    #expect(lab.machine.trials[0].stored.openAttempts == [1])
     lab.join("b")
     let hello = Hello(
       build: "b", threads: 1, name: "a", host: "h", pid: 1, status: WorkerStatus(requestNumber: 1, attempt: attempt))

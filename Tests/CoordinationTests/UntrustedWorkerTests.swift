@@ -19,7 +19,7 @@ struct UntrustedWorkerTests {
       .fileOffer(FileOffer(attempt: forged, file: file, kind: .checkpoint, isInSharedDirectory: true)),
     ] {
       #expect(lab.machine.receive(message, from: forger, at: .zero).changes.isEmpty)
-      #expect(lab.machine.trials[0].owner == PeerIdentity("valid") && lab.machine.trials[0].failures == 0)
+      #expect(lab.machine.trials[0].owner == PeerIdentity("valid") && lab.machine.trials[0].stored.failures == 0)
     }
     #expect(status(lab.machine.receive(result(forged), from: forger, at: .zero)) == .unknownTrial)
     // A late result with a valid token counts, also if it is sent by another process.
@@ -62,7 +62,7 @@ struct UntrustedWorkerTests {
       if case .failed(_, _, let reason, _, _) = $0 { reason } else { nil }
     }
     #expect(reason == ["invalid result: an accuracy of 7.5"])
-    #expect(lab.machine.trials[0].resultDigest == nil && lab.machine.trials[0].failures == 1)
+    #expect(lab.machine.trials[0].stored.resultDigest == nil && lab.machine.trials[0].stored.failures == 1)
   }
 
   @Test func `result without its artifacts is rejected`() throws {
@@ -71,7 +71,7 @@ struct UntrustedWorkerTests {
     let attempt = try #require(lab.attempt("a"))
     let weights = TrialFile.artifact("weights", digest: String(repeating: "a", count: 64), size: 4)
     let actions = lab.machine.receive(result(attempt, artifacts: [weights]), from: PeerIdentity("a"), at: .zero)
-    #expect(status(actions) == .attemptFailed && lab.machine.trials[0].resultDigest == nil)
+    #expect(status(actions) == .attemptFailed && lab.machine.trials[0].stored.resultDigest == nil)
   }
 
   @Test func `only one mismatching result is stored`() throws {
@@ -119,7 +119,7 @@ struct UntrustedWorkerTests {
         name, keyName: "lab2", host: host, crash: CrashReport(attempt: attempt, fingerprint: "f", reason: "r"),
         requestsTrial: false)
     }
-    #expect(lab.machine.trials[1].state != .failed && lab.machine.trials[1].failures == 1)
+    #expect(lab.machine.trials[1].state != .failed && lab.machine.trials[1].stored.failures == 1)
   }
 
   @Test func `worker keeps its first name`() throws {

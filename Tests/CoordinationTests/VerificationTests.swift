@@ -76,15 +76,16 @@ struct VerificationTests {
     #expect(lab.attempt("c")?.trialNumber == 0)
     let actions = try lab.finish("c")
     #expect(actions.excludedHosts.contains("wrong"))
-    #expect(lab.machine.trials.filter { $0.worker == "wrong" }.allSatisfy { $0.state != .done })
+    #expect(lab.machine.trials.filter { $0.stored.worker == "wrong" }.allSatisfy { $0.state != .done })
     #expect(status(try lab.finish("wrong", current, digest: "wrong")) == .unknownTrial)
     #expect(lab.attempt("wrong") == nil)
     while let host = ["b", "c"].first(where: { lab.attempt($0) != nil }) { try lab.finish(host) }
-    #expect(lab.machine.isComplete && lab.machine.trials.allSatisfy { $0.state == .done && $0.worker != "wrong" })
+    #expect(
+      lab.machine.isComplete && lab.machine.trials.allSatisfy { $0.state == .done && $0.stored.worker != "wrong" })
   }
 
   @Test func `host that an earlier coordinator has found stays excluded`() {
-    var trial = SweepTrial(id: "t0", payload: Data(), state: .done, attempts: 3)
+    var trial = StoredTrial(PlannedTrial(id: "t0", payload: Data()), state: .done, attempts: 3)
     trial.resultDigest = "right"
     trial.acceptedAttempt = 2
     let right = Data("right".utf8)
@@ -132,7 +133,7 @@ struct VerificationTests {
     #expect(actions.excludedHosts.contains("wrong2"))
     let host = try #require(["b", "c"].first { lab.attempt($0) != nil })
     try lab.finish(host)
-    #expect(lab.machine.isComplete && lab.machine.trials[0].worker == host)
+    #expect(lab.machine.isComplete && lab.machine.trials[0].stored.worker == host)
   }
 
   @Test func `machine with two keys cannot confirm its own results`() throws {

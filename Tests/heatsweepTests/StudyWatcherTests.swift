@@ -23,7 +23,7 @@ struct StudyWatcherTests {
     try eventually("the first call") { calls.trials.withLock { !$0.isEmpty } }
     #expect(calls.trials.withLock { $0.allSatisfy { $0.isEmpty } })
 
-    let trials = ["a", "b"].map { SweepTrial(id: $0, payload: Data()) }
+    let trials = ["a", "b"].map { PlannedTrial(id: $0, payload: Data()) }
     _ = try StudyStore(directory: directory, sweep: Sweep(name: "late", studyText: "", trials: trials))
     watcher.finish(within: testTimeout / .seconds(1))
     #expect(calls.trials.withLock { $0.flatMap(\.self) } == ["a", "b"])

@@ -50,7 +50,7 @@ extension CoordinatorStateMachine {
       }
       return sendReceipt(for: offer.attempt, offer.file, .notNeeded, to: identity)
     }
-    if trial.checkpoints.contains(offer.file) || trial.artifacts.contains(offer.file) {
+    if trial.stored.checkpoints.contains(offer.file) || trial.stored.artifacts.contains(offer.file) {
       return sendReceipt(for: offer.attempt, offer.file, .stored, to: identity)
     }
     let maxSize = configuration.maxFileSize(trial.number, offer.kind)
@@ -75,7 +75,7 @@ extension CoordinatorStateMachine {
   /// Whether a result has to be checked before it is processed, since it is neither rejected nor stored already.
   public func needsContent(of report: ResultReport, from identity: PeerIdentity) -> Bool {
     workers[identity] != nil && hasValidToken(report.attempt, from: identity)
-      && trials[report.attempt.trialNumber].resultDigest != report.digest
+      && trials[report.attempt.trialNumber].stored.resultDigest != report.digest
   }
 
   private mutating func begin(_ upload: Upload, from identity: PeerIdentity) {
@@ -121,7 +121,8 @@ extension CoordinatorStateMachine {
     guard trial.needs(offer.kind, of: offer.attempt) else {
       // The trial has ended or has another attempt. Removes the file, unless the trial uses one with the same name.
       let isInUse =
-        trial.resultDigest == nil && (trial.checkpoints + trial.artifacts).contains { $0.name == offer.file.name }
+        trial.stored.resultDigest == nil
+        && (trial.stored.checkpoints + trial.stored.artifacts).contains { $0.name == offer.file.name }
       let isRemovedByWorker = offer.kind == .checkpoint && offer.isInSharedDirectory
       if !isInUse, !isRemovedByWorker { actions.fileTasks.append(.remove([offer.file.name], trial: trial.number)) }
       return
@@ -130,7 +131,7 @@ extension CoordinatorStateMachine {
     trials[trial.number].add(offer.file, offer.kind)
     if isCurrent { sendReceipt(for: offer.attempt, offer.file, .stored, to: identity) }
     // Removed only after the new file is recorded: if the coordinator restarted before that, the trial would need them.
-    removeUnreferenced(trial.checkpoints + trial.artifacts, of: trial.number)
+    removeUnreferenced(trial.stored.checkpoints + trial.stored.artifacts, of: trial.number)
   }
 
   mutating func checkUploads() {
@@ -158,7 +159,8 @@ extension CoordinatorStateMachine {
 
   mutating func removeUnreferenced(_ files: [TrialFile], of number: Int) {
     let referenced =
-      trials[number].checkpoints.map(\.name) + trials[number].artifacts.flatMap { [$0.name, $0.publishedName] }
+      trials[number].stored.checkpoints.map(\.name)
+      + trials[number].stored.artifacts.flatMap { [$0.name, $0.publishedName] }
     let names = files.map(\.name).filter { !referenced.contains($0) }
     if !names.isEmpty { actions.fileTasks.append(.remove(names, trial: number)) }
   }

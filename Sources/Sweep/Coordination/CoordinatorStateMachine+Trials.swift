@@ -52,7 +52,7 @@ extension CoordinatorStateMachine {
 
   private func canContinue(_ attempt: TrialAttempt, on identity: PeerIdentity) -> Bool {
     guard let trial = trials.find(attempt.trialNumber), trial.leases.isEmpty, !trial.state.isFinal else { return false }
-    return attempt.number > trial.lastFailedAttempt && hasValidToken(attempt, from: identity)
+    return attempt.number > trial.stored.lastFailedAttempt && hasValidToken(attempt, from: identity)
   }
 
   mutating func handle(_ report: ProgressReport, from identity: PeerIdentity) {
@@ -143,8 +143,8 @@ extension CoordinatorStateMachine {
     let isVerification = trials[number].needsVerification
     matchDevice(of: number, usesGPU: worker.usesGPU)
     trials[number].beginAttempt()
-    let token = configuration.token(number, trials[number].attempts, worker.domain.keyName)
-    let attempt = TrialAttempt(trialNumber: number, number: trials[number].attempts, token: token)
+    let token = configuration.token(number, trials[number].stored.attempts, worker.domain.keyName)
+    let attempt = TrialAttempt(trialNumber: number, number: trials[number].stored.attempts, token: token)
     let lease = lease(attempt, to: worker)
     actions.changes.append(.leased(attempt, worker: worker.hello.name))
     if configuration.verification != nil, !isVerification {
@@ -162,10 +162,11 @@ extension CoordinatorStateMachine {
     trials[lease.attempt.trialNumber].updateLease(of: lease.owner) { [now] in $0.lastSent = now }
     let trial = trials[lease.attempt.trialNumber]
     // Files of a faulty host may be left in a shared directory, or on hosts that have resumed its training.
-    let hasFaultyFiles = trial.comparedResults.contains(where: \.isVoid)
+    let hasFaultyFiles = trial.stored.comparedResults.contains(where: \.isVoid)
     let assignment = Assignment(
-      attempt: lease.attempt, requestNumber: lease.requestNumber, trialID: trial.id, checkpoints: trial.checkpoints,
-      isIsolated: trial.needsVerification || hasFaultyFiles, payload: trial.payload)
+      attempt: lease.attempt, requestNumber: lease.requestNumber, trialID: trial.id,
+      checkpoints: trial.stored.checkpoints,
+      isIsolated: trial.needsVerification || hasFaultyFiles, payload: trial.stored.plan.payload)
     send(.assign(assignment), to: lease.owner)
   }
 
@@ -180,14 +181,14 @@ extension CoordinatorStateMachine {
     let status: Acknowledgement.Status
     if trial.needsVerification, trial.lease(of: identity)?.attempt == report.attempt {
       status = verify(report, of: trial, from: worker)
-    } else if trial.resultDigest == report.digest {
+    } else if trial.stored.resultDigest == report.digest {
       status = .duplicate
-      let isFenced = trial.acceptedAttempt != report.attempt.number
+      let isFenced = trial.stored.acceptedAttempt != report.attempt.number
       emit(.duplicate(named(report.attempt), Event.Worker(worker), isFenced: isFenced))
     } else if let reason = rejectionReason(of: report, for: trial) {
       status = .attemptFailed
       recordFailure(of: report.attempt, on: worker, reason: "invalid result: \(reason)")
-    } else if trial.resultDigest != nil {
+    } else if trial.stored.resultDigest != nil {
       status = .mismatch
       if storeMismatch(report, from: worker) {
         emit(.resultMismatch(named(report.attempt), Event.Worker(worker), digest: report.digest))
@@ -200,13 +201,13 @@ extension CoordinatorStateMachine {
     acknowledge(report.attempt, status, to: identity)
   }
 
-  private mutating func accept(_ report: ResultReport, for trial: SweepTrial, from worker: WorkerEntry) {
+  private mutating func accept(_ report: ResultReport, for trial: ScheduledTrial, from worker: WorkerEntry) {
     actions.changes.append(.accepted(report, worker: worker.hello.name))
     trials[trial.number].complete(with: report, from: worker.hello.name)
     cancelLeases(of: trial.number, except: worker.identity)
     workers.recordSuccess(in: worker.domain)
     if !report.artifacts.isEmpty { actions.fileTasks.append(.publish(report.artifacts, trial: trial.number)) }
-    removeUnreferenced(trial.checkpoints, of: trial.number)
+    removeUnreferenced(trial.stored.checkpoints, of: trial.number)
     let lease = trial.leases.first { $0.attempt == report.attempt } ?? trial.leases.first
     let duration = now - (lease?.startTime ?? now)
     longestDuration = max(longestDuration, duration)
@@ -218,14 +219,14 @@ extension CoordinatorStateMachine {
   /// Stores at most one result per trial that differs from the accepted one. Returns whether the result was stored.
   private mutating func storeMismatch(_ report: ResultReport, from worker: WorkerEntry) -> Bool {
     let trial = trials[report.attempt.trialNumber]
-    guard !trial.hasResultMismatch, report.digest != trial.resultDigest else { return false }
-    trials[trial.number].hasResultMismatch = true
+    guard !trial.stored.hasResultMismatch, report.digest != trial.stored.resultDigest else { return false }
+    trials[trial.number].stored.hasResultMismatch = true
     actions.changes.append(.mismatched(report, worker: worker.hello.name))
     return true
   }
 
   private mutating func verify(
-    _ report: ResultReport, of trial: SweepTrial, from worker: WorkerEntry
+    _ report: ResultReport, of trial: ScheduledTrial, from worker: WorkerEntry
   ) -> Acknowledgement.Status {
     guard rejectionReason(of: report, for: trial) == nil, let outcome = compare(report, from: worker) else {
       recordFailure(of: report.attempt, on: worker, reason: "invalid result")
@@ -233,7 +234,7 @@ extension CoordinatorStateMachine {
     }
     cancelLeases(of: trial.number, except: worker.identity)
     if outcome.difference == nil { emit(.verified(named(report.attempt), Event.Worker(worker))) }
-    return outcome.difference == nil || report.digest == trial.resultDigest ? .duplicate : .mismatch
+    return outcome.difference == nil || report.digest == trial.stored.resultDigest ? .duplicate : .mismatch
   }
 
   /// Compares the result with those of other hosts, and excludes the hosts that are wrong. Returns `nil` if it cannot
@@ -243,15 +244,15 @@ extension CoordinatorStateMachine {
     let number = report.attempt.trialNumber
     let attempt = report.attempt.number
     // If the worker has resumed the training of another host, an error may come from there.
-    let isResumed = trials[number].comparedResults.contains {
+    let isResumed = trials[number].stored.comparedResults.contains {
       $0.summary.isEmpty && $0.attempt < attempt && $0.domain != worker.domain
     }
     let isCompared = trials[number].needsVerification || verification.trialNumbers.contains(number) && !isResumed
     guard let summary = isCompared ? verification.summary(report, worker.hello) : Data() else { return nil }
     let result = ComparedResult(attempt: attempt, domain: worker.domain, summary: summary)
-    let outcome = verification.outcome(of: trials[number].comparedResults + [result])
+    let outcome = verification.outcome(of: trials[number].stored.comparedResults + [result])
     record(result, of: number, difference: outcome.difference)
-    trials[number].difference = outcome.difference
+    trials[number].stored.difference = outcome.difference
     trials[number].needsVerification = outcome.needsOtherHost
     guard let difference = outcome.difference else { return outcome }
     _ = storeMismatch(report, from: worker)
@@ -263,8 +264,8 @@ extension CoordinatorStateMachine {
   }
 
   private mutating func record(_ result: ComparedResult, of number: Int, difference: String? = nil) {
-    trials[number].comparedResults.removeAll { $0.attempt == result.attempt }
-    trials[number].comparedResults.append(result)
+    trials[number].stored.comparedResults.removeAll { $0.attempt == result.attempt }
+    trials[number].stored.comparedResults.append(result)
     actions.changes.append(.compared(trial: number, result, difference: difference))
   }
 
@@ -272,25 +273,25 @@ extension CoordinatorStateMachine {
   private mutating func exclude(_ domain: FailureDomain, reason: String) {
     excludeFromTrials(domain, reason: reason)
     for trial in trials {
-      let results = trial.comparedResults.filter { $0.domain == domain }
+      let results = trial.stored.comparedResults.filter { $0.domain == domain }
       for var result in results {
         result.summary = ComparedResult.void
-        record(result, of: trial.number, difference: trial.difference)
+        record(result, of: trial.number, difference: trial.stored.difference)
       }
       // Verifications do not contribute to the accepted result.
-      let isAffected = results.contains { $0.summary.isEmpty || $0.attempt == trial.acceptedAttempt }
+      let isAffected = results.contains { $0.summary.isEmpty || $0.attempt == trial.stored.acceptedAttempt }
       guard isAffected, trial.state != .failed else { continue }
       cancelLeases(of: trial.number)
       trials[trial.number].restart()
-      removeUnreferenced(trial.checkpoints, of: trial.number)
+      removeUnreferenced(trial.stored.checkpoints, of: trial.number)
       actions.changes.append(.restarted(trial: trial.number))
-      emit(.requeued(named(trial.latestAttempt), nil, reason: nil))
+      emit(.requeued(named(trial.stored.latestAttempt), nil, reason: nil))
     }
   }
 
-  private func rejectionReason(of report: ResultReport, for trial: SweepTrial) -> String? {
+  private func rejectionReason(of report: ResultReport, for trial: ScheduledTrial) -> String? {
     // Once a result is accepted, artifacts of other results are not stored, so their absence is no error.
-    let hasArtifacts = trial.resultDigest != nil || report.artifacts.allSatisfy(trial.artifacts.contains)
+    let hasArtifacts = trial.stored.resultDigest != nil || report.artifacts.allSatisfy(trial.stored.artifacts.contains)
     return hasArtifacts ? report.rejectionReason : "its artifacts are missing"
   }
 
@@ -326,11 +327,11 @@ extension CoordinatorStateMachine {
 
   /// The tokens of accepted and compared results stay valid, because copies of the reports may still arrive.
   mutating func giveUp(_ attempt: TrialAttempt) {
-    guard let trial = trials.find(attempt.trialNumber), trial.acceptedAttempt != attempt.number,
-      !trial.comparedResults.contains(where: { $0.attempt == attempt.number && !$0.summary.isEmpty }),
-      let index = trial.openAttempts.firstIndex(of: attempt.number)
+    guard let trial = trials.find(attempt.trialNumber), trial.stored.acceptedAttempt != attempt.number,
+      !trial.stored.comparedResults.contains(where: { $0.attempt == attempt.number && !$0.summary.isEmpty }),
+      let index = trial.stored.openAttempts.firstIndex(of: attempt.number)
     else { return }
-    trials[attempt.trialNumber].openAttempts.remove(at: index)
+    trials[attempt.trialNumber].stored.openAttempts.remove(at: index)
     actions.changes.append(.givenUp(attempt))
   }
 
@@ -340,7 +341,7 @@ extension CoordinatorStateMachine {
     let owner = workers[lease.owner]
     remove(lease)
     // Gives up a verification that is interrupted again and again, so that the study can end.
-    if trials[number].attempts - (trials[number].acceptedAttempt ?? 0) > timing.maxWorkerLosses {
+    if trials[number].stored.attempts - (trials[number].stored.acceptedAttempt ?? 0) > timing.maxWorkerLosses {
       trials[number].needsVerification = false
     }
     if trials[number].leases.isEmpty, !trials[number].state.isFinal {
@@ -378,7 +379,7 @@ extension CoordinatorStateMachine {
       guard let time = trials[number].requeueTime, now >= time else { continue }
       trials[number].requeueTime = nil
       if trials[number].state == .backoff { trials[number].state = .pending }
-      if trials[number].state == .leased, trials[number].leases.isEmpty { requeue(trials[number].latestAttempt) }
+      if trials[number].state == .leased, trials[number].leases.isEmpty { requeue(trials[number].stored.latestAttempt) }
     }
   }
 
@@ -415,17 +416,17 @@ extension CoordinatorStateMachine {
   /// Once per attempt. Earlier attempts count, too: often only the worker's next process reports a crash.
   mutating func recordFailure(of attempt: TrialAttempt, on worker: WorkerEntry, reason: String) {
     guard let trial = trials.find(attempt.trialNumber) else { return }
-    var domains = trial.domainsWithFailures
+    var domains = trial.stored.domainsWithFailures
     if !domains.contains(worker.domain) { domains.append(worker.domain) }
     let lease = trial.leases.first { $0.attempt == attempt }
     // The trial has a result already. Excludes this host from verifying it.
-    if trial.needsVerification { trials[trial.number].domainsWithFailures = domains }
-    guard !trial.state.isFinal, attempt.number > trial.lastFailedAttempt else {
+    if trial.needsVerification { trials[trial.number].stored.domainsWithFailures = domains }
+    guard !trial.state.isFinal, attempt.number > trial.stored.lastFailedAttempt else {
       if let lease { release(lease) }
       return
     }
     if let lease { remove(lease) }
-    let failures = trial.failures + 1
+    let failures = trial.stored.failures + 1
     // Otherwise, all of these hosts may be at fault. If others can connect, a healthy one may join during the backoff.
     let isTrialAtFault = reattachmentTimeout == .zero || domains.contains(where: workers.isProven)
     let isFinal = failures >= (isTrialAtFault ? timing.maxFailures : 3 * timing.maxFailures)
@@ -437,13 +438,13 @@ extension CoordinatorStateMachine {
       quarantine(worker.domain, lastFailure: reason)
     }
     var failed = trials[trial.number]
-    failed.failures = failures
-    failed.lastFailedAttempt = attempt.number
-    failed.domainsWithFailures = domains
-    failed.failureReason = reason
+    failed.stored.failures = failures
+    failed.stored.lastFailedAttempt = attempt.number
+    failed.stored.domainsWithFailures = domains
+    failed.stored.failureReason = reason
     failed.avoidsFailedDomains = true
     // After a restart, the worker of the latest attempt may not have reconnected yet.
-    let isAwaited = trial.state == .leased && trial.leases.isEmpty && attempt.number != trial.attempts
+    let isAwaited = trial.state == .leased && trial.leases.isEmpty && attempt.number != trial.stored.attempts
     if isFinal || failed.leases.isEmpty && !isAwaited {
       failed.state = isFinal ? .failed : .backoff
       failed.requeueTime = now + timing.failureBackoff.delay(forAttempt: failures - 1)

@@ -67,7 +67,7 @@ public struct CoordinatorStateMachine: Sendable {
   /// The time that workers have to reconnect after a restart before their trials are requeued.
   let reattachmentTimeout: Duration
 
-  public internal(set) var trials: [SweepTrial]
+  public internal(set) var trials: [ScheduledTrial]
   public internal(set) var workers = WorkerTable()
   var uploads: [PeerIdentity: Upload] = [:]
   private(set) var drainReason: String?
@@ -85,9 +85,9 @@ public struct CoordinatorStateMachine: Sendable {
   var actions = CoordinatorActions()
 
   /// `reattachmentTimeout` is zero if only workers of this machine can connect.
-  public init(trials: [SweepTrial], configuration: Configuration, timing: Timing, reattachmentTimeout: Duration) {
+  public init(trials: [StoredTrial], configuration: Configuration, timing: Timing, reattachmentTimeout: Duration) {
     precondition(trials.indices.allSatisfy { trials[$0].number == $0 }, "trials are numbered 0, 1, 2, ...")
-    self.trials = trials
+    self.trials = trials.map(ScheduledTrial.init)
     self.configuration = configuration
     self.timing = timing
     self.reattachmentTimeout = reattachmentTimeout
@@ -140,7 +140,7 @@ public struct CoordinatorStateMachine: Sendable {
   private mutating func recover() {
     for (number, usedGPU) in configuration.deviceMatching.usedGPU { matchDevice(of: number, usesGPU: usedGPU) }
     // Hosts that an earlier coordinator has found to be faulty.
-    for host in Set(trials.flatMap { $0.comparedResults.filter(\.isVoid).map(\.domain) }) {
+    for host in Set(trials.flatMap { $0.stored.comparedResults.filter(\.isVoid).map(\.domain) }) {
       excludeFromTrials(host, reason: "it returned a wrong result")
     }
     for entry in trials {
@@ -148,9 +148,11 @@ public struct CoordinatorStateMachine: Sendable {
       case .pending, .failed: break
       case .done:
         // The previous coordinator may have been killed before this.
-        if !entry.artifacts.isEmpty { actions.fileTasks.append(.publish(entry.artifacts, trial: entry.number)) }
+        if !entry.stored.artifacts.isEmpty {
+          actions.fileTasks.append(.publish(entry.stored.artifacts, trial: entry.number))
+        }
         trials[entry.number].needsVerification =
-          configuration.verification?.outcome(of: entry.comparedResults).needsOtherHost ?? false
+          configuration.verification?.outcome(of: entry.stored.comparedResults).needsOtherHost ?? false
       // The end of the backoff is not stored.
       case .backoff: trials[entry.number].state = .pending
       case .leased, .running:
@@ -158,7 +160,7 @@ public struct CoordinatorStateMachine: Sendable {
         if reattachmentTimeout > .zero {
           trials[entry.number].requeueTime = now + reattachmentTimeout
         } else {
-          requeue(entry.latestAttempt, reason: "the coordinator was restarted")
+          requeue(entry.stored.latestAttempt, reason: "the coordinator was restarted")
         }
       }
     }
@@ -185,13 +187,13 @@ public struct CoordinatorStateMachine: Sendable {
   /// Whether the attempt was assigned to a worker with the sender's key, and has not ended. Always `false` for hosts
   /// that have returned a wrong result.
   func hasValidToken(_ attempt: TrialAttempt, from identity: PeerIdentity) -> Bool {
-    guard trials.find(attempt.trialNumber)?.openAttempts.contains(attempt.number) == true,
+    guard trials.find(attempt.trialNumber)?.stored.openAttempts.contains(attempt.number) == true,
       let domain = workers[identity]?.domain, !workers.isUnreliable(domain)
     else { return false }
     return attempt.token == configuration.token(attempt.trialNumber, attempt.number, domain.keyName)
   }
 
-  /// Only this method and `remove` change `SweepTrial.leases`.
+  /// Only this method and `remove` change `ScheduledTrial.leases`.
   @discardableResult mutating func lease(_ attempt: TrialAttempt, to worker: WorkerEntry) -> Lease {
     let lease = Lease(
       attempt: attempt, owner: worker.identity, requestNumber: worker.requestNumber, startTime: now, lastSent: now)
@@ -207,7 +209,7 @@ public struct CoordinatorStateMachine: Sendable {
   mutating func remove(_ lease: Lease) {
     let number = lease.attempt.trialNumber
     trials[number].leases.removeAll { $0.attempt == lease.attempt }
-    let isAccepted = trials[number].acceptedAttempt == lease.attempt.number
+    let isAccepted = trials[number].stored.acceptedAttempt == lease.attempt.number
     workers.update(lease.owner) { worker in
       worker.trialNumber = nil
       if !isAccepted { worker.formerAttempts.append(lease.attempt) }

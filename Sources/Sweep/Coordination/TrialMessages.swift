@@ -55,7 +55,7 @@ public struct Assignment: PayloadBody, Equatable {
 
   var isValid: Bool {
     attempt.isValid && MessageLimits.numberRange ~= requestNumber && trialID.isSafeFileName
-      && checkpoints.count <= SweepTrial.maxCheckpoints && checkpoints.allSatisfy(\.isValid)
+      && checkpoints.count <= StoredTrial.maxCheckpoints && checkpoints.allSatisfy(\.isValid)
   }
 }
 
@@ -119,7 +119,7 @@ public struct ResultReport: PayloadBody, Equatable {
 
   var isValid: Bool {
     attempt.isValid && MessageLimits.numberRange ~= requestNumber && digest.isPrintable()
-      && artifacts.count <= SweepTrial.maxArtifacts && artifacts.allSatisfy(\.isValid)
+      && artifacts.count <= StoredTrial.maxArtifacts && artifacts.allSatisfy(\.isValid)
       && payload.count <= MessageLimits.inlinePayloadSize
       && payloadFile.map { payload.isEmpty && $0.isValid && $0.size <= MessageLimits.payloadSize } ?? true
   }

@@ -34,7 +34,7 @@ public struct WorkerEntry: Sendable {
   /// Whether the worker has been silent for `Timing.suspectTimeout`.
   var isSuspect = false
 
-  /// Changed only together with `SweepTrial.leases`.
+  /// Changed only together with `ScheduledTrial.leases`.
   public internal(set) var trialNumber: Int?
 
   /// Their leases ended because the worker was silent or made no progress. It may still be training.

@@ -112,7 +112,7 @@ package struct HeatmapRenderer {
   }
 
   /// - Parameter deadline: the time by which the last update must end; `nil` for all other updates.
-  mutating func update(_ changes: [SweepTrial], until deadline: ContinuousClock.Instant?) {
+  mutating func update(_ changes: [StoredTrial], until deadline: ContinuousClock.Instant?) {
     let trained = changes.map(results.record(of:)).filter { $0.state == .done }
     latestModels = (latestModels + trained.map { ($0.trial, false) }).suffix(DashboardState.maxModels)
     if let deadline {
@@ -172,7 +172,7 @@ extension DashboardStudy {
 
 extension DashboardTrial {
   /// A stored trial, with the metrics that the page shows for its experiment.
-  init(_ record: TrialRecord, _ stored: SweepTrial, in study: DashboardStudy) {
+  init(_ record: TrialRecord, _ stored: StoredTrial, in study: DashboardStudy) {
     let trial = record.trial
     let reason = record.exclusionReason ?? (stored.state == .backoff ? stored.failureReason : nil)
     self.init(
@@ -191,7 +191,7 @@ extension DashboardTrial {
 }
 
 extension DashboardTrial.State {
-  init(_ record: TrialRecord, _ stored: SweepTrial) {
+  init(_ record: TrialRecord, _ stored: StoredTrial) {
     self =
       switch record.state {
       case .done: record.isIncluded ? .done : .excluded

@@ -82,15 +82,15 @@ package struct StudyDirectory: Sendable {
   }
 
   /// In the order of `records`.
-  package var storedTrials: [SweepTrial] { stored.trials }
+  package var storedTrials: [StoredTrial] { stored.trials }
 
   /// The new record of a trial that has changed since the directory was read.
-  package func record(of changed: SweepTrial) -> TrialRecord {
+  package func record(of changed: StoredTrial) -> TrialRecord {
     TrialRecord(records[changed.number].trial, changed)
   }
 
   /// Requeues finished trials, which keep their results until they have new ones. The directory must be locked.
-  package func retry(_ trials: [SweepTrial]) throws {
+  package func retry(_ trials: [StoredTrial]) throws {
     try StudyStore(directory: url, sweep: stored.sweep).retry(trials.map(\.number))
     Self.removeTensorBoardFiles(ofTrials: trials.map(\.id), in: url)
   }
@@ -264,7 +264,7 @@ package struct StudyDirectory: Sendable {
 extension TrialRecord {
   /// A trial that runs again has the state of its earlier result. A result that is damaged or of another version gives
   /// the state `unreadable`.
-  package init(_ trial: Trial, _ stored: SweepTrial) {
+  package init(_ trial: Trial, _ stored: StoredTrial) {
     let result = stored.result.flatMap { try? JSONDecoder().decode(TrialResult.self, from: $0) }
     let state: State =
       if let result {

@@ -80,7 +80,7 @@ package struct StudyEdit {
       )
     }
     let storedTrials = try matching.storedNumbers.map { number in
-      try number.map { try Trial(payload: stored.allTrials[$0].payload) }
+      try number.map { try Trial(payload: stored.allTrials[$0].plan.payload) }
     }
     self.edited = edited
     self.stored = stored
@@ -102,7 +102,7 @@ package struct StudyEdit {
     var arms: [String] = []
     var changes: [String] = []
     for conflict in conflicts {
-      let old = try Trial(payload: conflict.stored.payload)
+      let old = try Trial(payload: conflict.stored.plan.payload)
       let new = try Trial(payload: conflict.edited.payload)
       let arm = "`\(new.arm.name)` of experiment `\(new.experiment.name)`"
       // All trials of an arm have the same changes, except for sampled values.
@@ -187,7 +187,7 @@ package struct StudyEdit {
     let trialsWithResults = stored.allTrials.filter { $0.result != nil }
     let armsWithResults = Set(
       try trialsWithResults.map { trial in
-        let key = armKey(try Trial(payload: trial.payload))
+        let key = armKey(try Trial(payload: trial.plan.payload))
         return [key[0], newNames[key] ?? key[1]]
       })
     var plan = try JSONDecoder().decode(AnalysisPlan.self, from: stored.sweep.analysisPlan)

@@ -28,7 +28,7 @@ package struct StudyRun: Sendable {
     trials = study.trials()
     sweep = try Sweep(
       name: study.name, studyText: text, analysisPlan: try JSONEncoder.stable.encode(AnalysisPlan(study)),
-      trials: trials.map { SweepTrial(id: $0.id, payload: try JSONEncoder.stable.encode($0), identity: $0.identity) })
+      trials: trials.map { PlannedTrial(id: $0.id, payload: try JSONEncoder.stable.encode($0), identity: $0.identity) })
   }
 
   /// The study of an output directory, to be resumed.

@@ -7,7 +7,7 @@ import Synchronization
 package final class StudyWatcher: Sendable {
   /// Called with the trials that have changed, at first with all trials. Only the last call has a `deadline`, by which
   /// it should return.
-  package typealias ChangeHandler = (_ changes: [SweepTrial], _ deadline: ContinuousClock.Instant?) -> Void
+  package typealias ChangeHandler = (_ changes: [StoredTrial], _ deadline: ContinuousClock.Instant?) -> Void
 
   private let deadline = Mutex<ContinuousClock.Instant?>(nil)
   private let finishSemaphore = DispatchSemaphore(value: 0)
@@ -19,7 +19,7 @@ package final class StudyWatcher: Sendable {
       let handle = makeHandler()
       var reader: StudyReader?
 
-      func changes() -> [SweepTrial] {
+      func changes() -> [StoredTrial] {
         // Errors are ignored: the coordinator reports them, and the next call tries again.
         if reader == nil { reader = try? StudyReader(directory: directory) }
         return (try? reader?.changedTrials()) ?? []

@@ -36,7 +36,7 @@ func runCoordinator() throws -> Int32 {
   let text = try String(contentsOfFile: arguments[1], encoding: .utf8)
   let trials = text.split(separator: "\n").map { line in
     let words = line.split(separator: " ")
-    return SweepTrial(id: String(words[0]), payload: Data(words[1].utf8))
+    return PlannedTrial(id: String(words[0]), payload: Data(words[1].utf8))
   }
   let sweep = try Sweep(name: "fixture", studyText: text, trials: trials)
   var options = CoordinatorOptions(

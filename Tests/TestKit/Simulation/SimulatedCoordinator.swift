@@ -256,7 +256,7 @@ extension CoordinatorStateMachine {
     for trial in trials {
       for lease in trial.leases {
         if workers[lease.owner]?.trialNumber != trial.number { return "\(trial.id) is not held by its owner" }
-        if !trial.openAttempts.contains(lease.attempt.number) {
+        if !trial.stored.openAttempts.contains(lease.attempt.number) {
           return "the token of a lease of \(trial.id) is invalid"
         }
       }
@@ -265,7 +265,7 @@ extension CoordinatorStateMachine {
         return "\(trial.id) is held although it is neither leased, running nor verified"
       }
       if trial.needsVerification, trial.state != .done { return "\(trial.id) is verified without a result" }
-      if (trial.state == .done) != (trial.resultDigest != nil) {
+      if (trial.state == .done) != (trial.stored.resultDigest != nil) {
         return "\(trial.id) is done without a result, or has a result and is not done"
       }
     }

@@ -6,7 +6,7 @@ import Randomness
 /// `HistoryChecker`.
 struct SimulatedStore: Sendable {
   /// As a starting coordinator loads them.
-  private(set) var trials: [SweepTrial]
+  private(set) var trials: [StoredTrial]
 
   /// For each trial, the files in its directory, by name.
   private(set) var files: [[String: Data]]
@@ -19,7 +19,8 @@ struct SimulatedStore: Sendable {
 
   init(trials count: Int) {
     trials = (0..<count).map { number in
-      SweepTrial(number: number, id: "trial-\(number)", payload: Data([UInt8(truncatingIfNeeded: number)]))
+      StoredTrial(
+        PlannedTrial(number: number, id: "trial-\(number)", payload: Data([UInt8(truncatingIfNeeded: number)])))
     }
     files = Array(repeating: [:], count: count)
     partialFiles = files

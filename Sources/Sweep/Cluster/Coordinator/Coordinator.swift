@@ -28,9 +28,9 @@ public struct CoordinatorOptions: Sendable {
   public var answerQuery: @Sendable (_ query: String, _ trialID: String) throws -> Data? = { _, _ in nil }
 
   /// `files` is the directory of the result's artifacts, if they are stored. Called on several threads.
-  public var rejectionReason: @Sendable (SweepTrial, ResultReport, _ files: URL?) -> String? = { _, _, _ in nil }
+  public var rejectionReason: @Sendable (PlannedTrial, ResultReport, _ files: URL?) -> String? = { _, _, _ in nil }
 
-  public var maxFileSize: @Sendable (_ trial: SweepTrial, _ kind: FileOffer.Kind) -> Int = { _, _ in .max }
+  public var maxFileSize: @Sendable (_ trial: PlannedTrial, _ kind: FileOffer.Kind) -> Int = { _, _ in .max }
   public var verification: ResultVerification?
   public var deviceMatching = DeviceMatching()
   public var timing = Timing()
@@ -169,7 +169,7 @@ public final class Coordinator {
   }
 
   /// Returns the trials without their results, or `nil` if a signal stopped the process. Throws `HeatsweepError`.
-  public func run() throws -> [SweepTrial]? {
+  public func run() throws -> [StoredTrial]? {
     let signals = try SignalPipe([SIGINT, SIGTERM, SIGCHLD])
     // A closed pipe on standard error must not end the study.
     signal(SIGPIPE, SIG_IGN)
@@ -192,7 +192,7 @@ public final class Coordinator {
     try publishEnd()
     guard isComplete else { return nil }
     if options.endpoint != nil { try EndpointFile(directory: directory).write(.complete) }
-    return stateMachine.trials
+    return stateMachine.trials.map(\.stored)
   }
 
   private func begin() throws {
@@ -257,7 +257,7 @@ public final class Coordinator {
     guard case .result(let report) = message, report.payloadFile == nil,
       stateMachine.needsContent(of: report, from: identity)
     else { return step(.message(message, from: identity, keyName: keyName)) }
-    let trial = stateMachine.trials[report.attempt.trialNumber]
+    let trial = stateMachine.trials[report.attempt.trialNumber].stored
     if report.artifacts.isEmpty {
       step(.message(.result(files.checked(report, of: trial)), from: identity, keyName: keyName))
     } else {

@@ -60,15 +60,16 @@ final class FileTransfers: Sendable {
     return received
   }
 
-  private func path(_ name: String, of trial: SweepTrial) -> String {
+  private func path(_ name: String, of trial: StoredTrial) -> String {
     modelsDirectory.appending(path: "\(trial.id)/\(name)").path
   }
 
   /// Results and errors are reported as events.
-  func perform(_ task: FileTask, _ trials: [SweepTrial]) {
+  func perform(_ task: FileTask, _ trials: [ScheduledTrial]) {
     switch task {
     case .beginUpload(let upload, let identity):
-      begin(upload, from: identity, to: path(upload.offer.file.name, of: trials[upload.offer.attempt.trialNumber]))
+      begin(
+        upload, from: identity, to: path(upload.offer.file.name, of: trials[upload.offer.attempt.trialNumber].stored))
     case .write(let chunk, let identity):
       run { state in
         // Removed first, since the file is incomplete if this fails.
@@ -77,15 +78,15 @@ final class FileTransfers: Sendable {
         state.uploads[identity] = file
       }
     case .finishUpload(let upload, let identity):
-      finish(upload, from: identity, of: trials[upload.offer.attempt.trialNumber])
+      finish(upload, from: identity, of: trials[upload.offer.attempt.trialNumber].stored)
     case .cancelUpload(_, let identity): run { state in state.uploads[identity] = nil }
     // Not on the queue, since it only renames and removes files.
-    case .publish(let files, let trialNumber): reportErrors { try publish(files, of: trials[trialNumber]) }
+    case .publish(let files, let trialNumber): reportErrors { try publish(files, of: trials[trialNumber].stored) }
     case .remove(let names, let trialNumber):
-      let paths = names.map { path($0, of: trials[trialNumber]) }
+      let paths = names.map { path($0, of: trials[trialNumber].stored) }
       run { _ in for path in paths { unlink(path) } }
     case .sendChunk(let request, let trialNumber, let identity):
-      sendChunk(for: request, of: trials[trialNumber], to: identity)
+      sendChunk(for: request, of: trials[trialNumber].stored, to: identity)
     case .sendDataInfo(let query, _, let identity):
       reply(to: identity) { [self] state in .dataInfo(try dataInfo(for: query.name, &state)) }
     case .answerQuery(let query, let trialNumber, let identity):
@@ -107,7 +108,7 @@ final class FileTransfers: Sendable {
     }
   }
 
-  private func finish(_ upload: Upload, from identity: PeerIdentity, of trial: SweepTrial) {
+  private func finish(_ upload: Upload, from identity: PeerIdentity, of trial: StoredTrial) {
     let path = path(upload.offer.file.name, of: trial)
     run(upload, from: identity) { [self, events] state in
       // The payload stays on disk: if this process exits before storing the result, the worker sends the result again.
@@ -126,7 +127,7 @@ final class FileTransfers: Sendable {
   }
 
   /// Sends a part of a checkpoint or of training data.
-  private func sendChunk(for request: ChunkRequest, of trial: SweepTrial, to identity: PeerIdentity) {
+  private func sendChunk(for request: ChunkRequest, of trial: StoredTrial, to identity: PeerIdentity) {
     let checkpoint = trial.checkpoints.first { $0.digest == request.digest }
     let path = checkpoint.map { self.path($0.name, of: trial) } ?? dataDirectory.appending(path: request.digest).path
     reply(to: identity) { state in
@@ -138,7 +139,7 @@ final class FileTransfers: Sendable {
     }
   }
 
-  private func publish(_ files: [TrialFile], of trial: SweepTrial) throws {
+  private func publish(_ files: [TrialFile], of trial: StoredTrial) throws {
     for file in files {
       let path = path(file.name, of: trial)
       guard FileManager.default.fileExists(atPath: path) else { continue }
@@ -171,18 +172,18 @@ final class FileTransfers: Sendable {
   }
 
   /// Reports back with the result, unless another result of this worker is being checked.
-  @discardableResult func check(_ report: ResultReport, of trial: SweepTrial, from identity: PeerIdentity) -> Bool {
+  @discardableResult func check(_ report: ResultReport, of trial: StoredTrial, from identity: PeerIdentity) -> Bool {
     guard checkedPeers.withLock({ $0.insert(identity).inserted }) else { return false }
     resultQueue.async { [self] in events.post(.input(.message(.result(checked(report, of: trial)), from: identity))) }
     return true
   }
 
-  func checked(_ report: ResultReport, of trial: SweepTrial) -> ResultReport {
+  func checked(_ report: ResultReport, of trial: StoredTrial) -> ResultReport {
     // Once a result is accepted, files of other results are not stored.
     let hasFiles = trial.resultDigest == nil && report.artifacts.allSatisfy(trial.artifacts.contains)
     var report = report
     report.rejectionReason = options.rejectionReason(
-      trial, report, hasFiles ? modelsDirectory.appending(path: trial.id) : nil)
+      trial.plan, report, hasFiles ? modelsDirectory.appending(path: trial.id) : nil)
     return report
   }
 

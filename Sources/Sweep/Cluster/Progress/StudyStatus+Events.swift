@@ -5,7 +5,7 @@ extension StudyStatus {
   /// A running coordinator's status before its first event.
   /// - Parameter trials: sorted by number.
   public init(
-    study: String, subset: String? = nil, generation: Int, trials: [SweepTrial],
+    study: String, subset: String? = nil, generation: Int, trials: [StoredTrial],
     incidents: IncidentCounts = IncidentCounts(), time: Double
   ) {
     self.study = study
@@ -139,7 +139,7 @@ extension StudyStatus {
   }
 
   private mutating func updateTrial(
-    of attempt: Event.Attempt, to state: TrialState, _ change: (inout SweepTrial) -> Void = { _ in }
+    of attempt: Event.Attempt, to state: TrialState, _ change: (inout StoredTrial) -> Void = { _ in }
   ) {
     let number = attempt.trialNumber
     guard storedTrials.indices.contains(number) else { return }

@@ -21,7 +21,7 @@ public struct StudyStatus: JSONRepresentable, Sendable, Equatable {
 
     public var finished: Int { done + diverged + failed }
 
-    mutating func adjustCount(of trial: SweepTrial, by change: Int) {
+    mutating func adjustCount(of trial: StoredTrial, by change: Int) {
       switch trial.state {
       case .pending: pending += change
       case .backoff:
@@ -158,7 +158,7 @@ public struct StudyStatus: JSONRepresentable, Sendable, Equatable {
   var completed = Throughput()
 
   /// Without their results.
-  var storedTrials: [SweepTrial] = []
+  var storedTrials: [StoredTrial] = []
 
   private enum CodingKeys: CodingKey {
     case study, subset, isRunning, generation, time, elapsedSeconds, trialsPerHour, secondsLeft, trials, workers

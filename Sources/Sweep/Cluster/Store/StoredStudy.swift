@@ -9,10 +9,10 @@ public struct StoredStudy: Sendable {
   public let generation: Int
 
   /// The trials of `sweep`, with their states and results.
-  public let trials: [SweepTrial]
+  public let trials: [StoredTrial]
 
   /// Includes the trials that were left out when the study was edited, after the others.
-  public let allTrials: [SweepTrial]
+  public let allTrials: [StoredTrial]
 
   fileprivate let incidents: IncidentCounts
   fileprivate let lastStatus: Data?
@@ -46,7 +46,8 @@ public struct StoredStudy: Sendable {
     guard let study = try database.rows("SELECT * FROM study").first else { throw Database.Failure.corrupted }
     allTrials = try database.trials(where: "TRUE")
     trials = try Array(allTrials.prefix(study["trials"]))
-    sweep = try Sweep(name: study["name"], studyText: study["text"], analysisPlan: study["plan"], trials: trials)
+    sweep = try Sweep(
+      name: study["name"], studyText: study["text"], analysisPlan: study["plan"], trials: trials.map(\.plan))
     generation = try study["generation"]
     incidents = try database.incidents()
     lastStatus = try database.value("SELECT json FROM status")
@@ -65,7 +66,7 @@ extension Database {
   /// The trials that satisfy a condition, sorted by number, without their files and compared results.
   func trials(
     where condition: String, _ values: [(any Storable)?] = [], includesResults: Bool = true
-  ) throws -> [SweepTrial] {
+  ) throws -> [StoredTrial] {
     try rows(
       """
       SELECT trial.*, \(includesResults ? "result.payload" : "NULL") AS result, is_diverged,
@@ -76,7 +77,7 @@ extension Database {
           AS difference
       FROM trial LEFT JOIN result ON result.trial = trial.number WHERE \(condition) ORDER BY number
       """, values
-    ).map(SweepTrial.init)
+    ).map(StoredTrial.init)
   }
 
   func incidents() throws -> IncidentCounts {
@@ -88,11 +89,12 @@ extension Database {
   }
 }
 
-extension SweepTrial {
+extension StoredTrial {
   fileprivate init(_ row: Row) throws {
+    let plan = try PlannedTrial(
+      number: row["number"], id: row["id"], payload: row["payload"], identity: row["identity"])
     try self.init(
-      number: row["number"], id: row["id"], payload: row["payload"], identity: row["identity"],
-      state: TrialState(rawValue: row["state"]) ?? .pending, attempts: row["attempts"],
+      plan, state: TrialState(rawValue: row["state"]) ?? .pending, attempts: row["attempts"],
       openAttempts: (row["open_attempts"] as String).split(separator: " ").compactMap { Int($0) })
     failures = try row["failures"]
     lastFailedAttempt = try row["last_failed_attempt"]
@@ -120,7 +122,7 @@ public final class StudyReader {
   }
 
   /// Sorted by number. Throws `HeatsweepError` if the store cannot be read.
-  public func changedTrials() throws -> [SweepTrial] {
+  public func changedTrials() throws -> [StoredTrial] {
     try withReadableErrors(path: path) {
       try database.transaction {
         var checksums = lastChecksums

@@ -99,7 +99,7 @@ public final class StudyStore {
   }
 
   /// With their files and compared results. The coordinator does not need their results, which may be large.
-  public func trials() throws -> [SweepTrial] {
+  public func trials() throws -> [StoredTrial] {
     try withReadableErrors(path: path) {
       let checkpoints = try files(.checkpoint)
       let artifacts = try files(.artifact)
@@ -225,8 +225,8 @@ extension DurableChange {
       for file in report.artifacts { try database.insert(file, .artifact, ofTrial: report.attempt.trialNumber) }
     case .fileStored(let attempt, let file, let kind):
       try database.insert(file, kind, ofTrial: attempt.trialNumber)
-      // Keeps only the latest files, as `SweepTrial.add` does.
-      let count = kind == .checkpoint ? SweepTrial.maxCheckpoints : SweepTrial.maxArtifacts
+      // Keeps only the latest files, as `StoredTrial.add` does.
+      let count = kind == .checkpoint ? StoredTrial.maxCheckpoints : StoredTrial.maxArtifacts
       try database.execute(
         """
         DELETE FROM file WHERE trial = ?1 AND kind = ?2 AND id NOT IN (

@@ -7,8 +7,8 @@ import SQLite
 public struct TrialMatching: Sendable {
   /// The edited study has a different trial with the ID of a stored one.
   public struct Conflict: Sendable {
-    public let stored: SweepTrial
-    public let edited: SweepTrial
+    public let stored: StoredTrial
+    public let edited: PlannedTrial
   }
 
   /// By trial of the edited study; `nil` for new trials.
@@ -26,11 +26,11 @@ public struct TrialMatching: Sendable {
     let all = stored.allTrials
     let allByID = Dictionary(uniqueKeysWithValues: all.map { ($0.id, $0) })
     var storedNumbers = sweep.trials.map { trial in
-      allByID[trial.id].flatMap { $0.identity == trial.identity ? $0.number : nil }
+      allByID[trial.id].flatMap { $0.plan.identity == trial.identity ? $0.number : nil }
     }
     var unmatched = Set(all.indices).subtracting(storedNumbers.compactMap(\.self))
     // In descending order, so that `popLast` takes the lowest number.
-    var renamed = Dictionary(grouping: unmatched.sorted(by: >)) { all[$0].identity }
+    var renamed = Dictionary(grouping: unmatched.sorted(by: >)) { all[$0].plan.identity }
     for trial in sweep.trials where storedNumbers[trial.number] == nil {
       guard let number = renamed[trial.identity]?.popLast() else { continue }
       storedNumbers[trial.number] = number
@@ -109,7 +109,7 @@ extension StudyStore {
       [Data(), ComparedResult.void])
   }
 
-  private func delete(_ trial: SweepTrial) throws {
+  private func delete(_ trial: StoredTrial) throws {
     for (table, _) in Self.tablesOfTrials {
       try database.execute("DELETE FROM \(table) WHERE trial = (SELECT number FROM trial WHERE id = ?)", [trial.id])
     }
@@ -133,7 +133,7 @@ extension StudyStore {
     }
   }
 
-  private func write(_ trials: [SweepTrial], isNew: [Bool]) throws {
+  private func write(_ trials: [PlannedTrial], isNew: [Bool]) throws {
     let storedIDs: [Int: String] = try database.rows("SELECT number, id FROM trial").reduce(into: [:]) {
       try $0[$1["number"]] = $1["id"]
     }
@@ -178,7 +178,7 @@ extension StudyStore {
 }
 
 extension Database {
-  func insert(_ trial: SweepTrial) throws {
+  func insert(_ trial: PlannedTrial) throws {
     try writeRows(
       of: "trial",
       """

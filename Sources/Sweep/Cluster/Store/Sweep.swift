@@ -10,13 +10,13 @@ public struct Sweep: Sendable {
   /// The comparisons that were planned before results were known.
   public let analysisPlan: Data
 
-  public let trials: [SweepTrial]
+  public let trials: [PlannedTrial]
 
   /// SHA-256 digest of all IDs and payloads.
   public let fingerprint: String
 
-  /// Numbers the trials, without their states and results. Throws `HeatsweepError` for duplicate and invalid IDs.
-  public init(name: String, studyText: String, analysisPlan: Data = Data(), trials: [SweepTrial]) throws {
+  /// Numbers the trials. Throws `HeatsweepError` for duplicate and invalid IDs.
+  public init(name: String, studyText: String, analysisPlan: Data = Data(), trials: [PlannedTrial]) throws {
     var ids = Set<String>()
     var hash = SHA256()
     for trial in trials {
@@ -32,7 +32,7 @@ public struct Sweep: Sendable {
     self.analysisPlan = analysisPlan
     fingerprint = hash.hexDigest
     self.trials = trials.enumerated().map { number, trial in
-      SweepTrial(number: number, id: trial.id, payload: trial.payload, identity: trial.identity)
+      PlannedTrial(number: number, id: trial.id, payload: trial.payload, identity: trial.identity)
     }
   }
 }

@@ -1,0 +1,121 @@
+/// A worker's lease on an attempt at a trial.
+public struct Lease: Sendable, Equatable {
+  package let attempt: TrialAttempt
+  public let owner: PeerIdentity
+
+  /// Number of the worker's request that the assignment answers.
+  let requestNumber: Int
+
+  let startTime: Duration
+  var lastSent: Duration
+
+  /// The time of the last progress or transferred chunk or, at first, of the worker's confirmation.
+  var lastProgress: Duration?
+
+  var lastReport: ProgressReport?
+}
+
+/// A stored trial and its place in the schedule of a running coordinator, which a restart forgets.
+public struct ScheduledTrial: Sendable, Equatable {
+  public internal(set) var stored: StoredTrial
+
+  /// Two if an idle worker also runs the trial as a backup. None after a restart, until the worker reconnects.
+  public internal(set) var leases: [Lease] = []
+
+  /// Workers that exited for an unknown reason since the last uploaded file; see `Timing.maxWorkerLosses`.
+  var workerLosses = 0
+
+  /// Whether the trial is done and has to be trained again on another host.
+  package internal(set) var needsVerification = false
+
+  /// Whether the trial is retried only in a failure domain in which it has not failed yet, if there is one.
+  var avoidsFailedDomains = true
+
+  /// The kind of device that `DeviceMatching` requires; `nil` for any.
+  var usesGPU: Bool?
+
+  /// The end of the backoff or of the time in which the worker has to reconnect.
+  var requeueTime: Duration?
+
+  init(_ stored: StoredTrial) {
+    self.stored = stored
+  }
+
+  public var number: Int { stored.number }
+
+  public var id: String { stored.id }
+
+  public internal(set) var state: TrialState {
+    get { stored.state }
+    set { stored.state = newValue }
+  }
+
+  /// Whether the trial waits for a host on which it has neither failed nor been trained.
+  var isWaitingForOtherDomain: Bool {
+    state == .pending && avoidsFailedDomains && !stored.domainsWithFailures.isEmpty
+      || needsVerification && leases.isEmpty
+  }
+
+  /// Whether the worker is on a host that has neither failed the trial nor returned a result. A failed trial keeps its
+  /// kind of device.
+  func isNew(to worker: WorkerEntry) -> Bool {
+    let results = stored.comparedResults.filter { !$0.summary.isEmpty }
+    return !(stored.domainsWithFailures + results.map(\.domain)).contains(worker.domain)
+      && (needsVerification || (usesGPU ?? worker.usesGPU) == worker.usesGPU)
+  }
+
+  mutating func beginAttempt() {
+    stored.attempts += 1
+    stored.openAttempts.append(stored.attempts)
+    requeueTime = nil
+    if state == .pending { state = .leased }
+  }
+
+  func lease(of worker: PeerIdentity) -> Lease? { leases.first { $0.owner == worker } }
+
+  mutating func updateLease(of worker: PeerIdentity, _ change: (inout Lease) -> Void) {
+    if let index = leases.firstIndex(where: { $0.owner == worker }) { change(&leases[index]) }
+  }
+
+  /// - Parameter report: `nil` if the worker only confirms that it runs the trial.
+  mutating func recordProgress(of worker: PeerIdentity, _ report: ProgressReport? = nil, at time: Duration) {
+    updateLease(of: worker) { lease in
+      // A worker that repeats a report or falls back makes no progress.
+      if let report, report != lease.lastReport, report.fraction >= lease.lastReport?.fraction ?? 0 {
+        lease.lastReport = report
+        lease.lastProgress = time
+      }
+      lease.lastProgress = lease.lastProgress ?? time
+    }
+    if state == .leased { state = .running }
+  }
+
+  /// Artifacts are needed from every attempt until a result is accepted, because a late result still counts.
+  func needs(_ kind: FileOffer.Kind, of attempt: TrialAttempt) -> Bool {
+    switch kind {
+    case .checkpoint: !state.isFinal && (leases.last?.attempt.number ?? stored.attempts) == attempt.number
+    case .artifact: stored.resultDigest == nil
+    }
+  }
+
+  mutating func add(_ file: TrialFile, _ kind: FileOffer.Kind) {
+    stored.add(file, kind)
+    workerLosses = 0
+  }
+
+  mutating func complete(with report: ResultReport, from worker: String) {
+    stored.complete(with: report, from: worker)
+    requeueTime = nil
+  }
+
+  /// Voids all attempts with their results and files.
+  mutating func restart() {
+    stored.restart()
+    needsVerification = false
+  }
+}
+
+extension [ScheduledTrial] {
+  /// For numbers from messages, which may be invalid.
+  func find(_ number: Int) -> ScheduledTrial? { indices.contains(number) ? self[number] : nil }
+}

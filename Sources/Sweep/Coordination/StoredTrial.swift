@@ -1,0 +1,121 @@
+import Foundation
+
+public enum TrialState: String, Sendable, Codable, CaseIterable {
+  case pending
+
+  /// Assigned to a worker that has not confirmed it yet.
+  case leased
+
+  case running
+
+  /// Failed, and retried after a delay.
+  case backoff
+
+  /// Includes diverged trials.
+  case done
+
+  case failed
+
+  public var isFinal: Bool { self == .done || self == .failed }
+}
+
+/// A planned trial and what has become of it: all that survives a restart of the coordinator. Only reports decode
+/// `result`.
+public struct StoredTrial: Sendable, Equatable {
+  public static let maxCheckpoints = 2
+
+  /// Per trial before a result is accepted. Workers report a result right after uploading its artifacts.
+  public static let maxArtifacts = 8
+
+  public let plan: PlannedTrial
+  public var state: TrialState
+
+  /// Also the number of the latest attempt.
+  public var attempts: Int
+
+  /// The attempts that may still deliver a result, since their workers have not given them up.
+  public var openAttempts: [Int]
+
+  /// Only those caused by the trial.
+  public var failures = 0
+
+  /// The latest attempt that was counted as a failure, so that repeated reports count once.
+  public var lastFailedAttempt = 0
+
+  public var failureReason: String?
+  public var domainsWithFailures: [FailureDomain] = []
+
+  /// Latest first.
+  public var checkpoints: [TrialFile] = []
+
+  /// Of all attempts; once a result is accepted, only of this result.
+  public var artifacts: [TrialFile] = []
+
+  /// The accepted result. The coordinator does not load it, since it may be large.
+  public var result: Data?
+
+  /// `nil` if `isOutdated`.
+  public var resultDigest: String?
+
+  /// The attempt of the accepted result, which need not be the latest one.
+  public var acceptedAttempt: Int?
+
+  public var isDiverged = false
+
+  /// The worker that returned the result.
+  public var worker: String?
+
+  public var hasResultMismatch = false
+
+  /// The hosts that have worked on the trial, with their results, if the study verifies results.
+  public var comparedResults: [ComparedResult] = []
+
+  /// The difference between these results, with the name of the wrong host if it is known.
+  public var difference: String?
+
+  public init(_ plan: PlannedTrial, state: TrialState = .pending, attempts: Int = 0, openAttempts: [Int] = []) {
+    self.plan = plan
+    self.state = state
+    self.attempts = attempts
+    self.openAttempts = openAttempts
+  }
+
+  public var number: Int { plan.number }
+
+  public var id: String { plan.id }
+
+  /// Whether the trial runs again. Its earlier result is valid until there is a new one.
+  public var isOutdated: Bool { result != nil && resultDigest == nil }
+
+  var latestAttempt: TrialAttempt { TrialAttempt(trialNumber: number, number: attempts) }
+
+  mutating func add(_ file: TrialFile, _ kind: FileOffer.Kind) {
+    switch kind {
+    case .checkpoint: checkpoints = Array(([file] + checkpoints).prefix(Self.maxCheckpoints))
+    case .artifact: artifacts = Array(([file] + artifacts).prefix(Self.maxArtifacts))
+    }
+  }
+
+  /// Does not keep the payload of the report.
+  mutating func complete(with report: ResultReport, from worker: String) {
+    state = .done
+    resultDigest = report.digest
+    acceptedAttempt = report.attempt.number
+    isDiverged = report.isDiverged
+    self.worker = worker
+    checkpoints = []
+    artifacts = report.artifacts
+  }
+
+  /// Voids all attempts with their results and files.
+  package mutating func restart() {
+    // A checkpoint that is still being received belongs to an earlier attempt then.
+    attempts += 1
+    state = .pending
+    resultDigest = nil
+    acceptedAttempt = nil
+    openAttempts = []
+    checkpoints = []
+    artifacts = []
+  }
+}
