@@ -40,7 +40,7 @@ let engine = group(
       swiftSettings: [.define("LANES16"), .unsafeFlags(["-Ounchecked"] + wideVectorInstructions)]),
     .target(
       name: "Kernels",
-      dependencies: ["COneDNN", "CProcessor", "Microkernels", "Microkernels8"] + wideMicrokernels,
+      dependencies: ["COneDNN", "CProcessor", "Microkernels", "Microkernels8", "Parallelism"] + wideMicrokernels,
       swiftSettings: [.unsafeFlags(["-Ounchecked"] + vectorInstructions)]),
     .target(name: "Autodiff", dependencies: ["Kernels"]),
     .target(
@@ -59,7 +59,9 @@ let images = group(
       name: "DatasetSources", dependencies: ["CExpat", "Documents", "Images"], swiftSettings: unoptimized),
     .target(
       name: "Datasets",
-      dependencies: ["DatasetSources", "Documents", "Files", "Images", "Processes", "Randomness", "Statistics"]),
+      dependencies: [
+        "DatasetSources", "Documents", "Files", "Images", "Parallelism", "Processes", "Randomness", "Statistics",
+      ]),
   ])
 
 let study = group(
@@ -143,6 +145,7 @@ let support = group(
     .target(name: "Files", dependencies: ["CSodium"]),
     .target(name: "Documents", dependencies: ["CYAML"]),
     .target(name: "Processes", dependencies: ["Files"], swiftSettings: unoptimized),
+    .target(name: "Parallelism"),
     .target(name: "Randomness"),
     .target(name: "SQLite", dependencies: ["CSQLite"]),
     .target(name: "ZeroMQ", dependencies: ["CZeroMQ"]),
@@ -226,6 +229,7 @@ let tests: [Target] = [
     name: "TensorBoardTests", dependencies: ["Files", "TensorBoard", "TestKit"], resources: [.copy("Python")]),
   .testTarget(name: "ImagesTests", dependencies: ["CZlib", "Images", "Randomness"], resources: [.copy("Golden")]),
   .testTarget(name: "CardiacMRITests", dependencies: ["Files", "Images", "Randomness"]),
+  .testTarget(name: "ParallelismTests", dependencies: ["Parallelism"]),
   .testTarget(name: "RandomnessTests", dependencies: ["Randomness"]),
   .testTarget(name: "StatisticsTests", dependencies: ["Randomness", "Statistics"], resources: [.copy("Golden")]),
   .testTarget(name: "SearchTests", dependencies: ["Search", "TestKit"], resources: [.copy("Golden")]),

@@ -2,6 +2,8 @@ import DatasetSources
 import Documents
 import Foundation
 import Images
+import Parallelism
+import Processes
 
 /// A quick look at a folder of images, for suggesting a study: its files are listed, but only a few images are read.
 public struct DatasetSurvey: Sendable {
@@ -57,7 +59,7 @@ public struct DatasetSurvey: Sendable {
     let classes = try settings.classNames(manifest)
     let entries = manifest.entries.filter { classes.contains($0.label) }
     let sample = stride(from: 0, to: entries.count, by: max(1, entries.count / Self.sampleSize)).map { entries[$0] }
-    let results = concurrentMap(sample.count) { index in
+    let results = concurrentMap(sample.count, threads: AvailableCores.count) { index in
       var entry = sample[index]
       entry.mask = nil
       // Photographs are decoded as small as possible, since only their size matters.

@@ -1,5 +1,6 @@
 import CProcessor
 import Dispatch
+import Parallelism
 import Synchronization
 
 /// The number of threads per kernel. Results do not depend on it: the order of every summation is fixed.
@@ -14,14 +15,12 @@ public enum Threads {
     limit.store(count, ordering: .relaxed)
   }
 
+  /// Returns the results of `transform` for `0..<count`, computed on the threads of the kernels.
   public static func map<Result>(_ count: Int, _ transform: (Int) -> Result) -> [Result] {
-    [Result](unsafeUninitializedCapacity: count) { results, initializedCount in
-      // Safe to share: each index is written once.
-      nonisolated(unsafe) let results = results
-      parallelFor(count) { indices in
-        for index in indices { results.initializeElement(at: index, to: transform(index)) }
-      }
-      initializedCount = count
+    withoutActuallyEscaping(transform) { transform in
+      // Safe to share: callers only read what they capture, and all calls finish before this function returns.
+      nonisolated(unsafe) let transform = transform
+      return concurrentMap(count, threads: Self.count) { transform($0) }
     }
   }
 

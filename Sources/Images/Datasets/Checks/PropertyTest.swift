@@ -1,6 +1,8 @@
 import DatasetSources
 import Foundation
 import Images
+import Parallelism
+import Processes
 import Statistics
 
 /// Tests how well properties that do not depend on what images show predict their class, by images of other patients
@@ -23,7 +25,9 @@ struct PropertyTest {
     // If only some images have a mask, different parts of the images would be compared.
     let isMasked = maskValues.marksIrrelevantRegion == true || samples.allSatisfy { $0.maskPosition != nil }
     let isRelevant = isMasked ? maskValues.regions.map { $0 == .inside } : nil
-    let all = concurrentMap(chosen.count) { ImageProperties(samples[chosen[$0]], pixels, isRelevant: isRelevant) }
+    let all = concurrentMap(chosen.count, threads: AvailableCores.count) {
+      ImageProperties(samples[chosen[$0]], pixels, isRelevant: isRelevant)
+    }
     return ImageProperty.allCases.compactMap { property -> DatasetSummary.PropertyAccuracy? in
       let values = all.map { $0.values[property] ?? [] }
       guard let first = values.first, !first.isEmpty, values.contains(where: { $0 != first }),
@@ -55,7 +59,7 @@ struct PropertyTest {
     guard testedClasses.count == classCount, testedClasses.values.allSatisfy({ $0.count >= Self.minPatients }) else {
       return nil
     }
-    let predictions = concurrentMap(tested.count) { position -> Int in
+    let predictions = concurrentMap(tested.count, threads: AvailableCores.count) { position -> Int in
       let index = tested[position]
       var classSizes = [Double](repeating: 0, count: classCount)
       var distances = [Double](repeating: .infinity, count: chosen.count)

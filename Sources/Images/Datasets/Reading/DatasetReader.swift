@@ -2,6 +2,7 @@ import DatasetSources
 import Documents
 import Foundation
 import Images
+import Parallelism
 import Processes
 
 /// Reads and prepares the images of a dataset on all processor cores, and adds their pixels to a `DatasetDraft`.
@@ -51,7 +52,9 @@ struct DatasetReader {
       let format = images.samples.isEmpty ? nil : images.format
       let batchSize = format == nil ? 1 : Self.batchSize(after: images.files, ContinuousClock.now - start)
       let batch = Array(files[fileCount...].prefix(batchSize))
-      let results = concurrentMap(batch.count) { file in Result { try self.images(of: batch[file], format) } }
+      let results = concurrentMap(batch.count, threads: AvailableCores.count) { file in
+        Result { try self.images(of: batch[file], format) }
+      }
       for (entries, result) in zip(batch, results) {
         do {
           images.append(try result.get())

@@ -1,8 +1,8 @@
 import DatasetSources
 import Dispatch
+import Parallelism
 import Processes
 import Statistics
-import Synchronization
 
 /// Finds images that show the same: changed copies, and neighboring frames of a video. Candidates by coarse descriptors
 /// are aligned and compared in detail. The correlation is usually 0.8 to 1 for copies that were cropped by at most 10 %
@@ -27,7 +27,7 @@ struct SimilarImageFinder: Sendable {
   func pairs() -> [(Int, Int)] {
     guard min(pixels.size.rows, pixels.size.columns) >= Self.minSide else { return [] }
     let buckets = descriptors.buckets
-    let found = concurrentMap(samples.count) { index -> [(Int, Int)] in
+    let found = concurrentMap(samples.count, threads: AvailableCores.count) { index -> [(Int, Int)] in
       let candidates = candidates(for: index, in: buckets)
       guard !candidates.isEmpty else { return [] }
       let thumbnail = thumbnail(of: index)
@@ -86,7 +86,8 @@ struct ImageDescriptors: Sendable {
 
   init(_ pixels: StoredPixels, _ samples: [Sample]) {
     let keepsThumbnails = samples.count <= Self.maxCompleteSearch
-    let all = concurrentMap(samples.count) { index -> (thumbnail: Thumbnail?, whole: Descriptor, inner: Descriptor) in
+    let all = concurrentMap(samples.count, threads: AvailableCores.count) {
+      index -> (thumbnail: Thumbnail?, whole: Descriptor, inner: Descriptor) in
       let thumbnail = Thumbnail(pixels, samples[index])
       return (keepsThumbnails ? thumbnail : nil, thumbnail.pattern(border: 0), thumbnail.pattern(border: 4))
     }
@@ -123,7 +124,7 @@ struct ImageDescriptors: Sendable {
   var buckets: Buckets {
     let centerCount = whole.count > Self.maxCompleteSearch ? Int(Double(whole.count).squareRoot()) : 1
     let centers = (0..<centerCount).map { whole[$0 * whole.count / centerCount] }
-    let nearest = concurrentMap(whole.count) { index -> [Int] in
+    let nearest = concurrentMap(whole.count, threads: AvailableCores.count) { index -> [Int] in
       let similarities = centers.map { (whole[index] * $0).sum() }
       return Array(similarities.indices.sorted { similarities[$0] > similarities[$1] }.prefix(3))
     }
@@ -133,19 +134,6 @@ struct ImageDescriptors: Sendable {
     }
     return buckets
   }
-}
-
-/// The results of `body` for 0..<count, computed on all available cores.
-func concurrentMap<Element: Sendable>(_ count: Int, _ body: @Sendable (Int) -> Element) -> [Element] {
-  let elements = Mutex([Element?](repeating: nil, count: count))
-  let next = Atomic(0)
-  DispatchQueue.concurrentPerform(iterations: min(count, AvailableCores.count)) { _ in
-    while case let index = next.wrappingAdd(1, ordering: .relaxed).oldValue, index < count {
-      let element = body(index)
-      elements.withLock { $0[index] = element }
-    }
-  }
-  return elements.withLock { $0.compactMap(\.self) }
 }
 
 /// A small gray image with a mean of 0 and a standard deviation of 1.

@@ -1,6 +1,8 @@
 import Files
 import Foundation
 import Images
+import Parallelism
+import Processes
 import Synchronization
 
 /// The training, validation and test images of an experiment, with a summary.
@@ -123,7 +125,7 @@ final class DatasetDraft: Sendable {
     var metadata = metadata
     let pixels = try data()
     // In parallel, since a large dataset takes several seconds.
-    let digests = concurrentMap(metadata.splits.count) { [metadata] split in
+    let digests = concurrentMap(metadata.splits.count, threads: AvailableCores.count) { [metadata] split in
       ImageDataset(format: metadata.format, file: pixels, metadata: metadata.splits[split]).digest
     }
     for (split, digest) in digests.enumerated() { metadata.splits[split].digest = digest }
