@@ -17,6 +17,8 @@ import PackageDescription
 /// they compile in a quarter of the time.
 let unoptimized = [SwiftSetting.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])]
 
+let protobuf = Target.Dependency.product(name: "SwiftProtobuf", package: "swift-protobuf")
+
 /// Sets the paths of modules to `Sources/GROUP/MODULE`.
 func group(_ folder: String, _ modules: [Target]) -> [Target] {
   for module in modules { module.path = "Sources/\(folder)/\(module.name)" }
@@ -47,7 +49,8 @@ let engine = group(
       name: "Networks", dependencies: ["Autodiff", "Files", "Kernels", "Randomness"], swiftSettings: unoptimized),
     .target(name: "Attribution", dependencies: ["Autodiff", "Kernels", "Networks"]),
     .target(
-      name: "ModelExchange", dependencies: ["Autodiff", "Files", "Kernels", "Networks"], swiftSettings: unoptimized),
+      name: "ModelExchange", dependencies: ["Autodiff", "Files", "Kernels", "Networks", protobuf],
+      swiftSettings: unoptimized),
     .target(name: "PyTorch", dependencies: ["Files", "Kernels", "Processes"]),
   ])
 
@@ -149,7 +152,7 @@ let support = group(
     .target(name: "Randomness"),
     .target(name: "SQLite", dependencies: ["CSQLite"]),
     .target(name: "ZeroMQ", dependencies: ["CZeroMQ"]),
-    .target(name: "TensorBoard", dependencies: ["Files"], swiftSettings: unoptimized),
+    .target(name: "TensorBoard", dependencies: ["Files", protobuf], swiftSettings: unoptimized),
   ])
 
 let system = group(
@@ -222,7 +225,7 @@ let tests: [Target] = [
   .testTarget(
     name: "ModelExchangeTests",
     dependencies: [
-      "Attribution", "Autodiff", "Files", "Kernels", "ModelExchange", "Networks", "Randomness", "TestKit",
+      "Attribution", "Autodiff", "Files", "Kernels", "ModelExchange", "Networks", "Randomness", "TestKit", protobuf,
     ],
     resources: [.copy("Golden"), .copy("Python")]),
   .testTarget(
@@ -242,7 +245,7 @@ let tests: [Target] = [
     name: "StudiesTests",
     dependencies: [
       "Attribution", "Autodiff", "Images", "DatasetSources", "Datasets", "Documents", "Files", "Kernels",
-      "ModelExchange", "Networks", "PyTorch", "Randomness", "Statistics", "Studies", "TestKit", "Training",
+      "ModelExchange", "Networks", "PyTorch", "Randomness", "Statistics", "Studies", "TestKit", "Training", protobuf,
     ]),
   .testTarget(
     name: "CuesTests",
@@ -285,6 +288,7 @@ let package = Package(
   dependencies: [
     .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.0"),
     .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
+    .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0", traits: []),
   ],
   targets: images + study + engine + training + sweep + results + support + system + programs + tests,
   swiftLanguageModes: [.v6],

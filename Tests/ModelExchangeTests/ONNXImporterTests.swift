@@ -6,6 +6,7 @@ import Kernels
 import ModelExchange
 import Networks
 import Randomness
+import SwiftProtobuf
 import TestKit
 import Testing
 
@@ -60,16 +61,22 @@ import Testing
     #expect(network.classCount == 5 && network.parameterDeclarations.last?.shape == [5])
   }
 
+  /// Returns a file whose input is `images`, and whose output is that of the last operator.
+  private func file(operators: [Onnx_NodeProto], constant: Onnx_TensorProto) throws -> Data {
+    var model = Onnx_ModelProto()
+    model.graph.node = operators
+    model.graph.initializer = [constant]
+    model.graph.input = [.with { $0.name = "images" }]
+    model.graph.output = (operators.last?.output ?? []).map { name in .with { $0.name = name } }
+    return try model.serializedData()
+  }
+
   @Test func `8-bit integers are read as signed`() throws {
     // Reshapes images to the sizes 0 (the batch) and -1 (all elements).
-    let sizes: ProtobufMessage = [1: .integer(2), 2: .integer(3), 8: .text("sizes"), 9: .data(Data([0, 0xFF]))]
-    var reshape: ProtobufMessage = [1: .text("images"), 2: .text("flat"), 4: .text("Reshape")]
-    reshape.add(1, .text("sizes"))
-    let graph: ProtobufMessage = [
-      1: .message(reshape), 5: .message(sizes), 11: .message([1: .text("images")]), 12: .message([1: .text("flat")]),
-    ]
-    let file: ProtobufMessage = [7: .message(graph)]
-    let read = try ImportedNetwork(onnx: file.bytes, name: "file", inputShape: [4, 5, 3])
+    let sizes = Onnx_TensorProto(name: "sizes", sizes: [2], type: .int8, bytes: Data([0, 0xFF]))
+    let reshape = Onnx_NodeProto("Reshape", name: "", inputs: ["images", "sizes"], output: "flat")
+    let data = try file(operators: [reshape], constant: sizes)
+    let read = try ImportedNetwork(onnx: data, name: "file", inputShape: [4, 5, 3])
     #expect(read.network.layers.last?.shape == [60])
   }
 
@@ -77,29 +84,22 @@ import Testing
     ("ConstantOfShape", ["sizes"]), ("Tile", ["images", "sizes"]), ("Expand", ["images", "sizes"]),
     ("Reshape", ["images", "sizes"]),
   ])
-  func `huge sizes are an error, even if another one is zero`(opType: String, inputs: [String]) {
+  func `huge sizes are an error, even if another one is zero`(opType: String, inputs: [String]) throws {
     let sizes = [1 << 28, 1 << 28, 1 << 28, 0].withUnsafeBytes { Data($0) }
-    let constant: ProtobufMessage = [1: .integer(4), 2: .integer(7), 8: .text("sizes"), 9: .data(sizes)]
-    var op: ProtobufMessage = [2: .text("result"), 4: .text(opType)]
-    for input in inputs { op.add(1, .text(input)) }
-    op.add(5, .message([1: .text("allowzero"), 3: .integer(1), 20: .integer(2)]))
-    let sum: ProtobufMessage = [1: .text("images"), 1: .text("result"), 2: .text("sum"), 4: .text("Add")]
-    let graph: ProtobufMessage = [
-      1: .message(op), 1: .message(sum), 5: .message(constant), 11: .message([1: .text("images")]),
-      12: .message([1: .text("sum")]),
-    ]
-    let file: ProtobufMessage = [7: .message(graph)]
+    let constant = Onnx_TensorProto(name: "sizes", sizes: [4], type: .int64, bytes: sizes)
+    let allowsZero = Onnx_AttributeProto(name: "allowzero", value: .integer(1))
+    let op = Onnx_NodeProto(opType, name: "", inputs: inputs, output: "result", attributes: [allowsZero])
+    let sum = Onnx_NodeProto("Add", name: "", inputs: ["images", "result"], output: "sum")
+    let data = try file(operators: [op, sum], constant: constant)
     #expect(throws: NetworkError.self) {
-      try ImportedNetwork(onnx: file.bytes, name: "file", inputShape: [4, 5, 3])
+      try ImportedNetwork(onnx: data, name: "file", inputShape: [4, 5, 3])
     }
   }
 
-  @Test func `empty tensor of huge sizes is an error`() {
-    let tensor: ProtobufMessage = [
-      1: .integer(0), 1: .integer(1 << 40), 1: .integer(1 << 40), 2: .integer(1), 8: .text("empty"),
-    ]
-    let file: ProtobufMessage = [7: .message([5: .message(tensor)])]
-    let error = #expect(throws: NetworkError.self) { try ImportedNetwork(onnx: file.bytes, name: "file") }
+  @Test func `empty tensor of huge sizes is an error`() throws {
+    let tensor = Onnx_TensorProto(name: "empty", sizes: [0, 1 << 40, 1 << 40], type: .float, bytes: Data())
+    let data = try file(operators: [], constant: tensor)
+    let error = #expect(throws: NetworkError.self) { try ImportedNetwork(onnx: data, name: "file") }
     #expect(error?.description.contains("`empty`") == true)
   }
 

@@ -5,6 +5,7 @@ import Kernels
 import ModelExchange
 import Networks
 import Studies
+import SwiftProtobuf
 import TestKit
 import Testing
 
@@ -70,9 +71,9 @@ import Testing
     parameters["scale/constant"] = Tensor([1, 1, 1], [1 / 255])
     let model = try ONNXModel(network, parameters, classNames: ["a", "b", "c", "d"], preprocessing: "pixels").encoded()
     // Without the metadata, which state the normalization.
-    var file = ProtobufMessage()
-    for (number, value) in ProtobufMessage.fields(of: model) ?? [] where number != 14 { file.add(number, value) }
-    try file.bytes.write(to: directory.appending(path: "scaled.onnx"))
+    var file = try Onnx_ModelProto(serializedBytes: model)
+    file.metadataProps = []
+    try file.serializedData().write(to: directory.appending(path: "scaled.onnx"))
     #expect(try study("model: {onnx: scaled.onnx}").experiments[0].inputNormalization == .pixelValues)
   }
 

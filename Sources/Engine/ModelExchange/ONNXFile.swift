@@ -1,8 +1,8 @@
 import Autodiff
-import Files
 import Foundation
 import Kernels
 import Networks
+import SwiftProtobuf
 
 /// A constant in ONNX's layout: channels before rows and columns.
 struct ONNXConstant {
@@ -17,8 +17,7 @@ struct ONNXConstant {
   var tensor: Tensor { Tensor(Shape(sizes), floats) }
 }
 
-/// The parts of an ONNX file that describe a network. Files are untrusted: missing or truncated data is an error. Field
-/// numbers: https://github.com/onnx/onnx/blob/main/onnx/onnx.proto
+/// The parts of an ONNX file that describe a network. Files are untrusted: missing or truncated data is an error.
 struct ONNXFile {
   /// An operator as stored in the file.
   struct Operator {
@@ -64,21 +63,18 @@ struct ONNXFile {
 
   /// - Parameter classCount: selects one of several outputs; `nil` if it is unknown.
   init(_ data: Data, classCount: Int? = nil) throws {
-    let model = try ONNXMessage(data, "the file")
-    guard let graphData = model.data(7).last else { throw NetworkError("expected an ONNX model, found no graph") }
-    let opsets = try model.data(8).map { try ONNXMessage($0, "an opset") }
-    opsetVersion = opsets.last { Self.isStandard($0.text(1)) }?.integer(2) ?? 1
-    let graph = try ONNXMessage(graphData, "its graph")
-    operators = try graph.data(1).map(Self.decodeOperator)
-    for data in graph.data(5) {
-      let (name, constant) = try Self.decodeTensor(data)
-      constants[name] = constant
+    guard let model = try? Onnx_ModelProto(serializedBytes: data) else {
+      throw NetworkError("expected an ONNX model: the file is corrupt or truncated")
     }
+    guard model.hasGraph else { throw NetworkError("expected an ONNX model, found no graph") }
+    opsetVersion = Int(model.opsetImport.last { Self.isStandard($0.domain) }?.version ?? 1)
+    let graph = model.graph
+    operators = try graph.node.map(Self.decodeOperator)
+    for tensor in graph.initializer { constants[tensor.name] = try Self.decodeTensor(tensor) }
     // Some exporters also list the weights, or constants that no operator uses.
     let usedNames = Set(operators.flatMap(\.inputs))
-    inputs = try graph.data(11).map(Self.decodeValueInfo)
-      .filter { constants[$0.name] == nil && usedNames.contains($0.name) }
-    output = try Self.classOutput(among: graph.data(12).map(Self.decodeValueInfo), classCount: classCount)
+    inputs = graph.input.map(Self.decodeValueInfo).filter { constants[$0.name] == nil && usedNames.contains($0.name) }
+    output = try Self.classOutput(among: graph.output.map(Self.decodeValueInfo), classCount: classCount)
   }
 
   private static func classOutput(among outputs: [ValueInfo], classCount: Int?) throws -> String {
@@ -98,90 +94,77 @@ struct ONNXFile {
 
   private static func isStandard(_ domain: String) -> Bool { domain.isEmpty || domain == "ai.onnx" }
 
-  /// Decodes a `NodeProto`.
-  private static func decodeOperator(_ data: Data) throws -> Operator {
-    let node = try ONNXMessage(data, "an operator")
-    let name = node.text(3)
-    let opType = node.text(4)
-    let domain = node.text(7)
+  private static func decodeOperator(_ node: Onnx_NodeProto) throws -> Operator {
     var attributes: [String: ONNXOperator.Attribute] = [:]
-    var constant: ONNXConstant?
-    for data in node.data(5) {
-      let (attributeName, attribute, attributeConstant) = try decodeAttribute(data)
-      attributes[attributeName] = attribute
-      constant = constant ?? attributeConstant
-    }
+    for attribute in node.attribute { attributes[attribute.name] = attribute.value }
+    let constants = try node.attribute.compactMap(decodeConstant)
+    return Operator(
+      name: node.name, opType: isStandard(node.domain) ? node.opType : "\(node.domain).\(node.opType)",
+      inputs: node.input, outputs: node.output, attributes: attributes, module: module(of: node),
+      constant: constants.first)
+  }
+
+  /// Returns the value for `Operator.module`.
+  private static func module(of node: Onnx_NodeProto) -> String? {
     // PyTorch's exporter stores the modules around an operator as a Python list, and then the operator itself.
-    let scopes = try node.entries(9)["pkg.torch.onnx.name_scopes"] ?? ""
-    var module =
-      scopes.split(separator: "'", omittingEmptySubsequences: false).enumerated()
-      .filter { !$0.offset.isMultiple(of: 2) }.map { String($0.element) }.dropLast().last
+    let list = node.metadataProps.dictionary["pkg.torch.onnx.name_scopes", default: ""]
+    let parts = list.split(separator: "'", omittingEmptySubsequences: false)
+    let quoted = stride(from: 1, to: parts.count, by: 2).map { String(parts[$0]) }
+    if let module = quoted.dropLast().last { return module }
+
     // Its older exporter has the modules in the operator's name: `/layer1/layer1.0/conv1/Conv`. Keras has the name of
     // the network before them: `vgg16/block1_conv1/convolution`.
-    let isFromKeras = node.text(2).hasSuffix(":0")
-    if module == nil, name.hasPrefix("/") || isFromKeras {
-      let scopes = name.split(separator: "/").dropFirst(isFromKeras ? 1 : 0).dropLast()
-      module = zip([""] + scopes, scopes).reduce("") { module, scopes in
-        let (outer, inner) = scopes
-        if inner.hasPrefix(outer + ".") { return module + inner.dropFirst(outer.count) }
-        return module.isEmpty ? String(inner) : "\(module).\(inner)"
+    let isFromKeras = node.output.last?.hasSuffix(":0") == true
+    guard node.name.hasPrefix("/") || isFromKeras else { return nil }
+    var module = ""
+    var outer: Substring = ""
+    for scope in node.name.split(separator: "/").dropFirst(isFromKeras ? 1 : 0).dropLast() {
+      if scope.hasPrefix(outer + ".") {
+        module += scope.dropFirst(outer.count)
+      } else {
+        module += module.isEmpty ? scope : "." + scope
       }
+      outer = scope
     }
-    return Operator(
-      name: name, opType: isStandard(domain) ? opType : "\(domain).\(opType)", inputs: node.texts(1),
-      outputs: node.texts(2), attributes: attributes, module: module, constant: constant)
+    return module
   }
 
-  /// Decodes an `AttributeProto`, which can contain the constant of a `Constant` or `ConstantOfShape` operator.
-  private static func decodeAttribute(
-    _ data: Data
-  ) throws -> (name: String, value: ONNXOperator.Attribute?, constant: ONNXConstant?) {
-    let message = try ONNXMessage(data, "an attribute")
-    let name = message.text(1)
-    let floats = message.floats(7)
-    let attribute: ONNXOperator.Attribute? =
-      switch message.integer(20) {
-      case 1: .float(message.floats(2).last ?? 0)
-      case 2: .integer(message.integer(3))
-      case 3: .text(message.text(4))
-      case 7: .integers(try message.integers(8))
-      default: nil
-      }
-    if let tensor = message.data(5).last { return (name, attribute, try decodeTensor(tensor).constant) }
+  /// Returns the constant in an attribute of a `Constant` or `ConstantOfShape` operator, or `nil` for other attributes.
+  private static func decodeConstant(in attribute: Onnx_AttributeProto) throws -> ONNXConstant? {
+    if attribute.hasT { return try decodeTensor(attribute.t) }
     // A `Constant` can store its value in an attribute such as `value_float` instead of a tensor.
-    guard name.hasPrefix("value") else { return (name, attribute, nil) }
-    let constant: ONNXConstant? =
-      switch attribute {
-      case .float(let number): ONNXConstant(sizes: [], floats: [number])
-      case .integer(let number): ONNXConstant(sizes: [], integers: [number])
-      case .integers(let numbers): ONNXConstant(sizes: [numbers.count], integers: numbers)
-      default: floats.isEmpty ? nil : ONNXConstant(sizes: [floats.count], floats: floats)
-      }
-    return (name, attribute, constant)
+    guard attribute.name.hasPrefix("value") else { return nil }
+    switch attribute.value {
+    case .float(let number):
+      return ONNXConstant(sizes: [], floats: [number])
+    case .integer(let number):
+      return ONNXConstant(sizes: [], integers: [number])
+    case .integers(let numbers):
+      return ONNXConstant(sizes: [numbers.count], integers: numbers)
+    default:
+      return attribute.floats.isEmpty ? nil : ONNXConstant(sizes: [attribute.floats.count], floats: attribute.floats)
+    }
   }
 
-  /// Decodes a `TensorProto`.
-  private static func decodeTensor(_ data: Data) throws -> (name: String, constant: ONNXConstant) {
-    let message = try ONNXMessage(data, "a tensor")
-    let name = message.text(8)
-    let sizes = try message.integers(1)
-    guard message.integer(14) == 0 else {
+  private static func decodeTensor(_ tensor: Onnx_TensorProto) throws -> ONNXConstant {
+    let name = tensor.name
+    let sizes = tensor.dims.map { Int($0) }
+    guard tensor.dataLocation == .default else {
       throw NetworkError("the tensor `\(name)` is stored in another file, which has not been read")
     }
-    var floats = message.floats(4)
-    for doubles in message.data(10) { floats += doubles.withUnsafeBytes(FloatFormat.float64.numbers) }
-    var integers = try message.integers(5) + message.integers(7)
-    if let raw = message.data(9).last {
-      // Float32, Float16, Float64, BFloat16, Int32, Int64, Int8, UInt8 and Bool.
-      switch message.integer(2) {
-      case 1: floats = raw.withUnsafeBytes(FloatFormat.float32.numbers)
-      case 10: floats = raw.withUnsafeBytes(FloatFormat.float16.numbers)
-      case 11: floats = raw.withUnsafeBytes(FloatFormat.float64.numbers)
-      case 16: floats = raw.withUnsafeBytes(FloatFormat.bfloat16.numbers)
-      case 6: integers = numbers(raw, UInt32.self) { Int(Int32(bitPattern: $0)) }
-      case 7: integers = numbers(raw, UInt64.self) { Int(Int64(bitPattern: $0)) }
-      case 3: integers = raw.map { Int(Int8(bitPattern: $0)) }
-      case 2, 9: integers = raw.map(Int.init)
+    var floats = tensor.floatData + tensor.doubleData.map { Float($0) }
+    var integers = tensor.int32Data.map { Int($0) } + tensor.int64Data.map { Int($0) }
+    if tensor.hasRawData {
+      let raw = tensor.rawData
+      switch Onnx_TensorProto.DataType(rawValue: Int(tensor.dataType)) {
+      case .float: floats = raw.withUnsafeBytes(FloatFormat.float32.numbers)
+      case .float16: floats = raw.withUnsafeBytes(FloatFormat.float16.numbers)
+      case .double: floats = raw.withUnsafeBytes(FloatFormat.float64.numbers)
+      case .bfloat16: floats = raw.withUnsafeBytes(FloatFormat.bfloat16.numbers)
+      case .int32: integers = numbers(raw, UInt32.self) { Int(Int32(bitPattern: $0)) }
+      case .int64: integers = numbers(raw, UInt64.self) { Int(Int64(bitPattern: $0)) }
+      case .int8: integers = raw.map { Int(Int8(bitPattern: $0)) }
+      case .uint8, .bool: integers = raw.map(Int.init)
       default: break
       }
     }
@@ -193,7 +176,7 @@ struct ONNXFile {
     else {
       throw NetworkError("the number of elements of the tensor `\(name)` does not match its sizes \(sizes)")
     }
-    return (name, ONNXConstant(sizes: sizes, floats: floats, integers: integers))
+    return ONNXConstant(sizes: sizes, floats: floats, integers: integers)
   }
 
   /// Decodes little-endian integers, which may be unaligned. An incomplete number at the end is ignored.
@@ -206,16 +189,8 @@ struct ONNXFile {
     }
   }
 
-  /// Decodes a `ValueInfoProto`: a name and, for tensors, sizes.
-  private static func decodeValueInfo(_ data: Data) throws -> ValueInfo {
-    // The type, its `tensor_type`, the shape, and the dimensions.
-    let dimensions = try [2, 1, 2, 1].reduce([data]) { messages, number in
-      try messages.flatMap { try ONNXMessage($0, "an input or output").data(number) }
-    }
-    return (
-      try ONNXMessage(data, "an input or output").text(1),
-      try dimensions.map { try ONNXMessage($0, "a size").integer(1) }
-    )
+  private static func decodeValueInfo(_ info: Onnx_ValueInfoProto) -> ValueInfo {
+    (info.name, info.type.tensorType.shape.dim.map { Int($0.dimValue) })
   }
 }
 
@@ -231,38 +206,44 @@ extension ImportedNetwork {
   public static func contents(of url: URL) throws -> Data {
     if let advice = exportAdvice(for: url.path) { throw NetworkError("\(url.path): \(advice)") }
     let data = try read(url)
-    guard let model = ProtobufMessage.fields(of: data), let graph = model.first(where: { $0.number == 7 }),
-      case .data(let graphData) = graph.value, let graphFields = ProtobufMessage.fields(of: graphData)
+    guard var model = try? Onnx_ModelProto(serializedBytes: data),
+      model.graph.initializer.contains(where: { $0.dataLocation == .external })
     else { return data }
     var files: [String: Data] = [:]
-    var completed = ProtobufMessage()
-    for (number, value) in graphFields {
-      guard number == 5, case .data(let tensor) = value, let location = try location(of: tensor) else {
-        completed.add(number, value)
-        continue
-      }
-      // The file is untrusted: it can only refer to files in its own directory.
-      guard !location.file.contains("/"), location.file != "..", location.file != url.lastPathComponent else {
-        throw NetworkError("\(url.path): the weights are stored in `\(location.file)`, which is not next to the file")
-      }
-      let contents = try files[location.file] ?? read(url.deletingLastPathComponent().appending(path: location.file))
-      files[location.file] = contents
-      guard location.offset >= 0, location.offset <= contents.count,
-        0...contents.count - location.offset ~= location.length ?? 0
-      else { throw NetworkError("\(url.path): `\(location.file)` is truncated; export the model again") }
-      let start = contents.startIndex + location.offset
-      let end = location.length.map { start + $0 } ?? contents.endIndex
-      var inlined = ProtobufMessage()
-      for (number, value) in ProtobufMessage.fields(of: tensor) ?? [] where number != 13 && number != 14 {
-        inlined.add(number, value)
-      }
-      inlined.add(9, .data(contents[start..<end]))
-      completed.add(number, .message(inlined))
+    model.graph.initializer = try model.graph.initializer.map { tensor in
+      guard tensor.dataLocation == .external else { return tensor }
+      var inlined = tensor
+      inlined.rawData = try externalElements(of: tensor, besides: url, files: &files)
+      inlined.externalData = []
+      inlined.clearDataLocation()
+      return inlined
     }
-    guard !files.isEmpty else { return data }
-    var result = ProtobufMessage()
-    for (number, value) in model { result.add(number, number == 7 ? .message(completed) : value) }
-    return result.bytes
+    guard let completed = try? model.serializedData() else {
+      throw NetworkError("\(url.path): too large together with its weights (maximum 2 GB)")
+    }
+    return completed
+  }
+
+  /// Returns the elements of a tensor that are stored in a file next to the model.
+  /// - Parameter files: the files that have been read, by name.
+  private static func externalElements(
+    of tensor: Onnx_TensorProto, besides url: URL, files: inout [String: Data]
+  ) throws -> Data {
+    let entries = tensor.externalData.dictionary
+    let file = entries["location", default: ""]
+    // The model is untrusted: it can only refer to files in its own directory.
+    guard !file.contains("/"), file != "..", file != url.lastPathComponent else {
+      throw NetworkError("\(url.path): the weights are stored in `\(file)`, which is not next to the file")
+    }
+    let contents = try files[file] ?? read(url.deletingLastPathComponent().appending(path: file))
+    files[file] = contents
+    let truncated = NetworkError("\(url.path): `\(file)` is truncated; export the model again")
+    let offset = entries["offset"].flatMap { Int($0) } ?? 0
+    guard (0...contents.count).contains(offset) else { throw truncated }
+    let rest = contents.dropFirst(offset)
+    let length = entries["length"].flatMap { Int($0) } ?? rest.count
+    guard (0...rest.count).contains(length) else { throw truncated }
+    return rest.prefix(length)
   }
 
   private static func read(_ url: URL) throws -> Data {
@@ -271,15 +252,5 @@ extension ImportedNetwork {
     } catch {
       throw NetworkError("\(url.path): cannot read the file: \(error.localizedDescription)")
     }
-  }
-
-  /// The place where the elements of a `TensorProto` are stored; `nil` if that is the message itself.
-  private static func location(of tensor: Data) throws -> (file: String, offset: Int, length: Int?)? {
-    let message = try ONNXMessage(tensor, "a tensor")
-    guard message.integer(14) == 1 else { return nil }
-    let entries = try message.entries(13)
-    return (
-      entries["location"] ?? "", entries["offset"].flatMap { Int($0) } ?? 0, entries["length"].flatMap { Int($0) }
-    )
   }
 }

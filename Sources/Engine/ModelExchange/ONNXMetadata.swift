@@ -1,4 +1,5 @@
 import Foundation
+import SwiftProtobuf
 
 /// What an ONNX file states besides the network itself (see `ONNXFile`).
 public struct ONNXMetadata {
@@ -10,19 +11,16 @@ public struct ONNXMetadata {
 
   /// The metadata are empty if the data is not an ONNX model.
   public init(_ data: Data) {
-    guard let model = try? ONNXMessage(data, "the file") else { return }
-    properties = (try? model.entries(14)) ?? [:]
-    let graph = model.data(7).last.flatMap { try? ONNXMessage($0, "its graph") }
-    foldedNormalizationCount = graph?.data(1).count(where: Self.containsNormalization) ?? 0
+    guard let model = try? Onnx_ModelProto(serializedBytes: data) else { return }
+    properties = model.metadataProps.dictionary
+    foldedNormalizationCount = model.graph.node.count(where: Self.containsNormalization)
   }
 
   /// Whether an operator contains a batch normalization: the exporter based on TorchScript then names the weights
   /// `onnx::Conv_193`, and the one based on `torch.export` lists the transformations.
-  private static func containsNormalization(_ data: Data) -> Bool {
-    guard let node = try? ONNXMessage(data, "an operator") else { return false }
-    let inputs = node.texts(1)
-    let rule = (try? node.entries(9))?["pkg.onnxscript.rewriter.rule_name"]
-    return inputs.count == 3 && inputs.dropFirst().allSatisfy { $0.hasPrefix("onnx::Conv_") }
-      || rule?.contains("FuseBatchNorm") == true
+  private static func containsNormalization(_ node: Onnx_NodeProto) -> Bool {
+    let hasRenamedWeights = node.input.count == 3 && node.input.dropFirst().allSatisfy { $0.hasPrefix("onnx::Conv_") }
+    let rule = node.metadataProps.dictionary["pkg.onnxscript.rewriter.rule_name", default: ""]
+    return hasRenamedWeights || rule.contains("FuseBatchNorm")
   }
 }

@@ -3,12 +3,13 @@ import Files
 import Foundation
 import Kernels
 import Networks
+import SwiftProtobuf
 
 /// A trained network as an ONNX model, with PyTorch's names and layout of the weights. It has opset 17 and IR version 8
 /// unless a layer needs a newer opset. Input: `images` (N x channels x height x width). Outputs: `logits` (N x classes)
 /// and `activations` of the first attribution layer (N x channels x rows x columns).
 public struct ONNXModel {
-  private let message: ProtobufMessage
+  private let message: Onnx_ModelProto
   private let name: String
 
   /// - Parameter preprocessing: a NumPy expression of an image's pixels.
@@ -25,47 +26,38 @@ public struct ONNXModel {
     let version =
       network.layers.flatMap { $0.operation.onnxOperators(for: $0.inputShapes, .channelsFirst) }.map(\.opsetVersion)
       .max() ?? 17
-    // The fields of `ModelProto` (see `ONNXGraph`). Opset 21 needs IR version 10.
-    var model: ProtobufMessage = [
-      1: .integer(version > 17 ? 10 : 8), 2: .text("heatsweep"), 6: .text(explanation),
-      8: .message([2: .integer(version)]),
-      7: .message(ONNXGraph(network, parameters, preprocessing: preprocessing).message),
-    ]
+    var model = Onnx_ModelProto()
+    // Opset 21 needs IR version 10.
+    model.irVersion = version > 17 ? 10 : 8
+    model.producerName = "heatsweep"
+    model.docString = explanation
+    model.opsetImport = [.with { $0.version = Int64(version) }]
+    model.graph = ONNXGraph(network, parameters, preprocessing: preprocessing).message
     let names = (try? JSONEncoder().encode(classNames)) ?? Data()
     let properties = [
       "classes": String(decoding: names, as: UTF8.self), "preprocessing": preprocessing,
       "attribution_layer": network.attributionLayers.joined(separator: ", "), "model": network.name,
     ].merging(InputNormalization.inception.metadata) { own, _ in own }.merging(metadata) { own, _ in own }
-    // Sorted, so that the same model always gives the same bytes.
-    for (key, value) in properties.sorted(by: { $0.key < $1.key }) {
-      model.add(14, .message([1: .text(key), 2: .text(value)]))
-    }
+    model.metadataProps = .init(properties)
     message = model
     name = network.name
   }
 
   /// - Throws: `WeightsError` if the model exceeds 2 GB, the maximum of the format.
   public func encoded() throws -> Data {
-    guard message.bytes.count < 1 << 31 else {
+    guard let bytes = try? message.serializedData() else {
       throw WeightsError("\(name): too large for an ONNX file (maximum 2 GB)")
     }
-    return message.bytes
+    return bytes
   }
 
   /// Writes the file atomically.
   public func write(to url: URL) throws { try DurableFile.write(encoded(), to: url.path) }
 }
 
-/// The operators of a network from the images to the logits in execution order, and its constants. Field numbers:
-/// https://github.com/onnx/onnx/blob/main/onnx/onnx.proto
+/// The operators of a network from the images to the logits in execution order, and its constants.
 private struct ONNXGraph {
-  private enum ElementType: Int {
-    case float = 1
-    case int64 = 7
-  }
-
-  /// A `GraphProto`.
-  private(set) var message: ProtobufMessage
+  private(set) var message = Onnx_GraphProto()
 
   /// The names of the values that have been added in another layout.
   private var transposed: [String: String] = [:]
@@ -73,14 +65,15 @@ private struct ONNXGraph {
   private var hasBatchSize = false
 
   init(_ network: Network, _ parameters: Parameters, preprocessing: String) {
-    message = [2: .text(network.name)]
+    message.name = network.name
     let attributionIndex = network.attributionLayerIndex
-    declare(11, "images", network.inputShape.channelsFirst, "\(preprocessing), N x channels x height x width")
-    declare(12, "logits", [network.classCount], "One per class, before softmax")
+    let explanation = "\(preprocessing), N x channels x height x width"
+    message.input = [Self.declaration("images", network.inputShape.channelsFirst, explanation)]
+    message.output = [Self.declaration("logits", [network.classCount], "One per class, before softmax")]
     if let attributionIndex, let grid = network.layers[attributionIndex].grid {
       let channels = network.layers[attributionIndex].shape.sizes.last ?? 1
-      declare(
-        12, "activations", [channels, grid.rows, grid.columns], "The output of `\(network.attributionLayers[0])`")
+      let sizes = [channels, grid.rows, grid.columns]
+      message.output.append(Self.declaration("activations", sizes, "The output of `\(network.attributionLayers[0])`"))
     }
     let weightsByLayer = Dictionary(grouping: network.pyTorchTensors()) {
       $0.parameterName.split(separator: "/").dropLast().joined(separator: "/")
@@ -103,7 +96,9 @@ private struct ONNXGraph {
       }
       let weights = (weightsByLayer[layer.name] ?? []).map { tensor in
         let exported = tensor.exported(parameters[tensor.parameterName], layer.operation, layout)
-        addInitializer(tensor.name, exported.shape.sizes, .float, exported.buffer.withBytes { Data($0) })
+        let bytes = exported.buffer.withBytes { Data($0) }
+        message.initializer.append(
+          Onnx_TensorProto(name: tensor.name, sizes: exported.shape.sizes, type: .float, bytes: bytes))
         return tensor.name
       }
       let operators = layer.operation.onnxOperators(for: layer.inputShapes, layout)
@@ -125,12 +120,16 @@ private struct ONNXGraph {
     }
   }
 
-  /// Declares a Float32 input (field 11) or output (field 12), whose first axis is the batch.
-  private mutating func declare(_ field: Int, _ name: String, _ sizes: [Int], _ explanation: String) {
-    var shape: ProtobufMessage = [1: .message([2: .text("N")])]
-    for size in sizes { shape.add(1, .message([1: .integer(size)])) }
-    let tensor: ProtobufMessage = [1: .integer(ElementType.float.rawValue), 2: .message(shape)]
-    message.add(field, .message([1: .text(name), 2: .message([1: .message(tensor)]), 3: .text(explanation)]))
+  /// Returns the declaration of a Float32 input or output, whose first axis is the batch.
+  private static func declaration(_ name: String, _ sizes: [Int], _ explanation: String) -> Onnx_ValueInfoProto {
+    let batch = Onnx_TensorShapeProto.Dimension.with { $0.dimParam = "N" }
+    let others = sizes.map { size in Onnx_TensorShapeProto.Dimension.with { $0.dimValue = Int64(size) } }
+    var info = Onnx_ValueInfoProto()
+    info.name = name
+    info.docString = explanation
+    info.type.tensorType.elemType = Int32(Onnx_TensorProto.DataType.float.rawValue)
+    info.type.tensorType.shape.dim = [batch] + others
+    return info
   }
 
   @discardableResult
@@ -138,19 +137,9 @@ private struct ONNXGraph {
     _ opType: String, _ inputs: [String], to output: String,
     _ attributes: KeyValuePairs<String, ONNXOperator.Attribute> = [:], name: String? = nil
   ) -> String {
-    // A `NodeProto`, with attributes as `AttributeProto`. Field 20 is the type of an attribute.
-    var node: ProtobufMessage = [3: .text(name ?? output), 4: .text(opType)]
-    for input in inputs { node.add(1, .text(input)) }
-    node.add(2, .text(output))
-    for (name, value) in attributes {
-      switch value {
-      case .integer(let number): node.add(5, .message([1: .text(name), 3: .integer(number), 20: .integer(2)]))
-      case .float(let number): node.add(5, .message([1: .text(name), 2: .float(number), 20: .integer(1)]))
-      case .text(let text): node.add(5, .message([1: .text(name), 4: .text(text), 20: .integer(3)]))
-      case .integers(let numbers): node.add(5, .message([1: .text(name), 8: .integers(numbers), 20: .integer(7)]))
-      }
-    }
-    message.add(1, .message(node))
+    let attributes = attributes.map { Onnx_AttributeProto(name: $0.key, value: $0.value) }
+    message.node.append(
+      Onnx_NodeProto(opType, name: name ?? output, inputs: inputs, output: output, attributes: attributes))
     return output
   }
 
@@ -174,18 +163,16 @@ private struct ONNXGraph {
   /// Adds numbers as a `Constant` operator, so that the weights are the only initializers of type Float32.
   private mutating func addNumbers(_ name: String, _ sizes: [Int], _ values: [Float]) {
     let bytes = values.map(\.bitPattern.littleEndian).withUnsafeBytes { Data($0) }
-    let tensor: ProtobufMessage = [1: .integers(sizes), 2: .integer(ElementType.float.rawValue), 9: .data(bytes)]
-    let attribute: ProtobufMessage = [1: .text("value"), 5: .message(tensor), 20: .integer(4)]
-    message.add(1, .message([2: .text(name), 3: .text(name), 4: .text("Constant"), 5: .message(attribute)]))
+    var value = Onnx_AttributeProto()
+    value.name = "value"
+    value.type = .tensor
+    value.t = Onnx_TensorProto(sizes: sizes, type: .float, bytes: bytes)
+    message.node.append(Onnx_NodeProto("Constant", name: name, inputs: [], output: name, attributes: [value]))
   }
 
   private mutating func addIntegers(_ name: String, _ values: [Int]) {
-    addInitializer(name, [values.count], .int64, values.map { Int64($0).littleEndian }.withUnsafeBytes { Data($0) })
-  }
-
-  /// The format requires little endian, the byte order of all supported machines.
-  private mutating func addInitializer(_ name: String, _ sizes: [Int], _ type: ElementType, _ bytes: Data) {
-    message.add(5, .message([1: .integers(sizes), 2: .integer(type.rawValue), 8: .text(name), 9: .data(bytes)]))
+    let bytes = values.map { Int64($0).littleEndian }.withUnsafeBytes { Data($0) }
+    message.initializer.append(Onnx_TensorProto(name: name, sizes: [values.count], type: .int64, bytes: bytes))
   }
 
   /// The order of the axes in which a layer's output is stored.

@@ -1,10 +1,10 @@
 import Files
 import Foundation
+import SwiftProtobuf
 
 /// Writes the scalars, images and hyperparameters of one run for TensorBoard, like PyTorch's class of the same name.
 ///
-/// Appends to the events that the run's directory already has. Field numbers are from event.proto and summary.proto in
-/// https://github.com/tensorflow/tensorboard
+/// Appends to the events that the run's directory already has.
 public final class SummaryWriter {
   public private(set) var lastSteps: [String: Int] = [:]
   private let file: EventFile
@@ -14,54 +14,49 @@ public final class SummaryWriter {
   public init(directory: URL, startTime: Date) throws {
     var steps: [String: Int] = [:]
     file = try EventFile(directory: directory, startTime: startTime) { record in
-      guard let (step, tags) = Self.contents(of: record) else {
+      guard let event = try? Tensorboard_Event(serializedBytes: record) else {
         throw HeatsweepError("\(directory.path): its event file contains other data; remove it")
       }
-      for tag in tags { steps[tag] = step }
+      for value in event.summary.value { steps[value.tag] = Int(event.step) }
     }
     lastSteps = steps
     if file.isEmpty {
-      let version: ProtobufMessage = [1: .double(startTime.timeIntervalSince1970), 3: .text("brain.Event:2")]
-      try file.append(version.bytes)
+      var event = Tensorboard_Event()
+      event.wallTime = startTime.timeIntervalSince1970
+      event.fileVersion = "brain.Event:2"
+      try file.append(event.serializedData())
     }
-  }
-
-  /// `nil` if the record is not an event.
-  private static func contents(of record: Data) -> (step: Int, tags: [String])? {
-    guard let event = ProtobufMessage.fields(of: record) else { return nil }
-    var step = 0
-    var tags: [String] = []
-    for case (2, .integer(let number)) in event { step = number }
-    for case (5, .data(let summary)) in event {
-      for case (1, .data(let value)) in ProtobufMessage.fields(of: summary) ?? [] {
-        for case (1, .data(let tag)) in ProtobufMessage.fields(of: value) ?? [] {
-          tags.append(String(decoding: tag, as: UTF8.self))
-        }
-      }
-    }
-    return (step, tags)
   }
 
   /// All of the same step. If this fails, none is written.
   public func addScalars(_ values: [(tag: String, value: Double)], step: Int, wallTime: Date) throws {
-    try append(values.map { ($0.tag, 2, .float(Float($0.value))) }, step: step, wallTime: wallTime)
+    let summaryValues = values.map { tag, number in
+      Tensorboard_Summary.Value.with {
+        $0.tag = tag
+        $0.simpleValue = Float(number)
+      }
+    }
+    try append(summaryValues, step: step, wallTime: wallTime)
   }
 
   public func addImage(_ tag: String, step: Int, wallTime: Date, png: Data, width: Int, height: Int) throws {
-    // Field 3 is the number of color channels.
-    let image: ProtobufMessage = [1: .integer(height), 2: .integer(width), 3: .integer(3), 4: .data(png)]
-    try append([(tag, 4, .message(image))], step: step, wallTime: wallTime)
+    var value = Tensorboard_Summary.Value()
+    value.tag = tag
+    value.image.height = Int32(height)
+    value.image.width = Int32(width)
+    // The number of color channels.
+    value.image.colorspace = 3
+    value.image.encodedImageString = png
+    try append([value], step: step, wallTime: wallTime)
   }
 
-  /// - Parameter values: with their field numbers in a summary.
-  private func append(
-    _ values: [(tag: String, field: Int, value: ProtobufMessage.Value)], step: Int, wallTime: Date
-  ) throws {
+  private func append(_ values: [Tensorboard_Summary.Value], step: Int, wallTime: Date) throws {
     guard !values.isEmpty else { return }
-    var summary = ProtobufMessage()
-    for (tag, field, value) in values { summary.add(1, .message([1: .text(tag), field: value])) }
-    let event: ProtobufMessage = [1: .double(wallTime.timeIntervalSince1970), 2: .integer(step), 5: .message(summary)]
-    try file.append(event.bytes)
+    var event = Tensorboard_Event()
+    event.wallTime = wallTime.timeIntervalSince1970
+    event.step = Int64(step)
+    event.summary.value = values
+    try file.append(event.serializedData())
     for value in values { lastSteps[value.tag] = step }
   }
 }
@@ -70,17 +65,15 @@ public enum HyperparameterValue: Sendable, Hashable {
   case text(String)
   case number(Double)
 
-  /// A `google.protobuf.Value`.
-  fileprivate var message: ProtobufMessage {
+  fileprivate var message: Google_Protobuf_Value {
     switch self {
-    case .text(let text): [3: .text(text)]
-    case .number(let number): [2: .double(number)]
+    case .text(let text): Google_Protobuf_Value(stringValue: text)
+    case .number(let number): Google_Protobuf_Value(numberValue: number)
     }
   }
 }
 
-/// TensorBoard's HParams dashboard, a table of runs with hyperparameters and metrics. Field numbers are from
-/// plugins/hparams/api.proto and plugin_data.proto.
+/// TensorBoard's HParams dashboard, a table of runs with hyperparameters and metrics.
 extension SummaryWriter {
   private static let experimentTag = "_hparams_/experiment"
   private static let startTag = "_hparams_/session_start_info"
@@ -102,45 +95,53 @@ extension SummaryWriter {
     name: String, hyperparameters: [(name: String, values: [HyperparameterValue])], metrics: [String], wallTime: Date
   ) throws {
     guard lastSteps[Self.experimentTag] == nil else { return }
-    var experiment: ProtobufMessage = [3: .double(wallTime.timeIntervalSince1970), 6: .text(name)]
-    for (name, values) in hyperparameters {
-      var info: ProtobufMessage = [1: .text(name)]
-      switch values.first {
-      case .text:
-        // DATA_TYPE_STRING.
-        info.add(4, .integer(1))
-        // TensorBoard shows a checkbox for each listed value, and a search field without a list.
-        guard values.count <= 20 else { break }
-        var domain = ProtobufMessage()
-        for value in values { domain.add(1, .message(value.message)) }
-        info.add(5, .message(domain))
-      case .number:
-        // DATA_TYPE_FLOAT64.
-        info.add(4, .integer(3))
-      case nil: break
-      }
-      experiment.add(4, .message(info))
+    var experiment = Tensorboard_Hparams_Experiment()
+    experiment.name = name
+    experiment.timeCreatedSecs = wallTime.timeIntervalSince1970
+    experiment.hparamInfos = hyperparameters.map { Self.column(named: $0.name, values: $0.values) }
+    experiment.metricInfos = metrics.map { tag in .with { $0.name.tag = tag } }
+    try append(.experiment(experiment), tag: Self.experimentTag, wallTime: wallTime)
+  }
+
+  private static func column(named name: String, values: [HyperparameterValue]) -> Tensorboard_Hparams_HParamInfo {
+    var info = Tensorboard_Hparams_HParamInfo()
+    info.name = name
+    switch values.first {
+    case .text:
+      info.type = .string
+      // TensorBoard shows a checkbox for each listed value, and a search field without a list.
+      if values.count <= 20 { info.domainDiscrete.values = values.map(\.message) }
+    case .number:
+      info.type = .float64
+    case nil:
+      break
     }
-    for tag in metrics { experiment.add(5, .message([1: .message([2: .text(tag)])])) }
-    try append(Self.experimentTag, 2, experiment, wallTime: wallTime)
+    return info
   }
 
   public func addHyperparameters(_ values: [String: HyperparameterValue], wallTime: Date) throws {
-    var start: ProtobufMessage = [5: .double(wallTime.timeIntervalSince1970)]
-    for (name, value) in values.sorted(by: { $0.key < $1.key }) {
-      start.add(1, .message([1: .text(name), 2: .message(value.message)]))
-    }
-    try append(Self.startTag, 3, start, wallTime: wallTime)
+    var start = Tensorboard_Hparams_SessionStartInfo()
+    start.startTimeSecs = wallTime.timeIntervalSince1970
+    start.hparams = values.mapValues(\.message)
+    try append(.sessionStartInfo(start), tag: Self.startTag, wallTime: wallTime)
   }
 
   public func finish(_ outcome: RunOutcome, wallTime: Date) throws {
-    // STATUS_SUCCESS or STATUS_FAILURE.
-    let end: ProtobufMessage = [1: .integer(outcome == .success ? 1 : 2), 2: .double(wallTime.timeIntervalSince1970)]
-    try append(Self.endTag, 4, end, wallTime: wallTime)
+    var end = Tensorboard_Hparams_SessionEndInfo()
+    end.status = outcome == .success ? .success : .failure
+    end.endTimeSecs = wallTime.timeIntervalSince1970
+    try append(.sessionEndInfo(end), tag: Self.endTag, wallTime: wallTime)
   }
 
-  private func append(_ tag: String, _ field: Int, _ message: ProtobufMessage, wallTime: Date) throws {
-    let metadata: ProtobufMessage = [1: .message([1: .text("hparams"), 2: .message([field: .message(message)])])]
-    try append([(tag, 9, .message(metadata))], step: 0, wallTime: wallTime)
+  private func append(_ data: Tensorboard_Hparams_HParamsPluginData.OneOf_Data, tag: String, wallTime: Date) throws {
+    // Sorts the hyperparameters, so that the same run always gives the same bytes.
+    var options = BinaryEncodingOptions()
+    options.useDeterministicOrdering = true
+    let content = Tensorboard_Hparams_HParamsPluginData.with { $0.data = data }
+    var value = Tensorboard_Summary.Value()
+    value.tag = tag
+    value.metadata.pluginData.pluginName = "hparams"
+    value.metadata.pluginData.content = try content.serializedData(options: options)
+    try append([value], step: 0, wallTime: wallTime)
   }
 }
