@@ -113,7 +113,11 @@ let sweep = group(
         .product(name: "Logging", package: "swift-log"),
       ], swiftSettings: unoptimized),
     .target(
-      name: "Dashboard", dependencies: ["Cluster", "DashboardPage", "Files", "Processes"], swiftSettings: unoptimized),
+      name: "Dashboard",
+      dependencies: [
+        "Cluster", "DashboardPage", "Files", .product(name: "NIOCore", package: "swift-nio"),
+        .product(name: "NIOHTTP1", package: "swift-nio"), .product(name: "NIOPosix", package: "swift-nio"),
+      ], swiftSettings: unoptimized),
     // On its own, since the compiler takes seconds for embedded files.
     .target(
       name: "DashboardPage",
@@ -271,7 +275,8 @@ let tests: [Target] = [
     ]),
   .testTarget(
     name: "BenchTests", dependencies: ["heatsweep-bench", "Autodiff", "Kernels", "PyTorch", "Studies", "TestKit"]),
-  .testTarget(name: "DashboardTests", dependencies: ["Dashboard", "Files", "Documents", "Cluster", "TestKit"]),
+  .testTarget(
+    name: "DashboardTests", dependencies: ["Dashboard", "Files", "Documents", "Cluster", "Processes", "TestKit"]),
   .testTarget(
     name: "heatsweepTests",
     dependencies: [
@@ -288,6 +293,7 @@ let package = Package(
   dependencies: [
     .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.0"),
     .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
+    .package(url: "https://github.com/apple/swift-nio", from: "2.101.0"),
     .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0", traits: []),
   ],
   targets: images + study + engine + training + sweep + results + support + system + programs + tests,

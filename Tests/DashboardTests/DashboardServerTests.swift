@@ -1,6 +1,7 @@
 import Dashboard
 import Files
 import Foundation
+import Processes
 import TestKit
 import Testing
 
@@ -120,6 +121,22 @@ import Testing
     let answer = try client.read()
     #expect(answer == "" || answer.hasPrefix("HTTP/1.1 431"), "\(answer.prefix(60))")
     try expectWorkingServer()
+  }
+
+  @Test func `input after a request to upgrade the protocol does no harm`() throws {
+    defer { server.close() }
+    let client = try RawHTTPClient(port: server.port)
+    client.send("GET /nothing HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n")
+    client.send([UInt8](repeating: 0x61, count: 8 << 20))
+    #expect(try client.read().hasPrefix("HTTP/1.1 404 "))
+    try expectWorkingServer()
+  }
+
+  @Test func `child process does not keep the port in use`() throws {
+    let child = try PipedProcess(["sleep", "60"])
+    defer { child.kill() }
+    server.close()
+    try DashboardServer(at: WebAddress("127.0.0.1:\(server.port)")).close()
   }
 
   @Test func `a request with a body is rejected`() throws {

@@ -1,6 +1,7 @@
 import DashboardPage
 import Files
 import Foundation
+import NIOCore
 
 /// A page that the server shows in place of the dashboard, and that sends changes back.
 package struct EditablePage: Sendable {
@@ -28,7 +29,7 @@ package struct EditablePage: Sendable {
   }
 }
 
-/// The dashboard's state and all client connections. Only the server's thread uses it.
+/// The dashboard's state and all client connections. Only the server's event loop uses it.
 final class DashboardHub {
   /// The maximum number of connections of clients with access. Others receive status 503.
   private static let maxClients = 64
@@ -37,6 +38,7 @@ final class DashboardHub {
   /// out.
   private static let maxPendingConnections = 128
 
+  private let eventLoop: any EventLoop
   private let onViewerCountChange: (Int) -> Void
 
   /// `nil` until a study is opened.
@@ -45,79 +47,82 @@ final class DashboardHub {
   var rules: AccessRules?
   var reportStyle = ""
   var page: EditablePage?
-  private(set) var connections: [ClientConnection] = []
+  private var connections: [ClientConnection] = []
 
   /// The number of updates that were sent, from 1: clients with a lower number get the state again.
   private(set) var updateNumber = 1
 
-  private var lastUpdate = ContinuousClock.now
+  private var lastUpdate = NIODeadline.now()
   private var isUpdateScheduled = false
-  private var encodedState: (updateNumber: Int, event: Data) = (0, Data())
+  private var encodedState = (updateNumber: 0, event: ByteBuffer())
 
-  /// The time at which clients that are still reading are disconnected; `nil` before `finish`.
-  private var shutdownDeadline: ContinuousClock.Instant?
+  /// Fulfilled when the final state is sent; `nil` before `finish`.
+  private var completion: EventLoopPromise<Void>?
 
   /// - Parameter onViewerCountChange: called with the number of event streams whenever it may have changed.
-  init(onViewerCountChange: @escaping (Int) -> Void) { self.onViewerCountChange = onViewerCountChange }
+  init(on eventLoop: any EventLoop, onViewerCountChange: @escaping (Int) -> Void) {
+    self.eventLoop = eventLoop
+    self.onViewerCountChange = onViewerCountChange
+  }
 
   func apply(_ update: DashboardUpdate) {
     state?.apply(update)
+    guard !isUpdateScheduled else { return }
     isUpdateScheduled = true
+    eventLoop.assumeIsolated().scheduleTask(deadline: lastUpdate + updateInterval) {
+      // `finish` may have sent it.
+      if self.isUpdateScheduled { self.sendUpdate() }
+    }
   }
 
   /// The minimum time between updates. States of several megabytes are sent less often.
-  private var updateInterval: Duration { .milliseconds(250 * max(1, encodedState.event.count >> 20)) }
-
-  /// The next time at which `tick` has work to do without any socket being ready.
-  var deadline: ContinuousClock.Instant? {
-    (connections.map(\.deadline) + (isUpdateScheduled ? [lastUpdate + updateInterval] : [])
-      + [shutdownDeadline].compactMap(\.self)).min()
-  }
-
-  func tick(_ now: ContinuousClock.Instant) {
-    if isUpdateScheduled, now >= lastUpdate + updateInterval { sendUpdate() }
-    for connection in connections { connection.tick(now) }
-    guard connections.contains(where: \.isClosed) else { return }
-    connections.removeAll(where: \.isClosed)
-    viewersChanged()
+  private var updateInterval: TimeAmount {
+    let megabytes = encodedState.event.readableBytes >> 20
+    return .milliseconds(Int64(250 * max(1, megabytes)))
   }
 
   private func sendUpdate() {
     isUpdateScheduled = false
-    lastUpdate = .now
-    updateNumber = updateNumber + 1
+    lastUpdate = .now()
+    updateNumber += 1
     for connection in connections { connection.sendState() }
   }
 
   /// The state as a server-sent event, encoded only if a client needs it.
-  func event() -> Data {
+  func event() -> ByteBuffer {
     if encodedState.updateNumber != updateNumber, let json = try? state?.json() {
-      encodedState = (updateNumber, Data("data: ".utf8) + json + Data("\n\n".utf8))
+      var event = ByteBuffer(string: "data: ")
+      event.writeBytes(json)
+      event.writeString("\n\n")
+      encodedState = (updateNumber, event)
     }
     return encodedState.event
   }
 
   /// Sends the final state to all clients, for at most a few seconds.
-  func finish() {
-    shutdownDeadline = .now + .seconds(5)
+  func finish() -> EventLoopFuture<Void> {
     sendUpdate()
+    let completion = eventLoop.makePromise(of: Void.self)
+    self.completion = completion
+    eventLoop.scheduleTask(in: .seconds(5)) { completion.succeed() }
+    finishIfAllIsSent()
+    return completion.futureResult
   }
 
-  /// Whether all output was sent or the time for it is up. `false` until `finish` is called.
-  var isFinished: Bool {
-    guard let shutdownDeadline else { return false }
-    return .now >= shutdownDeadline || !connections.contains(where: \.hasOutput)
+  func finishIfAllIsSent() {
+    if !connections.contains(where: \.hasOutput) { completion?.succeed() }
   }
 
-  /// Takes ownership of the socket.
-  func accept(_ descriptor: Int32) {
-    guard shutdownDeadline == nil else {
-      close(descriptor)
-      return
-    }
+  func accept(_ channel: any Channel) throws {
     let pending = connections.filter { !$0.hasAccess }
     if pending.count >= Self.maxPendingConnections { pending.first?.close() }
-    connections.append(ClientConnection(descriptor, hub: self))
+    connections.append(try ClientConnection(channel, hub: self))
+  }
+
+  func remove(_ connection: ClientConnection) {
+    connections.removeAll { $0 === connection }
+    viewersChanged()
+    finishIfAllIsSent()
   }
 
   var hasRoom: Bool { connections.count(where: \.hasAccess) < Self.maxClients }

@@ -1,6 +1,7 @@
 import Files
 import Foundation
-import Processes
+import NIOCore
+import NIOPosix
 import Synchronization
 
 /// The dashboard's web server, on a thread of its own. Its methods never wait for clients, except for `close`.
@@ -8,32 +9,37 @@ package final class DashboardServer: Sendable {
   package let port: Int
   private let address: WebAddress
 
-  /// Called on the server's thread.
-  private let jobs: Mailbox<@Sendable (DashboardHub) -> Void>
-
-  private let viewerCount = Atomic(0)
-  private let isClosed = Atomic(false)
-  private let exitSemaphore = DispatchSemaphore(value: 0)
+  private let group: MultiThreadedEventLoopGroup
+  private let hub: NIOLoopBound<DashboardHub>
+  private let listener: any Channel
+  private let viewerCount = ViewerCount()
+  private let isClosed = Mutex(false)
 
   /// Responds with status 503 until `open` is called. Throws `HeatsweepError` if it cannot listen at the address.
   package init(at address: WebAddress) throws {
-    let listener = try Listener(at: address)
-    jobs = try Mailbox()
-    self.address = address
-    port = listener.port
-    let thread = Thread {
-      self.serve(listener)
-      self.exitSemaphore.signal()
+    let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+    let eventLoop = group.next()
+    let hub = try eventLoop.submit { [viewerCount] in
+      let hub = DashboardHub(on: eventLoop) { viewerCount.value.store($0, ordering: .relaxed) }
+      return NIOLoopBound(hub, eventLoop: eventLoop)
+    }.wait()
+    do {
+      listener = try Self.listen(at: address, for: hub)
+    } catch {
+      try? group.syncShutdownGracefully()
+      throw HeatsweepError("--web \(address): \(Self.reason(for: error))")
     }
-    thread.name = "dashboard"
-    thread.start()
+    self.group = group
+    self.hub = hub
+    self.address = address
+    port = listener.localAddress?.port ?? address.port
   }
 
   /// - Parameter token: required from clients; `nil` if no token is needed, which is allowed for loopback addresses
   ///   only.
   package func open(_ study: DashboardStudy, token: AccessToken?, reportStyle: String = "") {
     let rules = AccessRules(token: token, port: port)
-    jobs.post {
+    post {
       $0.state = DashboardState(study: study)
       $0.rules = rules
       $0.reportStyle = reportStyle
@@ -42,21 +48,27 @@ package final class DashboardServer: Sendable {
 
   package func open(_ page: EditablePage, token: AccessToken?) {
     let rules = AccessRules(token: token, port: port, acceptsChanges: true)
-    jobs.post {
+    post {
       $0.page = page
       $0.rules = rules
     }
   }
 
-  package func publish(_ update: DashboardUpdate) { jobs.post { $0.apply(update) } }
+  package func publish(_ update: DashboardUpdate) { post { $0.apply(update) } }
 
-  package var hasViewers: Bool { viewerCount.load(ordering: .relaxed) > 0 }
+  package var hasViewers: Bool { viewerCount.value.load(ordering: .relaxed) > 0 }
 
   /// Sends the final state within a few seconds, then stops the server.
   package func close() {
-    guard !isClosed.exchange(true, ordering: .relaxed) else { return }
-    jobs.post { $0.finish() }
-    exitSemaphore.wait()
+    let wasClosed = isClosed.withLock { isClosed in
+      defer { isClosed = true }
+      return isClosed
+    }
+    guard !wasClosed else { return }
+    // Errors are ignored: the study has ended, and clients notice a closed connection.
+    try? listener.close().wait()
+    try? hub.eventLoop.flatSubmit { [hub] in hub.value.finish() }.wait()
+    try? group.syncShutdownGracefully()
   }
 
   /// The URL to open. Contains the host's name if the server listens on all interfaces.
@@ -65,81 +77,56 @@ package final class DashboardServer: Sendable {
     return "http://\(host):\(port)/" + (token.map { "?token=\($0.text)" } ?? "")
   }
 
-  private func serve(_ listener: Listener) {
-    let hub = DashboardHub { self.viewerCount.store($0, ordering: .relaxed) }
-    while !hub.isFinished {
-      let ownDescriptors = [jobs.readEnd, listener.descriptor].map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
-      var descriptors = ownDescriptors + hub.connections.map(\.pollDescriptor)
-      // Rounds up, since nothing is due yet before the deadline.
-      let timeout = hub.deadline.map { max(0, min(ContinuousClock.now.duration(to: $0) / .milliseconds(1), 60_000)) }
-      poll(&descriptors, nfds_t(descriptors.count), timeout.map { Int32($0.rounded(.up)) } ?? -1)
-      for (connection, descriptor) in zip(hub.connections, descriptors.dropFirst(2)) where descriptor.revents != 0 {
-        connection.socketReady()
+  /// Runs a job on the server's thread, unless the server is closed.
+  private func post(_ job: @escaping @Sendable (DashboardHub) -> Void) {
+    isClosed.withLock { isClosed in
+      if !isClosed { hub.eventLoop.execute { [hub] in job(hub.value) } }
+    }
+  }
+
+  private static func listen(at address: WebAddress, for hub: NIOLoopBound<DashboardHub>) throws -> any Channel {
+    let bootstrap = ServerBootstrap(group: hub.eventLoop)
+      // Allows a restarted program to use the same port at once.
+      .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+      .serverChannelInitializer { channel in
+        channel.eventLoop.makeCompletedFuture {
+          try hideFromChildProcesses(channel)
+          // Pauses if the process has too many open files, instead of accepting in a busy loop.
+          try channel.pipeline.syncOperations.addHandler(
+            AcceptBackoffHandler(backoffProvider: { _ in .milliseconds(10) }))
+        }
       }
-      if descriptors[1].revents != 0, let connection = listener.accept() { hub.accept(connection) }
-      for job in jobs.receiveAll() { job(hub) }
-      hub.tick(.now)
-    }
-    listener.close()
-  }
-}
-
-private struct Listener {
-  let port: Int
-  let descriptor: Int32
-
-  init(at address: WebAddress) throws {
-    var hints = addrinfo()
-    hints.ai_flags = AI_NUMERICSERV | AI_PASSIVE
-    hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
-    var found: UnsafeMutablePointer<addrinfo>?
-    guard getaddrinfo(address.host, "\(address.port)", &hints, &found) == 0, let info = found?.pointee else {
-      throw HeatsweepError("--web \(address): not an address of this machine")
-    }
-    defer { freeaddrinfo(found) }
-    let kind = SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue
-    descriptor = socket(info.ai_family, Int32(kind), 0)
-    // Allows a restarted program to use the same port at once.
-    var isEnabled: Int32 = 1
-    setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &isEnabled, socklen_t(MemoryLayout<Int32>.size))
-    guard bind(descriptor, info.ai_addr, info.ai_addrlen) == 0, listen(descriptor, 64) == 0 else {
-      let code = errno
-      Glibc.close(descriptor)
-      throw HeatsweepError("--web \(address): \(Self.reason(code))")
-    }
-    port = Self.port(of: descriptor)
+      .childChannelOption(.allowRemoteHalfClosure, value: true)
+      .childChannelInitializer { channel in
+        channel.eventLoop.makeCompletedFuture {
+          try hideFromChildProcesses(channel)
+          try hub.value.accept(channel)
+        }
+      }
+    return try bootstrap.bind(to: .makeAddressResolvingHost(address.host, port: address.port)).wait()
   }
 
-  func close() { Glibc.close(descriptor) }
-
-  func accept() -> Int32? {
-    let connection = Glibc.accept(descriptor, nil, nil)
-    guard connection >= 0 else {
-      // The process may have too many open files. Waits briefly, instead of polling in a busy loop.
-      if errno != EAGAIN { usleep(10_000) }
-      return nil
+  /// Otherwise child processes such as workers would inherit the socket and keep it open.
+  private static func hideFromChildProcesses(_ channel: any Channel) throws {
+    // Safe: the descriptor is neither kept nor closed.
+    _ = try channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self) { descriptor in
+      fcntl(descriptor, F_SETFD, FD_CLOEXEC)
     }
-    // Otherwise child processes such as workers would inherit the connection and keep it open.
-    _ = fcntl(connection, F_SETFD, FD_CLOEXEC)
-    return connection
   }
 
-  private static func port(of descriptor: Int32) -> Int {
-    // The port has the same offset in IPv4 and IPv6 addresses.
-    var address = sockaddr_in6()
-    var size = socklen_t(MemoryLayout<sockaddr_in6>.size)
-    withUnsafeMutablePointer(to: &address) {
-      _ = $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { getsockname(descriptor, $0, &size) }
-    }
-    return Int(UInt16(bigEndian: address.sin6_port))
-  }
-
-  private static func reason(_ code: Int32) -> String {
-    switch code {
+  private static func reason(for error: any Error) -> String {
+    // Other errors come from resolving the name.
+    let code = (error as? IOError)?.errnoCode ?? EADDRNOTAVAIL
+    return switch code {
     case EADDRINUSE: "the port is in use; choose another one, or 0 for any free port"
     case EADDRNOTAVAIL: "not an address of this machine"
     case EACCES: "ports below 1024 need root privileges; choose a higher one, or 0 for any free port"
     default: "cannot listen: \(String(cString: strerror(code)))"
     }
   }
+}
+
+/// The number of event streams, which the server's thread writes and other threads read.
+private final class ViewerCount: Sendable {
+  let value = Atomic(0)
 }
