@@ -151,6 +151,7 @@ let support = group(
   [
     .target(name: "Files", dependencies: ["CSodium"]),
     .target(name: "Documents", dependencies: ["CYAML"]),
+    .target(name: "Downloads", dependencies: ["CCurl"]),
     .target(name: "Processes", dependencies: ["Files"], swiftSettings: unoptimized),
     .target(name: "Parallelism"),
     .target(name: "Randomness"),
@@ -169,6 +170,7 @@ let system = group(
     .systemLibrary(name: "CSodium", providers: [.apt(["libsodium-dev"])]),
     .systemLibrary(name: "CYAML", providers: [.apt(["libyaml-dev"])]),
     .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
+    .systemLibrary(name: "CCurl", providers: [.apt(["libcurl4-openssl-dev"])]),
     .systemLibrary(name: "CExpat", providers: [.apt(["libexpat1-dev"])]),
     // Debian: libpng-dev, libjpeg-dev, libtiff-dev, libwebp-dev, libexif-dev. Not a system library target, since those
     // cannot contain C code.
@@ -182,8 +184,9 @@ let programs: [Target] = [
     name: "heatsweep",
     dependencies: [
       "Attribution", "CProcessor", "Cluster", "Coordination", "Cues", "Dashboard", "DashboardPage",
-      "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "ModelExchange", "Networks", "Processes",
-      "Patches", "PyTorch", "Report", "Statistics", "Studies", "StudyRuns", "TensorBoard", "Training", "ZeroMQ",
+      "DatasetSources", "Datasets", "Documents", "Downloads", "Files", "Images", "Kernels", "ModelExchange", "Networks",
+      "Processes", "Patches", "PyTorch", "Report", "Statistics", "Studies", "StudyRuns", "TensorBoard", "Training",
+      "ZeroMQ",
       .product(name: "ArgumentParser", package: "swift-argument-parser"),
       .product(name: "Logging", package: "swift-log"),
     ], swiftSettings: unoptimized),
@@ -240,6 +243,7 @@ let tests: [Target] = [
   .testTarget(name: "RandomnessTests", dependencies: ["Randomness"]),
   .testTarget(name: "StatisticsTests", dependencies: ["Randomness", "Statistics"], resources: [.copy("Golden")]),
   .testTarget(name: "SearchTests", dependencies: ["Search", "TestKit"], resources: [.copy("Golden")]),
+  .testTarget(name: "DownloadsTests", dependencies: ["Dashboard", "Downloads"]),
   .testTarget(name: "DocumentsTests", dependencies: ["Documents"]),
   .testTarget(
     name: "DatasetsTests",

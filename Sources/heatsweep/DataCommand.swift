@@ -2,6 +2,7 @@ import ArgumentParser
 import Cluster
 import Datasets
 import Documents
+import Downloads
 import Files
 import Foundation
 import Images
@@ -18,7 +19,7 @@ struct DataFetchCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "fetch", abstract: "Download a public dataset.",
     discussion: """
-      Downloads fashion-mnist and mnist from the publisher (with curl or wget) or from a Debian package, and solar-cells from PyPI \
+      Downloads fashion-mnist and mnist from the publisher or from a Debian package, and solar-cells from PyPI \
       (with pip). Verifies the SHA-256 digest of each file, and stores the files in ~/.local/share/heatsweep.
 
       To train on a dataset, set 'dataset' in a study file to the dataset's name, and 'scenario' to one of these values:
@@ -88,12 +89,13 @@ struct DataFetchCommand: ParsableCommand {
     try body(temporary)
   }
 
-  /// Downloads a dataset with curl, wget or apt-get. Returns the directory with the files.
+  /// Downloads a dataset from its publisher, or with apt-get. Returns the directory with the files.
   private func download(_ dataset: BuiltInDataset, to directory: URL) throws -> URL {
     for mirror in dataset.mirrors {
       print("Downloading \(dataset.name) from \(mirror)")
       let isComplete = BuiltInDataset.File.allCases.allSatisfy { file in
-        Download.file("\(mirror)\(file.rawValue).gz", to: directory.appending(path: "\(file.rawValue).gz"))
+        let name = "\(file.rawValue).gz"
+        return (try? Download.file(mirror + name, to: directory.appending(path: name))) != nil
       }
       if isComplete { return directory }
     }
@@ -111,24 +113,13 @@ struct DataFetchCommand: ParsableCommand {
   }
 }
 
-/// Downloads with curl, or with wget if there is no curl. Connections that do not answer or stall end after half a
-/// minute.
 enum Download {
-  /// Shows the progress. Returns whether the download succeeded.
-  static func file(_ source: String, to target: URL) -> Bool {
-    let limits = ["--connect-timeout", "10", "--speed-time", "30", "--speed-limit", "1000"]
-    let curl = try? PipedProcess(["curl", "--fail", "--silent", "--location"] + limits + ["-o", target.path, source])
-    let wget = ["wget", "--quiet", "--tries=1", "--timeout=30", "-O", target.path, source]
-    guard let process = curl ?? (try? PipedProcess(wget)) else { return false }
+  /// Downloads a file, and shows the progress.
+  static func file(_ source: String, to target: URL) throws(DownloadError) {
     let progress = ProgressLine()
     defer { progress.update(nil) }
-    while process.exitStatus == nil {
-      let size = (try? FileManager.default.attributesOfItem(atPath: target.path)[.size] as? UInt64) ?? 0
-      progress.update("Downloading \(source): \(size / 1_000_000) MB")
-      usleep(20_000)
-      _ = process.read()
-    }
-    return process.exitStatus == .exited(0)
+    let download = FileDownload(from: source) { progress.update("Downloading \(source): \($0 / 1_000_000) MB") }
+    try download.write(to: target)
   }
 
   /// Runs a shell script in a directory. Returns whether it succeeded.

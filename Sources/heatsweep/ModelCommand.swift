@@ -1,5 +1,6 @@
 import ArgumentParser
 import Documents
+import Downloads
 import Files
 import Foundation
 import ModelExchange
@@ -171,7 +172,7 @@ struct ModelFetchCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "fetch", abstract: "Download pretrained weights from the Hugging Face Hub.",
     discussion: """
-      Downloads the weights of an image classifier and their preprocessing (with curl or wget), and stores them in \
+      Downloads the weights of an image classifier and their preprocessing, and stores them in \
       ~/.local/share/heatsweep. 'heatsweep run' does the same for weights that a study names:
 
         model: resnet18
@@ -250,8 +251,12 @@ enum WeightsDownload {
           guard (try? FileManager.default.copyItem(at: source, to: target)) != nil else {
             throw HeatsweepError("\(source.path): cannot read the file")
           }
-        } else if !Download.file("\(base)/\(file)", to: target) {
-          throw HeatsweepError("cannot download \(base)/\(file); check the name and the connection")
+        } else {
+          do throws(DownloadError) {
+            try Download.file("\(base)/\(file)", to: target)
+          } catch {
+            throw HeatsweepError("cannot download \(base)/\(file) (\(error)); check the name and the connection")
+          }
         }
       }
     } catch let error as WeightsError { throw HeatsweepError(error.description) }

@@ -1,0 +1,76 @@
+import CCurl
+import Foundation
+
+/// The reason why a download failed, such as `Couldn't resolve host name`.
+public struct DownloadError: Error, CustomStringConvertible, Equatable {
+  public let description: String
+}
+
+/// Downloads a file with libcurl, which follows redirects and uses the proxy that the environment names.
+///
+/// Connections that do not answer or stall end after half a minute.
+public final class FileDownload {
+  /// Where Debian, Red Hat, SUSE and Alpine keep the certificates that they trust.
+  private static let certificateFiles = [
+    "/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem",
+    "/etc/ssl/cert.pem",
+  ]
+
+  private let source: String
+  private let reportProgress: (_ bytes: Int) -> Void
+
+  /// - Parameter reportProgress: called with the size of the part that has been received.
+  public init(from source: String, reportProgress: @escaping (_ bytes: Int) -> Void = { _ in }) {
+    self.source = source
+    self.reportProgress = reportProgress
+  }
+
+  /// If an error is thrown, there is no file at `target`.
+  public func write(to target: URL) throws(DownloadError) {
+    guard let handle = curl_easy_init() else { throw DownloadError(description: "libcurl cannot be initialized") }
+    defer { curl_easy_cleanup(handle) }
+    // `e` keeps the file from child processes.
+    guard let file = fopen(target.path, "we") else {
+      throw DownloadError(description: "\(target.path): \(String(cString: strerror(errno)))")
+    }
+    configure(handle)
+    heatsweep_curl_set_output(handle, file)
+    var code = withExtendedLifetime(self) { curl_easy_perform(handle) }
+    if fclose(file) != 0, code == CURLE_OK { code = CURLE_WRITE_ERROR }
+    guard code != CURLE_OK else { return }
+    unlink(target.path)
+    throw DownloadError(description: String(cString: curl_easy_strerror(code)))
+  }
+
+  /// - Parameter handle: a `CURL *`, which Swift imports as a raw pointer.
+  private func configure(_ handle: UnsafeMutableRawPointer) {
+    heatsweep_curl_set_text(handle, CURLOPT_URL, source)
+    heatsweep_curl_set_text(handle, CURLOPT_USERAGENT, "heatsweep")
+    heatsweep_curl_set_number(handle, CURLOPT_FAILONERROR, 1)
+    heatsweep_curl_set_number(handle, CURLOPT_FOLLOWLOCATION, 1)
+    heatsweep_curl_set_number(handle, CURLOPT_MAXREDIRS, 20)
+    // Signals are not safe in a process with several threads.
+    heatsweep_curl_set_number(handle, CURLOPT_NOSIGNAL, 1)
+    heatsweep_curl_set_number(handle, CURLOPT_CONNECTTIMEOUT, 10)
+    heatsweep_curl_set_number(handle, CURLOPT_LOW_SPEED_TIME, 30)
+    heatsweep_curl_set_number(handle, CURLOPT_LOW_SPEED_LIMIT, 1000)
+    if let certificates = Self.certificateFile { heatsweep_curl_set_text(handle, CURLOPT_CAINFO, certificates) }
+
+    // Safe: the callback runs only within `curl_easy_perform`, during which this object is alive.
+    let context = Unmanaged.passUnretained(self).toOpaque()
+    let callback: curl_xferinfo_callback = { context, _, receivedBytes, _, _ in
+      guard let context else { return 0 }
+      Unmanaged<FileDownload>.fromOpaque(context).takeUnretainedValue().reportProgress(Int(receivedBytes))
+      return 0
+    }
+    heatsweep_curl_set_progress(handle, callback, context)
+  }
+
+  /// The certificates of this machine, as the program `curl` would find them. The library in heatsweep's packages knows
+  /// only the path of the distribution that built it.
+  private static var certificateFile: String? {
+    let environment = ProcessInfo.processInfo.environment
+    let chosen = ["CURL_CA_BUNDLE", "SSL_CERT_FILE"].compactMap { environment[$0] }.first { !$0.isEmpty }
+    return chosen ?? certificateFiles.first { FileManager.default.fileExists(atPath: $0) }
+  }
+}

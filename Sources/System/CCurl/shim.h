@@ -1,0 +1,27 @@
+#ifndef HEATSWEEP_CURL_SHIM_H
+#define HEATSWEEP_CURL_SHIM_H
+
+#include <curl/curl.h>
+
+// Swift cannot call variadic functions, so there is one function per type of option.
+
+static inline CURLcode heatsweep_curl_set_number(CURL *handle, CURLoption option, long number) {
+  return curl_easy_setopt(handle, option, number);
+}
+
+// The text is copied.
+static inline CURLcode heatsweep_curl_set_text(CURL *handle, CURLoption option, const char *text) {
+  return curl_easy_setopt(handle, option, text);
+}
+
+static inline CURLcode heatsweep_curl_set_output(CURL *handle, FILE *file) {
+  return curl_easy_setopt(handle, CURLOPT_WRITEDATA, file);
+}
+
+static inline CURLcode heatsweep_curl_set_progress(CURL *handle, curl_xferinfo_callback callback, void *context) {
+  curl_easy_setopt(handle, CURLOPT_NOPROGRESS, 0L);
+  curl_easy_setopt(handle, CURLOPT_XFERINFODATA, context);
+  return curl_easy_setopt(handle, CURLOPT_XFERINFOFUNCTION, callback);
+}
+
+#endif
