@@ -57,7 +57,7 @@ let engine = group(
 let images = group(
   "Images",
   [
-    .target(name: "Images", dependencies: ["CImageFormats", "CZlib", "Files", "Processes", "Randomness"]),
+    .target(name: "Images", dependencies: ["CImageFormats", "CNIfTI", "CZlib", "Files", "Processes", "Randomness"]),
     .target(
       name: "DatasetSources", dependencies: ["CExpat", "Documents", "Images"], swiftSettings: unoptimized),
     .target(
@@ -172,6 +172,10 @@ let system = group(
     .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
     .systemLibrary(name: "CCurl", providers: [.apt(["libcurl4-openssl-dev"])]),
     .systemLibrary(name: "CExpat", providers: [.apt(["libexpat1-dev"])]),
+    // Debian: libnifti2-dev.
+    .target(
+      name: "CNIfTI", cSettings: [.unsafeFlags(["-isystem", "/usr/include/nifti"])],
+      linkerSettings: [.linkedLibrary("nifti2")]),
     // Debian: libpng-dev, libjpeg-dev, libtiff-dev, libwebp-dev, libexif-dev. Not a system library target, since those
     // cannot contain C code.
     .target(

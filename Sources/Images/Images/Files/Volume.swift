@@ -19,7 +19,7 @@ public struct Volume: ImageFileFormat {
 
   private let format: NumberFormat
 
-  /// A voxel's value is its stored number times `slope` plus `intercept`.
+  // A voxel's value is its stored number times `slope` plus `intercept`.
   private let slope: Double
 
   private let intercept: Double
@@ -49,7 +49,7 @@ public struct Volume: ImageFileFormat {
     let fields = try NIfTIHeader(header)
     extents = try fields.extents()
     spacing = try fields.spacing(extents)
-    affine = try fields.affine()
+    affine = fields.affine
     format = NumberFormat(kind: try fields.kind(), isBigEndian: fields.isBigEndian)
     let offset = try fields.offset()
     (slope, intercept) = try fields.scaling()
@@ -82,110 +82,5 @@ public struct Volume: ImageFileFormat {
     format.append(
       height * width, of: voxels.data.bytes, at: start * format.size, stride: format.size, to: &numbers)
     return numbers
-  }
-}
-
-/// The header of a NIfTI-1 file, whose fields are parsed and checked one by one. Names are those of `nifti1.h`.
-struct NIfTIHeader {
-  /// In bytes.
-  static let size = 348
-
-  /// Of the voxels, in bytes.
-  private static let minOffset = 352
-
-  let bytes: FileBytes
-  let isBigEndian: Bool
-
-  /// - Parameter bytes: the file, or at least its first 348 bytes.
-  init(_ bytes: FileBytes) throws(ImageFileError) {
-    guard bytes.count >= Self.size else { throw bytes.failure("expected a NIfTI-1 file, found \(bytes.count) bytes") }
-    // The first field is the header's size, in the file's byte order.
-    let sizes = [try bytes.integer(Int32.self, at: 0), try bytes.integer(Int32.self, at: 0, isBigEndian: true)]
-    guard sizes.contains(Int32(Self.size)) else {
-      throw bytes.failure("expected a NIfTI-1 file, found \(sizes.contains(540) ? "NIfTI-2" : "other contents")")
-    }
-    guard bytes.hasBytes(Array("n+1\0".utf8), at: 344) else {
-      let isPair = bytes.hasBytes(Array("ni1\0".utf8), at: 344)
-      throw bytes.failure(
-        "expected a NIfTI-1 file, found \(isPair ? "one half of a pair .hdr, .img" : "other contents")")
-    }
-    self.bytes = bytes
-    isBigEndian = sizes[1] == Self.size
-  }
-
-  func int16(_ start: Int) throws(ImageFileError) -> Int {
-    Int(try bytes.integer(Int16.self, at: start, isBigEndian: isBigEndian))
-  }
-
-  func float(_ start: Int) throws(ImageFileError) -> Double {
-    Double(Float(bitPattern: try bytes.integer(UInt32.self, at: start, isBigEndian: isBigEndian)))
-  }
-
-  /// `dim`: the number of dimensions, then the extent of each.
-  func extents() throws(ImageFileError) -> [Int] {
-    let count = try int16(40)
-    // Up to 7 are valid if all dimensions after the fourth have one voxel, which is checked below.
-    guard (2...7).contains(count) else { throw bytes.failure("expected 2 to 4 dimensions (dim[0]), found \(count)") }
-    let extents = try (1...count).map { (index) throws(ImageFileError) in try int16(40 + 2 * index) }
-    guard extents.allSatisfy({ $0 >= 1 }) else {
-      throw bytes.failure("expected at least one voxel along each dimension (dim), found \(extents)")
-    }
-    guard extents.dropFirst(4).allSatisfy({ $0 == 1 }) else {
-      throw bytes.failure("expected at most 4 dimensions with more than one voxel (dim), found \(extents)")
-    }
-    // Four factors of 15 bits: the product fits in 60 bits.
-    guard extents.reduce(1, *) <= Limits.elements else {
-      throw bytes.failure("expected at most \(Limits.elements) voxels (dim), found \(extents)")
-    }
-    return Array((extents + [1, 1]).prefix(4))
-  }
-
-  /// `pixdim`: voxel distances in millimeters. In older files, some signs encode the orientation.
-  func spacing(_ extents: [Int]) throws(ImageFileError) -> (x: Double, y: Double, z: Double) {
-    // The lowest three bits of `xyzt_units`: 1 for meters, 3 for micrometers. Millimeters are the default.
-    let units = try bytes.integer(UInt8.self, at: 123) & 7
-    let scale = units == 1 ? 1000.0 : units == 3 ? 0.001 : 1
-    let count = try int16(40)
-    var spacing = [Double](repeating: 1, count: 3)
-    for index in 0..<min(count, 3) {
-      let distance = abs(try float(80 + 4 * index))
-      let isKnown = distance.isFinite && distance > 0
-      guard isKnown || extents[index] == 1 else {
-        throw bytes.failure("expected a positive voxel distance (pixdim[\(index + 1)]), found \(distance)")
-      }
-      if isKnown { spacing[index] = distance * scale }
-    }
-    return (spacing[0], spacing[1], spacing[2])
-  }
-
-  /// `datatype`.
-  func kind() throws(ImageFileError) -> NumberFormat.Kind {
-    let kinds: [Int: NumberFormat.Kind] = [
-      2: .uint8, 4: .int16, 8: .int32, 16: .float32, 64: .float64, 256: .int8, 512: .uint16, 768: .uint32,
-      1024: .int64, 1280: .uint64,
-    ]
-    let type = try int16(70)
-    guard let kind = kinds[type] else {
-      throw bytes.failure("expected integers of 8 to 64 bits or floats of 32 or 64 bits (datatype), found \(type)")
-    }
-    return kind
-  }
-
-  /// `vox_offset`, a float: beyond 2^24 it does not represent every integer.
-  func offset() throws(ImageFileError) -> Int {
-    let offset = try float(108)
-    guard offset >= Double(Self.minOffset), offset <= 0x1p24, offset == offset.rounded() else {
-      throw bytes.failure("expected a voxel offset of at least \(Self.minOffset) (vox_offset), found \(offset)")
-    }
-    return Int(offset)
-  }
-
-  /// `scl_slope` and `scl_inter`. A slope of zero, NaN or infinity means no scaling, as in nibabel.
-  func scaling() throws(ImageFileError) -> (slope: Double, intercept: Double) {
-    let slope = try float(112)
-    let intercept = try float(116)
-    guard slope != 0, slope.isFinite else { return (1, 0) }
-    guard intercept.isFinite else { throw bytes.failure("expected a finite number (scl_inter), found \(intercept)") }
-    return (slope, intercept)
   }
 }

@@ -105,36 +105,3 @@ extension VoxelAffine {
     return (distance * distance).sum() < 0.25 ? (order, true) : (.asStored, false)
   }
 }
-
-extension NIfTIHeader {
-  /// `sform` if its code is set, else `qform`; `nil` if no code is set or the numbers are no valid position.
-  func affine() throws(ImageFileError) -> VoxelAffine? {
-    if try int16(254) > 0 {
-      let rows = try (0..<3).map { (row) throws(ImageFileError) in try floats(280 + 16 * row, count: 4) }
-      let columns = (0..<4).map { column in SIMD3(rows[0][column], rows[1][column], rows[2][column]) }
-      return VoxelAffine(steps: Array(columns.prefix(3)), origin: columns[3])
-    }
-    guard try int16(252) > 0 else { return nil }
-    let numbers = try floats(256, count: 6)
-    let b = numbers[0]
-    let c = numbers[1]
-    let d = numbers[2]
-    let a = max(1 - b * b - c * c - d * d, 0).squareRoot()
-    let distances = try floats(76, count: 4)
-    let rotation: [SIMD3<Double>] = [
-      [a * a + b * b - c * c - d * d, 2 * (b * c + a * d), 2 * (b * d - a * c)],
-      [2 * (b * c - a * d), a * a + c * c - b * b - d * d, 2 * (c * d + a * b)],
-      [2 * (b * d + a * c), 2 * (c * d - a * b), a * a + d * d - b * b - c * c],
-    ]
-    // A dimension of one voxel may have no distance, but it has a direction. A negative `pixdim[0]` reverses k.
-    let steps = rotation.enumerated().map { axis, direction in
-      let distance = abs(distances[axis + 1])
-      return direction * (distance > 0 && distance.isFinite ? distance : 1) * (axis == 2 && distances[0] < 0 ? -1 : 1)
-    }
-    return VoxelAffine(steps: steps, origin: SIMD3(numbers[3], numbers[4], numbers[5]))
-  }
-
-  private func floats(_ start: Int, count: Int) throws(ImageFileError) -> [Double] {
-    try (0..<count).map { (index) throws(ImageFileError) in try float(start + 4 * index) }
-  }
-}

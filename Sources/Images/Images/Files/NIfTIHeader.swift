@@ -1,0 +1,140 @@
+import CNIfTI
+import Foundation
+
+/// The header of a NIfTI-1 file, whose fields are checked one by one.
+///
+/// libnifti supplies the layout, the byte order and the geometry. Its own reader is not used, since it repairs invalid
+/// fields silently, and reports errors only on standard error.
+struct NIfTIHeader {
+  /// In bytes.
+  static let size = MemoryLayout<nifti_1_header>.size
+
+  private static let nifti2Size = 540
+
+  /// Of the voxels, in bytes.
+  private static let minOffset = 352
+
+  let isBigEndian: Bool
+  private let bytes: FileBytes
+
+  /// In the byte order of this machine.
+  private let fields: nifti_1_header
+
+  /// - Parameter bytes: the file, or at least its first 348 bytes.
+  init(_ bytes: FileBytes) throws(ImageFileError) {
+    guard bytes.count >= Self.size else { throw bytes.failure("expected a NIfTI-1 file, found \(bytes.count) bytes") }
+    // Safe: the bytes suffice for the header, and any bits are valid in its fields.
+    var fields = bytes.data.withUnsafeBytes { $0.loadUnaligned(as: nifti_1_header.self) }
+    // The first field is the header's size, in the file's byte order.
+    let sizes = [fields.sizeof_hdr.littleEndian, fields.sizeof_hdr.bigEndian].map { Int($0) }
+    guard sizes.contains(Self.size) else {
+      throw bytes.failure(
+        "expected a NIfTI-1 file, found \(sizes.contains(Self.nifti2Size) ? "NIfTI-2" : "other contents")")
+    }
+    let magic = String(cArray: fields.magic)
+    guard magic == "n+1" else {
+      let found = magic == "ni1" ? "one half of a pair .hdr, .img" : "other contents"
+      throw bytes.failure("expected a NIfTI-1 file, found \(found)")
+    }
+    isBigEndian = sizes[1] == Self.size
+    if fields.sizeof_hdr != Self.size { heatsweep_nifti_swap(&fields) }
+    self.bytes = bytes
+    self.fields = fields
+  }
+
+  /// The distances of voxels along i, j and k, in the file's units. In older files, their signs encode the orientation.
+  private var distances: [Double] {
+    [fields.pixdim.1, fields.pixdim.2, fields.pixdim.3].map { Double(abs($0)) }
+  }
+
+  /// `dim`: the number of dimensions, then the extent of each.
+  func extents() throws(ImageFileError) -> [Int] {
+    let dim = fields.dim
+    let count = Int(dim.0)
+    // Up to 7 are valid if all dimensions after the fourth have one voxel, which is checked below.
+    guard (2...7).contains(count) else { throw bytes.failure("expected 2 to 4 dimensions (dim[0]), found \(count)") }
+    let extents = [dim.1, dim.2, dim.3, dim.4, dim.5, dim.6, dim.7].prefix(count).map { Int($0) }
+    guard extents.allSatisfy({ $0 >= 1 }) else {
+      throw bytes.failure("expected at least one voxel along each dimension (dim), found \(extents)")
+    }
+    guard extents.dropFirst(4).allSatisfy({ $0 == 1 }) else {
+      throw bytes.failure("expected at most 4 dimensions with more than one voxel (dim), found \(extents)")
+    }
+    // Four factors of 15 bits: the product fits in 60 bits.
+    guard extents.reduce(1, *) <= Limits.elements else {
+      throw bytes.failure("expected at most \(Limits.elements) voxels (dim), found \(extents)")
+    }
+    return Array((extents + [1, 1]).prefix(4))
+  }
+
+  /// `pixdim`: voxel distances in millimeters.
+  func spacing(_ extents: [Int]) throws(ImageFileError) -> (x: Double, y: Double, z: Double) {
+    // The lowest three bits are the unit of space. Millimeters are the default.
+    let scale: Double =
+      switch Int32(fields.xyzt_units & 7) {
+      case NIFTI_UNITS_METER: 1000
+      case NIFTI_UNITS_MICRON: 0.001
+      default: 1
+      }
+    var spacing = [Double](repeating: 1, count: 3)
+    for (index, distance) in distances.prefix(Int(fields.dim.0)).enumerated() {
+      let isKnown = distance.isFinite && distance > 0
+      guard isKnown || extents[index] == 1 else {
+        throw bytes.failure("expected a positive voxel distance (pixdim[\(index + 1)]), found \(distance)")
+      }
+      if isKnown { spacing[index] = distance * scale }
+    }
+    return (spacing[0], spacing[1], spacing[2])
+  }
+
+  /// `datatype`.
+  func kind() throws(ImageFileError) -> NumberFormat.Kind {
+    let kinds: [Int32: NumberFormat.Kind] = [
+      DT_UINT8: .uint8, DT_INT8: .int8, DT_UINT16: .uint16, DT_INT16: .int16, DT_UINT32: .uint32, DT_INT32: .int32,
+      DT_UINT64: .uint64, DT_INT64: .int64, DT_FLOAT32: .float32, DT_FLOAT64: .float64,
+    ]
+    let type = Int32(fields.datatype)
+    guard let kind = kinds[type] else {
+      throw bytes.failure("expected integers of 8 to 64 bits or floats of 32 or 64 bits (datatype), found \(type)")
+    }
+    return kind
+  }
+
+  /// `vox_offset`, a float: beyond 2^24 it does not represent every integer.
+  func offset() throws(ImageFileError) -> Int {
+    let offset = Double(fields.vox_offset)
+    guard offset >= Double(Self.minOffset), offset <= 0x1p24, offset == offset.rounded() else {
+      throw bytes.failure("expected a voxel offset of at least \(Self.minOffset) (vox_offset), found \(offset)")
+    }
+    return Int(offset)
+  }
+
+  /// `scl_slope` and `scl_inter`. A slope of zero, NaN or infinity means no scaling, as in nibabel.
+  func scaling() throws(ImageFileError) -> (slope: Double, intercept: Double) {
+    let slope = Double(fields.scl_slope)
+    let intercept = Double(fields.scl_inter)
+    guard slope != 0, slope.isFinite else { return (1, 0) }
+    guard intercept.isFinite else { throw bytes.failure("expected a finite number (scl_inter), found \(intercept)") }
+    return (slope, intercept)
+  }
+
+  /// `sform` if its code is set, else `qform`; `nil` if no code is set or the numbers are no valid position.
+  var affine: VoxelAffine? {
+    if fields.sform_code > 0 {
+      let rows = [fields.srow_x, fields.srow_y, fields.srow_z]
+      return Self.affine(rows: rows.map { SIMD4<Double>(SIMD4<Float>($0.0, $0.1, $0.2, $0.3)) })
+    }
+    guard fields.qform_code > 0 else { return nil }
+    // A dimension of one voxel may have no distance, but it has a direction.
+    let steps = distances.map { $0 > 0 && $0.isFinite ? $0 : 1 }
+    var matrix = [Double](repeating: 0, count: 12)
+    var header = fields
+    heatsweep_nifti_qform(&header, steps, &matrix)
+    return Self.affine(rows: [matrix[0..<4], matrix[4..<8], matrix[8..<12]].map { SIMD4($0) })
+  }
+
+  private static func affine(rows: [SIMD4<Double>]) -> VoxelAffine? {
+    let columns = (0..<4).map { column in SIMD3(rows[0][column], rows[1][column], rows[2][column]) }
+    return VoxelAffine(steps: Array(columns.prefix(3)), origin: columns[3])
+  }
+}
