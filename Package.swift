@@ -17,6 +17,7 @@ import PackageDescription
 /// they compile in a quarter of the time.
 let unoptimized = [SwiftSetting.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])]
 
+let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
 let protobuf = Target.Dependency.product(name: "SwiftProtobuf", package: "swift-protobuf")
 
 /// Sets the paths of modules to `Sources/GROUP/MODULE`.
@@ -110,7 +111,7 @@ let sweep = group(
       name: "Cluster",
       dependencies: [
         "CSQLite", "Coordination", "Documents", "Files", "Processes", "Randomness", "SQLite", "ZeroMQ",
-        .product(name: "Logging", package: "swift-log"),
+        logging,
       ], swiftSettings: unoptimized),
     .target(
       name: "Dashboard",
@@ -132,7 +133,7 @@ let sweep = group(
       dependencies: [
         "Attribution", "COneDNN", "Cluster", "Coordination", "Dashboard", "Documents", "Files", "Images",
         "Kernels", "Networks", "Processes", "PyTorch", "Report", "SQLite", "Statistics", "Studies", "Training",
-        "ZeroMQ",
+        "ZeroMQ", logging,
       ], swiftSettings: unoptimized),
   ])
 
@@ -192,7 +193,7 @@ let programs: [Target] = [
       "Processes", "Patches", "PyTorch", "Report", "Statistics", "Studies", "StudyRuns", "TensorBoard", "Training",
       "ZeroMQ",
       .product(name: "ArgumentParser", package: "swift-argument-parser"),
-      .product(name: "Logging", package: "swift-log"),
+      logging,
     ], swiftSettings: unoptimized),
   // Debian: libgdcm-dev. A program of its own, since GDCM takes long to load, and crashes if some files are damaged.
   .executableTarget(
@@ -205,7 +206,7 @@ let programs: [Target] = [
       "Attribution", "Autodiff", "Cluster", "Coordination", "Files", "Images", "Kernels", "ModelExchange", "Networks",
       "Processes", "PyTorch", "Randomness", "Studies", "StudyRuns", "Training",
       .product(name: "ArgumentParser", package: "swift-argument-parser"),
-      .product(name: "Logging", package: "swift-log"),
+      logging,
     ], swiftSettings: unoptimized),
 ]
 
@@ -273,7 +274,7 @@ let tests: [Target] = [
     name: "ClusterTests",
     dependencies: [
       "Cluster", "Coordination", "Documents", "Files", "Processes", "Randomness", "SQLite", "sweep-fixture", "TestKit",
-      "ZeroMQ",
+      "ZeroMQ", logging,
     ]),
   .testTarget(
     name: "ReportTests",

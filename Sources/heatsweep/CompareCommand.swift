@@ -1,7 +1,9 @@
 import ArgumentParser
+import Cluster
 import Documents
 import Files
 import Foundation
+import Logging
 import Statistics
 
 struct CompareCommand: ParsableCommand {
@@ -124,7 +126,7 @@ struct CompareCommand: ParsableCommand {
     }
     if column.skippedRowCount > 0 {
       let scope = experiment.map { " of experiment \($0)" } ?? ""
-      SweepSession.log(
+      Logger.console.info(
         "\(file): skipped \(column.skippedRowCount) of \(column.selectedRowCount) rows\(scope) due to empty cells")
     }
     return try groups.indices.flatMap { first in

@@ -1,7 +1,9 @@
 import ArgumentParser
+import Cluster
 import Files
 import Foundation
 import Images
+import Logging
 import Report
 import Studies
 import StudyRuns
@@ -118,7 +120,7 @@ struct ExplainCommand: ParsableCommand {
     }
     return try trial.experiment.source.preprocessing.images(
       files: image.map { URL(filePath: $0) }, masks: mask.map { URL(filePath: $0) }
-    ) { if warnings.insert($0).inserted { SweepSession.log("warning: \($0)") } }
+    ) { if warnings.insert($0).inserted { Logger.console.warning("\($0)") } }
   }
 }
 

@@ -1,8 +1,10 @@
 import ArgumentParser
 import CProcessor
+import Cluster
 import Documents
 import Files
 import Foundation
+import Logging
 import Processes
 import Studies
 
@@ -41,11 +43,11 @@ import Studies
   /// command.
   static func main() {
     guard heatsweep_cpu_has_required_instructions() != 0 else {
-      FileHandle.standardError.write(Data("Error: heatsweep needs a CPU with AVX2 and FMA\n".utf8))
+      Logger.console.error("heatsweep needs a CPU with AVX2 and FMA")
       Foundation.exit(1)
     }
     if let message = unknownCommandMessage(Array(CommandLine.arguments.dropFirst())) {
-      FileHandle.standardError.write(Data("Error: \(message)\n".utf8))
+      Logger.console.error("\(message)")
       Foundation.exit(ExitCode.validationFailure.rawValue)
     }
     CustomDataset.environment = .standard(cache: CacheOptions.defaultDirectory)

@@ -2,6 +2,7 @@ import ArgumentParser
 import Cluster
 import Documents
 import Foundation
+import Logging
 
 /// `heatsweep bundle`: lists the shared libraries to ship with the program, for `scripts/package`.
 struct BundleCommand: ParsableCommand {
@@ -73,7 +74,7 @@ struct KeysListCommand: ParsableCommand {
       encoder.keyEncodingStrategy = .convertToSnakeCase
       print(String(decoding: try encoder.encode(keys), as: UTF8.self))
     } else if keys.isEmpty {
-      SweepSession.log("no keys in \(options.directory.url.path); create one with 'heatsweep keys make NAME'")
+      Logger.console.info("no keys in \(options.directory.url.path); create one with 'heatsweep keys make NAME'")
     } else {
       print(TextTable(keys.map { [$0.name, $0.publicKey] }, textColumns: .max))
     }

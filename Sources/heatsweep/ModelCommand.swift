@@ -1,8 +1,10 @@
 import ArgumentParser
+import Cluster
 import Documents
 import Downloads
 import Files
 import Foundation
+import Logging
 import ModelExchange
 import Networks
 import Studies
@@ -68,7 +70,7 @@ struct ModelExportCommand: ParsableCommand {
       let name =
         model.count == 1 ? best.trial.id : "mean of \(model.count) models, of which \(best.trial.id) is the best"
       let metric = epoch.robustAccuracy == nil ? "validation accuracy" : "robust validation accuracy"
-      SweepSession.log("\(name): \(metric) \(String(format: "%.1f %%", epoch.selectionAccuracy * 100))")
+      Logger.console.info("\(name): \(metric) \(String(format: "%.1f %%", epoch.selectionAccuracy * 100))")
     }
     let record = model.record
     let network = model.network
@@ -227,7 +229,7 @@ enum WeightsDownload {
       guard let weights = HubWeights(repository: name), !weights.isDownloaded else { continue }
       do {
         try fetch(weights)
-        SweepSession.log("downloaded the pretrained weights \(name) to \(weights.directory.path)")
+        Logger.console.info("downloaded the pretrained weights \(name) to \(weights.directory.path)")
       } catch {
         throw HeatsweepError(
           """

@@ -5,6 +5,7 @@ import Documents
 import Files
 import Foundation
 import Kernels
+import Logging
 import Networks
 import Processes
 import Studies
@@ -73,7 +74,7 @@ struct PredictCommand: ParsableCommand {
     progress.update(nil)
     try write(rows, classifier.classes)
     guard failureCount > 0 else { return }
-    SweepSession.log("\(failureCount.counted("file")) of \(files.count) could not be read")
+    Logger.console.info("\(failureCount.counted("file")) of \(files.count) could not be read")
     throw ExitCode.failure
   }
 

@@ -5,6 +5,7 @@ import Documents
 import Files
 import Foundation
 import Kernels
+import Logging
 import Networks
 import Processes
 import Report
@@ -28,7 +29,7 @@ struct ReportCommand: ParsableCommand {
 
   func run() throws {
     let (_, file, warnings) = try results.read().writeReport(format: format)
-    for warning in warnings { SweepSession.log("warning: \(warning)") }
+    for warning in warnings { Logger.console.warning("\(warning)") }
     print(file.path)
   }
 }
@@ -64,7 +65,7 @@ struct TestCommand: ParsableCommand {
       return
     }
     let results = try StudyDirectory(ofStudy: study)
-    try results.test(on: folder) { SweepSession.log("warning: \($0)") }
+    try results.test(on: folder) { Logger.console.warning("\($0)") }
     let (report, file, _) = try results.writeReport()
     print(report.summary.joined(separator: "\n"))
     print("\nreport: \(file.path)")
@@ -75,7 +76,7 @@ struct TestCommand: ParsableCommand {
     do {
       classifier = try Classifier(onnx: URL(filePath: study), classes: DatasetSurvey(folder: folder).classes)
     } catch let error as NetworkError { throw HeatsweepError("\(error)") }
-    let (metrics, counts) = try classifier.metrics(onImagesAt: folder) { SweepSession.log("warning: \($0)") }
+    let (metrics, counts) = try classifier.metrics(onImagesAt: folder) { Logger.console.warning("\($0)") }
     guard let metrics else { throw HeatsweepError("\(study): the outputs are not finite") }
     print(zip(classifier.classes, counts).map { "\($1) of \($0)" }.joined(separator: ", "))
     let positive = classifier.classes.count == 2 ? " (\(classifier.classes[1]))" : ""
@@ -131,7 +132,7 @@ struct StatusCommand: ParsableCommand {
         // tables.
         guard !StudyDirectory.containsStudy(directory) || StudyStore.isLocked(directory) else { throw error }
       }
-      if !hasLogged { SweepSession.log("\(directory.path): waiting for a coordinator") }
+      if !hasLogged { Logger.console.info("\(directory.path): waiting for a coordinator") }
       hasLogged = true
       usleep(200_000)
     }

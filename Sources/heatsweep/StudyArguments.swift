@@ -1,9 +1,11 @@
 import ArgumentParser
+import Cluster
 import Datasets
 import Documents
 import Files
 import Foundation
 import Images
+import Logging
 import ModelExchange
 import Networks
 import Studies
@@ -79,7 +81,7 @@ struct StudyArgument: ParsableArguments {
     var number = 1
     while FileManager.default.fileExists(atPath: "\(name).yaml") {
       if let text = try? String(contentsOfFile: "\(name).yaml", encoding: .utf8), text.hasPrefix(heading) {
-        SweepSession.log("study file: \(name).yaml")
+        Logger.console.info("study file: \(name).yaml")
         return "\(name).yaml"
       }
       // This file is for another folder, or the user wrote it. The study gets the same name, at most 40 characters, and
@@ -91,9 +93,9 @@ struct StudyArgument: ParsableArguments {
     let result = Result { try StudyDraft(folder: folder, name: name, directory: directory, options: options) }
     CustomDataset.environment.report(nil)
     let draft = try result.get()
-    for note in draft.notes { SweepSession.log("note: \(note)") }
+    for note in draft.notes { Logger.console.notice("\(note)") }
     try DurableFile.write(Data(draft.text.utf8), to: "\(name).yaml")
-    SweepSession.log("study file: \(name).yaml, written for these images; it explains how to continue")
+    Logger.console.info("study file: \(name).yaml, written for these images; it explains how to continue")
     return "\(name).yaml"
   }
 }

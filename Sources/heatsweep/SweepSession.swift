@@ -5,6 +5,7 @@ import Dashboard
 import Documents
 import Files
 import Foundation
+import Logging
 import Processes
 import Report
 import Studies
@@ -45,8 +46,8 @@ struct SweepSession {
     let dashboard = try webAddress.map { try DashboardObserver(at: $0, directory: directory) }
     defer { dashboard?.close() }
     let coordinator = try makeCoordinator(localWorkers, launcher, dashboard)
-    if endpoint != nil { Self.log("listening on \(coordinator.endpoint)") }
-    if let dashboard { Self.log("dashboard: \(try dashboard.open())") }
+    if endpoint != nil { Logger.console.info("listening on \(coordinator.endpoint)") }
+    if let url = try dashboard?.open() { Logger.console.info("dashboard: \(url)") }
     logSubset(workers: localWorkers.count)
     if isFirstRun { logDeviceAndWarnings(localWorkers) }
     let start = ContinuousClock.now
@@ -64,7 +65,7 @@ struct SweepSession {
     let lock = try StudyStore.lock(directory)
     defer { withExtendedLifetime(lock) {} }
     do {
-      if let changes = try studyRun.adaptDirectory() { Self.log(changes) }
+      if let changes = try studyRun.adaptDirectory() { Logger.console.info("\(changes)") }
       return false
     } catch let conflict as StudyEdit.Conflict {
       guard movesOldResults else { throw HeatsweepError("\(directory.path): \(conflict.message)") }
@@ -80,9 +81,11 @@ struct SweepSession {
 
     let number = (1...).first { !FileManager.default.fileExists(atPath: target($0).path) } ?? 1
     try FileManager.default.moveItem(at: directory, to: target(number))
-    Self.log(
-      "since the last run, the images or settings have changed (\(changes.joined(separator: ", "))); training new models. The earlier results "
-        + "are now in \(target(number).relativePath)")
+    Logger.console.info(
+      """
+      since the last run, the images or settings have changed (\(changes.joined(separator: ", "))); training new models. \
+      The earlier results are now in \(target(number).relativePath)
+      """)
   }
 
   private func makeCoordinator(
@@ -126,10 +129,10 @@ struct SweepSession {
     let estimate = (try? StudyDirectory(directory))?.fullStudyEstimate(workers: workers)
     if let seconds {
       let result = estimate ?? "no estimate for the full study, since an arm has no trained model"
-      Self.log("subset finished: \(trialCounts) in \(seconds.formattedDuration); \(result)")
+      Logger.console.info("subset finished: \(trialCounts) in \(seconds.formattedDuration); \(result)")
     } else {
       let suffix = estimate.map { "; \($0)" } ?? ""
-      Self.log("running a subset of the study: \(subset.description); \(trialCounts)\(suffix)")
+      Logger.console.info("running a subset of the study: \(subset.description); \(trialCounts)\(suffix)")
     }
   }
 
@@ -137,7 +140,7 @@ struct SweepSession {
     let warnings =
       [study.powerWarning].compactMap(\.self) + study.modelWarnings.map { "warning: \($0)" }
       + study.lines(for: study.dataWarnings, in: studyRun.file)
-    for line in [workers.deviceDescription].compactMap(\.self) + warnings { Self.log(line) }
+    for line in [workers.deviceDescription].compactMap(\.self) + warnings { Logger.console.info("\(line)") }
   }
 
   /// Returns the trials when all are finished. Throws an `ExitCode` if a signal stopped the study.
@@ -149,10 +152,10 @@ struct SweepSession {
       dashboard?.finish(.failed)
       throw error
     }
-    for line in launcher?.summary ?? [] { Self.log(line) }
+    for line in launcher?.summary ?? [] { Logger.console.info("\(line)") }
     if let trials { return trials }
     dashboard?.finish(.interrupted)
-    Self.log("stopped; progress is saved. To resume, run: \(CurrentExecutable.commandLine)")
+    Logger.console.info("stopped; progress is saved. To resume, run: \(CurrentExecutable.commandLine)")
     throw ExitCode(130)
   }
 
@@ -167,13 +170,13 @@ struct SweepSession {
     let results = try StudyDirectory(directory)
     for path in study.external {
       // The study is complete without these tests, which can be repeated.
-      do { try results.test(on: path) { Self.log("warning: \($0)") } } catch { Self.log("warning: \(error)") }
+      do { try results.test(on: path) { Logger.console.warning("\($0)") } } catch { Logger.console.warning("\(error)") }
     }
     let (report, file, warnings) = try results.writeReport()
     if printsConclusion {
-      for warning in warnings { Self.log("warning: \(warning)") }
-      for line in [""] + report.summary + [""] { Self.log(line) }
-      Self.log("report: \(file.path)")
+      for warning in warnings { Logger.console.warning("\(warning)") }
+      for line in [""] + report.summary + [""] { Logger.console.info("\(line)") }
+      Logger.console.info("report: \(file.path)")
     }
     return DashboardConclusion(
       finding: report.finding, caveats: report.caveats, report: (try? String(contentsOf: file, encoding: .utf8)) ?? "")
@@ -183,10 +186,10 @@ struct SweepSession {
   private func requireSuccess(of trials: [StoredTrial]) throws {
     let failed = trials.filter { $0.state == .failed }
     guard !failed.isEmpty else { return }
-    for trial in failed { Self.log("\(trial.id) failed: \(trial.failureReason?.firstLine ?? "unknown reason")") }
-    Self.log("to retry failed trials, run: \(CurrentExecutable.commandLine)")
+    for trial in failed {
+      Logger.console.info("\(trial.id) failed: \(trial.failureReason?.firstLine ?? "unknown reason")")
+    }
+    Logger.console.info("to retry failed trials, run: \(CurrentExecutable.commandLine)")
     throw ExitCode.failure
   }
-
-  static func log(_ line: String) { writeToStandardError("\(line)\n") }
 }

@@ -3,6 +3,7 @@ import Cluster
 import Coordination
 import Documents
 import Foundation
+import Logging
 import Report
 import Studies
 import StudyRuns
@@ -250,7 +251,7 @@ struct ExportTensorBoardCommand: ParsableCommand {
     let results = try results.read()
     var eventFiles = try TensorBoardDirectory(of: results, at: output.map { URL(filePath: $0) })
     for record in results.records {
-      for warning in try eventFiles.write(record) { SweepSession.log("warning: \(warning)") }
+      for warning in try eventFiles.write(record) { Logger.console.warning("\(warning)") }
     }
     print(eventFiles.url.path)
   }

@@ -81,7 +81,7 @@ struct WorkerCommand: ParsableCommand {
     case .drained: return
     case .rejected(let reason): throw HeatsweepError("rejected by \(connect): \(reason)")
     case .coordinatorLost:
-      SweepSession.log("Error: \(connect): lost contact with the coordinator")
+      Logger.console.error("\(connect): lost contact with the coordinator")
       // This exit code tells batch systems to retry, since the coordinator may still be waiting in their queue.
       throw ExitCode(EX_TEMPFAIL)
     case .fault(let reason): throw HeatsweepError(reason)

@@ -3,6 +3,7 @@ import Cluster
 import Coordination
 import Files
 import Foundation
+import Logging
 import Processes
 import PyTorch
 
@@ -78,7 +79,7 @@ package struct TrainingDevice: Sendable {
 
   /// - Parameter reason: the last line of the log, which the coordinator shows.
   private static func endProcess(_ reason: String) -> Never {
-    writeToStandardError("Error: \(reason)\n")
+    Logger.console.error("\(reason)")
     // Not `exit`, whose handlers could crash while other threads are running.
     _exit(EXIT_FAILURE)
   }

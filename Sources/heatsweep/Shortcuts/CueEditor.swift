@@ -1,3 +1,4 @@
+import Cluster
 import Cues
 import Dashboard
 import DashboardPage
@@ -5,6 +6,7 @@ import Dispatch
 import Files
 import Foundation
 import Images
+import Logging
 import Synchronization
 
 /// The output directory of `heatsweep shortcuts`: the cues as a file and as a page.
@@ -109,7 +111,7 @@ extension EditorPage {
       }
     }
     server.open(page, token: token)
-    SweepSession.log("\(purpose): \(server.url(token: token))")
+    Logger.console.info("\(purpose): \(server.url(token: token))")
     finished.wait()
   }
 }

@@ -8,6 +8,7 @@ import Files
 import Foundation
 import Images
 import Kernels
+import Logging
 import Patches
 import Processes
 import Studies
@@ -62,7 +63,9 @@ struct MasksCommand: ParsableCommand {
     let progress = ProgressLine()
     defer { progress.update(nil) }
     let (sets, files) = try images(of: original)
-    let features = try PatchFeatures(sets, cache: cache.makeFeatureCache(warn: SweepSession.log), withAttention: true) {
+    let features = try PatchFeatures(
+      sets, cache: cache.makeFeatureCache(warn: { Logger.console.warning("\($0)") }), withAttention: true
+    ) {
       progress.update($0)
     }
     progress.update(nil)

@@ -7,6 +7,7 @@ import Files
 import Foundation
 import Images
 import Kernels
+import Logging
 import Patches
 import Processes
 import Studies
@@ -90,7 +91,8 @@ struct ShortcutsCommand: ParsableCommand {
     let progress = ProgressLine()
     defer { progress.update(nil) }
     let features = try PatchFeatures(
-      examined.sets, cache: options.cache.makeFeatureCache(warn: SweepSession.log), withAttention: false
+      examined.sets, cache: options.cache.makeFeatureCache(warn: { Logger.console.warning("\($0)") }),
+      withAttention: false
     ) { progress.update($0) }
     let groups = PatchGroups(features, seed: examined.seed)
     let search = CueSearch(examined.sets, examined.ensemble, groups, seed: examined.seed) { progress.update($0) }
@@ -142,7 +144,7 @@ struct ShortcutsCommand: ParsableCommand {
     }
     let finished = StudyDirectory.defaultURL(study: study.name)
     if StudyDirectory.containsStudy(finished), let records = try? trainedModels(in: finished) {
-      SweepSession.log("using the models in \(finished.relativePath)")
+      Logger.console.info("using the models in \(finished.relativePath)")
       return try ExaminedModels(records, from: finished)
     }
     // Only models without a mitigation are trained here. This throws an error that names the directory.
