@@ -58,6 +58,14 @@ administrator() {
   echo sudo
 }
 
+# Says which packages are about to be installed as root. If `asks_before_installing` is set and there is a terminal, fails unless the user agrees.
+confirm_installation() {
+  echo "About to install as root, with apt-get: $*" >&2
+  [[ -n ${asks_before_installing:-} && -t 0 ]] || return 0
+  local answer
+  read -r -p "Install them? [y/N] " answer && [[ $answer == [yY]* ]]
+}
+
 # Installs Debian packages without starting or enabling their services.
 install_packages() {
   echo "Installing $*" >&2
@@ -109,7 +117,8 @@ curl/curl.h libcurl4-openssl-dev
 LIBRARIES
   )
   [[ -n $missing ]] || return 0
-  administrator >/dev/null ||
+  # shellcheck disable=SC2086 # one word per package
+  { administrator >/dev/null && confirm_installation $missing; } ||
     fail "missing system libraries; on Debian, install them with: apt-get install ${missing//$'\n'/ }"
   # shellcheck disable=SC2086 # one word per package
   install_packages $missing
@@ -132,8 +141,8 @@ sshd openssh-server
 PACKAGES
   )
   [[ -n $missing ]] || return 0
-  if administrator >/dev/null; then
-    # shellcheck disable=SC2086 # one word per package
+  # shellcheck disable=SC2086 # one word per package
+  if administrator >/dev/null && confirm_installation $missing; then
     install_packages $missing
   else
     echo "Some tests will be skipped; missing packages: ${missing//$'\n'/ }" >&2

@@ -1,0 +1,45 @@
+import Foundation
+import TestKit
+import Testing
+
+/// The functions of `scripts/lib/setup.sh` that install something.
+struct SetupScriptTests {
+  /// Runs `require_test_packages` as `scripts/test` does, on a machine that lacks a package.
+  private static let requirePackages = """
+    source scripts/lib/setup.sh
+    missing_packages() { echo munge; }
+    administrator() { :; }
+    install_packages() { echo "installed $*"; }
+    asks_before_installing=yes
+    require_test_packages
+    """
+
+  /// Returns the output and the errors of a script.
+  private func run(_ script: String, _ arguments: String...) throws -> String {
+    let process = Process()
+    let output = Pipe()
+    process.executableURL = URL(filePath: "/bin/bash")
+    process.arguments = ["-euc", script, "test"] + arguments
+    process.currentDirectoryURL = repositoryRoot
+    process.standardInput = FileHandle.nullDevice
+    process.standardOutput = output
+    process.standardError = output
+    try process.run()
+    defer { process.waitUntilExit() }
+    return String(decoding: try output.fileHandleForReading.readToEnd() ?? Data(), as: UTF8.self)
+  }
+
+  @Test func `without a terminal, packages are named and installed`() throws {
+    #expect(try run(Self.requirePackages) == "About to install as root, with apt-get: munge\ninstalled munge\n")
+  }
+
+  @Test(arguments: [("y", true), ("n", false), ("", false)])
+  func `on a terminal, packages are installed only if the user agrees`(answer: String, isInstalled: Bool) throws {
+    // `script` runs a command on a terminal of its own.
+    let onTerminal = #"echo "$1" | SHELL=/bin/bash script --quiet --command "$2" /dev/null"#
+    let output = try run(onTerminal, answer, Self.requirePackages)
+    #expect(output.contains("Install them?"))
+    #expect(output.contains("installed munge") == isInstalled)
+    #expect(output.contains("Some tests will be skipped") == !isInstalled)
+  }
+}
