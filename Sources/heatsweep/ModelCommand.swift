@@ -181,7 +181,7 @@ struct ModelFetchCommand: ParsableCommand {
         weights: timm/resnet18.a1_in1k
 
       timm/NAME.TAG contains timm's weights, or torchvision's if the tag starts with 'tv'. The environment variable \
-      HF_ENDPOINT selects a mirror. For models that are not built in, see scripts/export-model.
+      HF_ENDPOINT selects a mirror. For models that are not built in, see heatsweep-export-model.
 
       Example: heatsweep model fetch timm/resnet18.a1_in1k
       """)

@@ -70,7 +70,7 @@ private let python = Python.withModules("onnx", "safetensors", "torch")
   ]) func `errors are one line`(arguments: [String], expected: String) throws {
     let outcome = try #require(python).run(
       [repositoryRoot.appending(path: "scripts/export-model").path] + arguments, in: directory)
-    #expect(outcome.status == 1 && outcome.errors.hasPrefix("scripts/export-model: \(expected)"), "\(outcome.errors)")
+    #expect(outcome.status == 1 && outcome.errors.hasPrefix("export-model: \(expected)"), "\(outcome.errors)")
     #expect(outcome.errors.count { $0 == "\n" } == 1)
   }
 }

@@ -31,6 +31,10 @@ extension EndToEndTests {
       }
       try FileManager.default.setAttributes(
         [.posixPermissions: 0o755], ofItemAtPath: sandbox.root.appending(path: "tree/lib/heatsweep/heatsweep").path)
+      let installScripts = #"source "$0/scripts/lib/setup.sh"; install_scripts tree"#
+      let installation = try ProgramRun(
+        ["-euc", installScripts, repositoryRoot.path], in: sandbox.root, program: URL(filePath: "/bin/bash"))
+      try #require(try installation.waitForExit() == 0, "\(installation.errors)")
       wheel = sandbox.root.appending(path: "heatsweep-1.2.3-py3-none-any.whl")
       try run([repositoryRoot.appending(path: "scripts/lib/wheel.py").path, "tree", "1.2.3", "any", "."])
     }
@@ -98,6 +102,16 @@ extension EndToEndTests {
       #expect(lines[2...] == ["run", "my study.yaml"])
       let study = environment.appending(path: "share/heatsweep/studies/quick.yaml")
       #expect(try String(contentsOf: study, encoding: .utf8) == "a study")
+    }
+
+    @Test func `scripts that messages name are installed as commands`() throws {
+      for prefix in [sandbox.root.appending(path: "tree"), try install()] {
+        for command in ["heatsweep-export-model", "heatsweep-pth-to-safetensors"] {
+          let run = try ProgramRun(["--help"], in: sandbox.root, program: prefix.appending(path: "bin/\(command)"))
+          #expect(try run.waitForExit() == 0, "\(run.errors)")
+          #expect(run.output.hasPrefix("usage: \(command) "), "\(run.output)")
+        }
+      }
     }
 
     @Test func `results of a study are data frames`() throws {

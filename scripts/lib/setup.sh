@@ -255,6 +255,17 @@ source_sizes() {
   done
 }
 
+# Installs the Python scripts that messages name into a directory such as ~/.local, as the commands heatsweep-NAME.
+install_scripts() {
+  local prefix=$1 name
+  install -d "$prefix/bin" "$prefix/lib/heatsweep/scripts/lib"
+  install -m 644 "$root/scripts/lib/torch_weights.py" "$prefix/lib/heatsweep/scripts/lib"
+  for name in export-model pth-to-safetensors; do
+    install "$root/scripts/$name" "$prefix/lib/heatsweep/scripts"
+    ln -sf "../lib/heatsweep/scripts/$name" "$prefix/bin/heatsweep-$name"
+  done
+}
+
 # Installs the shell completions of a program into a directory such as ~/.local.
 install_completions() {
   local program=$1 share=$2/share

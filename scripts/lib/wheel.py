@@ -4,7 +4,7 @@
     scripts/lib/wheel.py TREE VERSION PLATFORM DIRECTORY
 
 TREE contains lib/heatsweep, the programs with their libraries, and share, its documentation. PLATFORM is such as manylinux_2_36_x86_64. The
-wheel installs the command `heatsweep` and the Python module in scripts/python. The same files give the same wheel.
+wheel installs the commands of heatsweep and the Python module in scripts/python. The same files give the same wheel.
 """
 
 import base64
@@ -15,6 +15,13 @@ import sys
 import zipfile
 
 MODULE = pathlib.Path(__file__).resolve().parent.parent / "python" / "heatsweep"
+
+ENTRY_POINTS = """\
+[console_scripts]
+heatsweep = heatsweep.__main__:main
+heatsweep-export-model = heatsweep.__main__:export_model
+heatsweep-pth-to-safetensors = heatsweep.__main__:pth_to_safetensors
+"""
 
 METADATA = """\
 Metadata-Version: 2.1
@@ -53,7 +60,7 @@ def wheel_files(tree, version, platform):
                 f"Wheel-Version: 1.0\nGenerator: heatsweep\nRoot-Is-Purelib: false\nTag: py3-none-{platform}\n".encode(),
                 False,
             ),
-            "entry_points.txt": (b"[console_scripts]\nheatsweep = heatsweep.__main__:main\n", False),
+            "entry_points.txt": (ENTRY_POINTS.encode(), False),
         },
     }
     return {f"{folder}/{path}": file for folder, files in sources.items() for path, file in files.items()}

@@ -95,7 +95,7 @@ import Testing
     #expect(
       failure(file)
         == "some.file: the file contains all tensors of narrow 2 times, under `model.` and `model_ema.`; to select one, run "
-        + "`scripts/pth-to-safetensors --prefix model_ema. weights.pth weights.safetensors`")
+        + "`heatsweep-pth-to-safetensors --prefix model_ema. weights.pth weights.safetensors`")
   }
 
   @Test func `head and unrelated tensors are ignored`() throws {

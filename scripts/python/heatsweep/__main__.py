@@ -6,6 +6,7 @@ import signal
 import sys
 
 PROGRAM = str(pathlib.Path(__file__).resolve().parent / "program" / "heatsweep")
+SCRIPTS = pathlib.Path(PROGRAM).parent / "scripts"
 
 
 def main():
@@ -13,6 +14,21 @@ def main():
     for name in (signal.SIGPIPE, signal.SIGXFSZ):
         signal.signal(name, signal.SIG_DFL)
     os.execv(PROGRAM, sys.argv)
+
+
+def run_script(name):
+    """Runs a script with the Python of this environment, which has the user's PyTorch."""
+    script = SCRIPTS / name
+    # Not `runpy`, which would replace the name of the command in messages by the path of the script.
+    exec(compile(script.read_text(), str(script), "exec"), {"__name__": "__main__", "__file__": str(script)})
+
+
+def export_model():
+    run_script("export-model")
+
+
+def pth_to_safetensors():
+    run_script("pth-to-safetensors")
 
 
 if __name__ == "__main__":

@@ -25,14 +25,14 @@ public struct PretrainedWeights: Sendable {
       throw WeightsError(
         "\(name): the file contains all tensors of \(network.name) \(prefixes.count) times, under "
           + "\(prefixes.map { "`\($0)`" }.joined(separator: " and ")); to select one, run "
-          + "`scripts/pth-to-safetensors --prefix \(prefixes.last ?? "") weights.pth weights.safetensors`")
+          + "`heatsweep-pth-to-safetensors --prefix \(prefixes.last ?? "") weights.pth weights.safetensors`")
     }
     let names = Set(expectedTensors.map { prefix + $0.name })
     // Other networks can be a part of the model that the file belongs to.
     if Architecture(named: network.name) != nil, let other = Self.otherParameter(in: storedNames, than: names) {
       throw WeightsError(
         "\(name): these weights are for a different architecture: \(network.name) has no parameter \"\(other)\"; export that model with "
-          + "`scripts/export-model`")
+          + "`heatsweep-export-model`")
     }
     let read = try Safetensors(data: data, name: name, isIncluded: names.contains).tensors
     let tensors = Dictionary(read.map { ($0.name, $0.tensor) }, uniquingKeysWith: { first, _ in first })

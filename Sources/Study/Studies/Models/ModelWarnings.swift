@@ -42,7 +42,7 @@ extension WeightsFile {
     guard count > 0 else { return nil }
     return
       "\(name): the exporter has merged \(count) batch normalizations into other layers, so that training runs without them, and may fail; export the "
-      + "model with `scripts/export-model`, or with `torch.onnx.export(model, (images,), file, dynamo=False, "
+      + "model with `heatsweep-export-model`, or with `torch.onnx.export(model, (images,), file, dynamo=False, "
       + "training=torch.onnx.TrainingMode.PRESERVE)`"
   }
 }

@@ -85,7 +85,7 @@ public struct WeightsFile: Codable, Sendable, Hashable {
     // A ZIP archive or, until PyTorch 1.5, a serialized Python object.
     guard !data.starts(with: Array("PK".utf8)), data.first != 0x80 else {
       throw WeightsError(
-        "\(path): this is a file of PyTorch; convert it: scripts/pth-to-safetensors weights.pth weights.safetensors")
+        "\(path): this is a file of PyTorch; convert it: heatsweep-pth-to-safetensors weights.pth weights.safetensors")
     }
     guard isONNX(path) else { return try PretrainedWeights(of: network, data: data, name: path) }
     do {

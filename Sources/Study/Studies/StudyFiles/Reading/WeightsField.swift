@@ -40,7 +40,7 @@ extension WeightsFile {
       throw field.error(
         "these are weights of \(found), and the model is \(modelName); "
           + (other.map { "set `model: \($0.name)`" }
-            ?? "to train \(found), run `scripts/export-model timm:\(found) \(found).onnx` and set `model: {onnx: \(found).onnx}`")
+            ?? "to train \(found), run `heatsweep-export-model timm:\(found) \(found).onnx` and set `model: {onnx: \(found).onnx}`")
       )
     }
     do {
