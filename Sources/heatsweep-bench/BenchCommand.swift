@@ -61,9 +61,13 @@ func requireOption(_ option: String, _ value: Int, in range: ClosedRange<Int>) t
 final class TemporaryDirectory {
   let url = FileManager.default.temporaryDirectory.appending(path: "heatsweep-bench-\(UUID().uuidString)")
 
-  init() throws { try url.makeDirectory() }
+  init() throws {
+    try url.makeDirectory()
+  }
 
-  deinit { try? FileManager.default.removeItem(at: url) }
+  deinit {
+    try? FileManager.default.removeItem(at: url)
+  }
 }
 
 /// Resources that this process, or all its child processes that have ended, have used so far.

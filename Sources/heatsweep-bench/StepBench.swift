@@ -220,7 +220,9 @@ package struct BenchStep {
       trainableNames, gradient(of: loss, wrt: trainableNames.map { trainable[$0] }, isDifferentiable: false)
     ).map { (name: $0, gradient: $1) }
     optimizer.update(&parameters, gradients: consume gradients, learningRate: Self.learningRate)
-    for (name, statistic) in outputs.runningStatistics { parameters[name] = statistic }
+    for (name, statistic) in outputs.runningStatistics {
+      parameters[name] = statistic
+    }
     return loss.scalar
   }
 

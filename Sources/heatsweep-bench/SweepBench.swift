@@ -41,7 +41,11 @@ package struct BenchSweepCommand: ParsableCommand {
   }
 
   package func run() throws {
-    if let study { try measureStudy(study) } else { try measureOverhead() }
+    if let study {
+      try measureStudy(study)
+    } else {
+      try measureOverhead()
+    }
   }
 
   private func measureOverhead() throws {
@@ -116,7 +120,11 @@ struct SweepOverhead: Encodable {
       guard records.allSatisfy({ $0.state == .done }) else { throw HeatsweepError("empty trials failed") }
     }
     let seconds = elapsed / .seconds(1)
-    func perTrial(_ time: Double) -> Double { (1000 * time / Double(trials)).rounded(places: 3) }
+
+    func perTrial(_ time: Double) -> Double {
+      (1000 * time / Double(trials)).rounded(places: 3)
+    }
+
     self.trials = trials
     self.workers = workers
     self.seconds = seconds.rounded(places: 2)

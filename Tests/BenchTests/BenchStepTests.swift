@@ -37,11 +37,15 @@ import heatsweep_bench
     try gpu.device.run {
       var step = BenchStep(StepSettings(model: .compact, loss: loss, batchSize: 2), seed: 1)
       // These create constants and the state of the optimizer.
-      for _ in 0..<2 { step.run() }
+      for _ in 0..<2 {
+        step.run()
+      }
       let before = gpu.counts
       let statistics = gpu.device.statistics
       let stepCount = 3
-      for _ in 0..<stepCount { step.run() }
+      for _ in 0..<stepCount {
+        step.run()
+      }
       let usage = gpu.counts - before
       #expect(usage.downloads == stepCount && usage.uploads <= 3 * stepCount)
       #expect(usage.allocations == 0)

@@ -40,7 +40,9 @@ import heatsweep_bench
 
   @Test func `speedup compares the throughput of busy workers`() throws {
     var slower = records
-    for index in slower.indices { slower[index].result?.evaluationSeconds = 2 }
+    for index in slower.indices {
+      slower[index].result?.evaluationSeconds = 2
+    }
     let benchmark = try StudyBenchmark([run(workers: 1, records), run(workers: 2, slower)])
     // 4 trials with 2 x 20 training, 2 x 20 validation and 4 test images; 16 busy seconds with one worker, 20 with two.
     #expect(benchmark.images == 4 * 84)

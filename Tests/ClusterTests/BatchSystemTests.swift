@@ -5,7 +5,9 @@ import ZeroMQ
 
 /// Workers that look up the endpoint in the study's directory, and signals of batch systems.
 @Suite(.serialized) struct BatchSystemTests {
-  private func endpointFile(_ sweep: FixtureSweep) -> URL { sweep.directory.appending(path: "endpoint") }
+  private func endpointFile(_ sweep: FixtureSweep) -> URL {
+    sweep.directory.appending(path: "endpoint")
+  }
 
   @Test func `worker follows its coordinator to another endpoint`() throws {
     let sweep = try FixtureSweep(["waits", "plain"])

@@ -41,7 +41,9 @@ import Testing
     let workers = try [sweep.waitingProcess("t1"), sweep.waitingProcess("t4")]
     first.signal(SIGKILL)
     #expect(try first.exitCode() == -SIGKILL)
-    for worker in workers { try eventually("worker \(worker) has exited") { hasExited(worker) } }
+    for worker in workers {
+      try eventually("worker \(worker) has exited") { hasExited(worker) }
+    }
     #expect(
       try FileManager.default.contentsOfDirectory(atPath: sweep.root.path).allSatisfy { !$0.hasPrefix("heatsweep.") })
     try sweep.release()

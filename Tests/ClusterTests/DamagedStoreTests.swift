@@ -53,7 +53,9 @@ final class DamagedStoreTests {
     content = try Self.content(directory, sweep)
   }
 
-  deinit { try? FileManager.default.removeItem(at: directory) }
+  deinit {
+    try? FileManager.default.removeItem(at: directory)
+  }
 
   /// All data that affects a study.
   private static func content(_ directory: URL, _ sweep: Sweep) throws -> [String] {
@@ -68,7 +70,11 @@ final class DamagedStoreTests {
     // Lets other tests run during thousands of iterations.
     await Task.yield()
     try bytes.write(to: file)
-    defer { for suffix in ["-wal", "-shm"] { try? FileManager.default.removeItem(atPath: file.path + suffix) } }
+    defer {
+      for suffix in ["-wal", "-shm"] {
+        try? FileManager.default.removeItem(atPath: file.path + suffix)
+      }
+    }
     do {
       #expect(
         try Self.content(directory, sweep) == content, "\(description): read without an error, but with other content")
@@ -119,7 +125,9 @@ final class DamagedStoreTests {
   }
 
   @Test func `file with a changed header bit is rejected or unaffected`() async throws {
-    for bit in 0..<800 { try await flip(bit) }
+    for bit in 0..<800 {
+      try await flip(bit)
+    }
   }
 
   @Test func `file with a changed bit is rejected or unaffected`() async throws {

@@ -45,7 +45,10 @@ struct DisplayTests {
 
   @Test func `backup and verification are shown as trials of their workers`() throws {
     var status = sweep(workers: 5)
-    func trials() -> [String?] { status.workers.map(\.trial) }
+
+    func trials() -> [String?] {
+      status.workers.map(\.trial)
+    }
 
     func line(for event: Event) -> String? {
       var lines: [String] = []
@@ -105,7 +108,11 @@ struct DisplayTests {
 
   @Test func `worker list shows the current trials`() {
     var status = sweep(workers: 2)
-    func trials() -> [String?] { status.workers.map(\.trial) }
+
+    func trials() -> [String?] {
+      status.workers.map(\.trial)
+    }
+
     #expect(trials() == ["trial-0", "trial-1"])
     status.apply(.requeued(attempt(1), worker(1), reason: nil), at: 0)
     #expect(trials() == ["trial-0", nil] && status.trials.pending == 2)
@@ -125,7 +132,9 @@ struct DisplayTests {
     status.apply(finished(2, 10), at: 10)
     // Half a trial is left for one worker.
     #expect(status.secondsLeft == 5)
-    for number in 0..<8 { status.apply(.left(worker(number)), at: 0) }
+    for number in 0..<8 {
+      status.apply(.left(worker(number)), at: 0)
+    }
     #expect(status.secondsLeft == nil)
   }
 
@@ -138,7 +147,9 @@ struct DisplayTests {
     status.apply(finished(0, 0.01), at: 10)
     #expect(status.secondsLeft == nil)
     status.apply(.reattached(attempt(1), worker(0)), at: 10)
-    for fraction in [0.75, 0.9] { status.apply(progressed(1, fraction), at: 11) }
+    for fraction in [0.75, 0.9] {
+      status.apply(progressed(1, fraction), at: 11)
+    }
     status.apply(finished(1, 5), at: 15)
     // A quarter of a trial took five seconds, and one trial is left.
     #expect(status.secondsLeft == 20)

@@ -34,10 +34,16 @@ import Testing
     /// Kills the chosen processes, then restarts them.
     mutating func kill(coordinator killsCoordinator: Bool, workers numbers: [Int]) async throws {
       let killedProcesses = numbers.map { workers[$0] } + (killsCoordinator ? [coordinator] : [])
-      for process in killedProcesses { process.signal(SIGKILL) }
-      for process in killedProcesses { try await process.exitCode() }
+      for process in killedProcesses {
+        process.signal(SIGKILL)
+      }
+      for process in killedProcesses {
+        try await process.exitCode()
+      }
       if killsCoordinator { coordinator = try Self.startCoordinator(sweep) }
-      for number in numbers { workers[number] = try startWorker(number) }
+      for number in numbers {
+        workers[number] = try startWorker(number)
+      }
     }
   }
 
@@ -160,7 +166,9 @@ import Testing
     }
     try sweep.release("release-longer")
     #expect(try await second.exitCode() == 0)
-    for worker in workers { #expect(try await worker.exitCode() == 0) }
+    for worker in workers {
+      #expect(try await worker.exitCode() == 0)
+    }
     #expect(second.output == (try await FixtureSweep.expectedOutput(["waits", "plain", "plain", "plain"])))
     #expect(try sweep.stored().trials.map(\.attempts) == [1, 1, 1, 1])
     #expect(try sweep.stored().generation == 2)
@@ -202,7 +210,9 @@ import Testing
     let runs = try (0..<6).map { _ in try sweep.start(workers: 1) }
     try await eventually("all but one are rejected") { runs.count { $0.process.isRunning } == 1 }
     try sweep.release()
-    for run in runs { try await run.exitCode() }
+    for run in runs {
+      try await run.exitCode()
+    }
     #expect(runs.count { $0.process.terminationStatus == 0 } == 1)
     for run in runs where run.process.terminationStatus != 0 {
       #expect(run.errors.contains("another coordinator is using this directory"), "\(run.errors)")

@@ -17,7 +17,9 @@ final class FixtureSweep {
     init(_ arguments: [String], environment: [String: String], files: URL) throws {
       standardOutput = files.appending(path: "\(UUID().uuidString).out")
       standardError = files.appending(path: "\(UUID().uuidString).err")
-      for url in [standardOutput, standardError] { try Data().write(to: url) }
+      for url in [standardOutput, standardError] {
+        try Data().write(to: url)
+      }
       process.executableURL = FixtureSweep.program
       process.arguments = arguments
       process.environment = ProcessInfo.processInfo.environment.merging(environment) { $1 }
@@ -33,7 +35,9 @@ final class FixtureSweep {
 
     var errors: String { (try? String(contentsOf: standardError, encoding: .utf8)) ?? "" }
 
-    func signal(_ number: Int32) { kill(process.processIdentifier, number) }
+    func signal(_ number: Int32) {
+      kill(process.processIdentifier, number)
+    }
 
     /// Waits for the process.
     /// - Returns: the exit code, or the negated signal.
@@ -67,7 +71,9 @@ final class FixtureSweep {
   }
 
   deinit {
-    for run in runs where run.process.isRunning { run.signal(SIGKILL) }
+    for run in runs where run.process.isRunning {
+      run.signal(SIGKILL)
+    }
     try? FileManager.default.removeItem(at: root)
   }
 
@@ -111,11 +117,15 @@ final class FixtureSweep {
   /// Releases waiting trials in all directories: those with the behavior `waits`, or `waits-longer` for
   /// `release-longer`.
   func release(_ name: String = "release") throws {
-    for url in [directory] + workerDirectories { try Data().write(to: url.appending(path: name)) }
+    for url in [directory] + workerDirectories {
+      try Data().write(to: url.appending(path: name))
+    }
   }
 
   /// Removes the cause of failures.
-  func repair() throws { try Data().write(to: directory.appending(path: "repaired")) }
+  func repair() throws {
+    try Data().write(to: directory.appending(path: "repaired"))
+  }
 
   /// Waits until a trial with the behavior `waits` has saved its fifth checkpoint.
   /// - Returns: the process ID of its worker.
@@ -135,7 +145,9 @@ final class FixtureSweep {
       .split(separator: "\n").map(String.init)
   }
 
-  func stored() throws -> StoredStudy { try StoredStudy(directory: directory) }
+  func stored() throws -> StoredStudy {
+    try StoredStudy(directory: directory)
+  }
 }
 
 /// Whether a process has exited. Includes zombies.
@@ -146,9 +158,13 @@ func hasExited(_ process: pid_t) -> Bool {
 
 /// A fault to inject into a fixture process.
 struct Fault: Sendable, CustomStringConvertible {
-  enum Role: String, CaseIterable, Sendable { case coordinator, worker }
+  enum Role: String, CaseIterable, Sendable {
+    case coordinator, worker
+  }
 
-  enum Action: String, Sendable { case kill, stop }
+  enum Action: String, Sendable {
+    case kill, stop
+  }
 
   var role: Role
   var point: FaultPoint
@@ -170,7 +186,9 @@ struct Fault: Sendable, CustomStringConvertible {
     FileManager.default.fileExists(atPath: marker(in: sweep).path)
   }
 
-  private func marker(in sweep: FixtureSweep) -> URL { sweep.root.appending(path: "fault") }
+  private func marker(in sweep: FixtureSweep) -> URL {
+    sweep.root.appending(path: "fault")
+  }
 }
 
 extension FixtureSweep {
@@ -194,7 +212,9 @@ extension FixtureSweep {
     return paths?.contains { $0.hasSuffix("/\(trialID)/result.pending") } ?? false
   }
 
-  func exists(_ path: String) -> Bool { FileManager.default.fileExists(atPath: root.appending(path: path).path) }
+  func exists(_ path: String) -> Bool {
+    FileManager.default.fileExists(atPath: root.appending(path: path).path)
+  }
 }
 
 extension FixtureSweep.Run {
@@ -230,7 +250,9 @@ final class FixtureNetwork {
 
   var port: UInt16 { UInt16(endpoint.split(separator: ":").last ?? "") ?? 0 }
 
-  func makeKey(_ name: String) throws -> URL { try keys.makeWorkerKey(name: name) }
+  func makeKey(_ name: String) throws -> URL {
+    try keys.makeWorkerKey(name: name)
+  }
 
   func start(workers: Int = 0, environment: [String: String] = [:]) throws -> FixtureSweep.Run {
     let own = ["FIXTURE_KEYS": keys.url.path]

@@ -18,7 +18,11 @@ import ZeroMQ
     try firstClient.register()
     try firstClient.send(.heartbeat(WorkerStatus(requestNumber: 1, attempt: nil)))
     let attempt = try firstClient.wait(for: "an assignment") {
-      if case .assign(let assignment) = $0 { assignment.attempt } else { nil }
+      if case .assign(let assignment) = $0 {
+        assignment.attempt
+      } else {
+        nil
+      }
     }
     try firstClient.send(.heartbeat(WorkerStatus(requestNumber: 1, attempt: attempt)))
     let secondClient = try FixtureClient(network, key: second, identity: "worker")
@@ -69,7 +73,11 @@ import ZeroMQ
         attempt: attempt, requestNumber: 1, digest: "forged", isDiverged: false, payload: Data("garbage".utf8))
       try secondClient.send(.result(result))
       let status = try secondClient.wait(for: "an acknowledgement") {
-        if case .acknowledge(let acknowledgement) = $0 { acknowledgement.status } else { nil }
+        if case .acknowledge(let acknowledgement) = $0 {
+          acknowledgement.status
+        } else {
+          nil
+        }
       }
       #expect(status == .unknownTrial)
     }
@@ -90,7 +98,11 @@ import ZeroMQ
     for (request, payload) in [(1, "garbage"), (2, "valid")] {
       try peer.send(.heartbeat(WorkerStatus(requestNumber: request, attempt: nil)))
       let attempt = try peer.wait(for: "an assignment") {
-        if case .assign(let assignment) = $0, assignment.requestNumber == request { assignment.attempt } else { nil }
+        if case .assign(let assignment) = $0, assignment.requestNumber == request {
+          assignment.attempt
+        } else {
+          nil
+        }
       }
       let result = ResultReport(
         attempt: attempt, requestNumber: request, digest: "d", isDiverged: false, payload: Data(payload.utf8))
@@ -113,7 +125,11 @@ import ZeroMQ
     for request in 1...3 {
       try peer.send(.heartbeat(WorkerStatus(requestNumber: request, attempt: nil)))
       let attempt = try peer.wait(for: "an assignment") {
-        if case .assign(let assignment) = $0, assignment.requestNumber == request { assignment.attempt } else { nil }
+        if case .assign(let assignment) = $0, assignment.requestNumber == request {
+          assignment.attempt
+        } else {
+          nil
+        }
       }
       #expect(attempt == TrialAttempt(trialNumber: request - 1, number: 1))
       let result = ResultReport(
@@ -127,9 +143,13 @@ import ZeroMQ
       if request < 3 {
         try peer.send(.result(result))
         // Repeats earlier messages in random order: nothing is assigned, requeued or counted again.
-        for message in (sentMessages + sentMessages).shuffled(using: &random) { try peer.send(message) }
+        for message in (sentMessages + sentMessages).shuffled(using: &random) {
+          try peer.send(message)
+        }
       } else {
-        for message in sentMessages.shuffled(using: &random) { try peer.send(message) }
+        for message in sentMessages.shuffled(using: &random) {
+          try peer.send(message)
+        }
       }
     }
     try peer.leave()
@@ -171,8 +191,17 @@ import ZeroMQ
       }
     }
 
-    let (identity, _) = try receive { if case .hello = $0 { true } else { nil } }
-    func send(_ frames: [Data]) throws { #expect(try socket.send([identity] + frames) == .sent) }
+    let (identity, _) = try receive {
+      if case .hello = $0 {
+        true
+      } else {
+        nil
+      }
+    }
+
+    func send(_ frames: [Data]) throws {
+      #expect(try socket.send([identity] + frames) == .sent)
+    }
 
     func welcome(_ fingerprint: String) throws -> [Data] {
       try MessageCodec.encode(
@@ -182,10 +211,16 @@ import ZeroMQ
             nonce: "../../etc/passwd")))
     }
 
-    for fingerprint in ["../../../escape", "/tmp/escape", ".."] { try send(welcome(fingerprint)) }
+    for fingerprint in ["../../../escape", "/tmp/escape", ".."] {
+      try send(welcome(fingerprint))
+    }
     try send(welcome("f"))
     let (_, request) = try receive {
-      if case .heartbeat(let status) = $0, status.attempt == nil { status.requestNumber } else { nil }
+      if case .heartbeat(let status) = $0, status.attempt == nil {
+        status.requestNumber
+      } else {
+        nil
+      }
     }
 
     let header = Data("heatsweep \(MessageCodec.protocolVersion) assign".utf8)
@@ -234,10 +269,22 @@ import ZeroMQ
       return hasStarted
     }
     // Artifacts are uploaded before the result.
-    let (_, offer) = try receive { if case .fileOffer(let offer) = $0, offer.kind == .artifact { offer } else { nil } }
+    let (_, offer) = try receive {
+      if case .fileOffer(let offer) = $0, offer.kind == .artifact {
+        offer
+      } else {
+        nil
+      }
+    }
     let receipt = Receipt(attempt: attempt, digest: offer.file.digest, status: .stored)
     try send(MessageCodec.encode(.receipt(receipt)))
-    let (_, report) = try receive { if case .result(let report) = $0 { report } else { nil } }
+    let (_, report) = try receive {
+      if case .result(let report) = $0 {
+        report
+      } else {
+        nil
+      }
+    }
     #expect(report.attempt == attempt)
     try send(MessageCodec.encode(.acknowledge(Acknowledgement(attempt: attempt, status: .accepted))))
     try send(MessageCodec.encode(.drain(Reason("done"))))

@@ -20,7 +20,9 @@ import Testing
     #expect(try await coordinator.exitCode() == 0, "\(coordinator.errors)")
     #expect(try await worker.exitCode() == 0)
     #expect(coordinator.output == (try await FixtureSweep.expectedOutput(trials)))
-    for number in 0..<trials.count { #expect(try sweep.trainings("t\(number)", in: "worker").count == 1) }
+    for number in 0..<trials.count {
+      #expect(try sweep.trainings("t\(number)", in: "worker").count == 1)
+    }
   }
 
   @Test func `worker with a full disk stops and its trial resumes later`() async throws {
@@ -90,8 +92,12 @@ import Testing
     #expect(try second.exitCode() == 0)
     let after = try sweep.stored().trials
     #expect(after.allSatisfy { $0.state == .done })
-    for trial in before { #expect(after[trial.number].result == trial.result) }
+    for trial in before {
+      #expect(after[trial.number].result == trial.result)
+    }
     // The result that could not be stored was kept by its worker, so no training was repeated.
-    for number in 0..<8 { #expect(try sweep.trainings("t\(number)").count == 1) }
+    for number in 0..<8 {
+      #expect(try sweep.trainings("t\(number)").count == 1)
+    }
   }
 }

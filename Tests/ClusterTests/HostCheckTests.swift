@@ -87,7 +87,9 @@ import Testing
   }
 
   @Test(arguments: ["", "Permission denied", "heatsweep-host system Linux\nheatsweep-host arch", "end yes\n"])
-  func `incomplete output is ignored`(text: String) { #expect(HostFacts(text) == nil) }
+  func `incomplete output is ignored`(text: String) {
+    #expect(HostFacts(text) == nil)
+  }
 
   @Test(arguments: [
     ("::ffff:10.0.0.1 1 2 3", "10.0.0.1"), ("fe80::1%eth0 1 2 3", nil), ("2001:db8::5 1 2 3", "2001:db8::5"),

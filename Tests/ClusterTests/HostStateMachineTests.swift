@@ -55,7 +55,9 @@ import ZeroMQ
   /// A state machine whose agent has started both workers.
   private func running() throws -> HostStateMachine {
     var machine = try starting()
-    for worker in 1...2 { _ = machine.handle(.started(worker: worker), at: .zero) }
+    for worker in 1...2 {
+      _ = machine.handle(.started(worker: worker), at: .zero)
+    }
     #expect(machine.phase == .running)
     return machine
   }
@@ -67,7 +69,9 @@ import ZeroMQ
       willRestart: false)
   }
 
-  private func description(_ machine: HostStateMachine) -> String? { machine.status(at: .zero).state }
+  private func description(_ machine: HostStateMachine) -> String? {
+    machine.status(at: .zero).state
+  }
 
   @Test func `the program is not copied to a host that has it`() throws {
     var machine = try machine(workers: nil)
@@ -235,7 +239,9 @@ import ZeroMQ
       """
     #expect(ConnectionTable.hasConnection(toPort: 5555, in: table))
     // Not yet established, listening, or a local port.
-    for port in [5556, 22, 0, 40_000] { #expect(!ConnectionTable.hasConnection(toPort: port, in: table)) }
+    for port in [5556, 22, 0, 40_000] {
+      #expect(!ConnectionTable.hasConnection(toPort: port, in: table))
+    }
   }
 
   /// The kernel returns a long table in several parts.
@@ -250,7 +256,9 @@ import ZeroMQ
       try RawHTTPClient(port: try #require(listener.lastEndpoint.split(separator: ":").last.flatMap { Int($0) }))
     }
     withExtendedLifetime(clients) {
-      for listener in listeners { #expect(ConnectionTable.hasConnection(to: listener.lastEndpoint)) }
+      for listener in listeners {
+        #expect(ConnectionTable.hasConnection(to: listener.lastEndpoint))
+      }
     }
   }
 
@@ -282,7 +290,9 @@ import ZeroMQ
 
   @Test func `workers that were told to exit are not restarted`() throws {
     var machine = try running()
-    for worker in 1...2 { _ = machine.handle(failed(worker, isClean: true), at: .zero) }
+    for worker in 1...2 {
+      _ = machine.handle(failed(worker, isClean: true), at: .zero)
+    }
     #expect(machine.phase == .failed && machine.tick(at: .seconds(10_000)).isEmpty)
   }
 

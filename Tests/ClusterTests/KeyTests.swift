@@ -13,7 +13,9 @@ struct KeyDirectoryTests {
 
     var keys: KeyDirectory { KeyDirectory(root.appending(path: "deep/keys")) }
 
-    deinit { try? FileManager.default.removeItem(at: root) }
+    deinit {
+      try? FileManager.default.removeItem(at: root)
+    }
 
     func mode(_ path: String) throws -> Int? {
       try FileManager.default.attributesOfItem(atPath: keys.url.appending(path: path).path)[.posixPermissions] as? Int
@@ -42,7 +44,9 @@ struct KeyDirectoryTests {
     let sandbox = Sandbox()
     // Independent of the umask.
     let file = try sandbox.keys.makeWorkerKey(name: "lab1")
-    for path in ["", "workers"] { #expect(try sandbox.mode(path) == 0o700, "\(path)") }
+    for path in ["", "workers"] {
+      #expect(try sandbox.mode(path) == 0o700, "\(path)")
+    }
     for path in ["coordinator.key", "allowed", "workers/lab1.key"] {
       #expect(try sandbox.mode(path) == 0o600, "\(path)")
     }
@@ -76,12 +80,18 @@ struct KeyDirectoryTests {
 
   @Test func `revoked keys are not replaced automatically`() throws {
     let sandbox = Sandbox()
-    func keys() throws -> [WorkerKey?] { try ["lab1", "lab2"].map(sandbox.keys.key(forHost:)) }
+
+    func keys() throws -> [WorkerKey?] {
+      try ["lab1", "lab2"].map(sandbox.keys.key(forHost:))
+    }
+
     let first = try keys()
     #expect(try sandbox.keys.list().map(\.publicKey) == first.map { $0?.keyPair.publicKey })
     #expect(try keys().map { $0?.text } == first.map { $0?.text })
     try sandbox.keys.revoke(name: "lab1")
-    for _ in 0..<2 { #expect(try keys().map { $0?.keyPair.publicKey } == [nil, first[1]?.keyPair.publicKey]) }
+    for _ in 0..<2 {
+      #expect(try keys().map { $0?.keyPair.publicKey } == [nil, first[1]?.keyPair.publicKey])
+    }
     _ = try sandbox.keys.makeWorkerKey(name: "lab1")
     let last = try #require(try keys()[0])
     #expect(last.keyPair != first[0]?.keyPair && last.text.contains(last.keyPair.publicKey))
@@ -167,7 +177,9 @@ struct KeyDirectoryTests {
     let keys = sandbox.keys
     let names = (0..<40).map { "lab\($0)" }
     try await withThrowingTaskGroup(of: Void.self) { group in
-      for name in names { group.addTask { _ = try keys.makeWorkerKey(name: name) } }
+      for name in names {
+        group.addTask { _ = try keys.makeWorkerKey(name: name) }
+      }
       try await group.waitForAll()
     }
     #expect(Set(try keys.list().map(\.name)) == Set(names))
@@ -184,7 +196,9 @@ struct RateLimitTests {
   @Test func `repeated lines are suppressed and counted`() {
     var limiter = LogRateLimiter()
     #expect(limiter.filter("a", at: .zero) == "a")
-    for second in 1..<600 { #expect(limiter.filter("a", at: .seconds(second)) == nil) }
+    for second in 1..<600 {
+      #expect(limiter.filter("a", at: .seconds(second)) == nil)
+    }
     #expect(limiter.filter("a", at: .seconds(600)) == "a (repeated 599 times)")
     #expect(limiter.filter("a", at: .seconds(601)) == nil)
   }

@@ -171,7 +171,11 @@ import ZeroMQ
     let worker = try network.startWorker(key: key)
     _ = try network.sweep.waitingProcess("t0")
     let list = network.keys.url.appending(path: "allowed")
-    if let text { try write(text, to: list) } else { try FileManager.default.removeItem(at: list) }
+    if let text {
+      try write(text, to: list)
+    } else {
+      try FileManager.default.removeItem(at: list)
+    }
     try eventually("the error is logged") { coordinator.errors.contains("allowed: \(line)") }
     try network.sweep.release()
     #expect(try coordinator.exitCode() == 0)

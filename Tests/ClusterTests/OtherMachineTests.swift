@@ -87,9 +87,13 @@ final class PendingResultFileTests {
   private let directory = FileManager.default.temporaryDirectory.appending(path: "outcome-\(UUID().uuidString)")
   private let outcome = TrialOutcome(payload: Data("payload".utf8), reproducible: Data("part".utf8), isDiverged: true)
 
-  init() throws { try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true) }
+  init() throws {
+    try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+  }
 
-  deinit { try? FileManager.default.removeItem(at: directory) }
+  deinit {
+    try? FileManager.default.removeItem(at: directory)
+  }
 
   @Test func `pending result can be written, read and removed`() throws {
     #expect(PendingResultFile.read(from: directory, fingerprint: "f", trialID: "k") == nil)

@@ -11,9 +11,13 @@ final class PartialFileTests {
 
   private var path: String { directory.appending(path: "weights").path }
 
-  init() throws { try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true) }
+  init() throws {
+    try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+  }
 
-  deinit { try? FileManager.default.removeItem(at: directory) }
+  deinit {
+    try? FileManager.default.removeItem(at: directory)
+  }
 
   private func open(_ contents: Data? = nil, name: String = "weights") throws -> PartialFile {
     let contents = contents ?? self.contents
@@ -59,7 +63,9 @@ final class PartialFileTests {
   }
 
   @Test func `only the latest interrupted files are kept`() throws {
-    for number in 0..<5 { try open(Data("file \(number)".utf8), name: "\(number)").append(Data("file".utf8)) }
+    for number in 0..<5 {
+      try open(Data("file \(number)".utf8), name: "\(number)").append(Data("file".utf8))
+    }
     #expect(names.count <= 3)
     let active = try open()
     try active.append(contents.prefix(1))
@@ -75,6 +81,8 @@ final class PartialFileTests {
     }
     #expect(names.isEmpty)
     try open().append(contents)
-    for _ in 0..<2 { #expect(try open().contents() == contents) }
+    for _ in 0..<2 {
+      #expect(try open().contents() == contents)
+    }
   }
 }

@@ -115,10 +115,14 @@ final class StatusWatchTests {
 
   @Test func `JSON mode prints an object per line`() throws {
     var watch = watch(.json)
-    for _ in 0..<2 { try watch.show(StatusSample.status()) }
+    for _ in 0..<2 {
+      try watch.show(StatusSample.status())
+    }
     let lines = text.split(separator: "\n")
     #expect(lines.count == 2)
-    for line in lines { #expect(try StudyStatus(json: Data(line.utf8)) == StatusSample.status()) }
+    for line in lines {
+      #expect(try StudyStatus(json: Data(line.utf8)) == StatusSample.status())
+    }
   }
 
   @Test func `screen mode updates in place`() throws {

@@ -11,9 +11,13 @@ final class StoreTests {
 
   private var file: URL { directory.appending(path: StudyStore.fileName) }
 
-  init() throws { try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true) }
+  init() throws {
+    try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+  }
 
-  deinit { try? FileManager.default.removeItem(at: directory) }
+  deinit {
+    try? FileManager.default.removeItem(at: directory)
+  }
 
   private func sweep(_ payload: String = "p", trials: Int = 3) throws -> Sweep {
     try Sweep(
@@ -113,7 +117,9 @@ final class StoreTests {
 
   @Test(arguments: [(1, "an older"), (3, "a newer")])
   func `store of another version is rejected`(version: Int, age: String) throws {
-    do { _ = try StudyStore(directory: directory, sweep: sweep()) }
+    do {
+      _ = try StudyStore(directory: directory, sweep: sweep())
+    }
     try Database(path: file.path).execute("PRAGMA user_version = \(version)")
     let error = #expect(throws: HeatsweepError.self) { try StoredStudy(directory: self.directory) }
     #expect(error?.description.hasPrefix("\(file.path): was created by \(age) version of heatsweep; ") == true)
@@ -121,16 +127,22 @@ final class StoreTests {
 
   @Test(arguments: [0, 1, 99, 100, 2000, 4095, 4096, 10_000])
   func `truncated file is rejected and left unchanged`(length: Int) throws {
-    do { _ = try StudyStore(directory: directory, sweep: sweep(trials: 200)) }
+    do {
+      _ = try StudyStore(directory: directory, sweep: sweep(trials: 200))
+    }
     let bytes = try Data(contentsOf: file)
     try bytes.prefix(length).write(to: file)
     try expectRejected(leaving: bytes.prefix(length))
   }
 
   @Test func `damaged page is detected and the file left unchanged`() throws {
-    do { _ = try StudyStore(directory: directory, sweep: sweep(trials: 200)) }
+    do {
+      _ = try StudyStore(directory: directory, sweep: sweep(trials: 200))
+    }
     var bytes = try Data(contentsOf: file)
-    for index in 4096..<bytes.count { bytes[index] = UInt8(truncatingIfNeeded: index &* 31) }
+    for index in 4096..<bytes.count {
+      bytes[index] = UInt8(truncatingIfNeeded: index &* 31)
+    }
     try bytes.write(to: file)
     try expectRejected(leaving: bytes)
   }
@@ -188,9 +200,13 @@ final class StoreTests {
 final class StudyReaderTests {
   private let directory = FileManager.default.temporaryDirectory.appending(path: "reader-\(UUID().uuidString)")
 
-  init() throws { try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true) }
+  init() throws {
+    try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+  }
 
-  deinit { try? FileManager.default.removeItem(at: directory) }
+  deinit {
+    try? FileManager.default.removeItem(at: directory)
+  }
 
   @Test func `reader returns all trials first, then only changed ones`() throws {
     let trials = (0..<3).map { PlannedTrial(id: "t\($0)", payload: Data("p".utf8)) }
@@ -231,9 +247,13 @@ final class StudyReaderTests {
 final class IncidentTests {
   private let directory = FileManager.default.temporaryDirectory.appending(path: "incidents-\(UUID().uuidString)")
 
-  init() throws { try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true) }
+  init() throws {
+    try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+  }
 
-  deinit { try? FileManager.default.removeItem(at: directory) }
+  deinit {
+    try? FileManager.default.removeItem(at: directory)
+  }
 
   private func store() throws -> StudyStore {
     try StudyStore(
@@ -241,7 +261,9 @@ final class IncidentTests {
       sweep: Sweep(name: "n", studyText: "", trials: (0..<3).map { .init(id: "t\($0)", payload: Data()) }))
   }
 
-  private func status() throws -> StudyStatus { try StudyStatus(directory: directory) { _ in "a subset" } }
+  private func status() throws -> StudyStatus {
+    try StudyStatus(directory: directory) { _ in "a subset" }
+  }
 
   private static let worker = Event.Worker(identity: PeerIdentity("a"), name: "a", host: "h", pid: 1, threads: 1)
 

@@ -9,9 +9,13 @@ import Testing
 final class StudyUpdateTests {
   private let directory = FileManager.default.temporaryDirectory.appending(path: "update-\(UUID().uuidString)")
 
-  init() throws { try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true) }
+  init() throws {
+    try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+  }
 
-  deinit { try? FileManager.default.removeItem(at: directory) }
+  deinit {
+    try? FileManager.default.removeItem(at: directory)
+  }
 
   /// - Parameter trials: such as `a=1`: the ID and the settings. Spaces separate trials.
   private func sweep(_ trials: String, text: String = "text") throws -> Sweep {

@@ -32,13 +32,25 @@ final class ScriptedWorker {
         Hello(
           build: "fixture", threads: 1, name: name, host: "h", pid: 1,
           status: WorkerStatus(requestNumber: request, attempt: nil))))
-    _ = try wait(for: "a welcome") { if case .welcome = $0 { true } else { nil } }
+    _ = try wait(for: "a welcome") {
+      if case .welcome = $0 {
+        true
+      } else {
+        nil
+      }
+    }
   }
 
   /// Requests a trial and waits for it.
   func requestTrial() throws -> TrialAttempt {
     try send(.heartbeat(WorkerStatus(requestNumber: request, attempt: nil)))
-    return try wait(for: "a trial") { if case .assign(let assignment) = $0 { assignment.attempt } else { nil } }
+    return try wait(for: "a trial") {
+      if case .assign(let assignment) = $0 {
+        assignment.attempt
+      } else {
+        nil
+      }
+    }
   }
 
   /// Delivers a constant result and waits for the acknowledgement.
@@ -48,7 +60,11 @@ final class ScriptedWorker {
         ResultReport(attempt: attempt, requestNumber: request, digest: "d", isDiverged: false, payload: Data("p".utf8)))
     )
     return try wait(for: "an acknowledgement") {
-      if case .acknowledge(let acknowledgement) = $0 { acknowledgement.status } else { nil }
+      if case .acknowledge(let acknowledgement) = $0 {
+        acknowledgement.status
+      } else {
+        nil
+      }
     }
   }
 
@@ -89,9 +105,13 @@ final class FixtureClient {
     try socket.connect(endpoint)
   }
 
-  func send(_ message: WorkerMessage) throws { #expect(try socket.send(MessageCodec.encode(message)) == .sent) }
+  func send(_ message: WorkerMessage) throws {
+    #expect(try socket.send(MessageCodec.encode(message)) == .sent)
+  }
 
-  func send(_ frames: [String]) throws { #expect(try socket.send(frames.map { Data($0.utf8) }) == .sent) }
+  func send(_ frames: [String]) throws {
+    #expect(try socket.send(frames.map { Data($0.utf8) }) == .sent)
+  }
 
   /// Waits for a matching message and skips others.
   func wait<Value>(for description: String, _ match: (CoordinatorMessage) -> Value?) throws -> Value {
@@ -108,12 +128,24 @@ final class FixtureClient {
   /// Registers and waits for the welcome.
   func register(name: String = "peer", status: WorkerStatus = WorkerStatus(requestNumber: 1, attempt: nil)) throws {
     try send(.hello(Self.hello(name: name, status: status)))
-    _ = try wait(for: "a welcome") { if case .welcome = $0 { true } else { nil } }
+    _ = try wait(for: "a welcome") {
+      if case .welcome = $0 {
+        true
+      } else {
+        nil
+      }
+    }
   }
 
   /// Waits for the drain message, then signs off.
   func leave() throws {
-    _ = try wait(for: "the drain message") { if case .drain = $0 { true } else { nil } }
+    _ = try wait(for: "the drain message") {
+      if case .drain = $0 {
+        true
+      } else {
+        nil
+      }
+    }
     try send(.bye(Reason("drained")))
   }
 
@@ -139,7 +171,9 @@ final class LocalConnection {
     guard code == 0 else { throw POSIXError(.ECONNREFUSED) }
   }
 
-  deinit { close(descriptor) }
+  deinit {
+    close(descriptor)
+  }
 
   /// Writes without blocking and ignores errors.
   func write(_ bytes: [UInt8]) {

@@ -64,7 +64,9 @@ struct BackupTests {
   @Test func `workers that repeat the same report hold a trial only for half an hour`() {
     var lab = CoordinatorLab(trials: 1)
     let names = ["a", "b", "c"]
-    for name in names { lab.join(name, keyName: name) }
+    for name in names {
+      lab.join(name, keyName: name)
+    }
 
     func wait(_ seconds: Int) {
       for _ in 0..<seconds {
@@ -85,7 +87,9 @@ struct BackupTests {
   @Test func `key that holds most trials shares them after a minute, also if trials take longer`() throws {
     var lab = CoordinatorLab(trials: 5)
     let greedy = (0..<4).map { "greedy\($0)" }
-    for name in greedy { lab.join(name, keyName: "greedy") }
+    for name in greedy {
+      lab.join(name, keyName: "greedy")
+    }
     lab.join("a", keyName: "modest")
     lab.wait(100, heartbeats: greedy + ["a"])
     try lab.finish("a")
@@ -96,8 +100,12 @@ struct BackupTests {
   @Test func `key that took all trials before others joined shares them after a minute`() {
     var lab = CoordinatorLab(trials: 4)
     let greedy = (0..<4).map { "greedy\($0)" }
-    for name in greedy { lab.join(name, keyName: "greedy") }
-    for name in ["a", "b"] { lab.join(name, keyName: "modest") }
+    for name in greedy {
+      lab.join(name, keyName: "greedy")
+    }
+    for name in ["a", "b"] {
+      lab.join(name, keyName: "modest")
+    }
     #expect(lab.wait(59, heartbeats: greedy + ["a", "b"]).assignment == nil)
     lab.wait(2, heartbeats: greedy + ["a", "b"])
     #expect(lab.attempt("a")?.trialNumber == 0 && lab.attempt("b")?.trialNumber == 1)
@@ -107,8 +115,12 @@ struct BackupTests {
     // All trials become available at the same time, when the workers of the previous coordinator do not return.
     var lab = CoordinatorLab(trials: 4, isRestarted: true)
     let greedy = (0..<10).map { "greedy\($0)" }
-    for name in greedy { lab.join(name, keyName: "greedy") }
-    for name in ["a", "b"] { lab.join(name, keyName: "modest") }
+    for name in greedy {
+      lab.join(name, keyName: "greedy")
+    }
+    for name in ["a", "b"] {
+      lab.join(name, keyName: "modest")
+    }
     lab.wait(30, heartbeats: greedy + ["a", "b"])
     #expect(lab.attempt("a") != nil && lab.attempt("b") != nil)
     #expect(greedy.filter { lab.attempt($0) != nil } == ["greedy0", "greedy1"])

@@ -125,5 +125,11 @@ func result(_ attempt: TrialAttempt, _ digest: String = "d", artifacts: [TrialFi
 
 /// The status of the first acknowledgement.
 func status(_ actions: CoordinatorActions) -> Acknowledgement.Status? {
-  actions.messages.compactMap { if case .acknowledge(let answer) = $0.message { answer.status } else { nil } }.first
+  actions.messages.compactMap {
+    if case .acknowledge(let answer) = $0.message {
+      answer.status
+    } else {
+      nil
+    }
+  }.first
 }

@@ -53,7 +53,9 @@ struct CoordinatorStateMachineTests {
   /// Advances the time without messages from workers.
   /// - Returns: the actions of the last step.
   private func silence(_ machine: inout CoordinatorStateMachine, until end: Int) -> CoordinatorActions {
-    for second in stride(from: 1, to: end, by: 1) { _ = machine.tick(at: .seconds(second)) }
+    for second in stride(from: 1, to: end, by: 1) {
+      _ = machine.tick(at: .seconds(second))
+    }
     return machine.tick(at: .seconds(end))
   }
 
@@ -275,7 +277,9 @@ struct CoordinatorStateMachineTests {
     // The process was paused for 100 s, and the messages that workers sent meanwhile are still queued.
     #expect(machine.tick(at: .seconds(100)).suspectWorker == nil)
     #expect(machine.trials[0].owner == a)
-    for second in 101..<130 { #expect(!machine.tick(at: .seconds(second)).changes.contains(.requeued(trial: 0))) }
+    for second in 101..<130 {
+      #expect(!machine.tick(at: .seconds(second)).changes.contains(.requeued(trial: 0)))
+    }
     #expect(machine.tick(at: .seconds(130)).changes.contains(.requeued(trial: 0)))
   }
 
@@ -286,7 +290,9 @@ struct CoordinatorStateMachineTests {
     }
     machine = self.machine(entries: trials, reattachment: .seconds(30))
     let c = PeerIdentity("c")
-    for worker in [c, a, b] { _ = join(&machine, worker) }
+    for worker in [c, a, b] {
+      _ = join(&machine, worker)
+    }
     // The first worker in the queue is silent for a while and moves to the end.
     for second in 1..<30 {
       _ = machine.tick(at: .seconds(second))
@@ -296,7 +302,11 @@ struct CoordinatorStateMachineTests {
       }
     }
     let assigned = machine.tick(at: .seconds(30)).messages.compactMap { message -> PeerIdentity? in
-      if case .assign = message.message { message.recipient } else { nil }
+      if case .assign = message.message {
+        message.recipient
+      } else {
+        nil
+      }
     }
     #expect(assigned == [a, b])
   }

@@ -11,7 +11,9 @@ struct DeviceMatchingTests {
       trials: 4, deviceMatching: DeviceMatching(matches: Self.pairs, usedGPU: usedGPU, requiresGPU: requiresGPU))
   }
 
-  private func trial(_ worker: String, _ lab: CoordinatorLab) -> Int? { lab.attempt(worker)?.trialNumber }
+  private func trial(_ worker: String, _ lab: CoordinatorLab) -> Int? {
+    lab.attempt(worker)?.trialNumber
+  }
 
   @Test func `both trials of a pair get the same kind of device`() throws {
     var lab = lab()
@@ -77,7 +79,9 @@ struct DeviceMatchingTests {
     lab.join("gpu", keyName: "a", gpu: "G")
     lab.join("cpu", keyName: "b")
     try lab.fail("gpu")
-    for _ in 0..<2 { try lab.finish("cpu") }
+    for _ in 0..<2 {
+      try lab.finish("cpu")
+    }
     #expect(trial("cpu", lab) == nil)
     try lab.finish("gpu")
     #expect(trial("gpu", lab) == 0)

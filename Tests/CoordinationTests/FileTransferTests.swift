@@ -54,17 +54,35 @@ struct FileTransferTests {
   }
 
   private func chunkRequest(_ actions: CoordinatorActions) -> ChunkRequest? {
-    actions.messages.compactMap { if case .chunkRequest(let request) = $0.message { request } else { nil } }.first
+    actions.messages.compactMap {
+      if case .chunkRequest(let request) = $0.message {
+        request
+      } else {
+        nil
+      }
+    }.first
   }
 
   private func finishedUpload(_ actions: CoordinatorActions) throws -> Upload {
     try #require(
-      actions.fileTasks.compactMap { if case .finishUpload(let file, _) = $0 { file } else { nil } }.first, "\(actions)"
+      actions.fileTasks.compactMap {
+        if case .finishUpload(let file, _) = $0 {
+          file
+        } else {
+          nil
+        }
+      }.first, "\(actions)"
     )
   }
 
   private func receipt(_ actions: CoordinatorActions) -> Receipt.Status? {
-    actions.messages.compactMap { if case .receipt(let receipt) = $0.message { receipt.status } else { nil } }.first
+    actions.messages.compactMap {
+      if case .receipt(let receipt) = $0.message {
+        receipt.status
+      } else {
+        nil
+      }
+    }.first
   }
 
   /// Uploads a complete checkpoint.
@@ -134,7 +152,9 @@ struct FileTransferTests {
     let file = file("1")
     _ = machine.receive(offer(file), from: a, at: .zero)
     _ = machine.receive(chunk(file, 0, 4), from: a, at: .zero)
-    for second in 1...31 { _ = machine.tick(at: .seconds(second)) }
+    for second in 1...31 {
+      _ = machine.tick(at: .seconds(second))
+    }
     #expect(machine.workers.isEmpty)
     _ = machine.receive(hello("a"), from: a, at: .seconds(32))
     _ = machine.receive(
@@ -236,7 +256,11 @@ struct FileTransferTests {
     _ = machine.receive(hello("b"), from: b, at: .zero)
     let actions = machine.receive(.heartbeat(WorkerStatus(requestNumber: 1, attempt: nil)), from: b, at: .zero)
     let assignment = actions.messages.compactMap {
-      if case .assign(let assignment) = $0.message { assignment } else { nil }
+      if case .assign(let assignment) = $0.message {
+        assignment
+      } else {
+        nil
+      }
     }.first
     #expect(assignment?.checkpoints == [file("1")])
     let request = ChunkRequest(digest: file("1").digest, offset: 0)
@@ -277,7 +301,9 @@ struct FileTransferTests {
   @Test func `checkpoint of an earlier attempt is rejected`() throws {
     var machine = coordinator()
     _ = machine.receive(offer(file("1")), from: a, at: .zero)
-    for second in 1...31 { _ = machine.tick(at: .seconds(second)) }
+    for second in 1...31 {
+      _ = machine.tick(at: .seconds(second))
+    }
     _ = machine.receive(hello("b"), from: b, at: .seconds(31))
     _ = machine.receive(.heartbeat(WorkerStatus(requestNumber: 1, attempt: nil)), from: b, at: .seconds(31))
     #expect(machine.trials[0].stored.attempts == 2)
@@ -368,7 +394,13 @@ struct FileTransferTests {
       let now = Duration.milliseconds(millisecond)
       var actions = machine.didProgress(attempt, fraction: Double(millisecond) / 1e4, description: "", at: now)
       if millisecond.isMultiple(of: 200) { actions += machine.tick(at: now) }
-      reports += actions.compactMap { if case .send(.progress(let report)) = $0 { report } else { nil } }
+      reports += actions.compactMap {
+        if case .send(.progress(let report)) = $0 {
+          report
+        } else {
+          nil
+        }
+      }
     }
     #expect(reports.count == 10)
     // The last report is sent, too, although it came too early.

@@ -49,7 +49,9 @@ struct HistoryCheckerTests {
     _ steps: [Step], _ trials: [SimulatedTrial] = trials, hosts: Int = 1
   ) -> [HistoryViolation.Invariant] {
     var history = History()
-    for step in steps { history.add(step.event, at: .seconds(step.second)) }
+    for step in steps {
+      history.add(step.event, at: .seconds(step.second))
+    }
     return HistoryChecker(trials: trials, hosts: hosts, timing: Timing()).violations(in: history).map(\.invariant)
   }
 
@@ -68,7 +70,9 @@ struct HistoryCheckerTests {
   private let accepted = HistoryEvent.accepted(second, digest: digest)
   private let requeued = HistoryEvent.requeued(trial: 0)
 
-  @Test func `valid history violates no invariant`() { #expect(violatedInvariants(Self.validHistory).isEmpty) }
+  @Test func `valid history violates no invariant`() {
+    #expect(violatedInvariants(Self.validHistory).isEmpty)
+  }
 
   @Test func `everyTrialEndsOnce detects repeated, missing and wrong results`() throws {
     let histories = [
@@ -81,7 +85,9 @@ struct HistoryCheckerTests {
       },
       try adding((35, .mismatched(Self.first, digest: Self.digest)), after: accepted),
     ]
-    for history in histories { #expect(Set(violatedInvariants(history)) == [.everyTrialEndsOnce]) }
+    for history in histories {
+      #expect(Set(violatedInvariants(history)) == [.everyTrialEndsOnce])
+    }
     let otherDigest = try replacing(accepted, by: (34, .accepted(Self.second, digest: "other")))
     #expect(Set(violatedInvariants(otherDigest)) == [.everyTrialEndsOnce, .weightsMatchResult])
     // A trial that failed although it should succeed, and an unfinished trial that should fail.
@@ -135,7 +141,11 @@ struct HistoryCheckerTests {
 
   @Test func `leasesExpire detects late requeueing`() throws {
     let before = Array(Self.validHistory.prefix { $0.event != requeued })
-    func isTooLate(_ steps: Step...) -> Bool { violatedInvariants(before + steps).contains(.leasesExpire) }
+
+    func isTooLate(_ steps: Step...) -> Bool {
+      violatedInvariants(before + steps).contains(.leasesExpire)
+    }
+
     #expect(!isTooLate((32, requeued)))
     #expect(isTooLate((32.1, requeued)))
     // Silence is measured from the start of the coordinator or the end of its pause.
@@ -163,7 +173,9 @@ struct HistoryCheckerTests {
       try replacing(
         .trainingStarted(Self.second, Self.b, step: 1), by: (33, .trainingStarted(Self.second, Self.b, step: 0))),
     ]
-    for history in histories { #expect(Set(violatedInvariants(history)) == [.noFileIsLost]) }
+    for history in histories {
+      #expect(Set(violatedInvariants(history)) == [.noFileIsLost])
+    }
     // Only the last two checkpoints are needed.
     let more = (2...3).flatMap { number -> [Step] in
       let name = "checkpoint-000\(number)"
@@ -245,7 +257,9 @@ struct HistoryCheckerTests {
 
   @Test func `history is printed as lines`() throws {
     var history = History()
-    for step in Self.validHistory { history.add(step.event, at: .seconds(step.second)) }
+    for step in Self.validHistory {
+      history.add(step.event, at: .seconds(step.second))
+    }
     let lines = history.lines
     #expect(lines.contains("    1.000 s  coordinator     stored: trial 0 attempt 1 leased to 0.1"))
     #expect(lines.contains("   34.000 s  worker 1.1      holds result '\(Self.digest)' of trial 0 attempt 2"))

@@ -51,7 +51,9 @@ struct HostFaultTests {
   @Test(arguments: [HostFault.failsTrials, .endsWorkers], [[0], [0, 1]])
   func `no trial fails for good because of sick hosts`(fault: HostFault, sickHosts: [Int]) throws {
     _ = try histories(trials: trials(12), hosts: 3) { faults in
-      for host in sickHosts { faults.hostFaults[host] = fault }
+      for host in sickHosts {
+        faults.hostFaults[host] = fault
+      }
     }
   }
 

@@ -113,7 +113,11 @@ struct MessageCodecTests {
 
   @Test func `random bytes are errors`() throws {
     var random = SplitMix64(seed: 1)
-    func bytes(_ count: Int) -> Data { Data((0..<count).map { _ in UInt8.random(in: 0...255, using: &random) }) }
+
+    func bytes(_ count: Int) -> Data {
+      Data((0..<count).map { _ in UInt8.random(in: 0...255, using: &random) })
+    }
+
     for _ in 0..<2000 {
       let frames = (0..<Int.random(in: 0...4, using: &random)).map { _ in bytes(Int.random(in: 0...40, using: &random))
       }

@@ -64,7 +64,11 @@ struct MessageFuzzTests {
         let prefix = frames[frame].prefix(position)
         frames[frame].append(contentsOf: prefix)
       default:
-        if Bool.random(using: &random) { frames.append(Data([1])) } else if frames.count > 2 { frames.removeLast() }
+        if Bool.random(using: &random) {
+          frames.append(Data([1]))
+        } else if frames.count > 2 {
+          frames.removeLast()
+        }
       }
       frames = frames.map { Data($0) }
     }
@@ -90,7 +94,9 @@ struct MessageFuzzTests {
         let message = try MessageCodec.decodeWorkerMessage(frames)
         #expect(try MessageCodec.decodeWorkerMessage(MessageCodec.encode(message)) == message, "round \(round)")
         if case .hello(let hello) = message {
-          for text in [hello.name, hello.host, hello.build] { Self.expectPrintable(text) }
+          for text in [hello.name, hello.host, hello.build] {
+            Self.expectPrintable(text)
+          }
         }
         decoded += 1
       } catch let error as MalformedMessage {

@@ -32,7 +32,9 @@ struct SimulationTests {
     }
     // All kinds of faults occurred.
     let clusters = Self.seeds.count
-    for (event, count) in counts.faults { #expect(count > clusters / 10, "\(event) occurred only \(count) times") }
+    for (event, count) in counts.faults {
+      #expect(count > clusters / 10, "\(event) occurred only \(count) times")
+    }
     #expect(counts.mismatches > clusters / 500 && counts.verifications > clusters / 10)
     // Trials fail by mistake only if their workers are killed again and again.
     #expect(counts.mistakes < clusters / 100)
@@ -44,7 +46,9 @@ struct SimulationTests {
     let history = try scenario.history()
     print(scenario.description)
     print(history.lines.joined(separator: "\n"))
-    for violation in scenario.violations(in: history) { Issue.record("\(violation)") }
+    for violation in scenario.violations(in: history) {
+      Issue.record("\(violation)")
+    }
   }
 
   @Test(.enabled(if: runsAllSeeds), arguments: isThorough ? [1, 2] : [1])

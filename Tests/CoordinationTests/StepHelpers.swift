@@ -13,7 +13,9 @@ extension CoordinatorStateMachine {
     return actions
   }
 
-  mutating func tick(at now: Duration) -> CoordinatorActions { step(.tick, at: now) }
+  mutating func tick(at now: Duration) -> CoordinatorActions {
+    step(.tick, at: now)
+  }
 
   mutating func workerExited(_ worker: PeerIdentity, crash: String?, at now: Duration) -> CoordinatorActions {
     step(.workerExited(worker, crash: crash), at: now)
@@ -50,47 +52,65 @@ extension CoordinatorActions {
 /// The payloads of the first event of a kind, or `nil` if there is no such event.
 extension CoordinatorActions {
   var rejectionReason: String? {
-    for case .rejected(_, let reason) in events { return reason }
+    for case .rejected(_, let reason) in events {
+      return reason
+    }
     return nil
   }
 
   var suspectWorker: String? {
-    for case .suspect(let worker, _) in events { return worker.name }
+    for case .suspect(let worker, _) in events {
+      return worker.name
+    }
     return nil
   }
 
   var assignment: (worker: String, backupReason: String?)? {
-    for case .assigned(_, let worker, let reason) in events { return (worker.name, reason) }
+    for case .assigned(_, let worker, let reason) in events {
+      return (worker.name, reason)
+    }
     return nil
   }
 
   var reattachedAttempt: Event.Attempt? {
-    for case .reattached(let attempt, _) in events { return attempt }
+    for case .reattached(let attempt, _) in events {
+      return attempt
+    }
     return nil
   }
 
   var failure: (reason: String, willRetry: Bool)? {
-    for case .failed(_, _, let reason, let willRetry) in events { return (reason, willRetry) }
+    for case .failed(_, _, let reason, let willRetry) in events {
+      return (reason, willRetry)
+    }
     return nil
   }
 
   var isDuplicateFenced: Bool? {
-    for case .duplicate(_, _, let isFenced) in events { return isFenced }
+    for case .duplicate(_, _, let isFenced) in events {
+      return isFenced
+    }
     return nil
   }
 
   var mismatchedDigest: String? {
-    for case .resultMismatch(_, _, let digest) in events { return digest }
+    for case .resultMismatch(_, _, let digest) in events {
+      return digest
+    }
     return nil
   }
 
   var verifiedAttempt: Event.Attempt? {
-    for case .verified(let attempt, _) in events { return attempt }
+    for case .verified(let attempt, _) in events {
+      return attempt
+    }
     return nil
   }
 
   var disagreement: (difference: String, needsOtherHost: Bool)? {
-    for case .hostsDisagree(_, _, let difference, let needsOtherHost) in events { return (difference, needsOtherHost) }
+    for case .hostsDisagree(_, _, let difference, let needsOtherHost) in events {
+      return (difference, needsOtherHost)
+    }
     return nil
   }
 

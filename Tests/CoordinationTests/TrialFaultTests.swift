@@ -78,7 +78,9 @@ struct TrialFaultTests {
     for _ in 0..<9 {
       // Always available, and of another host.
       lab.join("b", keyName: "b")
-      while lab.attempt("b") != nil { try lab.fail("b", cause: .worker) }
+      while lab.attempt("b") != nil {
+        try lab.fail("b", cause: .worker)
+      }
       lab.end("a", crash: "signal 11", keyName: "a")
     }
     #expect(lab.machine.trials[0].state == .failed)
@@ -89,8 +91,14 @@ struct TrialFaultTests {
     lab.join("a", keyName: "a")
     lab.join("b", keyName: "b")
     while let name = ["a", "b"].first(where: { lab.attempt($0) != nil }), let attempt = lab.attempt(name) {
-      if attempt.trialNumber < 4 { lab.end(name, crash: "signal 11", keyName: name) } else { try lab.finish(name) }
-      for name in ["a", "b"] { lab.requestTrial(name) }
+      if attempt.trialNumber < 4 {
+        lab.end(name, crash: "signal 11", keyName: name)
+      } else {
+        try lab.finish(name)
+      }
+      for name in ["a", "b"] {
+        lab.requestTrial(name)
+      }
     }
     #expect(lab.machine.trials.map(\.state) == Array(repeating: .failed, count: 4) + Array(repeating: .done, count: 4))
   }
@@ -102,16 +110,22 @@ struct TrialFaultTests {
     lab.join("sick1", keyName: "sick1", machineID: "m1")
     lab.join("sick2", keyName: keyName, machineID: machineID)
     lab.join("healthy", keyName: "healthy", machineID: "m3")
-    while let name = ["sick1", "sick2"].first(where: { lab.attempt($0) != nil }) { try lab.fail(name) }
+    while let name = ["sick1", "sick2"].first(where: { lab.attempt($0) != nil }) {
+      try lab.fail(name)
+    }
     #expect(!lab.machine.trials.contains { $0.state == .failed })
-    for _ in 0..<4 { try lab.finish("healthy") }
+    for _ in 0..<4 {
+      try lab.finish("healthy")
+    }
     #expect(lab.machine.trials.allSatisfy { $0.state == .done })
   }
 
   @Test func `trial that fails on all hosts is finished by a healthy one that joins later`() throws {
     var lab = CoordinatorLab(trials: 1, backoff: .seconds(2))
     let sick = ["sick1", "sick2"]
-    for name in sick { lab.join(name, keyName: name) }
+    for name in sick {
+      lab.join(name, keyName: name)
+    }
     for _ in 0..<8 {
       lab.wait(2, heartbeats: sick)
       let name = try #require(sick.first { lab.attempt($0) != nil })

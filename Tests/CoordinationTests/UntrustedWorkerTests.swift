@@ -33,7 +33,9 @@ struct UntrustedWorkerTests {
     #expect(lab.machine.rejectionReason(for: identity, keyName: "k1") == nil)
     #expect(lab.machine.rejectionReason(for: identity, keyName: "k2") != nil)
     // After this silence the worker is removed.
-    for second in 1...31 { _ = lab.machine.tick(at: .seconds(second)) }
+    for second in 1...31 {
+      _ = lab.machine.tick(at: .seconds(second))
+    }
     #expect(lab.machine.rejectionReason(for: identity, keyName: "k2") == nil)
   }
 
@@ -59,7 +61,11 @@ struct UntrustedWorkerTests {
     let actions = lab.machine.receive(.result(report), from: PeerIdentity("a"), at: .zero)
     #expect(status(actions) == .attemptFailed)
     let reason = actions.changes.compactMap {
-      if case .failed(_, _, let reason, _, _) = $0 { reason } else { nil }
+      if case .failed(_, _, let reason, _, _) = $0 {
+        reason
+      } else {
+        nil
+      }
     }
     #expect(reason == ["invalid result: an accuracy of 7.5"])
     #expect(lab.machine.trials[0].stored.resultDigest == nil && lab.machine.trials[0].stored.failures == 1)
@@ -146,7 +152,13 @@ struct UntrustedWorkerTests {
     lab.join("faulty", host: "two")
     let actions = try (0..<3).map { _ in try lab.fail("faulty") }.combined
     #expect(actions.events.contains(.quarantined(host: "two", lastFailure: "r")))
-    let notified = actions.messages.compactMap { if case .notice = $0.message { $0.recipient } else { nil } }
+    let notified = actions.messages.compactMap {
+      if case .notice = $0.message {
+        $0.recipient
+      } else {
+        nil
+      }
+    }
     #expect(notified == [PeerIdentity("faulty")], "the worker logs why it is idle")
     #expect(lab.attempt("faulty") == nil && lab.attempt("healthy") != nil)
     // The quarantine ends after a while, or at once if there is no other domain.

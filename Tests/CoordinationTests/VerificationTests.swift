@@ -14,17 +14,27 @@ struct VerificationTests {
 
   private func lab(hosts: [String]) -> CoordinatorLab {
     var lab = CoordinatorLab(trials: 2, verification: Self.verification)
-    for host in hosts { lab.join(host, keyName: host, host: host) }
+    for host in hosts {
+      lab.join(host, keyName: host, host: host)
+    }
     return lab
   }
 
   private func assignments(_ actions: CoordinatorActions) -> [Assignment] {
-    actions.messages.compactMap { if case .assign(let assignment) = $0.message { assignment } else { nil } }
+    actions.messages.compactMap {
+      if case .assign(let assignment) = $0.message {
+        assignment
+      } else {
+        nil
+      }
+    }
   }
 
   /// Finishes the other trial, whichever worker has it.
   private func finishOther(_ lab: inout CoordinatorLab, _ hosts: [String]) throws {
-    for host in hosts where lab.attempt(host)?.trialNumber == 1 { try lab.finish(host) }
+    for host in hosts where lab.attempt(host)?.trialNumber == 1 {
+      try lab.finish(host)
+    }
   }
 
   @Test func `trial is trained again on another host, and an equal result is confirmed`() throws {
@@ -42,7 +52,11 @@ struct VerificationTests {
   @Test func `third host decides which result is wrong`() throws {
     for wrong in ["a", "b", "c"] {
       var lab = lab(hosts: ["a", "b", "c"])
-      func digest(_ host: String) -> String { host == wrong ? "wrong" : "right" }
+
+      func digest(_ host: String) -> String {
+        host == wrong ? "wrong" : "right"
+      }
+
       try lab.finish("a", digest: digest("a"))
       #expect(lab.attempt("c")?.trialNumber == 0)
       let second = try lab.finish("c", digest: digest("c"))
@@ -68,18 +82,26 @@ struct VerificationTests {
 
   @Test func `all results of a host that returned a wrong one are replaced by those of others`() throws {
     var lab = CoordinatorLab(trials: 9, verification: Self.verification)
-    for host in ["wrong", "b", "c"] { lab.join(host, keyName: host, host: host) }
+    for host in ["wrong", "b", "c"] {
+      lab.join(host, keyName: host, host: host)
+    }
     // Only the first of them is compared.
-    for _ in 0..<2 { try lab.finish("wrong", digest: "wrong") }
+    for _ in 0..<2 {
+      try lab.finish("wrong", digest: "wrong")
+    }
     let current = try #require(lab.attempt("wrong"))
-    for host in ["b", "b", "c"] { try lab.finish(host) }
+    for host in ["b", "b", "c"] {
+      try lab.finish(host)
+    }
     #expect(lab.attempt("c")?.trialNumber == 0)
     let actions = try lab.finish("c")
     #expect(actions.excludedHosts.contains("wrong"))
     #expect(lab.machine.trials.filter { $0.stored.worker == "wrong" }.allSatisfy { $0.state != .done })
     #expect(status(try lab.finish("wrong", current, digest: "wrong")) == .unknownTrial)
     #expect(lab.attempt("wrong") == nil)
-    while let host = ["b", "c"].first(where: { lab.attempt($0) != nil }) { try lab.finish(host) }
+    while let host = ["b", "c"].first(where: { lab.attempt($0) != nil }) {
+      try lab.finish(host)
+    }
     #expect(
       lab.machine.isComplete && lab.machine.trials.allSatisfy { $0.state == .done && $0.stored.worker != "wrong" })
   }
@@ -104,12 +126,16 @@ struct VerificationTests {
 
   @Test func `trial that was resumed from a faulty host starts over without its files`() throws {
     var lab = CoordinatorLab(trials: 4, verification: Self.verification)
-    for host in ["wrong", "b", "c"] { lab.join(host, keyName: host, host: host) }
+    for host in ["wrong", "b", "c"] {
+      lab.join(host, keyName: host, host: host)
+    }
     try lab.finish("wrong", digest: "wrong")
     #expect(lab.attempt("wrong")?.trialNumber == 3)
     lab.send(.bye(Reason("r")), from: "wrong")
     // The second trial of this host compares the first result.
-    for _ in 0..<3 { try lab.finish("b") }
+    for _ in 0..<3 {
+      try lab.finish("b")
+    }
     #expect(lab.machine.trials[3].state == .done)
     try lab.finish("c")
     let restarted = try assignments(lab.finish("c"))
@@ -118,7 +144,9 @@ struct VerificationTests {
 
   @Test func `result is not compared if an error may come from the checkpoint of another host`() throws {
     var lab = CoordinatorLab(trials: 1, verification: Self.verification)
-    for host in ["a", "b", "c"] { lab.join(host, keyName: host, host: host) }
+    for host in ["a", "b", "c"] {
+      lab.join(host, keyName: host, host: host)
+    }
     lab.send(.bye(Reason("r")), from: "a")
     try lab.finish("b", digest: "wrong")
     #expect(lab.attempt("c") == nil && lab.machine.isComplete)
@@ -126,9 +154,13 @@ struct VerificationTests {
 
   @Test func `wrong result that replaces another one is found at once, and excluded hosts have no vote`() throws {
     var lab = CoordinatorLab(trials: 1, verification: Self.verification)
-    for host in ["wrong1", "b", "c", "wrong2"] { lab.join(host, keyName: host, host: host) }
+    for host in ["wrong1", "b", "c", "wrong2"] {
+      lab.join(host, keyName: host, host: host)
+    }
     try lab.finish("wrong1", digest: "wrong")
-    for host in ["b", "c"] { try lab.finish(host) }
+    for host in ["b", "c"] {
+      try lab.finish(host)
+    }
     let actions = try lab.finish("wrong2", digest: "wrong")
     #expect(actions.excludedHosts.contains("wrong2"))
     let host = try #require(["b", "c"].first { lab.attempt($0) != nil })
@@ -138,7 +170,9 @@ struct VerificationTests {
 
   @Test func `machine with two keys cannot confirm its own results`() throws {
     var lab = CoordinatorLab(trials: 1, verification: Self.verification)
-    for key in ["a1", "a2"] { lab.join(key, keyName: key, host: "a", machineID: "m") }
+    for key in ["a1", "a2"] {
+      lab.join(key, keyName: key, host: "a", machineID: "m")
+    }
     try lab.finish("a1")
     #expect(lab.attempt("a2") == nil && lab.machine.isComplete)
   }

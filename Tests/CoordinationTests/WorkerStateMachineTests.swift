@@ -162,7 +162,13 @@ struct WorkerStateMachineTests {
     var machine = WorkerStateMachine(profile: profile, timing: Timing(), seed: 1, now: .zero)
 
     func crashes(_ actions: [WorkerAction]) -> [CrashReport?] {
-      actions.compactMap { if case .send(.hello(let hello)) = $0 { hello.crash } else { nil } }
+      actions.compactMap {
+        if case .send(.hello(let hello)) = $0 {
+          hello.crash
+        } else {
+          nil
+        }
+      }
     }
 
     #expect(crashes(machine.tick(at: .zero)) == [crash])
@@ -177,7 +183,14 @@ struct WorkerStateMachineTests {
     #expect(machine.receive(.cancel(Cancellation(attempt: attempt)), at: .zero) == [.cancel(attempt)])
     for second in 1..<120 {
       _ = machine.receive(.heartbeat, at: .seconds(second))
-      #expect(machine.tick(at: .seconds(second)).allSatisfy { if case .exit = $0 { false } else { true } })
+      #expect(
+        machine.tick(at: .seconds(second)).allSatisfy {
+          if case .exit = $0 {
+            false
+          } else {
+            true
+          }
+        })
     }
     guard case .exit(.fault(let reason)) = machine.tick(at: .seconds(120)).last else {
       Issue.record("the worker did not exit")

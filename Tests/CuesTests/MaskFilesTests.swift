@@ -42,7 +42,9 @@ import Testing
 
   private static let cue = MaskFiles.Category(name: "cue 1", value: 255)
 
-  private static func isMarked(_ pixel: Int) -> Bool { pixel / 40 < 8 && (4..<20).contains(pixel % 40) }
+  private static func isMarked(_ pixel: Int) -> Bool {
+    pixel / 40 < 8 && (4..<20).contains(pixel % 40)
+  }
 
   /// Writes masks of a cue that half of the images have, and reads the derived study, whose images must have these
   /// masks.

@@ -35,13 +35,17 @@ import Testing
     for row in 0..<6 {
       for column in 0..<7 {
         let angle = 1.3 * Double(row) + 0.7 * Double(column)
-        for channel in 0..<3 { pixels.append(Float(0.9 * sin(angle + Double(channel)))) }
+        for channel in 0..<3 {
+          pixels.append(Float(0.9 * sin(angle + Double(channel))))
+        }
         map.append(Float(cos(0.5 * Double(row * column) + 0.2 * Double(column))))
       }
     }
     let result = GuidedFilter(pixels, channels: 3, size: size, radius: 2, smoothing: 1e-3)(map)
     let expected: [Int: Float] = [0: 0.44956, 8: 0.73802, 17: -0.36305, 24: 0.07076, 33: -0.03483, 41: -0.12335]
-    for (pixel, value) in expected { #expect(abs(result[pixel] - value) < 1e-3, "\(pixel): \(result[pixel])") }
+    for (pixel, value) in expected {
+      #expect(abs(result[pixel] - value) < 1e-3, "\(pixel): \(result[pixel])")
+    }
   }
 
   /// Against scikit-learn's `Ridge(alpha=10)`, fitted to four of five parts.
@@ -49,7 +53,9 @@ import Testing
     let inputs = (0..<20).map { row -> [Double] in (0..<3).map { sin(Double(row) * 1.1 + Double($0)) } }
     let predictions = crossValidatedPredictions(of: (0..<20).map { cos(Double($0) * 0.9) }, from: inputs)
     let expected = [-0.281039, 0.118082, 0.253137, 0.023218, -0.317012, -0.520706]
-    for (row, value) in expected.enumerated() { #expect(abs(predictions[row] - value) < 1e-4, "\(row)") }
+    for (row, value) in expected.enumerated() {
+      #expect(abs(predictions[row] - value) < 1e-4, "\(row)")
+    }
   }
 
   private static let format = ImageFormat(height: 64, width: 64, classes: ["a", "b"], segments: [])

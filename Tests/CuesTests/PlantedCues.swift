@@ -24,7 +24,11 @@ struct PlantedCue {
       moves ? ["conv 4x4x1", "global average", "dense 2"] : ["conv 1x1x1", "dense 2"]
     let network = try Network.sequential("planted", inputShape: [Self.side, Self.side, 1], layers: layers)
     var parameters = network.initialParameters(seed: 1)
-    func set(_ name: String, _ values: [Float]) { parameters[name] = Tensor(parameters[name].shape, values) }
+
+    func set(_ name: String, _ values: [Float]) {
+      parameters[name] = Tensor(parameters[name].shape, values)
+    }
+
     if moves {
       // Positive only if all 4 x 4 pixels are white. The sum over a white square is 9 x 0.2.
       set("conv1/kernel", [Float](repeating: 1 / 16, count: 16))
@@ -78,7 +82,9 @@ struct PlantedCue {
       let boxes = moves ? [PixelRectangle(rows: row..<row + 6, columns: column..<column + 6)] : corner
       let isInside = Self.isInside(boxes)
       let hasSquare = !index.isMultiple(of: 2)
-      for pixel in image.indices where isInside[pixel] && (hasSquare || !moves) { image[pixel] = hasSquare ? 255 : 0 }
+      for pixel in image.indices where isInside[pixel] && (hasSquare || !moves) {
+        image[pixel] = hasSquare ? 255 : 0
+      }
       pixels += image
       masks += isInside.map { $0 && hasSquare ? 1 : 0 }
     }

@@ -25,7 +25,9 @@ struct BrowserTests {
     defer { server.close() }
     var sweep = SyntheticSweep()
     server.open(sweep.study, token: nil)
-    for update in sweep.advance() { server.publish(update) }
+    for update in sweep.advance() {
+      server.publish(update)
+    }
     let browser = try BrowserPage(width: 1280, script: PageWatch.counting)
     try browser.open(server.url(token: nil))
     try browser.waitUntil("document.querySelectorAll('#worker-rows tr').length === 50")
@@ -36,7 +38,11 @@ struct BrowserTests {
     var largest = 0
     while sweep.finished < SyntheticSweep.trialCount {
       let before = try browser.evaluate("watch.changes", as: Int.self)
-      for _ in 0..<3 { for update in sweep.advance() { server.publish(update) } }
+      for _ in 0..<3 {
+        for update in sweep.advance() {
+          server.publish(update)
+        }
+      }
       if let last = sweep.trials.last(where: { $0.state == .done }) {
         server.publish(.heatmaps(Self.heatmaps(of: last)))
       }
@@ -79,7 +85,11 @@ struct BrowserTests {
     defer { server.close() }
     var sweep = SyntheticSweep()
     server.open(sweep.study, token: nil)
-    for _ in 0..<120 { for update in sweep.advance() { server.publish(update) } }
+    for _ in 0..<120 {
+      for update in sweep.advance() {
+        server.publish(update)
+      }
+    }
     let browser = try BrowserPage(width: width, isDark: isDark)
     try browser.open(server.url(token: nil))
     try browser.waitUntil("document.querySelectorAll('#failure-rows tr').length > 0")
@@ -114,7 +124,11 @@ struct BrowserTests {
     defer { server.close() }
     var sweep = SyntheticSweep()
     server.open(sweep.study, token: nil)
-    for _ in 0..<120 { for update in sweep.advance() { server.publish(update) } }
+    for _ in 0..<120 {
+      for update in sweep.advance() {
+        server.publish(update)
+      }
+    }
     let browser = try BrowserPage(width: 1280)
     try browser.open(server.url(token: nil))
     try browser.waitUntil("document.querySelectorAll('#failure-rows tr').length > 0")
@@ -135,7 +149,9 @@ struct BrowserTests {
     let address = try WebAddress("127.0.0.1:\(server.port)")
     var sweep = SyntheticSweep()
     server.open(sweep.study, token: nil)
-    for update in sweep.advance() { server.publish(update) }
+    for update in sweep.advance() {
+      server.publish(update)
+    }
     let browser = try BrowserPage(width: 1280, script: PageWatch.counting)
     try browser.open(server.url(token: nil))
     try browser.waitUntil("document.querySelectorAll('#worker-rows tr').length === 50")
@@ -148,7 +164,9 @@ struct BrowserTests {
     server = try DashboardServer(at: address)
     defer { server.close() }
     server.open(sweep.study, token: nil)
-    for update in sweep.advance() { server.publish(update) }
+    for update in sweep.advance() {
+      server.publish(update)
+    }
     server.publish(.trials(sweep.trials))
     try browser.waitUntil("document.getElementById('connection')?.hidden")
     try browser.waitUntil("document.getElementById('times')?.textContent.startsWith('1 of 200')")
@@ -165,7 +183,11 @@ struct BrowserTests {
     try browser.open(server.url(token: nil))
     // The page has received the first state.
     try browser.waitUntil("document.getElementById('connection')?.hidden")
-    while sweep.finished < SyntheticSweep.trialCount { for update in sweep.advance() { server.publish(update) } }
+    while sweep.finished < SyntheticSweep.trialCount {
+      for update in sweep.advance() {
+        server.publish(update)
+      }
+    }
     if let last = sweep.trials.last(where: { $0.state == .done }) { server.publish(.heatmaps(Self.heatmaps(of: last))) }
     server.publish(
       .conclusion(
@@ -197,7 +219,9 @@ struct BrowserTests {
     defer { server.close() }
     var sweep = SyntheticSweep()
     server.open(sweep.study, token: token)
-    for update in sweep.advance() { server.publish(update) }
+    for update in sweep.advance() {
+      server.publish(update)
+    }
     let browser = try BrowserPage(width: 1280)
     try browser.open(server.url(token: token))
     try browser.waitUntil("document.querySelectorAll('#worker-rows tr').length === 50")

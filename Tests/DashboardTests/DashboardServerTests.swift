@@ -10,13 +10,17 @@ import Testing
   private let server: DashboardServer
   private let token: AccessToken?
 
-  init() throws { (server, token) = try Self.make(token: nil) }
+  init() throws {
+    (server, token) = try Self.make(token: nil)
+  }
 
   private static func make(token: AccessToken?) throws -> (DashboardServer, AccessToken?) {
     let server = try DashboardServer(at: WebAddress("127.0.0.1:0"))
     var sweep = SyntheticSweep()
     server.open(sweep.study, token: token)
-    for message in sweep.advance() + sweep.advance() { server.publish(message) }
+    for message in sweep.advance() + sweep.advance() {
+      server.publish(message)
+    }
     return (server, token)
   }
 
@@ -39,7 +43,9 @@ import Testing
     #expect(page.headers["set-cookie"] == nil)
     let policy = try #require(page.headers["content-security-policy"])
     #expect(policy.hasPrefix("default-src 'none'; script-src 'sha256-") && policy.contains("frame-ancestors 'none'"))
-    for source in ["http:", "https:", "unsafe", "*"] { #expect(!policy.contains(source)) }
+    for source in ["http:", "https:", "unsafe", "*"] {
+      #expect(!policy.contains(source))
+    }
     // The page is a single document.
     for reference in ["http://", "https://", "src=\"", "rel=\"stylesheet\""] {
       #expect(!page.body.contains(reference), "\(reference)")
@@ -117,7 +123,9 @@ import Testing
     client.send(start)
     let chunk = [UInt8](repeating: 0x61, count: 1 << 16)
     // Eight megabytes, unless the server disconnects before.
-    for _ in 0..<128 where !client.send(chunk) { break }
+    for _ in 0..<128 where !client.send(chunk) {
+      break
+    }
     let answer = try client.read()
     #expect(answer == "" || answer.hasPrefix("HTTP/1.1 431"), "\(answer.prefix(60))")
     try expectWorkingServer()
@@ -149,7 +157,9 @@ import Testing
   @Test func `a request may arrive byte by byte`() throws {
     defer { server.close() }
     let client = try RawHTTPClient(port: server.port)
-    for byte in "GET /nothing HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n".utf8 { client.send([byte]) }
+    for byte in "GET /nothing HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n".utf8 {
+      client.send([byte])
+    }
     let answer = try client.read()
     #expect(answer.hasPrefix("HTTP/1.1 404 ") && answer.hasSuffix("\r\n\r\nnot found\n"))
   }
@@ -165,9 +175,13 @@ import Testing
       followers.append(client)
     }
     #expect(server.hasViewers)
-    for _ in 0..<10 { #expect(try RawHTTPClient.request(server.port).status == 503) }
+    for _ in 0..<10 {
+      #expect(try RawHTTPClient.request(server.port).status == 503)
+    }
     // Hundreds of further connections are closed at once.
-    for client in try (0..<300).map({ _ in try RawHTTPClient(port: server.port) }) { client.send(request) }
+    for client in try (0..<300).map({ _ in try RawHTTPClient(port: server.port) }) {
+      client.send(request)
+    }
     followers.removeLast(32)
     // Until the server has closed them, there may be no response at all.
     try eventually("an answer") { (try? RawHTTPClient.request(server.port).status) == 200 }

@@ -26,7 +26,9 @@ struct DashboardStateTests {
   }
 
   @Test mutating func `only heatmaps of the newest models are stored, newest first`() {
-    for number in 0..<10 { state.apply(Self.heatmaps(of: "t-\(number)")) }
+    for number in 0..<10 {
+      state.apply(Self.heatmaps(of: "t-\(number)"))
+    }
     #expect(state.heatmaps.count == 2 * DashboardState.maxModels)
     #expect(state.heatmaps.first?.trial == "t-9" && state.heatmaps.last?.trial == "t-4")
     state.apply(Self.heatmaps(of: "t-5"))
@@ -126,7 +128,10 @@ struct SyntheticSweep {
   }
 
   private var status: StudyStatus {
-    func count(_ state: DashboardTrial.State) -> Int { trials.count { $0.state == state } }
+    func count(_ state: DashboardTrial.State) -> Int {
+      trials.count { $0.state == state }
+    }
+
     var status = Self.status(planned: Self.trialCount)
     status.trials.done = count(.done)
     status.trials.diverged = count(.diverged)

@@ -32,7 +32,9 @@ import Testing
     let folder = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString)
     try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: folder) }
-    for name in ["lesions.yaml", "images.csv"] { try Data("a: 1".utf8).write(to: folder.appending(path: name)) }
+    for name in ["lesions.yaml", "images.csv"] {
+      try Data("a: 1".utf8).write(to: folder.appending(path: name))
+    }
 
     func message(_ name: String) -> String {
       do {

@@ -11,5 +11,7 @@ import Testing
     #expect(TextTable([["a", "b"], ["long", "text"]], textColumns: .max).description == "a     b\nlong  text")
   }
 
-  @Test func `no rows give no lines`() { #expect(TextTable([]).lines.isEmpty) }
+  @Test func `no rows give no lines`() {
+    #expect(TextTable([]).lines.isEmpty)
+  }
 }

@@ -38,7 +38,11 @@ import Testing
   @Test func `file written in parts has all of them, or its old content after an error`() throws {
     try inTemporaryDirectory { directory in
       let file = directory.appendingPathComponent("file")
-      try DurableFile.write(to: file.path) { append in for part in ["a", "", "bc"] { try append(Data(part.utf8)) } }
+      try DurableFile.write(to: file.path) { append in
+        for part in ["a", "", "bc"] {
+          try append(Data(part.utf8))
+        }
+      }
       #expect(try Data(contentsOf: file) == Data("abc".utf8))
       #expect(throws: CancellationError.self) {
         try DurableFile.write(to: file.path) { append in

@@ -94,6 +94,8 @@ import Testing
     // Each capacity of the pool up to four megabytes.
     let poisoner = MemoryPoisoner(sizes: (4..<20).flatMap { power in (4..<8).map { $0 << power } })
     defer { poisoner.stop() }
-    for _ in 0..<40 { #expect(results() == expected) }
+    for _ in 0..<40 {
+      #expect(results() == expected)
+    }
   }
 }

@@ -94,7 +94,9 @@ import Testing
     // Small integers, so that the order of the sums does not matter.
     let addends = (0..<large.count).map { Float($0 % 13 - 6) }
     var sums = [Float](repeating: 0, count: small.count)
-    for (source, addend) in zip(sources, addends) { sums[source] += addend }
+    for (source, addend) in zip(sources, addends) {
+      sums[source] += addend
+    }
     #expect(Indexing.sum(Buffer(addends), view, to: small).array == sums)
   }
 

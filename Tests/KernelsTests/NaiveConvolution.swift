@@ -12,7 +12,11 @@ struct NaiveConvolution {
   init(_ shape: ConvolutionShape, seed: UInt64) {
     self.shape = shape
     var random = RandomGenerator(seed: seed)
-    func sample(_ count: Int) -> [Float] { (0..<count).map { _ in Float(random.uniform(in: -1...1)) } }
+
+    func sample(_ count: Int) -> [Float] {
+      (0..<count).map { _ in Float(random.uniform(in: -1...1)) }
+    }
+
     input = sample(shape.inputCount)
     weights = sample(shape.weightCount)
     cotangent = sample(shape.outputCount)

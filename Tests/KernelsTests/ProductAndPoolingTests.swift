@@ -111,7 +111,9 @@ import Testing
     #expect(MaxPooling.gather(Buffer(others), indices).array == expected.map { others[$0] })
 
     var scattered = [Float](repeating: 0, count: shape.inputCount)
-    for (value, index) in expected.enumerated() { scattered[index] += Float(value) }
+    for (value, index) in expected.enumerated() {
+      scattered[index] += Float(value)
+    }
     #expect(MaxPooling.scatter(Buffer(expected.indices.map(Float.init)), indices).array == scattered)
   }
 

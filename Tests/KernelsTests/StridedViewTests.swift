@@ -5,7 +5,9 @@ import TestKit
 import Testing
 
 /// A buffer on the default device.
-private func buffer(_ values: [Float]) -> Buffer { Buffer(values).onDefaultDevice }
+private func buffer(_ values: [Float]) -> Buffer {
+  Buffer(values).onDefaultDevice
+}
 
 @Suite(.onAllDevices) struct StridedViewTests {
   /// Views of a buffer of 240 elements: the whole buffer, transposes with and without multiples of eight, slices, and
@@ -35,7 +37,9 @@ private func buffer(_ values: [Float]) -> Buffer { Buffer(values).onDefaultDevic
     #expect(view.requiredCount == (indices.max() ?? -1) + 1)
     let addends = indices.indices.map { Float($0 % 13 - 6) }
     var sums = x
-    for (index, addend) in zip(indices, addends) { sums[index] += addend }
+    for (index, addend) in zip(indices, addends) {
+      sums[index] += addend
+    }
     let shared = buffer(x)
     #expect(Indexing.add(buffer(addends), to: shared, view).array == sums)
     // Memory that is still used elsewhere is not overwritten.
@@ -83,8 +87,15 @@ private func buffer(_ values: [Float]) -> Buffer { Buffer(values).onDefaultDevic
 
   @Test func `GELU and its derivatives match their definitions`() {
     let x = sample(35, scale: 9)
-    func density(_ x: Double) -> Double { exp(-x * x / 2) / (2 * Double.pi).squareRoot() }
-    func cumulative(_ x: Double) -> Double { erfc(-x / 2.0.squareRoot()) / 2 }
+
+    func density(_ x: Double) -> Double {
+      exp(-x * x / 2) / (2 * Double.pi).squareRoot()
+    }
+
+    func cumulative(_ x: Double) -> Double {
+      erfc(-x / 2.0.squareRoot()) / 2
+    }
+
     let definitions: [(Double) -> Double] = [
       { $0 * cumulative($0) }, { cumulative($0) + $0 * density($0) }, { (2 - $0 * $0) * density($0) },
       { ($0 * $0 * $0 - 4 * $0) * density($0) },

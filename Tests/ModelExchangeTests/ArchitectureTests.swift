@@ -63,7 +63,9 @@ struct ArchitectureTests {
   @Test func `architectures exported by PyTorch are imported and trained`() throws {
     let names = ProcessInfo.processInfo.environment["HEATSWEEP_TEST_ARCHITECTURES"]?.split(separator: " ") ?? []
     if names.isEmpty { try export("torchscript", isThorough ? [] : Self.typicalArchitectures, check) }
-    for name in names { try export("torchscript", [String(name)], check) }
+    for name in names {
+      try export("torchscript", [String(name)], check)
+    }
   }
 
   /// Its weights are in a second file.

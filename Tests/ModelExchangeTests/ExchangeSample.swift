@@ -27,11 +27,15 @@ final class ExchangeSample {
     try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
   }
 
-  deinit { try? FileManager.default.removeItem(at: directory) }
+  deinit {
+    try? FileManager.default.removeItem(at: directory)
+  }
 
   var classes: [String] { (0..<network.classCount).map { "Klasse \"\($0)\", größer" } }
 
-  func file(_ name: String) -> URL { directory.appending(path: name) }
+  func file(_ name: String) -> URL {
+    directory.appending(path: name)
+  }
 
   /// Writes `model.onnx`, `model.safetensors`, and `expected.safetensors` with the outputs that heatsweep computes.
   func export(images count: Int) throws {

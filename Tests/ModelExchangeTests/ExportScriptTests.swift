@@ -18,7 +18,9 @@ private let python = Python.withModules("onnx", "safetensors", "torch")
     try FileManager.default.copyItem(at: module, to: directory.appending(path: "export_script.py"))
   }
 
-  deinit { try? FileManager.default.removeItem(at: directory) }
+  deinit {
+    try? FileManager.default.removeItem(at: directory)
+  }
 
   private func run(_ script: String, _ arguments: String...) throws -> Python.Outcome {
     try #require(python).run([script] + arguments, in: directory)
@@ -28,7 +30,9 @@ private let python = Python.withModules("onnx", "safetensors", "torch")
     try #require(python).run([repositoryRoot.appending(path: "scripts/\(name)").path] + arguments, in: directory)
   }
 
-  private func data(_ name: String) throws -> Data { try Data(contentsOf: directory.appending(path: name)) }
+  private func data(_ name: String) throws -> Data {
+    try Data(contentsOf: directory.appending(path: name))
+  }
 
   @Test func `exported model keeps its normalization layers, weights and preprocessing`() throws {
     let preparation = try run("export_script.py")

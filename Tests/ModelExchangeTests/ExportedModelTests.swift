@@ -49,7 +49,9 @@ struct ExportedModelTests {
 
   /// All models in one Python process, since starting Python takes longer than the computation.
   private func reports(of samples: [ExchangeSample]) throws -> [Report] {
-    for sample in samples { try sample.export(images: 3) }
+    for sample in samples {
+      try sample.export(images: 3)
+    }
     let loader = samples[0].file("loader.py")
     try Data(DocumentedLoader.code().utf8).write(to: loader)
     let script = try #require(Bundle.module.url(forResource: "Python/compare", withExtension: "py"))

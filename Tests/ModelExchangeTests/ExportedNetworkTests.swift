@@ -23,7 +23,9 @@ import Testing
       onnx: Data(contentsOf: goldenFile("\(name).onnx", in: .module)), name: name, classCount: classCount)
   }
 
-  @Test func `all networks are tested`() { #expect(Self.cases.count == 5) }
+  @Test func `all networks are tested`() {
+    #expect(Self.cases.count == 5)
+  }
 
   @Test(arguments: cases) func `probabilities equal those of the exported network`(example: Case) throws {
     let file = try read(example.name, classCount: example.probabilities.shape[1])

@@ -35,7 +35,9 @@ import Testing
       let loss = objective(batch)
       let gradients = gradient(of: loss, wrt: names.map { tracked[$0] }, isDifferentiable: false)
       optimizer.update(&parameters, gradients: zip(names, gradients).map { ($0, $1) }, learningRate: 1e-3)
-      for (name, value) in outputs.runningStatistics { parameters[name] = value }
+      for (name, value) in outputs.runningStatistics {
+        parameters[name] = value
+      }
       losses.append(loss.scalar)
     }
     return (losses, parameters)

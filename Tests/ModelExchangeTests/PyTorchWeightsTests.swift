@@ -48,6 +48,8 @@ import Testing
     }
 
     let first = try bytes()
-    for _ in 0..<5 { #expect(try bytes() == first) }
+    for _ in 0..<5 {
+      #expect(try bytes() == first)
+    }
   }
 }

@@ -37,7 +37,9 @@ import Testing
 
   static let cases: [Case] = (try? Golden.load("transformers", from: .module)) ?? []
 
-  @Test func `all networks are tested`() { #expect(Self.cases.map(\.name) == ["vit", "swin", "convnext"]) }
+  @Test func `all networks are tested`() {
+    #expect(Self.cases.map(\.name) == ["vit", "swin", "convnext"])
+  }
 
   @Test(arguments: cases) func `logits and maps equal those of PyTorch and grad-cam`(example: Case) throws {
     let (network, parameters) = try example.model()

@@ -9,10 +9,14 @@ import Testing
 
   private var device: TorchDevice { gpu.device }
 
-  init() throws { gpu = try SimulatedGPU() }
+  init() throws {
+    gpu = try SimulatedGPU()
+  }
 
   /// In MB.
-  private func buffer(ofSize size: Int) -> Buffer { device.buffer(repeating: 1, count: size * 250_000) }
+  private func buffer(ofSize size: Int) -> Buffer {
+    device.buffer(repeating: 1, count: size * 250_000)
+  }
 
   @Test func `exhausted memory is an error until some is freed`() throws {
     gpu.limitMemory(to: 100_000_000)

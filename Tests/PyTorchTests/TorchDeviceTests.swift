@@ -11,11 +11,17 @@ import Testing
 struct TorchDeviceTests {
   private let device: TorchDevice
 
-  init() throws { device = try #require(try TestDevice.torch()) }
+  init() throws {
+    device = try #require(try TestDevice.torch())
+  }
 
-  private func buffer(_ values: [Float]) -> Buffer { device.run { Buffer(values).onDefaultDevice } }
+  private func buffer(_ values: [Float]) -> Buffer {
+    device.run { Buffer(values).onDefaultDevice }
+  }
 
-  private func sequence(_ count: Int) -> [Float] { (0..<count).map { Float(($0 * 7919) % 101) / 101 - 0.5 } }
+  private func sequence(_ count: Int) -> [Float] {
+    (0..<count).map { Float(($0 * 7919) % 101) / 101 - 0.5 }
+  }
 
   @Test func `values return unchanged`() throws {
     let values: [Float] = [0, -0.0, 1.5, .infinity, .leastNonzeroMagnitude]
@@ -103,7 +109,11 @@ struct TorchDeviceTests {
   /// In several parts of a large dataset, and in the order of the indices.
   @Test(arguments: [8, 16]) func `stored images have the values of network input`(bits: Int) throws {
     let images = StoredImages(count: 5, valuesPerImage: 6, bits: bits)
-    func value(_ image: Int, _ position: Int) -> Int { (image * 6 + position) * (bits == 8 ? 8 : 2184) }
+
+    func value(_ image: Int, _ position: Int) -> Int {
+      (image * 6 + position) * (bits == 8 ? 8 : 2184)
+    }
+
     let memory = try #require(
       device.store(images) { image, target in
         for position in 0..<6 {
@@ -212,7 +222,9 @@ struct TorchDeviceTests {
     for (name, text) in [
       ("nvidia0", ""), ("torch.py", module),
       ("script", "#!/bin/sh\nPYTHONPATH='\(directory.path)' exec '\(python)' \"$@\"\n"),
-    ] { try Data(text.utf8).write(to: directory.appending(path: name)) }
+    ] {
+      try Data(text.utf8).write(to: directory.appending(path: name))
+    }
     // Copied by another process: a file that this one has written may still be open in a process of another test, and
     // cannot be executed then.
     let copy = try Process.run(

@@ -19,7 +19,9 @@ struct DatabaseTests {
       .integer(.min), .integer(.max), .real(-0.0), .real(.infinity), .text(""), .text("Größe 🫀\n"), .text("a\u{0}b"),
       .blob(Data()), .blob(Data([0, 255])), .null,
     ]
-    for value in values { try insert(value) }
+    for value in values {
+      try insert(value)
+    }
     #expect(try database.rows("SELECT value FROM item ORDER BY id").map(\.values) == values.map { [$0] })
     #expect(try database.value("SELECT count(*) FROM item WHERE value = ?", ["Größe 🫀\n"]) == 1)
   }
@@ -63,7 +65,9 @@ struct DatabaseTests {
     let full: Int32 = 13
     let failed: Int32 = 10
     let writeFailed: Int32 = 778
-    for error in [ENOSPC, EDQUOT] { #expect(Database.Failure(writeFailed, systemError: error).code == full) }
+    for error in [ENOSPC, EDQUOT] {
+      #expect(Database.Failure(writeFailed, systemError: error).code == full)
+    }
     #expect(Database.Failure(writeFailed, systemError: EIO).code == failed)
   }
 

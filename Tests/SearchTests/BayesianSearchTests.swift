@@ -113,7 +113,11 @@ struct TestFunction: Sendable {
 struct NormalNoise {
   private let uniform: RandomSampler
 
-  init(seed: UInt64) { uniform = RandomSampler(dimensions: 12, seed: seed ^ 0x6E6F_6973_65) }
+  init(seed: UInt64) {
+    uniform = RandomSampler(dimensions: 12, seed: seed ^ 0x6E6F_6973_65)
+  }
 
-  func value(_ index: Int) -> Double { uniform.point(index).reduce(-6, +) }
+  func value(_ index: Int) -> Double {
+    uniform.point(index).reduce(-6, +)
+  }
 }

@@ -35,7 +35,9 @@ import Testing
   }
 
   @Test func `grid repeats after its last point`() {
-    for index in 0..<20 { #expect(grid.point(index) == grid.point(index + 10)) }
+    for index in 0..<20 {
+      #expect(grid.point(index) == grid.point(index + 10))
+    }
   }
 }
 
@@ -81,6 +83,8 @@ import Testing
 
   @Test func `any index has a point`() {
     let sampler = SobolSampler(dimensions: 2, seed: 1)
-    for index in [-1, Int.min, Int.max] { #expect(sampler.point(index).allSatisfy { (0..<1).contains($0) }) }
+    for index in [-1, Int.min, Int.max] {
+      #expect(sampler.point(index).allSatisfy { (0..<1).contains($0) })
+    }
   }
 }

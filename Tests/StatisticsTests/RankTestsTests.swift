@@ -122,7 +122,9 @@ import Testing
   }
 
   @Test func `differences of 0 give a p-value of 1`() throws {
-    for count in [1, 13, 14, 80] { #expect(try wilcoxonSignedRank([Double](repeating: 0, count: count)) == 1) }
+    for count in [1, 13, 14, 80] {
+      #expect(try wilcoxonSignedRank([Double](repeating: 0, count: count)) == 1)
+    }
   }
 
   @Test func `invalid samples throw`() {

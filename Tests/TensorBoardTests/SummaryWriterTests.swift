@@ -9,7 +9,9 @@ import Testing
   private let directory = FileManager.default.temporaryDirectory.appending(path: "events-\(UUID().uuidString)")
   private let start = Date(timeIntervalSince1970: 1_700_000_000)
 
-  deinit { try? FileManager.default.removeItem(at: directory) }
+  deinit {
+    try? FileManager.default.removeItem(at: directory)
+  }
 
   private func writer(_ run: String = "a") throws -> SummaryWriter {
     try SummaryWriter(directory: directory.appending(path: run), startTime: start)

@@ -140,7 +140,9 @@ package final class BrowserPage {
     let attached = try browser.call(
       "Target.attachToTarget", ["targetId": target["targetId"] ?? "", "flatten": true])
     session = attached["sessionId"] as? String ?? ""
-    for domain in ["Runtime", "Log", "Page"] { try call("\(domain).enable") }
+    for domain in ["Runtime", "Log", "Page"] {
+      try call("\(domain).enable")
+    }
     try call(
       "Emulation.setDeviceMetricsOverride",
       ["width": width, "height": 900, "deviceScaleFactor": 1, "mobile": width < 600])
@@ -153,12 +155,16 @@ package final class BrowserPage {
     try call("Page.addScriptToEvaluateOnNewDocument", ["source": script])
   }
 
-  deinit { _ = try? browser.call("Target.disposeBrowserContext", ["browserContextId": context]) }
+  deinit {
+    _ = try? browser.call("Target.disposeBrowserContext", ["browserContextId": context])
+  }
 
   /// Console messages, uncaught exceptions and failed requests.
   package var consoleErrors: [String] { browser.consoleErrors(in: session) }
 
-  package func open(_ address: String) throws { try call("Page.navigate", ["url": address]) }
+  package func open(_ address: String) throws {
+    try call("Page.navigate", ["url": address])
+  }
 
   /// Opens a page from a temporary file, and waits until it is loaded.
   package func load(html: String) throws {
@@ -197,7 +203,9 @@ package final class BrowserPage {
   }
 
   /// Texts with a contrast ratio below 4.5, each with the ID of its section.
-  package func lowContrastTexts() throws -> [String] { try evaluate(Self.lowContrastScript) }
+  package func lowContrastTexts() throws -> [String] {
+    try evaluate(Self.lowContrastScript)
+  }
 
   private static let lowContrastScript = #"""
     (() => {

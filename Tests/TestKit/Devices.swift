@@ -36,7 +36,11 @@ public enum TestDevice {
   /// `scripts/test --device gpu` sets `TEST_GPU_PYTHON` to an interpreter whose PyTorch must be able to use a GPU.
   public static let installation: TorchInstallation? = {
     guard let python = ProcessInfo.processInfo.environment["TEST_GPU_PYTHON"] else { return findPyTorch() }
-    do { return try GPUSearch.run(python: python) } catch { fatalError("no tests on a GPU: \(error)") }
+    do {
+      return try GPUSearch.run(python: python)
+    } catch {
+      fatalError("no tests on a GPU: \(error)")
+    }
   }()
 
   /// Whether the tests run on a GPU that is not simulated.

@@ -27,7 +27,9 @@ package final class RawHTTPClient {
     }
   }
 
-  deinit { close(descriptor) }
+  deinit {
+    close(descriptor)
+  }
 
   /// - Returns: whether all bytes were sent.
   @discardableResult package func send(_ bytes: some Sequence<UInt8>) -> Bool {
@@ -42,7 +44,9 @@ package final class RawHTTPClient {
     return true
   }
 
-  @discardableResult package func send(_ text: String) -> Bool { send(Array(text.utf8)) }
+  @discardableResult package func send(_ text: String) -> Bool {
+    send(Array(text.utf8))
+  }
 
   /// Reads until the server closes the connection, or the condition is true for the last 100,000 bytes.
   package func read(until isComplete: (String) -> Bool = { _ in false }) throws -> String {
@@ -59,7 +63,9 @@ package final class RawHTTPClient {
     while let more = try receive() {
       buffer += more
       let lines = buffer.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
-      for line in lines.dropLast() where isLast(String(decoding: line, as: UTF8.self)) { return }
+      for line in lines.dropLast() where isLast(String(decoding: line, as: UTF8.self)) {
+        return
+      }
       buffer = Array(lines.last ?? [])
     }
   }

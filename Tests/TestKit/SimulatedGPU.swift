@@ -58,10 +58,14 @@ public struct SimulatedGPU: @unchecked Sendable {
   }
 
   /// Limits the memory that can be reserved from now on.
-  public func limitMemory(to size: Int) { state[0] = Int64(size) }
+  public func limitMemory(to size: Int) {
+    state[0] = Int64(size)
+  }
 
   /// All calls fail after some more operators.
-  public func stopWorking(afterOperators count: Int = 0) { state[1] = state[2] + Int64(count) }
+  public func stopWorking(afterOperators count: Int = 0) {
+    state[1] = state[2] + Int64(count)
+  }
 }
 
 extension SimulatedGPU {

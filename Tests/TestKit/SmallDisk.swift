@@ -25,7 +25,9 @@ public struct SmallDisk {
   }
 
   /// Unmounts the disk, even if processes still have open files.
-  public func unmount() { try? Self.command("umount", "--lazy", directory.path) }
+  public func unmount() {
+    try? Self.command("umount", "--lazy", directory.path)
+  }
 
   /// Changes the capacity and keeps the files.
   public func resize(kilobytes: Int) throws {
@@ -43,7 +45,9 @@ public struct SmallDisk {
   }
 
   /// Frees the space used by `fill`.
-  public func free() { unlink(filler) }
+  public func free() {
+    unlink(filler)
+  }
 
   private var filler: String { directory.appending(path: "filler").path }
 

@@ -6,7 +6,9 @@ import ZeroMQ
 struct SocketTests {
   let context: Context
 
-  init() throws { context = try Context() }
+  init() throws {
+    context = try Context()
+  }
 
   /// Waits for the next message.
   private func next(_ socket: Socket) throws -> [Data] {

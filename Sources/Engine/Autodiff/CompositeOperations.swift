@@ -27,9 +27,13 @@ extension Tensor {
   }
 
   /// The maximum of each row, that is, over all axes except the first. The gradient goes to the first of equal maxima.
-  public func maximumOfRows() -> Tensor { gathered(at: indicesOfRowMaxima, shape: [shape[0]]) }
+  public func maximumOfRows() -> Tensor {
+    gathered(at: indicesOfRowMaxima, shape: [shape[0]])
+  }
 
-  private func otherAxes(than axes: [Int]) -> [Int] { shape.sizes.indices.filter { !axes.contains($0) } }
+  private func otherAxes(than axes: [Int]) -> [Int] {
+    shape.sizes.indices.filter { !axes.contains($0) }
+  }
 
   /// 1 for each element between two numbers, 0 for the others: a constant.
   public func isBetween(_ low: Float, _ high: Float) -> Tensor {

@@ -33,9 +33,13 @@ public final class Tensor {
     self.init(value: Value(shape, buffer.onDefaultDevice), origin: nil, requiresGradient: false)
   }
 
-  public convenience init(_ shape: Shape, _ values: [Float]) { self.init(shape, Buffer(values)) }
+  public convenience init(_ shape: Shape, _ values: [Float]) {
+    self.init(shape, Buffer(values))
+  }
 
-  public convenience init(_ scalar: Float) { self.init(.scalar, [scalar]) }
+  public convenience init(_ scalar: Float) {
+    self.init(.scalar, [scalar])
+  }
 
   public convenience init(repeating value: Float, _ shape: Shape) {
     self.init(
@@ -66,7 +70,9 @@ public final class Tensor {
 }
 
 /// Consumes a tensor and returns its buffer, which a kernel can overwrite if nothing else references it.
-public func takeBuffer(of tensor: consuming Tensor) -> Buffer { tensor.buffer }
+public func takeBuffer(of tensor: consuming Tensor) -> Buffer {
+  tensor.buffer
+}
 
 /// Adds two constants, in place if nothing else references the first one.
 func accumulate(_ sum: consuming Tensor, _ other: Tensor) -> Tensor {
@@ -133,7 +139,9 @@ private struct Pullback: DerivativeRule {
 func recorded(
   _ shape: Shape, _ buffer: Buffer, from inputs: [Tensor],
   pullback: @escaping (_ cotangent: Tensor, _ inputs: [Tensor], _ output: Tensor, _ needsGradient: [Bool]) -> [Tensor?]
-) -> Tensor { Pullback(function: pullback).record(shape, buffer, from: inputs) }
+) -> Tensor {
+  Pullback(function: pullback).record(shape, buffer, from: inputs)
+}
 
 extension Tensor {
   /// Creates the result of an operation on this tensor alone; `nil` stands for the same shape.

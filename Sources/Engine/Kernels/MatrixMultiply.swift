@@ -75,7 +75,9 @@ func transpose(
       let from = source + row * rowStride + column
       let to = target + column * targetStride + row
       // Prefetches the next eight rows, which are too far apart for the hardware prefetcher.
-      for index in 8..<16 { heatsweep_prefetch(from + index * rowStride) }
+      for index in 8..<16 {
+        heatsweep_prefetch(from + index * rowStride)
+      }
       for index in 0..<8 {
         let top = from + index
         Lanes(
@@ -137,7 +139,9 @@ func multiplyTransposed(
     }
   }
   for part in otherParts {
-    for index in 0..<rows * columns { c[index] += part.pointer[index] }
+    for index in 0..<rows * columns {
+      c[index] += part.pointer[index]
+    }
   }
 }
 

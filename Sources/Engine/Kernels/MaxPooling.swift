@@ -55,7 +55,11 @@ public enum MaxPooling {
       let signs = scale.map {
         device.apply(.affine(scale: -2, offset: 1), to: device.apply(.isBetween(-.greatestFiniteMagnitude, 0), to: $0))
       }
-      func signed(_ x: Buffer) -> Buffer { signs.map { device.apply(.multiply, to: x, $0) } ?? x }
+
+      func signed(_ x: Buffer) -> Buffer {
+        signs.map { device.apply(.multiply, to: x, $0) } ?? x
+      }
+
       let (values, indices) = device.maximum(signed(input), shape)
       return (signed(values), Indices(shape: shape, buffer: Buffer(indices, count: shape.outputCount)))
     }
@@ -221,7 +225,9 @@ extension PoolingShape {
   /// Divides the pairs among threads; `row` is the upper one of a pair.
   @inline(__always) fileprivate func visitRowPairs(_ body: (_ outputOffset: Int, _ row: Int) -> Void) {
     Threads.parallelFor(rowPairCount) { pairs in
-      for pair in pairs { body(pair * outputWidth * channels, upperRow(ofPair: pair)) }
+      for pair in pairs {
+        body(pair * outputWidth * channels, upperRow(ofPair: pair))
+      }
     }
   }
 
@@ -241,7 +247,9 @@ extension PoolingShape {
       let start = buffer.pointer + image * height * rowStride
       if !height.isMultiple(of: 2) { (start + (height - 1) * rowStride).update(repeating: 0, count: rowStride) }
       if !width.isMultiple(of: 2) {
-        for row in 0..<height { (start + (row * width + width - 1) * channels).update(repeating: 0, count: channels) }
+        for row in 0..<height {
+          (start + (row * width + width - 1) * channels).update(repeating: 0, count: channels)
+        }
       }
     }
   }

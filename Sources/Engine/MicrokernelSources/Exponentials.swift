@@ -4,13 +4,21 @@ import Microkernels
 #if LANES16
   /// Replace Swift's own operations, which LLVM does not always compile to single instructions on 16 lanes.
   extension Lanes {
-    @inline(__always) fileprivate static func + (a: Self, b: Self) -> Self { heatsweep_sum(a, b) }
+    @inline(__always) fileprivate static func + (a: Self, b: Self) -> Self {
+      heatsweep_sum(a, b)
+    }
 
-    @inline(__always) fileprivate static func - (a: Self, b: Self) -> Self { heatsweep_difference(a, b) }
+    @inline(__always) fileprivate static func - (a: Self, b: Self) -> Self {
+      heatsweep_difference(a, b)
+    }
 
-    @inline(__always) fileprivate static func * (a: Self, b: Self) -> Self { heatsweep_product(a, b) }
+    @inline(__always) fileprivate static func * (a: Self, b: Self) -> Self {
+      heatsweep_product(a, b)
+    }
 
-    @inline(__always) fileprivate static func / (a: Self, b: Self) -> Self { heatsweep_quotient(a, b) }
+    @inline(__always) fileprivate static func / (a: Self, b: Self) -> Self {
+      heatsweep_quotient(a, b)
+    }
   }
 #endif
 
@@ -28,9 +36,13 @@ extension SIMDMicrokernels {
       }
       guard index < count else { return }
       var rest = Lanes.zero
-      for lane in 0..<count - index { rest[lane] = x[index + lane] }
+      for lane in 0..<count - index {
+        rest[lane] = x[index + lane]
+      }
       rest = formula(rest)
-      for lane in 0..<count - index { result[index + lane] = rest[lane] * (factors?[index + lane] ?? 1) }
+      for lane in 0..<count - index {
+        result[index + lane] = rest[lane] * (factors?[index + lane] ?? 1)
+      }
     }
 
     switch function {
@@ -45,7 +57,9 @@ extension SIMDMicrokernels {
     case .normalDensity(let polynomial):
       map { x in
         var sum = Lanes.zero
-        for coefficient in polynomial { sum = Lanes(repeating: coefficient).addingProduct(sum, x) }
+        for coefficient in polynomial {
+          sum = Lanes(repeating: coefficient).addingProduct(sum, x)
+        }
         return sum * normalDensity(x)
       }
     }
@@ -89,7 +103,9 @@ extension SIMDMicrokernels {
   @inline(__always)
   private static func polynomial<let count: Int>(_ coefficients: InlineArray<count, Float>, _ x: Lanes) -> Lanes {
     var sum = Lanes(repeating: coefficients[0])
-    for power in 1..<count { sum = Lanes(repeating: coefficients[power]).addingProduct(sum, x) }
+    for power in 1..<count {
+      sum = Lanes(repeating: coefficients[power]).addingProduct(sum, x)
+    }
     return sum
   }
 }

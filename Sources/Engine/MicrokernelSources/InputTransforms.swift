@@ -60,7 +60,9 @@ extension SIMDMicrokernels {
                   // is transformed. The two windows overlap by `2 * margin` columns, which are already loaded.
                   if column >= 2 * margin {
                     let next = RowPointers(rows.upper + tileSize * tiles.channels, stride: rowStride)
-                    for row in 0..<size { heatsweep_prefetch(next[row]) }
+                    for row in 0..<size {
+                      heatsweep_prefetch(next[row])
+                    }
                   }
                   return rows
                 }, load: { Lanes(at: $0[$1]) }, store: store)

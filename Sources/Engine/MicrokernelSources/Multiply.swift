@@ -21,11 +21,15 @@ extension Lanes {
 
   /// Rounded once.
   @inline(__always)
-  func addingProduct(_ factor: Float, _ other: Self) -> Self { addingProduct(Self(repeating: factor), other) }
+  func addingProduct(_ factor: Float, _ other: Self) -> Self {
+    addingProduct(Self(repeating: factor), other)
+  }
 
   #if LANES16
     /// Replaces Swift's own operation, which LLVM does not always compile to a single instruction on 16 lanes.
-    @inline(__always) func addingProduct(_ a: Self, _ b: Self) -> Self { heatsweep_add_product(self, a, b) }
+    @inline(__always) func addingProduct(_ a: Self, _ b: Self) -> Self {
+      heatsweep_add_product(self, a, b)
+    }
   #endif
 }
 
@@ -185,7 +189,12 @@ enum MatrixTile<let rows: Int, let vectors: Int, let sumCount: Int> {
     let left = product.left
     let right = product.right
     let result = product.result
-    let rowStride = if case .constantStrides(let stride, _) = Layout.addressing { stride } else { left.rowStride }
+    let rowStride =
+      if case .constantStrides(let stride, _) = Layout.addressing {
+        stride
+      } else {
+        left.rowStride
+      }
     let b = operands.right + panel * right.panelStride
     var a = operands.left + row * rowStride
     var c = operands.result + panel * result.panelStride + row * result.rowStride
@@ -222,7 +231,9 @@ enum MatrixTile<let rows: Int, let vectors: Int, let sumCount: Int> {
     for _ in 0..<(isPanelRows ? left.runs : 1) {
       // Runs are too far apart for the hardware prefetcher.
       if isPanelRows {
-        for row in 0..<rows { heatsweep_prefetch(run + 2 * left.runStride + row * strides.row) }
+        for row in 0..<rows {
+          heatsweep_prefetch(run + 2 * left.runStride + row * strides.row)
+        }
       }
       var a = run
       let length = isPanelRows ? panelWidth : left.runLength
@@ -251,7 +262,9 @@ enum MatrixTile<let rows: Int, let vectors: Int, let sumCount: Int> {
     _ vectorStride: Int, to sums: inout InlineArray<sumCount, Lanes>
   ) {
     var pointers = InlineArray<rows, UnsafePointer<Float>>(repeating: a)
-    for row in 1..<rows { pointers[row] = heatsweep_opaque_pointer(a + row * left.rowStride) }
+    for row in 1..<rows {
+      pointers[row] = heatsweep_opaque_pointer(a + row * left.rowStride)
+    }
     var b = b
     for run in 0..<left.runs {
       var index = run * left.runStride
@@ -272,7 +285,9 @@ enum MatrixTile<let rows: Int, let vectors: Int, let sumCount: Int> {
     var pointers = InlineArray<rows, UnsafePointer<Float>>(repeating: a)
     var b = b
     for _ in 0..<left.runs {
-      for row in 0..<rows { pointers[row] = heatsweep_opaque_pointer(a + offsets[row]) }
+      for row in 0..<rows {
+        pointers[row] = heatsweep_opaque_pointer(a + offsets[row])
+      }
       for index in stride(from: 0, to: left.runLength, by: 4) {
         addStep(b, vectorStride, to: &sums) { pointers[$0][index] }
         addStep(b + panelWidth, vectorStride, to: &sums) { pointers[$0][index + 1] }

@@ -17,11 +17,15 @@ extension InlineArray: TileLine where Element == Lanes {
 
   @inline(__always) init(loading load: (_ index: Int) -> Lanes) {
     self.init(repeating: .zero)
-    for index in 0..<count { self[index] = load(index) }
+    for index in 0..<count {
+      self[index] = load(index)
+    }
   }
 
   @inline(__always) func visit(_ body: (_ index: Int, Lanes) -> Void) {
-    for index in 0..<count { body(index, self[index]) }
+    for index in 0..<count {
+      body(index, self[index])
+    }
   }
 }
 

@@ -36,15 +36,22 @@ public struct TileGrid: Sendable {
     }
     // Images are side by side only if that saves tiles.
     var best = candidates[0]
-    for grid in candidates where grid.count < best.count { best = grid }
+    for grid in candidates where grid.count < best.count {
+      best = grid
+    }
     self = best
   }
 
   private init(_ tile: TileSize, imagesAcross: Int, imagesDown: Int, height: Int, width: Int, isPooled: Bool) {
     /// Of images that are separated by empty pixels.
-    func pitch(_ size: Int) -> Int { isPooled && size.isMultiple(of: 2) ? size + 2 : size + 1 }
+    func pitch(_ size: Int) -> Int {
+      isPooled && size.isMultiple(of: 2) ? size + 2 : size + 1
+    }
 
-    func tileCount(_ size: Int) -> Int { (size + tile.outputSize - 1) / tile.outputSize }
+    func tileCount(_ size: Int) -> Int {
+      (size + tile.outputSize - 1) / tile.outputSize
+    }
+
     self.tile = tile
     self.height = height
     self.width = width

@@ -199,7 +199,9 @@ enum ConstantFolding {
     var positions = Array(0..<x.count)
     for (index, target) in try indices.positions(in: Array(x.sizes[..<depth])).enumerated() {
       guard (index + 1) * length <= updates.count else { throw NetworkError("ScatterND has too few updates") }
-      for offset in 0..<length { positions[target * length + offset] = x.count + index * length + offset }
+      for offset in 0..<length {
+        positions[target * length + offset] = x.count + index * length + offset
+      }
     }
     return joined(x, updates).elements(at: positions, sizes: x.sizes)
   }
@@ -228,7 +230,9 @@ extension ONNXConstant {
     return Self(sizes: sizes, integers: isBoolean ? values.map { $0 == 0 ? 0 : 1 } : values)
   }
 
-  func with(sizes: [Int]) -> Self { Self(sizes: sizes, floats: floats, integers: integers) }
+  func with(sizes: [Int]) -> Self {
+    Self(sizes: sizes, floats: floats, integers: integers)
+  }
 
   /// Reads the integers as indices of a tensor, one per axis, and returns the positions of these elements.
   func positions(in sizes: [Int]) throws -> [Int] {

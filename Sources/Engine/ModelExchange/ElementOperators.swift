@@ -8,7 +8,9 @@ extension ONNXImporter {
   mutating func combine(_ op: ONNXFile.Operator, _ inputs: [Value?]) throws -> LayerView {
     let function = Arithmetic.Function(rawValue: op.opType) ?? .add
     guard var result = inputs.first ?? nil else { throw NetworkError("an input is missing") }
-    for next in inputs.dropFirst() { result = .layer(try combine(function, result, next, op)) }
+    for next in inputs.dropFirst() {
+      result = .layer(try combine(function, result, next, op))
+    }
     guard let value = result.layerView else { throw NetworkError("expected at least one output of a layer") }
     return value
   }

@@ -14,8 +14,12 @@ struct GELUPattern {
       if op.opType == "Constant", let output = op.outputs.first { constants[output] = op.constant }
     }
     for (index, op) in operators.enumerated() {
-      for output in op.outputs { producers[output] = index }
-      for input in op.inputs { consumers[input, default: []].append(index) }
+      for output in op.outputs {
+        producers[output] = index
+      }
+      for input in op.inputs {
+        consumers[input, default: []].append(index)
+      }
     }
   }
 

@@ -57,7 +57,9 @@ struct LayerView {
   }
 
   /// Whether the view contains every element of a layer's output of the given shape once, in any order.
-  func covers(_ shape: Shape) -> Bool { view.count == shape.count && view.inverse != nil }
+  func covers(_ shape: Shape) -> Bool {
+    view.count == shape.count && view.inverse != nil
+  }
 
   /// The axes from the outermost to the innermost in memory.
   var memoryOrder: [Int] {

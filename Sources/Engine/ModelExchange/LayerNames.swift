@@ -30,7 +30,11 @@ struct LayerNames {
     self.constants = constants
     for op in file.operators where !constants.contains(op.outputs.first ?? "") {
       guard let module = op.module, !Self.rearranging.contains(op.opType) else { continue }
-      if hasWeights(op) { weightedCounts[module, default: 0] += 1 } else { otherCounts[module, default: 0] += 1 }
+      if hasWeights(op) {
+        weightedCounts[module, default: 0] += 1
+      } else {
+        otherCounts[module, default: 0] += 1
+      }
       var parts = module.split(separator: ".").dropLast()
       while !parts.isEmpty {
         otherCounts[parts.joined(separator: "."), default: 0] += 2

@@ -306,7 +306,9 @@ extension ONNXImporter {
   }
 
   /// The output of a layer with images as a tensor: 1 x channels x rows x columns.
-  func output(of layer: Int) -> LayerView { LayerView(shape(of: layer), layer: layer) }
+  func output(of layer: Int) -> LayerView {
+    LayerView(shape(of: layer), layer: layer)
+  }
 }
 
 extension ImportedNetwork {
@@ -320,9 +322,13 @@ extension ImportedNetwork {
 
 // The inputs of an operator. Optional ones at the end can be missing in the file.
 extension [ONNXImporter.Value?] {
-  func value(_ index: Int) -> ONNXImporter.Value? { index < count ? self[index] : nil }
+  func value(_ index: Int) -> ONNXImporter.Value? {
+    index < count ? self[index] : nil
+  }
 
-  func constant(_ index: Int) -> ONNXConstant? { value(index)?.importedConstant?.constant }
+  func constant(_ index: Int) -> ONNXConstant? {
+    value(index)?.importedConstant?.constant
+  }
 
   /// - Throws: `NetworkError` if the first input is a constant.
   func layer() throws -> LayerView {
@@ -335,13 +341,37 @@ extension [ONNXImporter.Value?] {
 
 extension ONNXFile.Operator {
   // The value of an attribute; `nil` if it is missing or has another type.
-  func integer(_ name: String) -> Int? { if case .integer(let value)? = attributes[name] { value } else { nil } }
+  func integer(_ name: String) -> Int? {
+    if case .integer(let value)? = attributes[name] {
+      value
+    } else {
+      nil
+    }
+  }
 
-  func integers(_ name: String) -> [Int]? { if case .integers(let values)? = attributes[name] { values } else { nil } }
+  func integers(_ name: String) -> [Int]? {
+    if case .integers(let values)? = attributes[name] {
+      values
+    } else {
+      nil
+    }
+  }
 
-  func float(_ name: String) -> Float? { if case .float(let value)? = attributes[name] { value } else { nil } }
+  func float(_ name: String) -> Float? {
+    if case .float(let value)? = attributes[name] {
+      value
+    } else {
+      nil
+    }
+  }
 
-  func text(_ name: String) -> String? { if case .text(let value)? = attributes[name] { value } else { nil } }
+  func text(_ name: String) -> String? {
+    if case .text(let value)? = attributes[name] {
+      value
+    } else {
+      nil
+    }
+  }
 
   /// Returns an axis of the input, which a file can also count from the end.
   func axis(_ axis: Int, rank: Int) throws -> Int {

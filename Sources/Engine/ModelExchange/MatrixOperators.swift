@@ -102,8 +102,14 @@ extension ONNXImporter {
 
   /// Imports alpha A B + beta C.
   mutating func gemm(_ op: ONNXFile.Operator, _ inputs: [Value?]) throws -> LayerView {
-    func isSet(_ name: String) -> Bool { op.attributes[name] == .integer(1) }
-    func factor(_ name: String) -> Float { op.float(name) ?? 1 }
+    func isSet(_ name: String) -> Bool {
+      op.attributes[name] == .integer(1)
+    }
+
+    func factor(_ name: String) -> Float {
+      op.float(name) ?? 1
+    }
+
     let alpha = factor("alpha")
     let beta = factor("beta")
     guard inputs.count > 1, case .layer(var a)? = inputs[0], case .constant(let b)? = inputs[1],
@@ -151,14 +157,19 @@ extension ONNXImporter {
     var sizes: [Character: Int] = [:]
     for (labels, value) in zip(named, operands) {
       guard labels.count == value.sizes.count, Set(labels).count == labels.count else { throw unsupported }
-      for (label, size) in zip(labels, value.sizes) { sizes[label] = max(size, sizes[label] ?? 1) }
+      for (label, size) in zip(labels, value.sizes) {
+        sizes[label] = max(size, sizes[label] ?? 1)
+      }
     }
     let shared = named[0].filter(named[1].contains)
     let batch = shared.filter(result.contains)
     let inner = shared.filter { !result.contains($0) }
     let free = named.map { labels in labels.filter { !shared.contains($0) } }
     guard Set(batch + free[0] + free[1]) == Set(result), result.count == Set(result).count else { throw unsupported }
-    func count(_ labels: [Character]) -> Int { labels.reduce(1) { $0 * (sizes[$1] ?? 1) } }
+
+    func count(_ labels: [Character]) -> Int {
+      labels.reduce(1) { $0 * (sizes[$1] ?? 1) }
+    }
 
     /// Returns an operand as a batch of matrices.
     func matrices(_ index: Int, _ rows: [Character], _ columns: [Character]) throws -> LayerView {

@@ -60,7 +60,11 @@ extension ONNXImporter {
       let shift = inputs.constant(2)?.floats, scale.count == sizes[1], shift.count == sizes[1]
     else { throw NetworkError("expected groups of channels, found \(Shape(sizes).text)") }
     let channels = image.sizes[1]
-    func perChannel(_ values: [Float]) -> [Float] { (0..<channels).map { values[$0 * sizes[1] / channels] } }
+
+    func perChannel(_ values: [Float]) -> [Float] {
+      (0..<channels).map { values[$0 * sizes[1] / channels] }
+    }
+
     var scales = perChannel(scale)
     var shifts = perChannel(shift)
     // The scale and the shift per channel follow the reshape.

@@ -70,7 +70,9 @@ struct ONNXFile {
     opsetVersion = Int(model.opsetImport.last { Self.isStandard($0.domain) }?.version ?? 1)
     let graph = model.graph
     operators = try graph.node.map(Self.decodeOperator)
-    for tensor in graph.initializer { constants[tensor.name] = try Self.decodeTensor(tensor) }
+    for tensor in graph.initializer {
+      constants[tensor.name] = try Self.decodeTensor(tensor)
+    }
     // Some exporters also list the weights, or constants that no operator uses.
     let usedNames = Set(operators.flatMap(\.inputs))
     inputs = graph.input.map(Self.decodeValueInfo).filter { constants[$0.name] == nil && usedNames.contains($0.name) }
@@ -92,11 +94,15 @@ struct ONNXFile {
       "found the outputs \(list), and \(classCount) classes; name the output of the classes `logits` in the export")
   }
 
-  private static func isStandard(_ domain: String) -> Bool { domain.isEmpty || domain == "ai.onnx" }
+  private static func isStandard(_ domain: String) -> Bool {
+    domain.isEmpty || domain == "ai.onnx"
+  }
 
   private static func decodeOperator(_ node: Onnx_NodeProto) throws -> Operator {
     var attributes: [String: ONNXOperator.Attribute] = [:]
-    for attribute in node.attribute { attributes[attribute.name] = attribute.value }
+    for attribute in node.attribute {
+      attributes[attribute.name] = attribute.value
+    }
     let constants = try node.attribute.compactMap(decodeConstant)
     return Operator(
       name: node.name, opType: isStandard(node.domain) ? node.opType : "\(node.domain).\(node.opType)",

@@ -50,9 +50,21 @@ struct ONNXImporter {
     case layer(LayerView)
     case constant(ImportedConstant)
 
-    var layerView: LayerView? { if case .layer(let view) = self { view } else { nil } }
+    var layerView: LayerView? {
+      if case .layer(let view) = self {
+        view
+      } else {
+        nil
+      }
+    }
 
-    var importedConstant: ImportedConstant? { if case .constant(let constant) = self { constant } else { nil } }
+    var importedConstant: ImportedConstant? {
+      if case .constant(let constant) = self {
+        constant
+      } else {
+        nil
+      }
+    }
   }
 
   /// - Parameter inputShape: the shape of the images; `nil` for the shape in the file.
@@ -80,7 +92,11 @@ struct ONNXImporter {
     var images = LayerView(shape, layer: Network.imagesIndex)
     if file.hasChannelsLast { images.view = images.view.transposed([0, 2, 3, 1]) }
     values[inputs[0].name] = .layer(images)
-    for (index, op) in operators.enumerated() { for input in op.inputs { consumers[input, default: []].append(index) } }
+    for (index, op) in operators.enumerated() {
+      for input in op.inputs {
+        consumers[input, default: []].append(index)
+      }
+    }
     let isAdapted = fileShape != nil && fileShape != shape && operators.contains(where: Self.isEmptyPooling)
     if isAdapted, var original = try? ONNXImporter(file, name: name, inputShape: fileShape) {
       // An error is reported for the requested size, if it also occurs there.
@@ -101,7 +117,9 @@ struct ONNXImporter {
     let sizes = inputs.first??.constant.sizes ?? []
     network = Network(name: "constant", inputShape: Shape(sizes.isEmpty ? [1] : sizes))
     values = [:]
-    for (name, input) in zip(op.inputs, inputs) { if let input { values[name] = .constant(input) } }
+    for (name, input) in zip(op.inputs, inputs) {
+      if let input { values[name] = .constant(input) }
+    }
     if let first = op.inputs.first {
       values[first] = .layer(LayerView(layer: Network.imagesIndex, view: StridedView(contiguous: sizes)))
     }
@@ -128,7 +146,9 @@ struct ONNXImporter {
       guard let producer = producers[name], needed.insert(producer).inserted else { continue }
       pending += operators[producer].inputs
     }
-    for index in needed.sorted() { try importOperator(index) }
+    for index in needed.sorted() {
+      try importOperator(index)
+    }
     guard case .layer(let logits)? = values[output] else {
       throw NetworkError("the output `\(output)` does not depend on the images")
     }
@@ -182,8 +202,12 @@ struct ONNXImporter {
       } else {
         outputs = try layerOutputs(of: op, inputs).map { .layer($0) }
       }
-      for (name, value) in zip(op.outputs, outputs) where !name.isEmpty { values[name] = value }
-    } catch let error as NetworkError { throw NetworkError("\(title): \(error)") }
+      for (name, value) in zip(op.outputs, outputs) where !name.isEmpty {
+        values[name] = value
+      }
+    } catch let error as NetworkError {
+      throw NetworkError("\(title): \(error)")
+    }
   }
 
   /// The outputs of an operator that does not depend on the images; `nil` for other operators.
@@ -219,7 +243,9 @@ struct ONNXImporter {
 }
 
 extension ONNXImporter {
-  func shape(of layer: Int) -> Shape { layer < 0 ? network.inputShape : network.layers[layer].shape }
+  func shape(of layer: Int) -> Shape {
+    layer < 0 ? network.inputShape : network.layers[layer].shape
+  }
 
   /// - Parameter weights: in PyTorch's layout, whereas `constants` are in the layer's layout.
   mutating func add(
@@ -233,12 +259,18 @@ extension ONNXImporter {
       unique = "\(name)_\(number)"
     }
     let index = try network.add(unique, operation, inputs, aliases: aliases)
-    for (parameter, tensor) in weights { storedWeights["\(unique)/\(parameter)"] = tensor }
-    for (parameter, tensor) in constants { self.constants["\(unique)/\(parameter)"] = tensor }
+    for (parameter, tensor) in weights {
+      storedWeights["\(unique)/\(parameter)"] = tensor
+    }
+    for (parameter, tensor) in constants {
+      self.constants["\(unique)/\(parameter)"] = tensor
+    }
     return index
   }
 
-  func name(of op: ONNXFile.Operator) -> String { layerNames.name(of: op) }
+  func name(of op: ONNXFile.Operator) -> String {
+    layerNames.name(of: op)
+  }
 
   /// Returns a layer whose output has the given axes of a value.
   mutating func layer(of value: LayerView, axes: [Int], for op: ONNXFile.Operator) throws -> Int {

@@ -52,7 +52,9 @@ public struct ONNXModel {
   }
 
   /// Writes the file atomically.
-  public func write(to url: URL) throws { try DurableFile.write(encoded(), to: url.path) }
+  public func write(to url: URL) throws {
+    try DurableFile.write(encoded(), to: url.path)
+  }
 }
 
 /// The operators of a network from the images to the logits in execution order, and its constants.

@@ -84,7 +84,11 @@ struct Rearranging {
       let axis = try op.axis(values[2][0], rank: sizes.count)
       let size = sizes[axis]
       let end = values[1][0]
-      func position(_ index: Int) -> Int { min(max(index < 0 ? index &+ size : index, -1), size - 1) }
+
+      func position(_ index: Int) -> Int {
+        min(max(index < 0 ? index &+ size : index, -1), size - 1)
+      }
+
       let indices = Array(stride(from: position(values[0][0]), to: end < -size ? -1 : position(end), by: values[3][0]))
       return Selection(sizes: sizes, axis: axis, indices: ONNXConstant(sizes: [indices.count], integers: indices))
     }
@@ -162,7 +166,11 @@ struct Rearranging {
     for index in starts.indices {
       let axis = try op.axis(axes[index], rank: view.sizes.count)
       let size = result.sizes[axis]
-      func position(_ value: Int) -> Int { min(max(value < 0 ? value &+ size : value, 0), size) }
+
+      func position(_ value: Int) -> Int {
+        min(max(value < 0 ? value &+ size : value, 0), size)
+      }
+
       guard steps[index] > 0 else { return nil }
       let length = max(0, position(ends[index]) - position(starts[index]))
       let step = min(steps[index], max(1, size))
@@ -188,14 +196,18 @@ struct Rearranging {
     }
   }
 
-  private func constant(_ index: Int) -> ONNXConstant? { index < inputs.count ? inputs[index] : nil }
+  private func constant(_ index: Int) -> ONNXConstant? {
+    index < inputs.count ? inputs[index] : nil
+  }
 
   /// The values of an attribute or, in newer versions of the operator, of an input.
   private func integers(_ name: String, input: Int?) -> [Int]? {
     op.integers(name) ?? input.flatMap { constant($0)?.integers }
   }
 
-  private func invalid(_ part: String) -> NetworkError { NetworkError("\(part) of \(op.opType) do not fit its input") }
+  private func invalid(_ part: String) -> NetworkError {
+    NetworkError("\(part) of \(op.opType) do not fit its input")
+  }
 
   private func mismatch(_ sizes: [Int], _ target: [Int]) -> NetworkError {
     NetworkError("\(Shape(sizes)) cannot be reshaped to \(target)")

@@ -22,7 +22,9 @@ extension StridedView {
     return StridedView(offset: offset, sizes: sizes, strides: strides)
   }
 
-  func removing(axis: Int) -> StridedView { transposed(sizes.indices.filter { $0 != axis }) }
+  func removing(axis: Int) -> StridedView {
+    transposed(sizes.indices.filter { $0 != axis })
+  }
 
   /// The same elements in the same order with other sizes; `nil` if that needs a copy.
   func reshaped(to target: [Int]) -> StridedView? {

@@ -32,7 +32,9 @@ public enum GPUSearch {
   ) throws(Failure) -> TorchInstallation {
     guard hasGPU(devices) else { throw Failure(description: "no GPU found", fix: nil) }
     var installation: TorchInstallation
-    do { installation = try TorchInstallation(python: python) } catch {
+    do {
+      installation = try TorchInstallation(python: python)
+    } catch {
       throw Failure(description: "a GPU was found, but \(error)", fix: installFix)
     }
     let subject = "a GPU was found, but PyTorch \(installation.version)"

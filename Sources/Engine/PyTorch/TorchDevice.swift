@@ -146,7 +146,9 @@ extension TorchDevice {
     return withUnsafeTemporaryAllocation(of: TorchLibrary.StackValue.self, capacity: max(arguments.count, results)) {
       stack in
       stack.initialize(repeating: 0)
-      for (index, argument) in arguments.enumerated() { stack[index] = encode(argument) }
+      for (index, argument) in arguments.enumerated() {
+        stack[index] = encode(argument)
+      }
       // Static strings end with a zero, and a temporary allocation has an address.
       let hasSucceeded = run {
         library.callOperator(
@@ -163,7 +165,9 @@ extension TorchDevice {
     func list(_ elements: some Collection<Argument>) -> TorchLibrary.StackValue {
       var list: OpaquePointer?
       precondition(library.newList(elements.count, &list) == 0, "PyTorch cannot allocate a list")
-      for element in elements { _ = library.append(list!, encode(element)) }
+      for element in elements {
+        _ = library.append(list!, encode(element))
+      }
       return UInt64(UInt(bitPattern: list))
     }
 
@@ -269,7 +273,9 @@ extension TorchDevice {
     return TorchTensor(handle, on: self, sizes: sizes, strides: strides, tensor.elementType)
   }
 
-  func contiguous(_ tensor: TorchTensor) -> TorchTensor { tensor.isContiguous ? tensor : copy(tensor, strides: nil) }
+  func contiguous(_ tensor: TorchTensor) -> TorchTensor {
+    tensor.isContiguous ? tensor : copy(tensor, strides: nil)
+  }
 
   func copy(_ tensor: TorchTensor, strides: [Int]?) -> TorchTensor {
     let copy = empty(tensor.sizes, strides: strides, tensor.elementType)
@@ -320,15 +326,21 @@ extension TorchDevice {
     return tensor
   }
 
-  func buffer(_ tensor: TorchTensor) -> Buffer { Buffer(tensor, count: tensor.count) }
+  func buffer(_ tensor: TorchTensor) -> Buffer {
+    Buffer(tensor, count: tensor.count)
+  }
 
-  func delete(_ handle: TensorHandle?) { if let handle { _ = library.deleteTensor(handle) } }
+  func delete(_ handle: TensorHandle?) {
+    if let handle { _ = library.deleteTensor(handle) }
+  }
 
   public func buffer(copying values: UnsafeBufferPointer<Float>) -> Buffer {
     buffer(upload(UnsafeRawBufferPointer(values), count: values.count, .float32))
   }
 
-  public func buffer(repeating value: Float, count: Int) -> Buffer { buffer(filled(value, [count])) }
+  public func buffer(repeating value: Float, count: Int) -> Buffer {
+    buffer(filled(value, [count]))
+  }
 
   public func indices(copying values: [Int]) -> any DeviceMemory {
     values.withUnsafeBytes { upload($0, count: values.count, .int64) }

@@ -135,11 +135,15 @@ final class TorchLibrary: @unchecked Sendable {
   }
 
   /// Lets PyTorch use as many CPU threads as heatsweep's own kernels.
-  func limitThreads() { setThreadCount?(Int32(Threads.count)) }
+  func limitThreads() {
+    setThreadCount?(Int32(Threads.count))
+  }
 }
 
 /// The element types that heatsweep uses, with PyTorch's names.
-enum ElementType: String, CaseIterable { case float32, int64, uint8, int16 }
+enum ElementType: String, CaseIterable {
+  case float32, int64, uint8, int16
+}
 
 /// The kinds of processors that PyTorch supports and heatsweep uses, with PyTorch's names.
 public enum DeviceType: String, CaseIterable, Codable, Sendable {

@@ -38,7 +38,11 @@ final class TorchTensor: DeviceMemory {
     self.strides = isContiguous ? contiguous : strides ?? contiguous
   }
 
-  deinit { if let handle { _ = torch.library.deleteTensor(handle) } }
+  deinit {
+    if let handle { _ = torch.library.deleteTensor(handle) }
+  }
 
-  func copy(to target: UnsafeMutableRawBufferPointer) { torch.read(self, to: target) }
+  func copy(to target: UnsafeMutableRawBufferPointer) {
+    torch.read(self, to: target)
+  }
 }

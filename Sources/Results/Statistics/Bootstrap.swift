@@ -33,7 +33,9 @@ package func bootstrap(
   var random = SplitMix64(seed: resampling.seed)
   var resample = sample
   let distribution = (0..<resampling.count).map { _ in
-    for index in resample.indices { resample[index] = sample[random.index(below: sample.count)] }
+    for index in resample.indices {
+      resample[index] = sample[random.index(below: sample.count)]
+    }
     return statistic(resample)
   }
   // The statistic without the first value, without the second, and so on.

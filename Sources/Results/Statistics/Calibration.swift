@@ -40,7 +40,11 @@ public func calibrationTemperature(logits: [Float], classes: [Int]) -> Double {
   var factor = 1.0
   for _ in 0..<60 where high / low > 1.000_1 {
     let (first, second) = derivatives(at: factor)
-    if first > 0 { high = factor } else { low = factor }
+    if first > 0 {
+      high = factor
+    } else {
+      low = factor
+    }
     let newton = factor - first / second
     let next = newton > low && newton < high ? newton : (low * high).squareRoot()
     if abs(next - factor) < 1e-6 * factor { return 1 / next }

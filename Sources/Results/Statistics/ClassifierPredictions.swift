@@ -28,7 +28,9 @@ public struct ClassifierPredictions: Sendable {
     self.predictedClasses = predictedClasses
     self.probabilities = probabilities
     var indicesByClass = [[Int]](repeating: [], count: classCount)
-    for (index, trueClass) in trueClasses.enumerated() { indicesByClass[trueClass].append(index) }
+    for (index, trueClass) in trueClasses.enumerated() {
+      indicesByClass[trueClass].append(index)
+    }
     self.indicesByClass = indicesByClass
   }
 

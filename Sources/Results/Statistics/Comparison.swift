@@ -134,7 +134,9 @@ public struct GroupComparison: Codable, Sendable, Equatable {
       .shift: shift, .lowerShift: lowerShift, .upperShift: upperShift, .u: u, .rankBiserial: rankBiserial,
       .commonLanguage: commonLanguage, .cohenD: cohenD,
     ]
-    for (key, number) in numbers { try container.encode(number, forKey: key) }
+    for (key, number) in numbers {
+      try container.encode(number, forKey: key)
+    }
     try container.encode(shapiroA, forKey: .shapiroA)
     try container.encode(shapiroB, forKey: .shapiroB)
   }
@@ -190,7 +192,11 @@ public func compareGroups(_ a: [Double], _ b: [Double], pairs: [(Double, Double)
   let isMatched = !pairs.isEmpty
   // Both groups are valid here, so an error only means that this statistic is undefined for them.
   let hodgesLehmann = isMatched ? try? hodgesLehmannPaired(differences) : try? hodgesLehmannShift(b, a)
-  func finite(_ value: Double) -> Double? { value.isFinite ? value : nil }
+
+  func finite(_ value: Double) -> Double? {
+    value.isFinite ? value : nil
+  }
+
   return GroupComparison(
     countA: a.count, countB: b.count,
     medianA: finite(quartilesA.median), medianB: finite(quartilesB.median),

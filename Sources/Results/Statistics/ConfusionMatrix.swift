@@ -5,10 +5,14 @@ public struct ConfusionMatrix: Sendable {
 
   public init(classCount: Int, trueClasses: [Int], predictedClasses: [Int]) {
     counts = [[Int]](repeating: [Int](repeating: 0, count: classCount), count: classCount)
-    for (trueClass, predictedClass) in zip(trueClasses, predictedClasses) { counts[trueClass][predictedClass] += 1 }
+    for (trueClass, predictedClass) in zip(trueClasses, predictedClasses) {
+      counts[trueClass][predictedClass] += 1
+    }
   }
 
-  public func observationCount(of classIndex: Int) -> Int { counts[classIndex].reduce(0, +) }
+  public func observationCount(of classIndex: Int) -> Int {
+    counts[classIndex].reduce(0, +)
+  }
 
   private var observationCount: Int { counts.indices.reduce(0) { $0 + observationCount(of: $1) } }
 

@@ -3,7 +3,9 @@ import Foundation
 /// Standard normal distribution.
 package enum NormalDistribution {
   /// Probability of a value above `z`, with full relative precision far into the tail (p near 1e-300 at z = 37).
-  package static func upperTail(_ z: Double) -> Double { 0.5 * erfc(z / 2.0.squareRoot()) }
+  package static func upperTail(_ z: Double) -> Double {
+    0.5 * erfc(z / 2.0.squareRoot())
+  }
 
   /// Quantile for 0 < `p` < 1, to about 1e-8 (Beasley and Springer, Algorithm AS 111, Applied Statistics 26, 1977).
   ///
@@ -25,7 +27,9 @@ package enum NormalDistribution {
 }
 
 /// Value at `x` of the polynomial with these coefficients, constant term first (Horner's rule).
-func polynomial(_ coefficients: [Double], at x: Double) -> Double { coefficients.reversed().reduce(0) { $0 * x + $1 } }
+func polynomial(_ coefficients: [Double], at x: Double) -> Double {
+  coefficients.reversed().reduce(0) { $0 * x + $1 }
+}
 
 extension NormalDistribution {
   /// Quantile, to about 1e-16 relative (Wichura, Algorithm AS 241, PPND16, Applied Statistics 37, 1988).
@@ -98,10 +102,16 @@ package func studentTQuantile(upperTail tail: Double, degreesOfFreedom: Int) -> 
 
   // Bisection, which ends when no number is between the bounds.
   var (low, high) = (0.0, 1.0)
-  while centralProbability(high) < 1 - 2 * tail { (low, high) = (high, 2 * high) }
+  while centralProbability(high) < 1 - 2 * tail {
+    (low, high) = (high, 2 * high)
+  }
   while true {
     let middle = low + (high - low) / 2
     guard low < middle, middle < high else { return middle }
-    if centralProbability(middle) < 1 - 2 * tail { low = middle } else { high = middle }
+    if centralProbability(middle) < 1 - 2 * tail {
+      low = middle
+    } else {
+      high = middle
+    }
   }
 }

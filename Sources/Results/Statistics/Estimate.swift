@@ -40,7 +40,9 @@ struct LinearizedMetric {
     guard var sum = metrics.first else { return nil }
     for metric in metrics.dropFirst() {
       sum.value += metric.value
-      for index in sum.influences.indices { sum.influences[index] += metric.influences[index] }
+      for index in sum.influences.indices {
+        sum.influences[index] += metric.influences[index]
+      }
     }
     let count = Double(metrics.count)
     return LinearizedMetric(value: sum.value / count, influences: sum.influences.map { $0 / count })

@@ -26,7 +26,9 @@ public func hodgesLehmannPaired(_ differences: [Double], confidence: Double = 0.
     // As the first value of a pair increases, fewer second values are low enough.
     var end = count
     return sorted.indices.reduce(0) { total, firstIndex in
-      while end > firstIndex, sorted[firstIndex] / 2 + sorted[end - 1] / 2 > bound { end -= 1 }
+      while end > firstIndex, sorted[firstIndex] / 2 + sorted[end - 1] / 2 > bound {
+        end -= 1
+      }
       return total + max(end - firstIndex, 0)
     }
   }
@@ -64,7 +66,9 @@ public func hodgesLehmannShift(_ a: [Double], _ b: [Double], confidence: Double 
     // Both samples are sorted, so the first partner that is high enough only moves up.
     var partnerIndex = 0
     return a.reduce(0) { count, value in
-      while partnerIndex < b.count, value - b[partnerIndex] > bound { partnerIndex += 1 }
+      while partnerIndex < b.count, value - b[partnerIndex] > bound {
+        partnerIndex += 1
+      }
       return count + b.count - partnerIndex
     }
   }
@@ -77,7 +81,11 @@ private func criticalRank(of count: Int, confidence: Double, lowerTail: (Int) ->
   var (low, high) = (0, count / 2)
   while low < high {
     let middle = (low + high + 1) / 2
-    if lowerTail(middle - 1) <= limit { low = middle } else { high = middle - 1 }
+    if lowerTail(middle - 1) <= limit {
+      low = middle
+    } else {
+      high = middle - 1
+    }
   }
   return low
 }
@@ -111,7 +119,11 @@ private func orderStatistic(_ rank: Int, countNotAbove: (Double) -> Int) -> Doub
   while low < high {
     // Midpoint, rounded down, without overflow.
     let middle = (low & high) + ((low ^ high) >> 1)
-    if countNotAbove(double(middle)) >= rank { high = middle } else { low = middle + 1 }
+    if countNotAbove(double(middle)) >= rank {
+      high = middle
+    } else {
+      low = middle + 1
+    }
   }
   return double(low)
 }

@@ -7,16 +7,22 @@ package func solution(of matrix: [Double], _ vector: [Double]) -> [Double] {
   for row in 0..<size {
     for column in 0...row {
       var sum = factor[row * size + column]
-      for index in 0..<column { sum -= factor[row * size + index] * factor[column * size + index] }
+      for index in 0..<column {
+        sum -= factor[row * size + index] * factor[column * size + index]
+      }
       factor[row * size + column] = row == column ? max(sum, 1e-12).squareRoot() : sum / factor[column * size + column]
     }
   }
   for row in 0..<size {
-    for index in 0..<row { result[row] -= factor[row * size + index] * result[index] }
+    for index in 0..<row {
+      result[row] -= factor[row * size + index] * result[index]
+    }
     result[row] /= factor[row * size + row]
   }
   for row in (0..<size).reversed() {
-    for index in row + 1..<size { result[row] -= factor[index * size + row] * result[index] }
+    for index in row + 1..<size {
+      result[row] -= factor[index * size + row] * result[index]
+    }
     result[row] /= factor[row * size + row]
   }
   return result
@@ -37,11 +43,15 @@ package func crossValidatedPredictions(
   for part in 0..<parts {
     var matrix = [Double](repeating: 0, count: size * size)
     var vector = [Double](repeating: 0, count: size)
-    for index in 0..<size { matrix[index * size + index] = index < size - 1 ? penalty : 1e-9 }
+    for index in 0..<size {
+      matrix[index * size + index] = index < size - 1 ? penalty : 1e-9
+    }
     for (number, row) in rows.enumerated() where number % parts != part {
       for first in 0..<size {
         vector[first] += row[first] * values[number]
-        for second in 0...first { matrix[first * size + second] += row[first] * row[second] }
+        for second in 0...first {
+          matrix[first * size + second] += row[first] * row[second]
+        }
       }
     }
     let coefficients = solution(of: matrix, vector)

@@ -10,14 +10,18 @@ func mannWhitneyLowerTail(upTo u: Int, smaller: Int, larger: Int) -> Double {
   probabilities[0] = 1
   for i in 1...smaller {
     // Division by 1 - q^i.
-    for value in stride(from: i, through: u, by: 1) { probabilities[value] += probabilities[value - i] }
+    for value in stride(from: i, through: u, by: 1) {
+      probabilities[value] += probabilities[value - i]
+    }
     // Multiplication by 1 - q^(larger + i), in descending order so that each term is read before it changes.
     for value in stride(from: u, through: larger + i, by: -1) {
       probabilities[value] -= probabilities[value - larger - i]
     }
     // The number of orderings, by which counts are divided, has grown by the inverse of this factor.
     let factor = Double(i) / Double(larger + i)
-    for value in 0...u { probabilities[value] *= factor }
+    for value in 0...u {
+      probabilities[value] *= factor
+    }
   }
   return probabilities.reduce(0, +)
 }

@@ -39,8 +39,12 @@ struct Midranks {
     var start = 0
     while start < order.count {
       var end = start + 1
-      while end < order.count, areTied(values[order[start]], values[order[end]]) { end += 1 }
-      for position in start..<end { ranks[order[position]] = Double(start + end + 1) / 2 }
+      while end < order.count, areTied(values[order[start]], values[order[end]]) {
+        end += 1
+      }
+      for position in start..<end {
+        ranks[order[position]] = Double(start + end + 1) / 2
+      }
       let tiedCount = Double(end - start)
       tieTerm += tiedCount * tiedCount * tiedCount - tiedCount
       start = end

@@ -52,7 +52,11 @@ public func rateDifference(_ a: RateInterval, _ b: RateInterval) throws -> RateD
       .unexpected(
         expected: "intervals of the same confidence", found: "\(a.interval.confidence) and \(b.interval.confidence)"))
   }
-  func root(_ x: Double, _ y: Double) -> Double { (x * x + y * y).squareRoot() }
+
+  func root(_ x: Double, _ y: Double) -> Double {
+    (x * x + y * y).squareRoot()
+  }
+
   let difference = a.rate - b.rate
   let below = root(a.rate - a.interval.lower, b.interval.upper - b.rate)
   let above = root(a.interval.upper - a.rate, b.rate - b.interval.lower)
@@ -95,14 +99,20 @@ public func clusteredRate(_ outcomes: [Bool], clusters: [Int]) throws -> Estimat
   let rate = independent.rate
   let total = Double(outcomes.count)
   var residuals: [Int: Double] = [:]
-  for (outcome, cluster) in zip(outcomes, clusters) { residuals[cluster, default: 0] += (outcome ? 1 : 0) - rate }
+  for (outcome, cluster) in zip(outcomes, clusters) {
+    residuals[cluster, default: 0] += (outcome ? 1 : 0) - rate
+  }
   let count = Double(residuals.count)
   guard count < total else { return Estimate(value: rate, interval: independent.interval) }
   // Sorted, so that the sum does not depend on the order in a dictionary.
   let squares = residuals.values.sorted().reduce(0) { $0 + $1 * $1 }
   let variance = count > 1 ? count / (count - 1) * squares / (total * total) : 0
   let effectiveCount = variance > 0 ? min(rate * (1 - rate) / variance, total) : count
-  func quantile(_ count: Int) -> Double { studentTQuantile(upperTail: 0.025, degreesOfFreedom: max(count - 1, 1)) }
+
+  func quantile(_ count: Int) -> Double {
+    studentTQuantile(upperTail: 0.025, degreesOfFreedom: max(count - 1, 1))
+  }
+
   let correction = quantile(outcomes.count) / quantile(residuals.count)
   return Estimate(value: rate, interval: wilsonInterval(rate, observations: effectiveCount * correction * correction))
 }

@@ -36,7 +36,9 @@ func binaryExponent(ofLargest values: [Double]) -> Int {
 }
 
 /// `values` times 2^`exponent`, exact except for negligibly small results.
-func scaled(_ values: [Double], byPowerOfTwo exponent: Int) -> [Double] { values.map { scalbn($0, exponent) } }
+func scaled(_ values: [Double], byPowerOfTwo exponent: Int) -> [Double] {
+  values.map { scalbn($0, exponent) }
+}
 
 /// Quantile, interpolated linearly between order statistics (type 7 of Hyndman and Fan, The American Statistician 50,
 /// 1996; NumPy's default). NaN only between infinities of opposite sign.
@@ -46,7 +48,9 @@ public func quantile(_ sample: [Double], _ probability: Double) throws -> Double
   return quantile(sorted: sample.sorted(), probability)
 }
 
-public func median(_ sample: [Double]) throws -> Double { try quantile(sample, 0.5) }
+public func median(_ sample: [Double]) throws -> Double {
+  try quantile(sample, 0.5)
+}
 
 public func quartiles(_ sample: [Double]) throws -> (lower: Double, median: Double, upper: Double) {
   try requireNumbers(sample, called: "sample")

@@ -38,7 +38,11 @@ struct ScoreRanking {
             higherNegativeCount: last.higherNegativeCount + last.negativeCount))
         previousScore = scores[index]
       }
-      if isPositive[index] { ties[ties.count - 1].positiveCount += 1 } else { ties[ties.count - 1].negativeCount += 1 }
+      if isPositive[index] {
+        ties[ties.count - 1].positiveCount += 1
+      } else {
+        ties[ties.count - 1].negativeCount += 1
+      }
       tieIndices[index] = ties.count - 1
     }
   }

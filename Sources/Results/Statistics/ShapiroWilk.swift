@@ -60,7 +60,9 @@ private func roystonWeights(count: Int) -> [Double] {
   let replacedSquares = weights.prefix(outermost.count).reduce(0) { $0 + $1 * $1 }
   let outermostSquares = outermost.reduce(0) { $0 + $1 * $1 }
   let factor = ((sumOfSquares - 2 * replacedSquares) / (1 - 2 * outermostSquares)).squareRoot()
-  for index in weights.indices { weights[index] = index < outermost.count ? outermost[index] : weights[index] / factor }
+  for index in weights.indices {
+    weights[index] = index < outermost.count ? outermost[index] : weights[index] / factor
+  }
   return weights
 }
 

@@ -82,7 +82,9 @@ public struct BayesianSampler: Sendable {
 }
 
 /// Of values that are not empty.
-private func indexOfMaximum(_ values: [Double]) -> Int { values.indices.max { values[$0] < values[$1] } ?? 0 }
+private func indexOfMaximum(_ values: [Double]) -> Int {
+  values.indices.max { values[$0] < values[$1] } ?? 0
+}
 
 /// Of a normal variable over `best`: sd (z Phi(z) + phi(z)) with z = (mean - best) / sd (Jones, Schonlau and Welch,
 /// 1998, "Efficient global optimization of expensive black-box functions"). Without variance, max(mean - best, 0).

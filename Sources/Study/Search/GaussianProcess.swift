@@ -55,12 +55,18 @@ package struct GaussianProcess {
         let error = values[trial] - means[trial]
         squaredError += error * error / variance
         logDeterminant += log(variance)
-        for point in points.indices { means[point] += row[point] / variance * error }
+        for point in points.indices {
+          means[point] += row[point] / variance * error
+        }
       }
-      for point in points.indices { variances[point] -= row[point] * row[point] / variance }
+      for point in points.indices {
+        variances[point] -= row[point] * row[point] / variance
+      }
       for later in (trial + 1)..<trials.count {
         let factor = row[later] / variance
-        for point in points.indices { covariances[later][point] -= factor * row[point] }
+        for point in points.indices {
+          covariances[later][point] -= factor * row[point]
+        }
       }
     }
     let count = Double(values.count)

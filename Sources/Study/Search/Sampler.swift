@@ -23,7 +23,9 @@ public struct GridSampler {
   /// In 0...1, for each dimension.
   private let axisPositions: [[Double]]
 
-  public init(space: [SearchDimension]) { axisPositions = space.map(\.gridPositions) }
+  public init(space: [SearchDimension]) {
+    axisPositions = space.map(\.gridPositions)
+  }
 
   public func point(_ index: Int) -> [Double] {
     var rest = index

@@ -45,12 +45,16 @@ public enum SearchDimension: Sendable {
     min(Int(position * Double(count)), count - 1)
   }
 
-  private static func midpoint(ofChoice index: Int, count: Int) -> Double { (Double(index) + 0.5) / Double(count) }
+  private static func midpoint(ofChoice index: Int, count: Int) -> Double {
+    (Double(index) + 0.5) / Double(count)
+  }
 }
 
 extension [SearchDimension] {
   /// Points with the same values become equal.
-  func snapped(_ point: [Double]) -> [Double] { zip(self, point).map { $0.snapped($1) } }
+  func snapped(_ point: [Double]) -> [Double] {
+    zip(self, point).map { $0.snapped($1) }
+  }
 }
 
 /// lowest^(1 - position) x highest^position for 0 < lowest < highest and positions in 0...1.

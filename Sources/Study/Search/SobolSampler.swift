@@ -22,7 +22,9 @@ public struct SobolSampler: Sendable {
     let gray = index ^ (index >> 1)
     return (0..<dimensions).map { dimension in
       var digits: UInt32 = 0
-      for (bit, number) in Self.directions[dimension].enumerated() where (gray >> bit) & 1 == 1 { digits ^= number }
+      for (bit, number) in Self.directions[dimension].enumerated() where (gray >> bit) & 1 == 1 {
+        digits ^= number
+      }
       if let seed { digits = scrambled(digits, key: SplitMix64.mix(SplitMix64.mix(seed) &+ UInt64(dimension))) }
       return Double(digits) * 0x1p-32
     }
@@ -46,7 +48,9 @@ public struct SobolSampler: Sendable {
   private static let directions: [[UInt32]] = {
     let first: [UInt32] = (1...Self.bits).map { 1 << (Self.bits - $0) }
     var second = [first[0]]
-    for k in 1..<Self.bits { second.append(second[k - 1] ^ (second[k - 1] >> 1)) }
+    for k in 1..<Self.bits {
+      second.append(second[k - 1] ^ (second[k - 1] >> 1))
+    }
     return [first, second]
   }()
 }

@@ -76,7 +76,9 @@ struct CSVParser {
   private mutating func row() throws -> CSVTable.Row {
     var row = CSVTable.Row(line: line, cells: [])
     if delimiter == .spaces { skipSpaces() }
-    repeat { row.cells.append(try cell()) } while consumeDelimiter()
+    repeat {
+      row.cells.append(try cell())
+    } while consumeDelimiter()
     _ = consumeLineEnd()
     return row
   }

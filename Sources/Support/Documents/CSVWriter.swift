@@ -1,7 +1,9 @@
 /// Writes comma-separated values (RFC 4180). `CSVTable` reads them back.
 package enum CSVWriter {
   /// The cells as a line, with a line feed at the end.
-  package static func line(_ cells: [String]) -> String { cells.map(encoded).joined(separator: ",") + "\n" }
+  package static func line(_ cells: [String]) -> String {
+    cells.map(encoded).joined(separator: ",") + "\n"
+  }
 
   /// The cell, in quotation marks if it contains a comma, quotation mark or line break.
   private static func encoded(_ cell: String) -> String {
@@ -18,7 +20,9 @@ package enum CSVWriter {
 /// front marks it as text: `=1+1` becomes `'=1+1`.
 enum SpreadsheetText {
   /// A formula that already has apostrophes in front gets another one, so that `unescaped` can restore it.
-  static func escaped(_ cell: String) -> String { isFormula(cell) ? "'" + cell : cell }
+  static func escaped(_ cell: String) -> String {
+    isFormula(cell) ? "'" + cell : cell
+  }
 
   static func unescaped(_ cell: String) -> String {
     cell.utf8.first == apostrophe && isFormula(cell) ? String(cell.dropFirst()) : cell

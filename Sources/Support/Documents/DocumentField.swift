@@ -33,7 +33,9 @@ package struct DocumentField {
     }
   }
 
-  package static func quoted(_ text: String) -> String { "`\(truncated(text))`" }
+  package static func quoted(_ text: String) -> String {
+    "`\(truncated(text))`"
+  }
 
   /// At most 40 characters, sanitized.
   package static func truncated(_ text: String) -> String {
@@ -49,7 +51,10 @@ package struct DocumentField {
 
 extension DocumentField {
   package func integer(in range: ClosedRange<Int>) throws -> Int {
-    func parse(_ text: String) -> Int? { Int(text).flatMap { range.contains($0) ? $0 : nil } }
+    func parse(_ text: String) -> Int? {
+      Int(text).flatMap { range.contains($0) ? $0 : nil }
+    }
+
     guard let value = plainText.flatMap(parse) else {
       throw error(
         expected: "an integer from \(range.lowerBound) to \(range.upperBound)",
@@ -126,7 +131,11 @@ extension DocumentField {
 
   /// The text if it is not quoted: quoted numbers are text.
   private var plainText: String? {
-    if case .text(let text, isPlain: true) = node.content { text } else { nil }
+    if case .text(let text, isPlain: true) = node.content {
+      text
+    } else {
+      nil
+    }
   }
 }
 

@@ -47,7 +47,9 @@ package enum DocumentFile {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: missing.deletingLastPathComponent().path)) ?? []
 
     // Extensions would make all names similar.
-    func stem(_ name: String) -> String { URL(fileURLWithPath: name).deletingPathExtension().lastPathComponent }
+    func stem(_ name: String) -> String {
+      URL(fileURLWithPath: name).deletingPathExtension().lastPathComponent
+    }
 
     let name = missing.lastPathComponent
     let nearest = SpellingSuggestion.nearest(to: stem(name), among: names.map(stem)) ?? stem(name)
@@ -79,7 +81,11 @@ extension DocumentField {
     var depth = 0
     for (index, line) in text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated() {
       for byte in line.utf8 {
-        if "[{".utf8.contains(byte) { depth += 1 } else if "]}".utf8.contains(byte) { depth = max(0, depth - 1) }
+        if "[{".utf8.contains(byte) {
+          depth += 1
+        } else if "]}".utf8.contains(byte) {
+          depth = max(0, depth - 1)
+        }
       }
       guard depth <= YAMLParser.maxDepth else {
         throw DocumentError(file: file, line: index + 1, "expected YAML, found an error: too many levels of nesting")

@@ -5,7 +5,11 @@ extension Double {
     let tenths = (self * 10).rounded() / 10
     if tenths < 10, tenths != tenths.rounded() { return "\(tenths) s" }
     let seconds = Int(rounded())
-    func twoDigits(_ number: Int) -> String { number < 10 ? "0\(number)" : "\(number)" }
+
+    func twoDigits(_ number: Int) -> String {
+      number < 10 ? "0\(number)" : "\(number)"
+    }
+
     return switch seconds {
     case ..<60: "\(seconds) s"
     case ..<3600: "\(seconds / 60) min \(twoDigits(seconds % 60)) s"
@@ -16,7 +20,9 @@ extension Double {
 
 extension Int {
   /// The number with a noun that has a regular plural: `1 trial`, `3 trials`.
-  public func counted(_ noun: String) -> String { "\(self) \(noun)\(self == 1 ? "" : "s")" }
+  public func counted(_ noun: String) -> String {
+    "\(self) \(noun)\(self == 1 ? "" : "s")"
+  }
 }
 
 extension Sequence where Element: Hashable {

@@ -20,7 +20,9 @@ package enum SpellingSuggestion {
   }
 
   /// Long names may differ by more, such as `minimal_validation_accuracy` and `min_validation_accuracy`.
-  private static func maxDistance(length: Int) -> Int { max(1, min(3, length / 3), length / 5) }
+  private static func maxDistance(length: Int) -> Int {
+    max(1, min(3, length / 3), length / 5)
+  }
 
   /// `lr` for `learning_rate`.
   private static func hasInitials(_ name: String, _ candidate: String) -> Bool {
@@ -41,7 +43,9 @@ package enum SpellingSuggestion {
     }
   }
 
-  private static func words(_ name: String) -> [Substring] { name.lowercased().split { !$0.isLetter && !$0.isNumber } }
+  private static func words(_ name: String) -> [Substring] {
+    name.lowercased().split { !$0.isLetter && !$0.isNumber }
+  }
 
   /// The minimum number of insertions, deletions, replacements and swaps of neighbors (optimal string alignment).
   private static func editDistance(_ a: String, _ b: String) -> Int {

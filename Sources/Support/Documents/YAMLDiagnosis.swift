@@ -73,10 +73,14 @@ extension YAMLDiagnosis {
   }
 
   /// The column at which the text of a line begins, after spaces and the hyphens of list items.
-  private func indentation(_ line: Int) -> Int { lines[line].prefixMatch(of: /\s*(?:- +)*/)?.output.count ?? 0 }
+  private func indentation(_ line: Int) -> Int {
+    lines[line].prefixMatch(of: /\s*(?:- +)*/)?.output.count ?? 0
+  }
 
   /// The last line before `line` that is neither empty nor a comment.
-  private func precedingLine(_ line: Int) -> Int? { lines[..<line].lastIndex { $0.contains(/^\s*[^\s#]/) } }
+  private func precedingLine(_ line: Int) -> Int? {
+    lines[..<line].lastIndex { $0.contains(/^\s*[^\s#]/) }
+  }
 }
 
 /// The mistakes, each with an example.

@@ -15,12 +15,28 @@ package struct YAMLNode {
   /// From 1.
   package let line: Int
 
-  package var text: String? { if case .text(let text, _) = content { text } else { nil } }
+  package var text: String? {
+    if case .text(let text, _) = content {
+      text
+    } else {
+      nil
+    }
+  }
 
-  package var list: [YAMLNode]? { if case .list(let items) = content { items } else { nil } }
+  package var list: [YAMLNode]? {
+    if case .list(let items) = content {
+      items
+    } else {
+      nil
+    }
+  }
 
   package var fields: [(name: YAMLNode, value: YAMLNode)]? {
-    if case .fields(let fields) = content { fields } else { nil }
+    if case .fields(let fields) = content {
+      fields
+    } else {
+      nil
+    }
   }
 }
 
@@ -117,7 +133,11 @@ struct YAMLParser: ~Copyable {
 
   private func syntaxError() -> DocumentError {
     let parser = parser.pointee
-    func string(_ text: UnsafePointer<CChar>?) -> String? { text.map { String(cString: $0) } }
+
+    func string(_ text: UnsafePointer<CChar>?) -> String? {
+      text.map { String(cString: $0) }
+    }
+
     let problem = string(parser.problem) ?? "no memory"
     guard parser.error != YAML_READER_ERROR else {
       let lineCount = text.utf8.prefix(parser.problem_offset).count { $0 == UInt8(ascii: "\n") }

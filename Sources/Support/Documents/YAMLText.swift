@@ -2,7 +2,11 @@
 package enum YAMLText {
   package static func scalar(_ text: String) -> String {
     let scalars = text.unicodeScalars
-    func isWord(_ scalar: Unicode.Scalar) -> Bool { scalar.properties.isAlphabetic || ("0"..."9").contains(scalar) }
+
+    func isWord(_ scalar: Unicode.Scalar) -> Bool {
+      scalar.properties.isAlphabetic || ("0"..."9").contains(scalar)
+    }
+
     let isPlain =
       scalars.first.map { isWord($0) || $0 == "/" || $0 == "." || $0 == "_" } == true && scalars.last != " "
       && scalars.allSatisfy { isWord($0) || " ._/-+()".unicodeScalars.contains($0) }

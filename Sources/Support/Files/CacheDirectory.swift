@@ -13,11 +13,17 @@ package struct CacheDirectory: Sendable {
     self.mode = mode
   }
 
-  package func path(_ key: String) -> String { url.appending(path: "\(key).\(fileExtension)").path }
+  package func path(_ key: String) -> String {
+    url.appending(path: "\(key).\(fileExtension)").path
+  }
 
-  private func draftPath(_ key: String) -> String { url.appending(path: "\(key).partial").path }
+  private func draftPath(_ key: String) -> String {
+    url.appending(path: "\(key).partial").path
+  }
 
-  package func touch(_ path: String) { utimes(path, nil) }
+  package func touch(_ path: String) {
+    utimes(path, nil)
+  }
 
   /// The exclusive right to write the file of a key; `nil` if another process holds it.
   /// - Parameter isContinued: whether to keep the part of the file that another process has written.
@@ -50,7 +56,9 @@ package struct CacheDirectory: Sendable {
       if file.remove() { total -= file.size }
     }
     // Removes links to files that no longer exist.
-    for path in finished where !FileManager.default.fileExists(atPath: path) { unlink(path) }
+    for path in finished where !FileManager.default.fileExists(atPath: path) {
+      unlink(path)
+    }
   }
 
   private struct File {

@@ -21,7 +21,9 @@ extension HashFunction {
 
   /// Does not copy the data, which may be a memory-mapped file.
   public mutating func update(_ data: Data) {
-    for region in data.regions { region.withUnsafeBytes { update($0) } }
+    for region in data.regions {
+      region.withUnsafeBytes { update($0) }
+    }
   }
 }
 
@@ -61,7 +63,9 @@ public final class BLAKE2b: HashFunction {
     crypto_generichash_init(state, nil, 0, Self.size)
   }
 
-  deinit { UnsafeMutableRawPointer(state).deallocate() }
+  deinit {
+    UnsafeMutableRawPointer(state).deallocate()
+  }
 
   public func update(_ bytes: UnsafeRawBufferPointer) {
     let start = bytes.baseAddress?.assumingMemoryBound(to: UInt8.self)
@@ -90,8 +94,12 @@ public func sha256(_ data: Data) -> String {
 /// 64 hexadecimal digits for the concatenated parts.
 public func sha256(_ parts: [[UInt8]]) -> String {
   var hash = SHA256()
-  for part in parts { part.withUnsafeBytes { hash.update($0) } }
+  for part in parts {
+    part.withUnsafeBytes { hash.update($0) }
+  }
   return hash.hexDigest
 }
 
-public func sha256(_ bytes: some Sequence<UInt8>) -> String { sha256([Array(bytes)]) }
+public func sha256(_ bytes: some Sequence<UInt8>) -> String {
+  sha256([Array(bytes)])
+}

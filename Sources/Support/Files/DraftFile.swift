@@ -53,7 +53,9 @@ package final class DraftFile: Sendable {
   }
 
   /// Keeps the unfinished file for the next process that acquires the draft.
-  package func keep() { isKept.withLock { $0 = true } }
+  package func keep() {
+    isKept.withLock { $0 = true }
+  }
 
   /// Allocates disk space, so that a full disk is noticed before anything is computed.
   package func reserve(_ size: Int) throws {
@@ -77,7 +79,9 @@ package final class DraftFile: Sendable {
     }
   }
 
-  package func contents() throws -> Data { try Data(mapping: open(path, O_RDONLY | O_CLOEXEC), path: path) }
+  package func contents() throws -> Data {
+    try Data(mapping: open(path, O_RDONLY | O_CLOEXEC), path: path)
+  }
 
   /// Flushes and renames the file. Its exclusive lock becomes a shared one. Returns the descriptor, for the caller.
   package func publish(as path: String) throws -> Int32 {

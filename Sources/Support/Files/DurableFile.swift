@@ -131,5 +131,7 @@ package enum FaultPoint: String, CaseIterable, Sendable {
   /// `nil` except in test programs, which set it before any other thread is started.
   package nonisolated(unsafe) static var handler: (@Sendable (FaultPoint) -> Void)?
 
-  package func hit() { Self.handler?(self) }
+  package func hit() {
+    Self.handler?(self)
+  }
 }

@@ -4,7 +4,9 @@ import Foundation
 public struct HeatsweepError: Error, Equatable, CustomStringConvertible {
   public let description: String
 
-  public init(_ description: String) { self.description = description }
+  public init(_ description: String) {
+    self.description = description
+  }
 
   /// For an error that was thrown while working on files below `path`.
   package init(_ error: any Error, at path: String) {

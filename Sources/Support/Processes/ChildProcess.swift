@@ -10,7 +10,11 @@ package enum ExitStatus: Equatable {
   package static let crashSignals = [SIGSEGV, SIGBUS, SIGILL, SIGTRAP, SIGFPE, SIGABRT, SIGSYS]
 
   package var isCrash: Bool {
-    if case .signalled(let signal) = self { Self.crashSignals.contains(signal) } else { false }
+    if case .signalled(let signal) = self {
+      Self.crashSignals.contains(signal)
+    } else {
+      false
+    }
   }
 
   package var description: String {
@@ -75,7 +79,11 @@ package enum ChildProcess {
       .merging(["SWIFT_BACKTRACE": backtraceOptions]) { current, _ in current }
       .merging(additions) { _, addition in addition }
       .map { strdup("\($0.key)=\($0.value)") }
-    defer { for text in arguments + environment { free(text) } }
+    defer {
+      for text in arguments + environment {
+        free(text)
+      }
+    }
     arguments.append(nil)
     environment.append(nil)
     var process: pid_t = 0

@@ -13,7 +13,9 @@ public final class FileLock: Sendable {
     guard descriptor >= 0 else { throw HeatsweepError("\(path): \(String(cString: strerror(errno)))") }
   }
 
-  deinit { close(descriptor) }
+  deinit {
+    close(descriptor)
+  }
 
   /// Acquires the lock, and writes this process's ID to the file. Returns `nil` if another process holds the lock.
   package static func acquire(_ path: String) throws -> FileLock? {

@@ -23,7 +23,11 @@ package final class PipedProcess {
   package init(_ command: [String]) throws {
     let pipes = try (0..<3).map { _ in try makePipe(isBlocking: true) }
     let childEnds = (input: pipes[0].readEnd, output: pipes[1].writeEnd, errors: pipes[2].writeEnd)
-    defer { for end in [childEnds.input, childEnds.output, childEnds.errors] { close(end) } }
+    defer {
+      for end in [childEnds.input, childEnds.output, childEnds.errors] {
+        close(end)
+      }
+    }
     let parentEnds = [pipes[0].writeEnd, pipes[1].readEnd, pipes[2].readEnd].map {
       // Only the ends of this process do not block: ssh expects blocking pipes.
       _ = fcntl($0, F_SETFL, O_NONBLOCK)
@@ -68,7 +72,9 @@ package final class PipedProcess {
   }
 
   /// Kills the process and its children: ssh starts another process for a connection through a jump host.
-  package func kill() { if exitStatus == nil { Glibc.kill(-process, SIGKILL) } }
+  package func kill() {
+    if exitStatus == nil { Glibc.kill(-process, SIGKILL) }
+  }
 
   private static func readChunk(_ file: FileHandle) -> Data {
     var bytes = [UInt8](repeating: 0, count: 65_536)

@@ -34,7 +34,9 @@ package final class SignalPipe {
   }
 
   deinit {
-    for number in signals { restore(number) }
+    for number in signals {
+      restore(number)
+    }
     let writeEnd = Self.writeEnd
     Self.writeEnd = -1
     close(writeEnd)
@@ -48,7 +50,9 @@ package final class SignalPipe {
   }
 
   /// Restores the default action, for example so that the next Ctrl-C ends the process.
-  package func restore(_ number: Int32) { signal(number, SIG_DFL) }
+  package func restore(_ number: Int32) {
+    signal(number, SIG_DFL)
+  }
 }
 
 /// Child processes do not inherit the pipe.
@@ -70,7 +74,9 @@ package final class Mailbox<Item: Sendable>: Sendable {
   private let writeEnd: Int32
   private let items = Mutex<[Item]>([])
 
-  package init() throws { (readEnd, writeEnd) = try makePipe() }
+  package init() throws {
+    (readEnd, writeEnd) = try makePipe()
+  }
 
   deinit {
     close(readEnd)

@@ -3,7 +3,9 @@ import Foundation
 
 extension RandomGenerator {
   /// In [0, 1), a multiple of 2^-53.
-  public mutating func uniform() -> Double { Double(next() >> 11) * 0x1p-53 }
+  public mutating func uniform() -> Double {
+    Double(next() >> 11) * 0x1p-53
+  }
 
   /// The range must be finite and not empty.
   public mutating func uniform(in range: Range<Double>) -> Double {
@@ -25,7 +27,9 @@ extension RandomGenerator {
     if product.low < bound {
       // Rejects 2^64 mod `bound` of the 2^64 products, so that equally many remain for each result.
       let rejected = (0 &- bound) % bound
-      while product.low < rejected { product = bound.multipliedFullWidth(by: next()) }
+      while product.low < rejected {
+        product = bound.multipliedFullWidth(by: next())
+      }
     }
     return Int(product.high)
   }
@@ -33,7 +37,9 @@ extension RandomGenerator {
   /// By Fisher and Yates; empty if `count` is not positive.
   public mutating func permutation(of count: Int) -> [Int] {
     var order = Array(0..<max(count, 0))
-    for position in order.indices.dropFirst().reversed() { order.swapAt(position, uniform(below: position + 1)) }
+    for position in order.indices.dropFirst().reversed() {
+      order.swapAt(position, uniform(below: position + 1))
+    }
     return order
   }
 }

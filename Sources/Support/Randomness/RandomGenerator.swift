@@ -29,7 +29,9 @@ public struct RandomGenerator: RandomNumberGenerator, Sendable, Equatable {
     return scrambled
   }
 
-  private static func rotate(_ bits: UInt64, by count: UInt64) -> UInt64 { bits &<< count | bits &>> (64 - count) }
+  private static func rotate(_ bits: UInt64, by count: UInt64) -> UInt64 {
+    bits &<< count | bits &>> (64 - count)
+  }
 }
 
 extension RandomGenerator: Codable {
@@ -70,7 +72,9 @@ extension RandomGenerator {
     let separator: UInt64 = 0xFF
     var hash = 0xCBF2_9CE4_8422_2325 ^ SplitMix64.mix(seed)
     for component in path {
-      for byte in component.utf8 { hash = (hash ^ UInt64(byte)) &* prime }
+      for byte in component.utf8 {
+        hash = (hash ^ UInt64(byte)) &* prime
+      }
       hash = (hash ^ separator) &* prime
     }
     return SplitMix64.mix(hash)

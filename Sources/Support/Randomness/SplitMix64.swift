@@ -3,10 +3,14 @@
 @frozen public struct SplitMix64: RandomNumberGenerator, Sendable, Equatable {
   @usableFromInline var state: UInt64
 
-  @inlinable public init(seed: UInt64) { state = seed }
+  @inlinable public init(seed: UInt64) {
+    state = seed
+  }
 
   /// Creates independent generators from one seed. Streams may be consecutive numbers.
-  public init(seed: UInt64, stream: Int) { state = Self.mix(Self.mix(seed) &+ UInt64(bitPattern: Int64(stream))) }
+  public init(seed: UInt64, stream: Int) {
+    state = Self.mix(Self.mix(seed) &+ UInt64(bitPattern: Int64(stream)))
+  }
 
   @inlinable public mutating func next() -> UInt64 {
     state &+= 0x9E37_79B9_7F4A_7C15
@@ -14,11 +18,15 @@
   }
 
   /// In 0..<1, a multiple of 2^-53.
-  public mutating func uniform() -> Double { Double(next() >> 11) * 0x1p-53 }
+  public mutating func uniform() -> Double {
+    Double(next() >> 11) * 0x1p-53
+  }
 
   /// The upper half of a product. The probabilities differ by less than `count` / 2^64.
   @inlinable
-  public mutating func index(below count: Int) -> Int { Int(next().multipliedFullWidth(by: UInt64(count)).high) }
+  public mutating func index(below count: Int) -> Int {
+    Int(next().multipliedFullWidth(by: UInt64(count)).high)
+  }
 
   /// A bijective hash function in which each bit of the result depends on every bit of the argument.
   @inlinable public static func mix(_ bits: UInt64) -> UInt64 {

@@ -42,7 +42,9 @@ package final class Database {
   }
 
   deinit {
-    for statement in statements.values { sqlite3_finalize(statement) }
+    for statement in statements.values {
+      sqlite3_finalize(statement)
+    }
     sqlite3_close_v2(handle)
   }
 
@@ -64,9 +66,13 @@ package final class Database {
   }
 
   /// Without parameters. Ignores rows.
-  package func execute(_ sql: String) throws { try check(sqlite3_exec(handle, sql, nil, nil, nil)) }
+  package func execute(_ sql: String) throws {
+    try check(sqlite3_exec(handle, sql, nil, nil, nil))
+  }
 
-  package func execute(_ sql: String, _ values: [(any Storable)?]) throws { try forEachRow(sql, values) { _ in } }
+  package func execute(_ sql: String, _ values: [(any Storable)?]) throws {
+    try forEachRow(sql, values) { _ in }
+  }
 
   package func rows(_ sql: String, _ values: [(any Storable)?] = []) throws -> [Row] {
     var rows: [Row] = []
@@ -86,7 +92,9 @@ package final class Database {
       sqlite3_reset(statement)
       sqlite3_clear_bindings(statement)
     }
-    for (index, value) in values.enumerated() { try bind(value?.stored ?? .null, to: Int32(index + 1), of: statement) }
+    for (index, value) in values.enumerated() {
+      try bind(value?.stored ?? .null, to: Int32(index + 1), of: statement)
+    }
     let names = (0..<sqlite3_column_count(statement)).map { String(cString: sqlite3_column_name(statement, $0)) }
     while true {
       let code = sqlite3_step(statement)
@@ -165,19 +173,33 @@ package enum StoredValue: Equatable, Sendable {
 }
 
 /// A type whose values can be stored in a column.
-package protocol Storable { var stored: StoredValue { get } }
+package protocol Storable {
+  var stored: StoredValue { get }
+}
 
-extension StoredValue: Storable { package var stored: StoredValue { self } }
+extension StoredValue: Storable {
+  package var stored: StoredValue { self }
+}
 
-extension Int: Storable { package var stored: StoredValue { .integer(Int64(self)) } }
+extension Int: Storable {
+  package var stored: StoredValue { .integer(Int64(self)) }
+}
 
-extension Bool: Storable { package var stored: StoredValue { .integer(self ? 1 : 0) } }
+extension Bool: Storable {
+  package var stored: StoredValue { .integer(self ? 1 : 0) }
+}
 
-extension Double: Storable { package var stored: StoredValue { .real(self) } }
+extension Double: Storable {
+  package var stored: StoredValue { .real(self) }
+}
 
-extension String: Storable { package var stored: StoredValue { .text(self) } }
+extension String: Storable {
+  package var stored: StoredValue { .text(self) }
+}
 
-extension Data: Storable { package var stored: StoredValue { .blob(self) } }
+extension Data: Storable {
+  package var stored: StoredValue { .blob(self) }
+}
 
 /// A row of a query's result. Subscripts throw `SQLITE_CORRUPT` if the column does not exist or its value has another
 /// type.

@@ -37,7 +37,9 @@ final class EventFile {
     }
   }
 
-  deinit { close(descriptor) }
+  deinit {
+    close(descriptor)
+  }
 
   var isEmpty: Bool { size == 0 }
 

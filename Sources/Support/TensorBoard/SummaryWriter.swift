@@ -17,7 +17,9 @@ public final class SummaryWriter {
       guard let event = try? Tensorboard_Event(serializedBytes: record) else {
         throw HeatsweepError("\(directory.path): its event file contains other data; remove it")
       }
-      for value in event.summary.value { steps[value.tag] = Int(event.step) }
+      for value in event.summary.value {
+        steps[value.tag] = Int(event.step)
+      }
     }
     lastSteps = steps
     if file.isEmpty {
@@ -57,7 +59,9 @@ public final class SummaryWriter {
     event.step = Int64(step)
     event.summary.value = values
     try file.append(event.serializedData())
-    for value in values { lastSteps[value.tag] = step }
+    for value in values {
+      lastSteps[value.tag] = step
+    }
   }
 }
 

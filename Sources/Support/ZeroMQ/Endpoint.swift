@@ -16,7 +16,9 @@ public struct Endpoint: Sendable, Equatable, CustomStringConvertible {
 
   public let transport: Transport
 
-  public init(_ transport: Transport) { self.transport = transport }
+  public init(_ transport: Transport) {
+    self.transport = transport
+  }
 
   public init(_ text: String) throws {
     func invalid(_ expected: String) -> ZeroMQError {

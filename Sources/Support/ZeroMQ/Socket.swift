@@ -11,7 +11,9 @@ public final class Context: @unchecked Sendable {
     self.handle = handle
   }
 
-  deinit { zmq_ctx_term(handle) }
+  deinit {
+    zmq_ctx_term(handle)
+  }
 
   public static var libraryVersion: String {
     var major: Int32 = 0
@@ -99,7 +101,9 @@ public final class Socket {
     }
   }
 
-  deinit { zmq_close(handle) }
+  deinit {
+    zmq_close(handle)
+  }
 
   private func secure(_ security: SocketSecurity) throws {
     switch security {
@@ -174,7 +178,9 @@ public final class Socket {
     return .sent
   }
 
-  public func receive() throws -> [Data]? { try receiveMessage()?.frames }
+  public func receive() throws -> [Data]? {
+    try receiveMessage()?.frames
+  }
 
   /// The next message, without blocking; `nil` if there is none.
   /// - Throws: `ZeroMQError`. After `.oversizedMessage`, the next call returns the next message.

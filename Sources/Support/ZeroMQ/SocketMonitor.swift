@@ -23,7 +23,9 @@ public struct Poller {
 
   /// Whether each item is ready, in the order in which they were added. All are `false` after a timeout or a signal.
   public mutating func wait(milliseconds: Int) throws -> [Bool] {
-    for index in items.indices { items[index].revents = 0 }
+    for index in items.indices {
+      items[index].revents = 0
+    }
     if zmq_poll(&items, Int32(items.count), milliseconds) < 0, zmq_errno() != EINTR {
       throw ZeroMQError.last("cannot wait for messages")
     }
@@ -68,7 +70,9 @@ public final class SocketMonitor {
     try socket.connect(endpoint)
   }
 
-  deinit { zmq_socket_monitor(watched.handle, nil, 0) }
+  deinit {
+    zmq_socket_monitor(watched.handle, nil, 0)
+  }
 
   /// At most a thousand.
   public func receiveEvents() throws -> [Event] {

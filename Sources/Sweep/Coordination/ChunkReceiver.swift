@@ -56,5 +56,7 @@ struct ChunkReceiver: Sendable, Equatable {
     nextRequest = .zero
   }
 
-  private mutating func resizeChunks(to size: Int) { chunkSize = min(max(size, 1024), MessageLimits.chunkSize) }
+  private mutating func resizeChunks(to size: Int) {
+    chunkSize = min(max(size, 1024), MessageLimits.chunkSize)
+  }
 }

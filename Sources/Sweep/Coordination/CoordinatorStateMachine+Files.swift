@@ -154,7 +154,9 @@ extension CoordinatorStateMachine {
   /// Counts as progress of the worker's trial, which would otherwise appear stalled on a slow connection.
   private mutating func recordTransfer(from identity: PeerIdentity) {
     guard let number = workers[identity]?.trialNumber else { return }
-    trials[number].updateLease(of: identity) { [now] in if $0.lastProgress != nil { $0.lastProgress = now } }
+    trials[number].updateLease(of: identity) { [now] in
+      if $0.lastProgress != nil { $0.lastProgress = now }
+    }
   }
 
   mutating func removeUnreferenced(_ files: [TrialFile], of number: Int) {
@@ -172,5 +174,7 @@ extension CoordinatorStateMachine {
 
   private mutating func sendReceipt(
     for attempt: TrialAttempt, _ file: TrialFile, _ status: Receipt.Status, to identity: PeerIdentity
-  ) { send(.receipt(Receipt(attempt: attempt, digest: file.digest, status: status)), to: identity) }
+  ) {
+    send(.receipt(Receipt(attempt: attempt, digest: file.digest, status: status)), to: identity)
+  }
 }

@@ -67,7 +67,9 @@ extension CoordinatorStateMachine {
 
   mutating func assignTrials() {
     guard drainReason == nil else { return }
-    while let (number, worker) = nextAssignment() { assign(number, to: worker) }
+    while let (number, worker) = nextAssignment() {
+      assign(number, to: worker)
+    }
     assignBackups()
   }
 
@@ -259,7 +261,9 @@ extension CoordinatorStateMachine {
     emit(
       .hostsDisagree(
         named(report.attempt), Event.Worker(worker), difference: difference, needsOtherHost: outcome.needsOtherHost))
-    for domain in outcome.wrongDomains { exclude(domain, reason: difference) }
+    for domain in outcome.wrongDomains {
+      exclude(domain, reason: difference)
+    }
     return outcome
   }
 
@@ -297,7 +301,9 @@ extension CoordinatorStateMachine {
 
   private mutating func acknowledge(
     _ attempt: TrialAttempt, _ status: Acknowledgement.Status, to identity: PeerIdentity
-  ) { send(.acknowledge(Acknowledgement(attempt: attempt, status: status)), to: identity) }
+  ) {
+    send(.acknowledge(Acknowledgement(attempt: attempt, status: status)), to: identity)
+  }
 
   // MARK: The end of attempts
 
@@ -322,7 +328,9 @@ extension CoordinatorStateMachine {
     }
     let attempts = workers[identity]?.formerAttempts ?? []
     workers.update(identity) { $0.formerAttempts = [] }
-    for attempt in attempts { giveUp(attempt) }
+    for attempt in attempts {
+      giveUp(attempt)
+    }
   }
 
   /// The tokens of accepted and compared results stay valid, because copies of the reports may still arrive.

@@ -92,7 +92,8 @@ extension CoordinatorStateMachine {
     // Workers without a trial get no data: they need none, and queued replies take memory.
     case .dataQuery(let query): addFileTask(for: identity) { .sendDataInfo(query, trial: $0, to: identity) }
     case .query(let query): addFileTask(for: identity) { .answerQuery(query, trial: $0, to: identity) }
-    case .bye: if let worker = workers[identity] { deregister(leaving: worker) }
+    case .bye:
+      if let worker = workers[identity] { deregister(leaving: worker) }
     }
   }
 

@@ -138,7 +138,9 @@ public struct CoordinatorStateMachine: Sendable {
   }
 
   private mutating func recover() {
-    for (number, usedGPU) in configuration.deviceMatching.usedGPU { matchDevice(of: number, usesGPU: usedGPU) }
+    for (number, usedGPU) in configuration.deviceMatching.usedGPU {
+      matchDevice(of: number, usesGPU: usedGPU)
+    }
     // Hosts that an earlier coordinator has found to be faulty.
     for host in Set(trials.flatMap { $0.stored.comparedResults.filter(\.isVoid).map(\.domain) }) {
       excludeFromTrials(host, reason: "it returned a wrong result")
@@ -168,7 +170,9 @@ public struct CoordinatorStateMachine: Sendable {
 
   private mutating func drain(_ reason: String) {
     drainReason = reason
-    for worker in workers { send(.drain(Reason(reason)), to: worker.identity) }
+    for worker in workers {
+      send(.drain(Reason(reason)), to: worker.identity)
+    }
   }
 
   mutating func send(_ message: CoordinatorMessage, to identity: PeerIdentity) {

@@ -29,7 +29,9 @@ public struct TrialFile: Codable, Sendable, Hashable {
 /// Offers a file to the coordinator. Repeated until there is a receipt.
 public struct FileOffer: MessageBody, Equatable {
   /// A checkpoint allows any worker to resume the trial. The result is reported once all its artifacts are stored.
-  public enum Kind: String, Codable, Sendable { case checkpoint, artifact }
+  public enum Kind: String, Codable, Sendable {
+    case checkpoint, artifact
+  }
 
   public var attempt: TrialAttempt
   public var file: TrialFile
@@ -54,7 +56,9 @@ public struct FileOffer: MessageBody, Equatable {
 /// Confirms an offered file.
 public struct Receipt: MessageBody, Equatable {
   /// A file is not needed if the trial is finished or has a later attempt, or if the offer is invalid.
-  public enum Status: String, Codable, Sendable { case stored, notNeeded }
+  public enum Status: String, Codable, Sendable {
+    case stored, notNeeded
+  }
 
   public var attempt: TrialAttempt
   public var digest: String
@@ -85,7 +89,9 @@ public struct ChunkRequest: MessageBody, Equatable {
     digest.isDigest && (0..<MessageLimits.fileSize).contains(offset) && (1...MessageLimits.chunkSize).contains(size)
   }
 
-  func isForSameChunk(as other: ChunkRequest) -> Bool { digest == other.digest && offset == other.offset }
+  func isForSameChunk(as other: ChunkRequest) -> Bool {
+    digest == other.digest && offset == other.offset
+  }
 }
 
 /// The reply to `ChunkRequest`.
@@ -94,7 +100,9 @@ public struct FileChunk: PayloadBody, Equatable {
   public var offset: Int
   public var payload = Data()
 
-  private enum CodingKeys: CodingKey { case digest, offset }
+  private enum CodingKeys: CodingKey {
+    case digest, offset
+  }
 
   public init(digest: String, offset: Int, payload: Data) {
     self.digest = digest
@@ -112,7 +120,9 @@ public struct FileChunk: PayloadBody, Equatable {
 public struct FileNotFound: MessageBody, Equatable {
   public var digest: String
 
-  public init(digest: String) { self.digest = digest }
+  public init(digest: String) {
+    self.digest = digest
+  }
 
   var isValid: Bool { digest.isDigest }
 }
@@ -121,7 +131,9 @@ public struct FileNotFound: MessageBody, Equatable {
 public struct DataQuery: MessageBody, Equatable {
   public var name: String
 
-  public init(name: String) { self.name = name }
+  public init(name: String) {
+    self.name = name
+  }
 
   var isValid: Bool { name.isPrintable() }
 }

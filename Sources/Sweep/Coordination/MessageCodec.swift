@@ -8,14 +8,22 @@ public enum MessageCodec {
 
   fileprivate static let magic = "heatsweep"
 
-  public static func encode(_ message: WorkerMessage) throws -> [Data] { try frames(message.parts) }
+  public static func encode(_ message: WorkerMessage) throws -> [Data] {
+    try frames(message.parts)
+  }
 
-  public static func encode(_ message: CoordinatorMessage) throws -> [Data] { try frames(message.parts) }
+  public static func encode(_ message: CoordinatorMessage) throws -> [Data] {
+    try frames(message.parts)
+  }
 
   /// Throws `MalformedMessage`.
-  public static func decodeWorkerMessage(_ frames: [Data]) throws -> WorkerMessage { try decode(frames) }
+  public static func decodeWorkerMessage(_ frames: [Data]) throws -> WorkerMessage {
+    try decode(frames)
+  }
 
-  public static func decodeCoordinatorMessage(_ frames: [Data]) throws -> CoordinatorMessage { try decode(frames) }
+  public static func decodeCoordinatorMessage(_ frames: [Data]) throws -> CoordinatorMessage {
+    try decode(frames)
+  }
 
   private static func frames(_ message: MessageParts) throws -> [Data] {
     let encoder = JSONEncoder()
@@ -37,7 +45,9 @@ public enum MessageCodec {
 public struct MalformedMessage: Error, Equatable, CustomStringConvertible {
   public let description: String
 
-  init(_ description: String) { self.description = description }
+  init(_ description: String) {
+    self.description = description
+  }
 }
 
 /// `WorkerMessage` or `CoordinatorMessage`.
@@ -54,10 +64,14 @@ protocol Message: Sendable {
 typealias MessageParts = (kind: String, body: any MessageBody, payload: Data?)
 
 /// A JSON frame, validated after decoding.
-protocol MessageBody: Codable, Sendable { var isValid: Bool { get } }
+protocol MessageBody: Codable, Sendable {
+  var isValid: Bool { get }
+}
 
 /// A JSON frame that is followed by a binary frame.
-protocol PayloadBody: MessageBody { var payload: Data { get set } }
+protocol PayloadBody: MessageBody {
+  var payload: Data { get set }
+}
 
 /// The frames of a received message, with a valid header. The JSON frame is not decoded yet.
 struct Envelope {

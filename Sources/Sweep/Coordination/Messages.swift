@@ -129,7 +129,9 @@ public struct TrialAttempt: Codable, Sendable, Hashable {
     left.trialNumber == right.trialNumber && left.number == right.number
   }
 
-  public func hash(into hasher: inout Hasher) { hasher.combine([trialNumber, number]) }
+  public func hash(into hasher: inout Hasher) {
+    hasher.combine([trialNumber, number])
+  }
 
   var isValid: Bool {
     MessageLimits.numberRange ~= trialNumber && MessageLimits.numberRange ~= number && token.utf8.count <= 64
@@ -251,7 +253,9 @@ public struct Welcome: MessageBody, Equatable {
 public struct Reason: MessageBody, Equatable {
   public var reason: String
 
-  public init(_ reason: String) { self.reason = reason }
+  public init(_ reason: String) {
+    self.reason = reason
+  }
 
   var isValid: Bool { reason.isPrintable(maxLength: MessageLimits.longTextLength) }
 }
@@ -260,10 +264,14 @@ public struct Reason: MessageBody, Equatable {
 public struct Notice: MessageBody, Equatable {
   public var text: String
 
-  public init(text: String) { self.text = text }
+  public init(text: String) {
+    self.text = text
+  }
 
   var isValid: Bool { text.isPrintable(maxLength: MessageLimits.longTextLength) }
 }
 
 /// The body of messages without content.
-struct EmptyBody: MessageBody { var isValid: Bool { true } }
+struct EmptyBody: MessageBody {
+  var isValid: Bool { true }
+}

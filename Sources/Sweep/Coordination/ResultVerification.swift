@@ -42,7 +42,10 @@ public struct ResultVerification: Sendable {
       difference(first.summary, second.summary) == nil
     }
 
-    func names(_ results: [ComparedResult]) -> String { results.map(\.domain.name).joined(separator: " and ") }
+    func names(_ results: [ComparedResult]) -> String {
+      results.map(\.domain.name).joined(separator: " and ")
+    }
+
     let confirmed = results.first { result in 2 * results.count { agree(result, $0) } > results.count }
     guard results.count > 1, let reference = confirmed ?? results.first else {
       return Outcome(needsOtherHost: !results.isEmpty)

@@ -71,7 +71,9 @@ public struct ScheduledTrial: Sendable, Equatable {
     if state == .pending { state = .leased }
   }
 
-  func lease(of worker: PeerIdentity) -> Lease? { leases.first { $0.owner == worker } }
+  func lease(of worker: PeerIdentity) -> Lease? {
+    leases.first { $0.owner == worker }
+  }
 
   mutating func updateLease(of worker: PeerIdentity, _ change: (inout Lease) -> Void) {
     if let index = leases.firstIndex(where: { $0.owner == worker }) { change(&leases[index]) }
@@ -117,5 +119,7 @@ public struct ScheduledTrial: Sendable, Equatable {
 
 extension [ScheduledTrial] {
   /// For numbers from messages, which may be invalid.
-  func find(_ number: Int) -> ScheduledTrial? { indices.contains(number) ? self[number] : nil }
+  func find(_ number: Int) -> ScheduledTrial? {
+    indices.contains(number) ? self[number] : nil
+  }
 }

@@ -198,7 +198,9 @@ public struct Acknowledgement: MessageBody, Equatable {
 public struct Cancellation: MessageBody, Equatable {
   public var attempt: TrialAttempt
 
-  public init(attempt: TrialAttempt) { self.attempt = attempt }
+  public init(attempt: TrialAttempt) {
+    self.attempt = attempt
+  }
 
   var isValid: Bool { attempt.isValid }
 }
@@ -207,7 +209,9 @@ public struct Cancellation: MessageBody, Equatable {
 public struct Query: MessageBody, Equatable {
   public var text: String
 
-  public init(text: String) { self.text = text }
+  public init(text: String) {
+    self.text = text
+  }
 
   var isValid: Bool { text.isPrintable() }
 }
@@ -217,7 +221,9 @@ public struct QueryResult: PayloadBody, Equatable {
   public var query: String
   public var payload = Data()
 
-  private enum CodingKeys: CodingKey { case query }
+  private enum CodingKeys: CodingKey {
+    case query
+  }
 
   public init(query: String, payload: Data) {
     self.query = query

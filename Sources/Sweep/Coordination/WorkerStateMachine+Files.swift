@@ -109,7 +109,9 @@ struct PendingRequest: Sendable {
   }
 
   /// Returns whether this was the next chunk of the requested file.
-  mutating func receive(_ chunk: FileChunk, at now: Duration) -> Bool { receiver?.receive(chunk, at: now) ?? false }
+  mutating func receive(_ chunk: FileChunk, at now: Duration) -> Bool {
+    receiver?.receive(chunk, at: now) ?? false
+  }
 
   var isComplete: Bool { receiver?.isComplete ?? false }
 
@@ -142,7 +144,9 @@ struct UploadQueue: Sendable {
     return current
   }
 
-  mutating func resetRetries() { timer = RetryTimer() }
+  mutating func resetRetries() {
+    timer = RetryTimer()
+  }
 
   /// Returns the offer that the receipt confirms, unless it is outdated.
   mutating func acknowledge(_ receipt: Receipt) -> FileOffer? {
@@ -157,5 +161,7 @@ struct UploadQueue: Sendable {
     resetRetries()
   }
 
-  mutating func postponeRetry(at now: Duration, _ timing: Timing) { timer.nextTry = now + timing.leaseDuration }
+  mutating func postponeRetry(at now: Duration, _ timing: Timing) {
+    timer.nextTry = now + timing.leaseDuration
+  }
 }

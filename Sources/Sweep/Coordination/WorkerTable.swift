@@ -5,9 +5,13 @@ public struct PeerIdentity: Sendable, Hashable, Comparable, CustomStringConverti
   /// 1 to 255 bytes.
   public let bytes: Data
 
-  public init(bytes: Data) { self.bytes = bytes }
+  public init(bytes: Data) {
+    self.bytes = bytes
+  }
 
-  public init(_ text: String) { bytes = Data(text.utf8) }
+  public init(_ text: String) {
+    bytes = Data(text.utf8)
+  }
 
   public static func < (left: PeerIdentity, right: PeerIdentity) -> Bool {
     left.bytes.lexicographicallyPrecedes(right.bytes)
@@ -131,7 +135,9 @@ public struct WorkerTable: Sendable, Sequence {
 
   /// The number of trials that the workers with each key hold.
   var trialCounts: [String: Int] {
-    entries.values.reduce(into: [:]) { if $1.trialNumber != nil { $0[$1.domain.keyName, default: 0] += 1 } }
+    entries.values.reduce(into: [:]) {
+      if $1.trialNumber != nil { $0[$1.domain.keyName, default: 0] += 1 }
+    }
   }
 
   /// Of the key whose workers hold the fewest trials, the matching worker that has waited longest.
@@ -163,16 +169,22 @@ public struct FailureDomain: Codable, Sendable, Hashable {
   /// Without an ID, two machines may have the same name.
   private var identity: [String] { [machineID.isEmpty ? keyName : "", host, machineID] }
 
-  public static func == (left: FailureDomain, right: FailureDomain) -> Bool { left.identity == right.identity }
+  public static func == (left: FailureDomain, right: FailureDomain) -> Bool {
+    left.identity == right.identity
+  }
 
-  public func hash(into hasher: inout Hasher) { hasher.combine(identity) }
+  public func hash(into hasher: inout Hasher) {
+    hasher.combine(identity)
+  }
 }
 
 /// Tells faulty machines from faulty trials. A domain in which several trials failed and none succeeded gets no trials
 /// for a while: it is quarantined.
 extension WorkerTable {
   /// Called when a worker has left for good, so that no trial waits for its domain.
-  mutating func recordDeparture(from domain: FailureDomain) { lostWorkers[domain] = nil }
+  mutating func recordDeparture(from domain: FailureDomain) {
+    lostWorkers[domain] = nil
+  }
 
   mutating func recordSuccess(in domain: FailureDomain) {
     failedTrials[domain] = nil
@@ -180,7 +192,9 @@ extension WorkerTable {
     provenDomains.insert(domain)
   }
 
-  func isProven(_ domain: FailureDomain) -> Bool { provenDomains.contains(domain) }
+  func isProven(_ domain: FailureDomain) -> Bool {
+    provenDomains.contains(domain)
+  }
 
   /// Called unless the trial is known to be at fault. Returns whether this failure starts a quarantine of the domain.
   mutating func recordFailure(of trialNumber: Int, in domain: FailureDomain, quarantine duration: Duration) -> Bool {
@@ -199,9 +213,13 @@ extension WorkerTable {
     return true
   }
 
-  mutating func recordWrongResult(in domain: FailureDomain) { unreliableDomains.insert(domain) }
+  mutating func recordWrongResult(in domain: FailureDomain) {
+    unreliableDomains.insert(domain)
+  }
 
-  func isUnreliable(_ domain: FailureDomain) -> Bool { unreliableDomains.contains(domain) }
+  func isUnreliable(_ domain: FailureDomain) -> Bool {
+    unreliableDomains.contains(domain)
+  }
 
   /// Whether a domain gets no trials now. After failures, always `false` if there is no other domain.
   func isQuarantined(_ domain: FailureDomain) -> Bool {

@@ -71,7 +71,9 @@ package struct AccessRules: Sendable {
 package struct AccessToken: Sendable, Equatable {
   package let text: String
 
-  package init() { text = (0..<64).map { _ in String(UInt8.random(in: 0..<16), radix: 16) }.joined() }
+  package init() {
+    text = (0..<64).map { _ in String(UInt8.random(in: 0..<16), radix: 16) }.joined()
+  }
 
   package init?(_ text: String) {
     guard text.utf8.count == 64, text.utf8.allSatisfy({ (0x30...0x39).contains($0) || (0x61...0x66).contains($0) })
@@ -97,7 +99,10 @@ package struct WebAddress: Sendable, Equatable, CustomStringConvertible {
 
   /// A port alone means the loopback interface. Throws `HeatsweepError`.
   package init(_ text: String) throws {
-    func invalid(_ expected: String) -> HeatsweepError { HeatsweepError("--web \(text): expected \(expected)") }
+    func invalid(_ expected: String) -> HeatsweepError {
+      HeatsweepError("--web \(text): expected \(expected)")
+    }
+
     let colon = text.lastIndex(of: ":")
     let digits = colon.map { text[text.index(after: $0)...] } ?? text[...]
     guard !digits.isEmpty, digits.utf8.allSatisfy({ (0x30...0x39).contains($0) }) else {

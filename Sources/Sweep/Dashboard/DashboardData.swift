@@ -203,7 +203,9 @@ package struct DashboardState: JSONRepresentable, Sendable {
 
   package private(set) var conclusion: DashboardConclusion?
 
-  package init(study: DashboardStudy) { self.study = study }
+  package init(study: DashboardStudy) {
+    self.study = study
+  }
 
   package mutating func apply(_ update: DashboardUpdate) {
     switch update {

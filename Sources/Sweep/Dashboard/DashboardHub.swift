@@ -85,7 +85,9 @@ final class DashboardHub {
     isUpdateScheduled = false
     lastUpdate = .now()
     updateNumber += 1
-    for connection in connections { connection.sendState() }
+    for connection in connections {
+      connection.sendState()
+    }
   }
 
   /// The state as a server-sent event, encoded only if a client needs it.
@@ -127,7 +129,9 @@ final class DashboardHub {
 
   var hasRoom: Bool { connections.count(where: \.hasAccess) < Self.maxClients }
 
-  func viewersChanged() { onViewerCountChange(connections.count(where: \.isStreaming)) }
+  func viewersChanged() {
+    onViewerCountChange(connections.count(where: \.isStreaming))
+  }
 
   /// `ClientConnection` itself responds to GET requests for the event stream.
   func response(path: String) -> HTTPResponse {

@@ -54,7 +54,9 @@ package final class DashboardServer: Sendable {
     }
   }
 
-  package func publish(_ update: DashboardUpdate) { post { $0.apply(update) } }
+  package func publish(_ update: DashboardUpdate) {
+    post { $0.apply(update) }
+  }
 
   package var hasViewers: Bool { viewerCount.value.load(ordering: .relaxed) > 0 }
 

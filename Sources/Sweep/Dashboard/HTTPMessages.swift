@@ -21,7 +21,9 @@ extension HTTPRequest {
   /// Rejects requests with a body, since the page never sends any.
   init(_ head: HTTPRequestHead) throws(HTTPError) {
     self.init(method: head.method.rawValue, target: head.uri)
-    for (name, value) in head.headers { headers[name.lowercased(), default: []].append(value) }
+    for (name, value) in head.headers {
+      headers[name.lowercased(), default: []].append(value)
+    }
     guard headers["transfer-encoding"] == nil, headers["content-length", default: ["0"]] == ["0"] else {
       throw HTTPError(status: 413, reason: "request bodies are not supported")
     }

@@ -18,7 +18,9 @@ package enum DashboardPage {
 
   package static let html = document(PackageResources.page_html, styles: ["style.css": style], scripts: scriptsByName)
 
-  static func text(_ bytes: [UInt8]) -> String { String(decoding: bytes, as: UTF8.self) }
+  static func text(_ bytes: [UInt8]) -> String {
+    String(decoding: bytes, as: UTF8.self)
+  }
 
   /// Replaces the references to styles and scripts by their contents.
   static func document(_ page: [UInt8], styles: [String: String], scripts: [String: String]) -> String {

@@ -67,7 +67,9 @@ package final class DashboardObserver: StudyObserver {
     if let status { server.publish(.status(status, runState)) }
   }
 
-  package func close() { server.close() }
+  package func close() {
+    server.close()
+  }
 }
 
 extension AccessToken {
@@ -160,7 +162,10 @@ extension DashboardStudy {
         return Experiment(
           name: experiment.name,
           arms: experiment.arms.enumerated().map { index, arm in
-            func color(_ palette: Palette) -> String { palette.arms[index % palette.arms.count].css }
+            func color(_ palette: Palette) -> String {
+              palette.arms[index % palette.arms.count].css
+            }
+
             return Arm(name: arm.name, lightColor: color(.light), darkColor: color(.dark))
           },
           metrics: metrics.prefix(Self.maxMetrics).map {

@@ -45,7 +45,9 @@ package struct StudyDirectory: Sendable {
   }
 
   /// The study of a stored study file, without what other files contain; `nil` if this version cannot read it.
-  static func parse(_ text: String) -> Study? { try? StudyFile.parse(text: text, name: StudyStore.fileName) }
+  static func parse(_ text: String) -> Study? {
+    try? StudyFile.parse(text: text, name: StudyStore.fileName)
+  }
 
   /// - Parameter part: what cannot be read, in the plural.
   static func incompatibleVersion(_ part: String, _ directory: URL) -> HeatsweepError {
@@ -97,7 +99,9 @@ package struct StudyDirectory: Sendable {
 
   /// TensorBoard cannot reopen a finished run, so the files of trials that change are written again.
   static func removeTensorBoardFiles(ofTrials ids: some Sequence<String>, in directory: URL) {
-    for id in ids { try? FileManager.default.removeItem(at: directory.appending(path: "tensorboard/\(id)")) }
+    for id in ids {
+      try? FileManager.default.removeItem(at: directory.appending(path: "tensorboard/\(id)"))
+    }
   }
 
   /// A phrase with the estimated duration of the full study; `nil` if an arm has no trained model.
@@ -205,7 +209,9 @@ package struct StudyDirectory: Sendable {
   }
 
   /// Throws `WeightsError` if the weights file is damaged.
-  package func model(of record: TrialRecord) throws -> Model { try mean(of: [record]) }
+  package func model(of record: TrialRecord) throws -> Model {
+    try mean(of: [record])
+  }
 
   /// The best model of an arm, or the mean of the arm's models if they differ only in the last layer: it knows all
   /// images of a cross-validation.

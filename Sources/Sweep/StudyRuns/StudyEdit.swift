@@ -22,7 +22,9 @@ extension StudyRun {
       let edit = try StudyEdit(of: stored, to: self)
       try edit.apply()
       return edit.summary
-    } catch is DecodingError { throw StudyDirectory.incompatibleVersion("trials", directory) }
+    } catch is DecodingError {
+      throw StudyDirectory.incompatibleVersion("trials", directory)
+    }
   }
 
   /// Throws if the output directory contains results with another value of `--images`, since such results are not
@@ -108,7 +110,9 @@ package struct StudyEdit {
       // All trials of an arm have the same changes, except for sampled values.
       guard !arms.contains(arm) else { continue }
       arms.append(arm)
-      for change in new.trainingChanges(since: old) where !changes.contains(change) { changes.append(change) }
+      for change in new.trainingChanges(since: old) where !changes.contains(change) {
+        changes.append(change)
+      }
     }
     guard let first = arms.first else { return nil }
     let subject = arms.count == 1 ? "arm \(first) has" : "arm \(first) and \(arms.count - 1) more have"
@@ -180,10 +184,15 @@ package struct StudyEdit {
 
   /// The plan of the edited study, with the comparisons that are added or removed although their results are known.
   private func updatedPlan() throws -> AnalysisPlan {
-    func armKey(_ trial: Trial) -> [String] { [trial.experiment.name, trial.arm.name] }
+    func armKey(_ trial: Trial) -> [String] {
+      [trial.experiment.name, trial.arm.name]
+    }
+
     // The new name of each arm, by its old `armKey`.
     var newNames: [[String]: String] = [:]
-    for (new, old) in zip(edited.trials, storedTrials) { if let old { newNames[armKey(old)] = new.arm.name } }
+    for (new, old) in zip(edited.trials, storedTrials) {
+      if let old { newNames[armKey(old)] = new.arm.name }
+    }
     let trialsWithResults = stored.allTrials.filter { $0.result != nil }
     let armsWithResults = Set(
       try trialsWithResults.map { trial in

@@ -42,12 +42,16 @@ package struct StudyRun: Sendable {
     self.study = study
     self.directory = directory
     sweep = results.stored.sweep
-    do { trials = try sweep.trials.map { try Trial(payload: $0.payload) } } catch is DecodingError {
+    do {
+      trials = try sweep.trials.map { try Trial(payload: $0.payload) }
+    } catch is DecodingError {
       throw StudyDirectory.incompatibleVersion("trials", directory)
     }
     // Loads the weights only to check them.
     let cache = WeightsCache()
-    for trial in trials { _ = try cache.weights(for: trial) }
+    for trial in trials {
+      _ = try cache.weights(for: trial)
+    }
   }
 
   /// Sets the options that depend on the study.
@@ -70,7 +74,11 @@ package struct StudyRun: Sendable {
     let weights = Dictionary(trials.compactMap(\.weights).map { ($0.name, $0) }) { first, _ in first }
     return { name in
       if let source = images[name] {
-        do { return try source.encodedImages() } catch { throw HeatsweepError("\(error)") }
+        do {
+          return try source.encodedImages()
+        } catch {
+          throw HeatsweepError("\(error)")
+        }
       }
       guard let file = weights[name], let bytes = try? WeightsFile.contents(of: file.path), sha256(bytes) == file.digest
       else { return nil }
@@ -163,7 +171,9 @@ package struct StudyRun: Sendable {
     var matches = [[Int]](repeating: [], count: trials.count)
     for replicates in Dictionary(grouping: trials, by: { [$0.experiment.name, "\($0.replicate)"] }).values {
       let numbers = replicates.map(\.number)
-      for number in numbers { matches[number] = numbers }
+      for number in numbers {
+        matches[number] = numbers
+      }
     }
     var matching = DeviceMatching(matches: { [matches] in matches[$0] })
     // A new study has no results yet.
@@ -176,5 +186,7 @@ package struct StudyRun: Sendable {
 
 extension Trial {
   /// Decodes a trial from the form in which the cluster stores and sends it.
-  init(payload: Data) throws { self = try JSONDecoder().decode(Trial.self, from: payload) }
+  init(payload: Data) throws {
+    self = try JSONDecoder().decode(Trial.self, from: payload)
+  }
 }

@@ -57,7 +57,11 @@ package struct StudyTrialRunner: TrialRunner {
     // A study for CPUs may have workers that could use a GPU.
     let device = trial.usesGPU == false ? .cpu : device
     var result: TrialResult
-    do { result = try device.run(trainer.run) } catch is TrialTrainer.Cancelled { throw CancellationError() }
+    do {
+      result = try device.run(trainer.run)
+    } catch is TrialTrainer.Cancelled {
+      throw CancellationError()
+    }
     result.imageSeconds = imageSeconds
     result.machine = .current
     result.machine?.gpu = device.gpu

@@ -25,7 +25,9 @@ package final class StudyWatcher: Sendable {
         return (try? reader?.changedTrials()) ?? []
       }
 
-      repeat { handle(changes(), nil) } while self.finishSemaphore.wait(timeout: .now() + 1) == .timedOut
+      repeat {
+        handle(changes(), nil)
+      } while self.finishSemaphore.wait(timeout: .now() + 1) == .timedOut
       handle(changes(), self.deadline.withLock(\.self))
       self.exitSemaphore.signal()
     }

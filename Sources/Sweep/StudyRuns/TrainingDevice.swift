@@ -36,7 +36,9 @@ package struct TrainingDevice: Sendable {
       try self.init(TorchDevice(installation, .cpu), slot: nil, name: "PyTorch's CPU")
     case .gpu: try self.init(python: python)
     case .auto:
-      do { try self.init(python: python) } catch {
+      do {
+        try self.init(python: python)
+      } catch {
         log("training on the CPU: \(error)")
         self = .cpu
       }
@@ -53,7 +55,9 @@ package struct TrainingDevice: Sendable {
 
   /// - Throws: `HeatsweepError` if the device computes other results than the CPU.
   private init(_ torch: TorchDevice, slot: GPUSlots.Slot?, name: String) throws {
-    do { try torch.describingErrors { try DeviceCheck.run(on: torch) } } catch {
+    do {
+      try torch.describingErrors { try DeviceCheck.run(on: torch) }
+    } catch {
       throw HeatsweepError("\(name): \(error)")
     }
     self.init(torch: torch, slot: slot, gpu: name)
@@ -63,7 +67,9 @@ package struct TrainingDevice: Sendable {
   /// then resumes in another process, on a GPU that works.
   func run<Result>(isRetry: Bool = false, _ body: () throws -> Result) throws -> Result {
     guard let torch, let gpu else { return try body() }
-    do { return try torch.run(body) } catch let error as DeviceError {
+    do {
+      return try torch.run(body)
+    } catch let error as DeviceError {
       guard case .outOfMemory = error else {
         guard (try? torch.check()) == nil else { throw error }
         Self.endProcess("\(gpu): \(error); the GPU has stopped working")

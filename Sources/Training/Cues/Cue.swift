@@ -99,7 +99,9 @@ extension CueEffect {
     ] + (added.map { ["Copied into images of other classes, it changes \(list($0)) to its class."] } ?? [])
   }
 
-  package static func percent(_ estimate: Estimate) -> String { "\(Int((estimate.value * 100).rounded())) %" }
+  package static func percent(_ estimate: Estimate) -> String {
+    "\(Int((estimate.value * 100).rounded())) %"
+  }
 
   /// Such as `95 % interval 38 to 47 %`.
   package static func interval(_ estimate: Estimate) -> String {

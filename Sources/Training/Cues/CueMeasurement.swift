@@ -145,7 +145,9 @@ extension [Float] {
   fileprivate func replacing(_ region: [Bool], by other: [Float], channels: Int) -> [Float] {
     var result = self
     for pixel in region.indices where region[pixel] {
-      for value in pixel * channels..<(pixel + 1) * channels { result[value] = other[value] }
+      for value in pixel * channels..<(pixel + 1) * channels {
+        result[value] = other[value]
+      }
     }
     return result
   }

@@ -55,11 +55,17 @@ package struct ObjectMasks: Sendable {
     }
     var examples = Self.attentionExamples(features, ignored: clicks.isEmpty ? 0.3 : 0.5)
     // A patch is rarely what models must ignore.
-    if !marksObjects { for index in examples.indices { examples[index].isPositive = false } }
+    if !marksObjects {
+      for index in examples.indices {
+        examples[index].isPositive = false
+      }
+    }
     if !clicks.isEmpty {
       // The first clicks change good masks little, and thirty suffice to teach something else.
       let weight = (marksObjects ? max(300 / Double(clicks.count), 10) : 2) / Double(examples.count)
-      for index in examples.indices { examples[index].weight = weight }
+      for index in examples.indices {
+        examples[index].weight = weight
+      }
     }
     classifier = PatchClassifier(features, examples + clicked, penalty: clicks.isEmpty ? 1 : 0.1)
     offset = clicks.isEmpty ? -0.25 : 0
@@ -101,7 +107,10 @@ package struct ObjectMasks: Sendable {
 extension [Float] {
   /// Cubic interpolation.
   fileprivate func resized(from: PixelSize, to size: PixelSize) -> [Float] {
-    func matrix(_ from: Int, _ to: Int) -> Tensor { Interpolation.Method.cubic.matrix(from: from, to: to) }
+    func matrix(_ from: Int, _ to: Int) -> Tensor {
+      Interpolation.Method.cubic.matrix(from: from, to: to)
+    }
+
     let rows = matrixProduct(matrix(from.rows, size.rows), Tensor([from.rows, from.columns], self))
     return matrixProduct(rows, matrix(from.columns, size.columns), transposesRight: true).array
   }
@@ -128,7 +137,11 @@ extension [Bool] {
           region.append(neighbor)
         }
       }
-      if region.count < minArea { for pixel in region { result[pixel].toggle() } }
+      if region.count < minArea {
+        for pixel in region {
+          result[pixel].toggle()
+        }
+      }
     }
     return result
   }

@@ -51,7 +51,9 @@ package struct PatchClassifier: Sendable {
       // A full step may go too far while the probabilities are near 0 or 1.
       let length = step.reduce(0) { $0 + $1 * $1 }.squareRoot()
       let scale = min(1, 20 / max(length, 1e-12))
-      for index in weights.indices { weights[index] -= scale * step[index] }
+      for index in weights.indices {
+        weights[index] -= scale * step[index]
+      }
       if length < 1e-3 { break }
     }
     self.weights = weights
@@ -60,7 +62,9 @@ package struct PatchClassifier: Sendable {
   /// Positive for the patches that are more like the positive examples.
   package func score(_ features: ArraySlice<Float>) -> Float {
     var sum = weights[PatchFeatures.count]
-    for (feature, weight) in zip(features, weights) { sum += Double(feature) * weight }
+    for (feature, weight) in zip(features, weights) {
+      sum += Double(feature) * weight
+    }
     return Float(sum)
   }
 }

@@ -125,7 +125,11 @@ private struct PatchTransformer {
       let weights = HubWeights(repository: PatchFeatures.weights)
     else { preconditionFailure("the names are valid") }
     let model = try weights.model(architecture, size: size, channels: format.channels)
-    func index(_ name: String) -> Int { model.network.layers.firstIndex { $0.name == name } ?? 0 }
+
+    func index(_ name: String) -> Int {
+      model.network.layers.firstIndex { $0.name == name } ?? 0
+    }
+
     network = model.network
     parameters = model.parameters
     self.sets = sets
@@ -136,7 +140,9 @@ private struct PatchTransformer {
     for split in DatasetSplit.allCases {
       cached[split] = try cache.features(
         of: split, in: images, network: network, parameters: parameters, isShared: true
-      ) { line in if let line { report(line) } }
+      ) { line in
+        if let line { report(line) }
+      }
     }
   }
 
@@ -160,7 +166,9 @@ private struct PatchTransformer {
     var values = patches.array
     for start in stride(from: 0, to: values.count, by: width) {
       let length = values[start..<start + width].reduce(0) { $0 + $1 * $1 }.squareRoot()
-      for index in start..<start + width { values[index] /= max(length, 1e-6) }
+      for index in start..<start + width {
+        values[index] /= max(length, 1e-6)
+      }
     }
     return Tensor([count, width], values)
   }
@@ -231,7 +239,9 @@ extension [[Float]] {
     for var vector in self {
       for other in result {
         let product = zip(vector, other).reduce(0) { $0 + $1.0 * $1.1 }
-        for index in vector.indices { vector[index] -= product * other[index] }
+        for index in vector.indices {
+          vector[index] -= product * other[index]
+        }
       }
       let length = vector.reduce(0) { $0 + $1 * $1 }.squareRoot()
       result.append(vector.map { $0 / Swift.max(length, 1e-12) })

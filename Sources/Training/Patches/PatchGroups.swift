@@ -86,7 +86,9 @@ package struct PatchGroups: Codable, Sendable, Equatable {
       var counts = [Float](repeating: 0, count: centers.count)
       for (point, center) in zip(points, assigned) {
         counts[center] += 1
-        for index in point.indices { sums[center][index] += point[index] }
+        for index in point.indices {
+          sums[center][index] += point[index]
+        }
       }
       for center in centers.indices where counts[center] > 0 {
         centers[center] = sums[center].map { $0 / counts[center] }
@@ -105,7 +107,11 @@ package struct PatchGroups: Codable, Sendable, Equatable {
       for first in groups.indices {
         for second in groups.indices where second > first {
           var sum: Float = 0
-          for a in groups[first] { for b in groups[second] { sum += distances[a][b] } }
+          for a in groups[first] {
+            for b in groups[second] {
+              sum += distances[a][b]
+            }
+          }
           let mean = sum / Float(groups[first].count * groups[second].count)
           if mean < best.distance { best = (first, second, mean) }
         }
@@ -113,7 +119,11 @@ package struct PatchGroups: Codable, Sendable, Equatable {
       groups[best.first] += groups.remove(at: best.second)
     }
     var numbers = [Int](repeating: 0, count: centers.count)
-    for (number, members) in groups.enumerated() { for member in members { numbers[member] = number } }
+    for (number, members) in groups.enumerated() {
+      for member in members {
+        numbers[member] = number
+      }
+    }
     return numbers
   }
 
@@ -131,7 +141,9 @@ private func squaredDistance(_ a: ArraySlice<Float>, _ b: [Float]) -> Float {
   var sum: Float = 0
   a.withUnsafeBufferPointer { a in
     b.withUnsafeBufferPointer { b in
-      for index in 0..<b.count { sum += (a[index] - b[index]) * (a[index] - b[index]) }
+      for index in 0..<b.count {
+        sum += (a[index] - b[index]) * (a[index] - b[index])
+      }
     }
   }
   return sum

@@ -23,7 +23,9 @@ import Testing
   @Test func `every operation agrees with PyTorch`() throws {
     let cases: [Case] = try Golden.load("operations", from: .module)
     #expect(Set(cases.map(\.operation)) == Set(Operations.all.keys))
-    for example in cases { try expectAgreement(example) }
+    for example in cases {
+      try expectAgreement(example)
+    }
   }
 
   private func expectAgreement(_ example: Case) throws {

@@ -83,5 +83,7 @@ enum Operations {
     "padded": { squared($0[0].padded(before: [0, 1], after: [2, 0], value: 3)) },
   ]
 
-  private static func squared(_ x: Tensor) -> Tensor { x * x }
+  private static func squared(_ x: Tensor) -> Tensor {
+    x * x
+  }
 }

@@ -30,5 +30,7 @@ struct FixtureCheckpoints {
     return name(step)
   }
 
-  private func name(_ step: Int) -> String { "checkpoint-\(step)" }
+  private func name(_ step: Int) -> String {
+    "checkpoint-\(step)"
+  }
 }

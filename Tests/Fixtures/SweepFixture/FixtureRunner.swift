@@ -13,7 +13,9 @@ struct FixtureRunner: TrialRunner {
       behavior, isRepaired: FileManager.default.fileExists(atPath: sweep.appending(path: "repaired").path))
     let checkpoints = FixtureCheckpoints(directory: trial.directory)
     var (step, state) = checkpoints.newest ?? (0, UInt64(trial.trialNumber))
-    for name in checkpoints.names { try trial.didSaveCheckpoint(name) }
+    for name in checkpoints.names {
+      try trial.didSaveCheckpoint(name)
+    }
     try append(
       "attempt \(trial.attemptNumber) from step \(step)\n", to: sweep.appending(path: "trainings-\(trial.trialID)"))
     if behavior == "queries" { _ = try trial.query("size") }

@@ -63,7 +63,9 @@ func runCoordinator() throws -> Int32 {
 func runWorker() throws -> Int32 {
   if let code = environment["FIXTURE_WORKER_EXIT"].flatMap(Int32.init) { return code }
   var values: [String: String] = [:]
-  for (name, value) in zip(arguments, arguments.dropFirst()) where name.hasPrefix("--") { values[name] = value }
+  for (name, value) in zip(arguments, arguments.dropFirst()) where name.hasPrefix("--") {
+    values[name] = value
+  }
   let build = environment["FIXTURE_WORKER_BUILD"] ?? environment["FIXTURE_BUILD"] ?? "fixture"
   let directory = values["--directory"] ?? environment["FIXTURE_WORKER_DIRECTORY"]
   var options = WorkerOptions(endpoint: values["--connect"] ?? "", build: build)

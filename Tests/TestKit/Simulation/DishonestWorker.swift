@@ -16,7 +16,9 @@ struct DishonestWorker {
     if case .assign(let assignment) = message { held[identity] = assignment.attempt }
   }
 
-  fileprivate func request(_ identity: PeerIdentity) -> Int { requests[identity, default: 1] }
+  fileprivate func request(_ identity: PeerIdentity) -> Int {
+    requests[identity, default: 1]
+  }
 
   /// Records that the coordinator has processed the return of a trial. The worker may have got another one in reply.
   fileprivate mutating func didReturn(_ attempt: TrialAttempt, _ identity: PeerIdentity) {

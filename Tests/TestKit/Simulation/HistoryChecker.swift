@@ -81,7 +81,9 @@ public struct HistoryChecker {
 
   private func check<Invariant: HistoryInvariant>(_ history: History, _ invariant: Invariant) -> [HistoryViolation] {
     var invariant = invariant
-    for entry in history.entries { invariant.observe(entry.event, at: entry.time) }
+    for entry in history.entries {
+      invariant.observe(entry.event, at: entry.time)
+    }
     invariant.finish(at: history.entries.last?.time ?? .zero)
     return invariant.violations.map { HistoryViolation(invariant: Invariant.name, details: $0) }
   }

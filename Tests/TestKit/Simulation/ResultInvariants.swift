@@ -170,7 +170,9 @@ struct WeightsMatchResult: HistoryInvariant {
 
   private var results: [Int: String] = [:]
 
-  init(_ trials: [SimulatedTrial]) { self.trials = trials }
+  init(_ trials: [SimulatedTrial]) {
+    self.trials = trials
+  }
 
   mutating func observe(_ event: HistoryEvent, at time: Duration) {
     switch event {

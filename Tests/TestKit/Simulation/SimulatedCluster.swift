@@ -106,7 +106,12 @@ public struct SimulatedCluster {
       if case .disappears(let seconds) = fault { schedule.add(.hostDisappears(host), at: .seconds(seconds)) }
     }
     for slot in 0..<count {
-      let delay = if case .isLate(let seconds) = faults.hostFaults[slot % hosts] { seconds } else { 0.0 }
+      let delay =
+        if case .isLate(let seconds) = faults.hostFaults[slot % hosts] {
+          seconds
+        } else {
+          0.0
+        }
       schedule.add(.workerStarts(slot: slot), at: .seconds(delay) + random.duration(upTo: 1))
     }
   }
@@ -147,7 +152,8 @@ public struct SimulatedCluster {
       } else {
         try handle(event, at: process.slot)
       }
-    case .workerResumes(let process): if isRunning(process) { record(.workerResumed(process)) }
+    case .workerResumes(let process):
+      if isRunning(process) { record(.workerResumed(process)) }
     }
   }
 
@@ -155,10 +161,14 @@ public struct SimulatedCluster {
     workers[process.slot].process == process && workers[process.slot].machine != nil
   }
 
-  mutating func record(_ event: HistoryEvent) { history.add(event, at: now) }
+  mutating func record(_ event: HistoryEvent) {
+    history.add(event, at: now)
+  }
 
   /// Whether a fault with this probability occurs now.
-  mutating func happens(_ probability: Double) -> Bool { now < faultsEnd && random.happens(probability) }
+  mutating func happens(_ probability: Double) -> Bool {
+    now < faultsEnd && random.happens(probability)
+  }
 
   /// The end of a fault that starts now, with this probability and up to this duration in seconds; otherwise `nil`.
   mutating func randomFaultEnd(probability: Double, maxSeconds: Double) -> Duration? {
@@ -303,5 +313,7 @@ extension SplitMix64 {
   }
 
   /// A random duration up to a number of seconds.
-  mutating func duration(upTo seconds: Double) -> Duration { .microseconds(integer(in: 0...Int(seconds * 1e6))) }
+  mutating func duration(upTo seconds: Double) -> Duration {
+    .microseconds(integer(in: 0...Int(seconds * 1e6)))
+  }
 }

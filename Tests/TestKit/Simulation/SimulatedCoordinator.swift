@@ -127,7 +127,10 @@ extension SimulatedCluster {
       for file in store.publish(files, of: trial) {
         record(.fileWritten(trial: trial, file.name, digest: file.digest))
       }
-    case .remove(let names, let trial): for name in names { remove(name, of: trial) }
+    case .remove(let names, let trial):
+      for name in names {
+        remove(name, of: trial)
+      }
     case .sendChunk(let request, let trial, let identity): try send(answer(request, trial), to: identity)
     case .sendDataInfo, .answerQuery: break
     /// Simulated trials use neither.
@@ -176,7 +179,9 @@ extension SimulatedCluster {
 
   private mutating func killCoordinator() {
     coordinator = nil
-    for identity in uploads.keys.sorted() { interruptUpload(from: identity) }
+    for identity in uploads.keys.sorted() {
+      interruptUpload(from: identity)
+    }
     record(.coordinatorKilled)
     schedule.add(.coordinatorStarts, at: now + random.duration(upTo: faults.maxRestartDelay))
   }

@@ -58,9 +58,13 @@ struct SimulatedStore: Sendable {
     }
   }
 
-  mutating func write(_ bytes: Data, _ name: String, of trial: Int) { files[trial][name] = bytes }
+  mutating func write(_ bytes: Data, _ name: String, of trial: Int) {
+    files[trial][name] = bytes
+  }
 
-  mutating func keepPartialFile(_ upload: SimulatedUpload) { partialFiles[upload.trial][upload.digest] = upload.bytes }
+  mutating func keepPartialFile(_ upload: SimulatedUpload) {
+    partialFiles[upload.trial][upload.digest] = upload.bytes
+  }
 
   /// Removes and returns the received part of a file; empty if there is none.
   mutating func takePartialFile(_ digest: String, of trial: Int) -> Data {
@@ -81,7 +85,9 @@ struct SimulatedStore: Sendable {
   }
 
   /// - Returns: whether the file existed.
-  mutating func remove(_ name: String, of trial: Int) -> Bool { files[trial].removeValue(forKey: name) != nil }
+  mutating func remove(_ name: String, of trial: Int) -> Bool {
+    files[trial].removeValue(forKey: name) != nil
+  }
 }
 
 /// A file that the coordinator is receiving.
@@ -100,7 +106,9 @@ struct SimulatedState: Equatable {
   private(set) var step = 0
   private var value: UInt64
 
-  init(trial: Int) { value = UInt64(trial) }
+  init(trial: Int) {
+    value = UInt64(trial)
+  }
 
   mutating func advance() {
     var mixer = SplitMix64(seed: value)
@@ -109,7 +117,9 @@ struct SimulatedState: Equatable {
   }
 
   /// As by faulty memory. Later steps continue from the wrong value.
-  mutating func damage() { value ^= 1 }
+  mutating func damage() {
+    value ^= 1
+  }
 
   /// Digest of the result of this state.
   var digest: String { String(value, radix: 16) }
@@ -178,7 +188,9 @@ extension FileChunk {
 
 extension Data {
   /// The data, followed by spaces if it is shorter than `size`.
-  func padded(to size: Int) -> Data { self + Data(repeating: 0x20, count: Swift.max(0, size - count)) }
+  func padded(to size: Int) -> Data {
+    self + Data(repeating: 0x20, count: Swift.max(0, size - count))
+  }
 }
 
 extension WorkerMessage {
@@ -194,5 +206,11 @@ extension WorkerMessage {
 
 extension CoordinatorMessage {
   /// The size of the binary frame in bytes.
-  var payloadSize: Int { if case .chunk(let chunk) = self { chunk.payload.count } else { 0 } }
+  var payloadSize: Int {
+    if case .chunk(let chunk) = self {
+      chunk.payload.count
+    } else {
+      0
+    }
+  }
 }

@@ -100,10 +100,22 @@ public struct SimulatedTrial: Sendable {
     case isNotReproducible
 
     /// Whether the trial ends the worker's process after this many earlier failures.
-    func crashes(after failures: Int) -> Bool { if case .crashes(let times) = self { failures < times } else { false } }
+    func crashes(after failures: Int) -> Bool {
+      if case .crashes(let times) = self {
+        failures < times
+      } else {
+        false
+      }
+    }
 
     /// Whether the trial fails after this many earlier failures.
-    func fails(after failures: Int) -> Bool { if case .fails(let times) = self { failures < times } else { false } }
+    func fails(after failures: Int) -> Bool {
+      if case .fails(let times) = self {
+        failures < times
+      } else {
+        false
+      }
+    }
   }
 
   public var seconds: Double
@@ -153,7 +165,9 @@ public struct SimulatedTrial: Sendable {
   package func digest(of trial: Int) -> String? {
     guard !mustFail, behavior != .isNotReproducible else { return nil }
     var state = SimulatedState(trial: trial)
-    for _ in 0..<steps { state.advance() }
+    for _ in 0..<steps {
+      state.advance()
+    }
     return state.digest
   }
 

@@ -53,7 +53,9 @@ struct SimulatedWorker {
   mutating func saveCheckpoint(_ file: TrialFile, _ bytes: Data, in directory: Int) {
     files[directory, default: [:]][file.name] = bytes
     let names = (files[directory] ?? [:]).keys.filter { TrialFile.step($0) != nil }.sorted()
-    for name in names.dropLast(2) { files[directory]?[name] = nil }
+    for name in names.dropLast(2) {
+      files[directory]?[name] = nil
+    }
   }
 }
 
@@ -62,7 +64,9 @@ struct SimulatedClock {
   let origin: Duration
   let rate: Double
 
-  func callAsFunction(_ now: Duration) -> Duration { origin + now * rate }
+  func callAsFunction(_ now: Duration) -> Duration {
+    origin + now * rate
+  }
 }
 
 /// A trial that is being trained.
@@ -81,10 +85,14 @@ struct SimulatedTraining {
 
 /// Worker processes, their trainings and their disks.
 extension SimulatedCluster {
-  private func hostFault(_ slot: Int) -> HostFault? { faults.hostFaults[slot % hosts] }
+  private func hostFault(_ slot: Int) -> HostFault? {
+    faults.hostFaults[slot % hosts]
+  }
 
   /// Each host has a key.
-  func keyName(of identity: PeerIdentity) -> String { processes[identity].map { "k\($0.slot % hosts)" } ?? "other" }
+  func keyName(of identity: PeerIdentity) -> String {
+    processes[identity].map { "k\($0.slot % hosts)" } ?? "other"
+  }
 
   /// Ends all workers of a host for good, without a report.
   mutating func removeHost(_ host: Int) {
@@ -133,8 +141,10 @@ extension SimulatedCluster {
       }
       try perform(workers[slot].machine?.tick(at: time) ?? [], slot)
     case .toWorker(let message, _): try perform(workers[slot].machine?.receive(message, at: time) ?? [], slot)
-    case .preparesTraining(let attempt, _): if workers[slot].training?.attempt == attempt { try prepare(attempt, slot) }
-    case .trains(let attempt, _): if workers[slot].training?.attempt == attempt { try step(attempt, slot) }
+    case .preparesTraining(let attempt, _):
+      if workers[slot].training?.attempt == attempt { try prepare(attempt, slot) }
+    case .trains(let attempt, _):
+      if workers[slot].training?.attempt == attempt { try step(attempt, slot) }
     case .stopped(let attempt, _): try perform(workers[slot].machine?.didStop(attempt, at: time) ?? [], slot)
     default: break
     }
@@ -217,7 +227,9 @@ extension SimulatedCluster {
     schedule.add(.workerStarts(slot: slot), at: now + restartDelay())
   }
 
-  private mutating func restartDelay() -> Duration { random.duration(upTo: faults.maxRestartDelay) }
+  private mutating func restartDelay() -> Duration {
+    random.duration(upTo: faults.maxRestartDelay)
+  }
 }
 
 /// Training of trials, resumed from the latest checkpoint.

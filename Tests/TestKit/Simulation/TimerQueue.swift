@@ -8,5 +8,7 @@ struct TimerQueue<Item: Sendable>: Sendable {
   }
 
   /// Removes the earliest item.
-  mutating func removeFirst() -> (time: Duration, item: Item)? { entries.popLast() }
+  mutating func removeFirst() -> (time: Duration, item: Item)? {
+    entries.popLast()
+  }
 }

@@ -125,7 +125,9 @@ struct LeaseRecord {
     guard let old = leases[trial], old.contains(where: isEnded) else { return [] }
     leases[trial] = old.filter { !isEnded($0) }
     let ended = old.filter(isEnded)
-    for lease in ended where heldTrials[lease.worker] == trial { heldTrials[lease.worker] = nil }
+    for lease in ended where heldTrials[lease.worker] == trial {
+      heldTrials[lease.worker] = nil
+    }
     return ended
   }
 }
@@ -170,7 +172,9 @@ struct LeasesAreExclusive: HistoryInvariant {
 
   private var lastSeen: [WorkerProcess: Duration] = [:]
 
-  init(_ timing: Timing) { self.timing = timing }
+  init(_ timing: Timing) {
+    self.timing = timing
+  }
 
   mutating func observe(_ event: HistoryEvent, at time: Duration) {
     switch event {
@@ -222,10 +226,14 @@ struct LeasesExpire: HistoryInvariant {
   /// The time since which the coordinator has been able to notice silence; `nil` while it is not running.
   private var runningSince: Duration?
 
-  init(_ timing: Timing) { maxSilence = timing.leaseDuration + .seconds(1) }
+  init(_ timing: Timing) {
+    maxSilence = timing.leaseDuration + .seconds(1)
+  }
 
   mutating func observe(_ event: HistoryEvent, at time: Duration) {
-    for lease in record.apply(event, at: time) { check(lease.attempt.trialNumber, lease.worker, time) }
+    for lease in record.apply(event, at: time) {
+      check(lease.attempt.trialNumber, lease.worker, time)
+    }
     switch event {
     case .coordinatorStarted: runningSince = time
     case .coordinatorKilled:
@@ -241,11 +249,15 @@ struct LeasesExpire: HistoryInvariant {
     }
   }
 
-  mutating func finish(at time: Duration) { checkAll(time) }
+  mutating func finish(at time: Duration) {
+    checkAll(time)
+  }
 
   private mutating func checkAll(_ time: Duration) {
     for (trial, leases) in record.leases.sorted(by: { $0.key < $1.key }) {
-      for lease in leases { check(trial, lease.worker, time) }
+      for lease in leases {
+        check(trial, lease.worker, time)
+      }
     }
   }
 

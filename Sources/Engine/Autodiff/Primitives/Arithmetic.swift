@@ -26,19 +26,33 @@ extension Tensor {
     }
   }
 
-  public static prefix func - (x: Tensor) -> Tensor { affine(x, scale: -1) }
+  public static prefix func - (x: Tensor) -> Tensor {
+    affine(x, scale: -1)
+  }
 
-  public static func + (x: Tensor, c: Float) -> Tensor { affine(x, scale: 1, offset: c) }
+  public static func + (x: Tensor, c: Float) -> Tensor {
+    affine(x, scale: 1, offset: c)
+  }
 
-  public static func - (x: Tensor, c: Float) -> Tensor { affine(x, scale: 1, offset: -c) }
+  public static func - (x: Tensor, c: Float) -> Tensor {
+    affine(x, scale: 1, offset: -c)
+  }
 
-  public static func - (c: Float, x: Tensor) -> Tensor { affine(x, scale: -1, offset: c) }
+  public static func - (c: Float, x: Tensor) -> Tensor {
+    affine(x, scale: -1, offset: c)
+  }
 
-  public static func * (c: Float, x: Tensor) -> Tensor { affine(x, scale: c) }
+  public static func * (c: Float, x: Tensor) -> Tensor {
+    affine(x, scale: c)
+  }
 
-  public static func * (x: Tensor, c: Float) -> Tensor { affine(x, scale: c) }
+  public static func * (x: Tensor, c: Float) -> Tensor {
+    affine(x, scale: c)
+  }
 
-  public static func / (x: Tensor, c: Float) -> Tensor { affine(x, scale: 1 / c) }
+  public static func / (x: Tensor, c: Float) -> Tensor {
+    affine(x, scale: 1 / c)
+  }
 }
 
 private func broadcasting(

@@ -5,7 +5,9 @@ import Kernels
 /// again among the three. With 2 x 2 max-pooling, conv(x, w) is taken only at the given positions of the maxima, and
 /// the form is still trilinear.
 private struct TrilinearConvolution: DerivativeRule {
-  enum Operand: Int, CaseIterable { case input, weights, output }
+  enum Operand: Int, CaseIterable {
+    case input, weights, output
+  }
 
   let shape: ConvolutionShape
 

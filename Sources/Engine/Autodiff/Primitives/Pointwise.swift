@@ -48,7 +48,9 @@ public func erf(_ x: Tensor) -> Tensor {
   return x.result(values) { cotangent, x, _ in cotangent * exp(-(x * x)) * (2 / Float.pi.squareRoot()) }
 }
 
-public func gelu(_ x: Tensor) -> Tensor { GELU(derivative: 0)(x) }
+public func gelu(_ x: Tensor) -> Tensor {
+  GELU(derivative: 0)(x)
+}
 
 /// x Φ(x) (Hendrycks and Gimpel, 2016), with Φ the normal distribution function, or one of its derivatives.
 private struct GELU: DerivativeRule {
@@ -87,9 +89,13 @@ public func clip(_ x: Tensor, from low: Float, to high: Float) -> Tensor {
 }
 
 /// The magnitude of each element. The derivative at 0 is defined as 0.
-public func abs(_ x: Tensor) -> Tensor { relu(x) + relu(-x) }
+public func abs(_ x: Tensor) -> Tensor {
+  relu(x) + relu(-x)
+}
 
-public func tanh(_ x: Tensor) -> Tensor { sigmoid(x * 2) * 2 - 1 }
+public func tanh(_ x: Tensor) -> Tensor {
+  sigmoid(x * 2) * 2 - 1
+}
 
 /// log(1 + exp(x)).
 public func softplus(_ x: Tensor) -> Tensor {
@@ -99,7 +105,9 @@ public func softplus(_ x: Tensor) -> Tensor {
 }
 
 /// x where it is positive, otherwise x times a slope.
-public func leakyRelu(_ x: Tensor, slope: Tensor) -> Tensor { x * slope + relu(x) * (1 - slope) }
+public func leakyRelu(_ x: Tensor, slope: Tensor) -> Tensor {
+  x * slope + relu(x) * (1 - slope)
+}
 
 /// x where it is positive, otherwise scale (exp(x) - 1).
 public func elu(_ x: Tensor, scale: Float) -> Tensor {

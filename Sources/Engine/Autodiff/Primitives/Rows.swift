@@ -44,4 +44,6 @@ private struct Standardize: DerivativeRule {
   }
 }
 
-extension Shape { fileprivate var rowLength: Int { sizes.last ?? 1 } }
+extension Shape {
+  fileprivate var rowLength: Int { sizes.last ?? 1 }
+}

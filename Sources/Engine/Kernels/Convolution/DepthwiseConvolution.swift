@@ -131,7 +131,9 @@ enum DepthwiseConvolution {
     }
     let gradient = Buffer(repeating: 0, count: shape.weightCount)
     for image in 0..<shape.batch {
-      for index in 0..<shape.weightCount { gradient.pointer[index] += sums.pointer[image * shape.weightCount + index] }
+      for index in 0..<shape.weightCount {
+        gradient.pointer[index] += sums.pointer[image * shape.weightCount + index]
+      }
     }
     return gradient
   }
@@ -193,6 +195,8 @@ private struct RegisterSums<let pixels: Int, let vectors: Int, let count: Int> {
   }
 
   @inline(__always) func add(to target: UnsafeMutablePointer<Float>, _ access: LaneAccess) {
-    for vector in 0..<vectors { access.store(access.load(target + 8 * vector) + sums[vector], to: target + 8 * vector) }
+    for vector in 0..<vectors {
+      access.store(access.load(target + 8 * vector) + sums[vector], to: target + 8 * vector)
+    }
   }
 }

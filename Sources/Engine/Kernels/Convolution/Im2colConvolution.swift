@@ -54,7 +54,9 @@ enum Im2colConvolution {
     let rowsPerBlock = Im2colMatrix.rowsPerBlock(shape)
     Threads.parallelFor((rows + rowsPerBlock - 1) / rowsPerBlock) { blocks in
       let matrix = Im2colMatrix(shape: shape, rows: rowsPerBlock)
-      for block in blocks { body(matrix, block * rowsPerBlock..<min(rows, (block + 1) * rowsPerBlock)) }
+      for block in blocks {
+        body(matrix, block * rowsPerBlock..<min(rows, (block + 1) * rowsPerBlock))
+      }
     }
   }
 
@@ -102,7 +104,9 @@ enum Im2colConvolution {
     }
     let gradient = Buffer(repeating: 0, count: shape.weightCount)
     for band in 0..<bandCount {
-      for index in 0..<shape.weightCount { gradient.pointer[index] += sums.pointer[band * paddedWeightCount + index] }
+      for index in 0..<shape.weightCount {
+        gradient.pointer[index] += sums.pointer[band * paddedWeightCount + index]
+      }
     }
     return gradient
   }

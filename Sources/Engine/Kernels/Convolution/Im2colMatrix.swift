@@ -109,10 +109,14 @@ struct Im2colMatrix {
   @inline(__always)
   private func copy(_ source: UnsafePointer<Float>, to target: UnsafeMutablePointer<Float>, count: Int) {
     guard count >= 8 else {
-      for index in 0..<count { target[index] = source[index] }
+      for index in 0..<count {
+        target[index] = source[index]
+      }
       return
     }
-    for index in stride(from: 0, to: count - 7, by: 8) { Lanes(at: source + index).store(to: target + index) }
+    for index in stride(from: 0, to: count - 7, by: 8) {
+      Lanes(at: source + index).store(to: target + index)
+    }
     Lanes(at: source + count - 8).store(to: target + count - 8)
   }
 
@@ -129,23 +133,31 @@ struct Im2colMatrix {
             storage.pointer + blockRow * shape.outputWidth * depth + (windowRow * axis.size + element) * groupInputs
           var to = paddedRows.pointer + element * axis.dilation * groupInputs
           guard groupInputs > 1 else {
-            for x in 0..<shape.outputWidth { to[x * axis.stride] += from[x * depth] }
+            for x in 0..<shape.outputWidth {
+              to[x * axis.stride] += from[x * depth]
+            }
             continue
           }
           for _ in 0..<shape.outputWidth {
-            for index in 0..<groupInputs { to[index] += from[index] }
+            for index in 0..<groupInputs {
+              to[index] += from[index]
+            }
             from += depth
             to += axis.stride * groupInputs
           }
         }
         let pixels = paddedRows.pointer + axis.paddingBefore * groupInputs
         guard shape.groups > 1 else {
-          for element in 0..<shape.width * groupInputs { gradient.pointer[rowOffset + element] += pixels[element] }
+          for element in 0..<shape.width * groupInputs {
+            gradient.pointer[rowOffset + element] += pixels[element]
+          }
           continue
         }
         for x in 0..<shape.width {
           let to = gradient.pointer + rowOffset + x * shape.inputChannels + group * groupInputs
-          for index in 0..<groupInputs { to[index] += pixels[x * groupInputs + index] }
+          for index in 0..<groupInputs {
+            to[index] += pixels[x * groupInputs + index]
+          }
         }
       }
     }

@@ -44,7 +44,9 @@ struct StridePhase {
 
   var count: Int { sourcePixels.count }
 
-  func position(_ index: Int) -> Int { first + index * step }
+  func position(_ index: Int) -> Int {
+    first + index * step
+  }
 }
 
 /// For each position of a convolution's output, the pixels under the window; or, for the gradient with respect to the

@@ -120,10 +120,16 @@ enum IndirectConvolution {
     let blockCount = (positions + maxBlockSize - 1) / maxBlockSize
 
     func visit(_ blocks: Range<Int>) {
-      for block in blocks { body(positions * block / blockCount..<positions * (block + 1) / blockCount) }
+      for block in blocks {
+        body(positions * block / blockCount..<positions * (block + 1) / blockCount)
+      }
     }
 
-    if isParallel { Threads.parallelFor(blockCount, visit) } else { visit(0..<blockCount) }
+    if isParallel {
+      Threads.parallelFor(blockCount, visit)
+    } else {
+      visit(0..<blockCount)
+    }
   }
 
   /// The weights of the window's elements that `patches` contains, in panels of 16 result channels: panel x element x
@@ -163,5 +169,7 @@ enum IndirectConvolution {
 private func copyPanel(
   _ source: UnsafePointer<Float>, rowStride: Int, rows: Int, into target: UnsafeMutablePointer<Float>
 ) {
-  for row in 0..<rows { (target + row * panelWidth).update(from: source + row * rowStride, count: panelWidth) }
+  for row in 0..<rows {
+    (target + row * panelWidth).update(from: source + row * rowStride, count: panelWidth)
+  }
 }

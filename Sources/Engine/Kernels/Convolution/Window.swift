@@ -35,7 +35,9 @@ public struct Window: Codable, Hashable, Sendable {
 
     /// Negative or past the last pixel if the element is over padding.
     @inline(__always)
-    func pixel(at position: Int, element: Int) -> Int { position * stride + element * dilation - paddingBefore }
+    func pixel(at position: Int, element: Int) -> Int {
+      position * stride + element * dilation - paddingBefore
+    }
   }
 
   public var rows: Axis

@@ -196,7 +196,9 @@ public enum ElementIndices: Sendable {
         memory.copy(to: UnsafeMutableRawBufferPointer(values))
         // The position in the buffer of a row's first element. Only pooling has indices with an inner axis, and does
         // not read them.
-        for index in 0..<count { values[index] += index / (count / axis.outer) * axis.size }
+        for index in 0..<count {
+          values[index] += index / (count / axis.outer) * axis.size
+        }
         initializedCount = count
       }
     }
@@ -228,4 +230,6 @@ extension Buffer {
 }
 
 /// `nil` for the CPU. An operand in main memory is copied to the device of the other one.
-@inline(__always) func commonDevice(_ a: Buffer, _ b: Buffer) -> (any Device)? { a.device ?? b.device }
+@inline(__always) func commonDevice(_ a: Buffer, _ b: Buffer) -> (any Device)? {
+  a.device ?? b.device
+}

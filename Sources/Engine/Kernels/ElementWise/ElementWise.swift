@@ -2,7 +2,9 @@ import Microkernels
 
 /// Element-wise operations on whole buffers.
 public enum ElementWise {
-  public static func add(_ a: Buffer, _ b: Buffer) -> Buffer { zip(.add, a, b) { $0 + $1 } }
+  public static func add(_ a: Buffer, _ b: Buffer) -> Buffer {
+    zip(.add, a, b) { $0 + $1 }
+  }
 
   /// In the memory of `a` if it is not shared.
   public static func accumulate(_ a: consuming Buffer, _ b: Buffer) -> Buffer {
@@ -15,11 +17,17 @@ public enum ElementWise {
     return result
   }
 
-  public static func subtract(_ a: Buffer, _ b: Buffer) -> Buffer { zip(.subtract, a, b) { $0 - $1 } }
+  public static func subtract(_ a: Buffer, _ b: Buffer) -> Buffer {
+    zip(.subtract, a, b) { $0 - $1 }
+  }
 
-  public static func multiply(_ a: Buffer, _ b: Buffer) -> Buffer { zip(.multiply, a, b) { $0 * $1 } }
+  public static func multiply(_ a: Buffer, _ b: Buffer) -> Buffer {
+    zip(.multiply, a, b) { $0 * $1 }
+  }
 
-  public static func divide(_ a: Buffer, _ b: Buffer) -> Buffer { zip(.divide, a, b) { $0 / $1 } }
+  public static func divide(_ a: Buffer, _ b: Buffer) -> Buffer {
+    zip(.divide, a, b) { $0 / $1 }
+  }
 
   public static func affine(_ x: Buffer, scale: Float, offset: Float) -> Buffer {
     map(.affine(scale: scale, offset: offset), x) { scale * $0 + offset }
@@ -46,7 +54,9 @@ public enum ElementWise {
   }
 
   /// 1 / (1 + exp(-x)), to within a few units in the last place, or 1e-38 if x < -88; NaN stays NaN.
-  public static func sigmoid(_ x: Buffer) -> Buffer { x.device?.apply(.sigmoid, to: x) ?? map(.sigmoid, x) }
+  public static func sigmoid(_ x: Buffer) -> Buffer {
+    x.device?.apply(.sigmoid, to: x) ?? map(.sigmoid, x)
+  }
 
   /// exp(x), to within a few units in the last place, or 1e-38 if x < -87 and 2e38 if x > 88; NaN stays NaN.
   public static func exp(_ x: Buffer) -> Buffer {
@@ -72,7 +82,9 @@ public enum ElementWise {
   public static func mapScalars(_ x: Buffer, as function: UnaryFunction, _ formula: (Float) -> Float) -> Buffer {
     if let device = x.device { return device.apply(function, to: x) }
     let result = Buffer(uninitialized: x.count)
-    for index in 0..<x.count { result.pointer[index] = formula(x.pointer[index]) }
+    for index in 0..<x.count {
+      result.pointer[index] = formula(x.pointer[index])
+    }
     return result
   }
 
@@ -103,9 +115,13 @@ public enum ElementWise {
   /// Visits elements in groups of eight, divided among threads, then the rest one by one.
   @inline(__always) private static func visit(_ count: Int, _ body: (_ index: Int, _ access: LaneAccess) -> Void) {
     Threads.parallelFor(count / 8, grainSize: 1 << 12) { blocks in
-      for block in blocks { body(8 * block, LaneAccess(isFull: true)) }
+      for block in blocks {
+        body(8 * block, LaneAccess(isFull: true))
+      }
     }
-    for index in count / 8 * 8..<count { body(index, LaneAccess(isFull: false)) }
+    for index in count / 8 * 8..<count {
+      body(index, LaneAccess(isFull: false))
+    }
   }
 }
 

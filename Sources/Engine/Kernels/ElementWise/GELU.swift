@@ -42,7 +42,9 @@ extension ElementWise {
     var polynomial: [Float] = [2, 0, -1]
     for _ in stride(from: 2, to: derivative, by: 1) {
       var next = [0] + polynomial.map { -$0 }
-      for power in 1..<polynomial.count { next[power - 1] += Float(power) * polynomial[power] }
+      for power in 1..<polynomial.count {
+        next[power - 1] += Float(power) * polynomial[power]
+      }
       polynomial = next
     }
     return polynomial.reversed()

@@ -41,7 +41,9 @@ public enum Indexing {
     return .mainMemory(
       stride(from: 0, to: x.count, by: rowLength).map { start in
         var best = start
-        for index in start..<start + rowLength where x.pointer[index] > x.pointer[best] { best = index }
+        for index in start..<start + rowLength where x.pointer[index] > x.pointer[best] {
+          best = index
+        }
         return best
       })
   }

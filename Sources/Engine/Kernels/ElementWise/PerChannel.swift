@@ -164,7 +164,9 @@ public enum PerChannel {
                 }
               }
             }
-            for index in 0..<size { sums[part * size + index] += Double(partial.pointer[index]) }
+            for index in 0..<size {
+              sums[part * size + index] += Double(partial.pointer[index])
+            }
           }
         }
       }

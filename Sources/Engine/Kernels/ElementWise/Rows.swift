@@ -93,7 +93,9 @@ public enum Rows {
   @inline(__always) private static func forEachRow(_ count: Int, _ rowLength: Int, _ body: (_ start: Int) -> Void) {
     precondition(rowLength > 0 && count.isMultiple(of: rowLength), "rows must be whole and not empty")
     Threads.parallelFor(count / rowLength, grainSize: max(1, (1 << 14) / rowLength), flushesSubnormals: true) { rows in
-      for row in rows { body(row * rowLength) }
+      for row in rows {
+        body(row * rowLength)
+      }
     }
   }
 
@@ -103,7 +105,9 @@ public enum Rows {
     var sums = InlineArray<4, Lanes>(repeating: .zero)
     var start = 0
     while start + 32 <= length {
-      for vector in 0..<4 { sums[vector] += term(start + 8 * vector, LaneAccess(isFull: true)) }
+      for vector in 0..<4 {
+        sums[vector] += term(start + 8 * vector, LaneAccess(isFull: true))
+      }
       start += 32
     }
     var lanes = sums[0] + sums[1] + (sums[2] + sums[3])
@@ -111,7 +115,11 @@ public enum Rows {
     visitChannels(length - start) { index, access in
       let value = term(start + index, access)
       // With a single element, the other lanes are undefined.
-      if access.isFull { lanes += value } else { rest += value[0] }
+      if access.isFull {
+        lanes += value
+      } else {
+        rest += value[0]
+      }
     }
     return lanes.sum() + rest
   }
@@ -122,7 +130,11 @@ public enum Rows {
     var rest = -Float.infinity
     visitChannels(length) { index, access in
       let value = access.load(row + index)
-      if access.isFull { lanes.replace(with: value, where: value .> lanes) } else { rest = max(rest, value[0]) }
+      if access.isFull {
+        lanes.replace(with: value, where: value .> lanes)
+      } else {
+        rest = max(rest, value[0])
+      }
     }
     return max(lanes.max(), rest)
   }

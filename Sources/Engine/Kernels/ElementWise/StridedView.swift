@@ -16,7 +16,9 @@ public struct StridedView: Hashable, Sendable {
   }
 
   /// A whole buffer with the given shape.
-  public init(contiguous sizes: [Int]) { self.init(sizes: sizes, strides: Shape(sizes).strides) }
+  public init(contiguous sizes: [Int]) {
+    self.init(sizes: sizes, strides: Shape(sizes).strides)
+  }
 
   public func transposed(_ axes: [Int]) -> StridedView {
     StridedView(offset: offset, sizes: axes.map { sizes[$0] }, strides: axes.map { strides[$0] })
@@ -60,7 +62,9 @@ public struct StridedView: Hashable, Sendable {
         axes.append((size, stride))
       }
     }
-    while axes.count < 2 { axes.insert((1, 0), at: 0) }
+    while axes.count < 2 {
+      axes.insert((1, 0), at: 0)
+    }
     return (axes.map(\.size), axes.map(\.stride))
   }
 
@@ -91,14 +95,20 @@ extension Indexing {
       let to = result.pointer + plane.position
       let from = x.pointer + plane.index
       if columnStride == 1 {
-        for row in 0..<rows { (to + row * columns).update(from: from + row * rowStride, count: columns) }
+        for row in 0..<rows {
+          (to + row * columns).update(from: from + row * rowStride, count: columns)
+        }
       } else if columnStride == 0 {
-        for row in 0..<rows { (to + row * columns).update(repeating: from[row * rowStride], count: columns) }
+        for row in 0..<rows {
+          (to + row * columns).update(repeating: from[row * rowStride], count: columns)
+        }
       } else if rowStride == 1, rows.isMultiple(of: 8), columns.isMultiple(of: 8) {
         transpose(from, rowStride: columnStride, into: to, rowStride: columns, rows: columns, columns: rows)
       } else {
         for row in 0..<rows {
-          for column in 0..<columns { to[row * columns + column] = from[row * rowStride + column * columnStride] }
+          for column in 0..<columns {
+            to[row * columns + column] = from[row * rowStride + column * columnStride]
+          }
         }
       }
     }
@@ -123,7 +133,9 @@ extension Indexing {
         for column in stride(from: 0, to: vectorized, by: 8) {
           (Lanes(at: to + column) + Lanes(at: from + column)).store(to: to + column)
         }
-        for column in vectorized..<plane.columns { to[column * plane.columnStride] += from[column] }
+        for column in vectorized..<plane.columns {
+          to[column * plane.columnStride] += from[column]
+        }
       }
     }
     return result

@@ -21,7 +21,11 @@ struct LaneAccess {
   }
 
   @inline(__always) func store(_ values: Lanes, to pointer: UnsafeMutablePointer<Float>) {
-    if isFull { values.store(to: pointer) } else { pointer.pointee = values[0] }
+    if isFull {
+      values.store(to: pointer)
+    } else {
+      pointer.pointee = values[0]
+    }
   }
 }
 

@@ -89,7 +89,9 @@ public final class Buffer: @unchecked Sendable {
     withBytes { bytes in
       var sum: Float = 0
       // Zero times a finite number is zero; times infinity or NaN it is NaN, and so is the sum.
-      for value in bytes.bindMemory(to: Float.self) { sum += value * 0 }
+      for value in bytes.bindMemory(to: Float.self) {
+        sum += value * 0
+      }
       return sum == 0
     }
   }

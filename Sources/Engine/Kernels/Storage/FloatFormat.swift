@@ -19,7 +19,9 @@ public enum FloatFormat {
     let count = bytes.count / size
     switch self {
     case .float64:
-      for index in 0..<count { target[index] = Float(bytes.loadUnaligned(fromByteOffset: 8 * index, as: Double.self)) }
+      for index in 0..<count {
+        target[index] = Float(bytes.loadUnaligned(fromByteOffset: 8 * index, as: Double.self))
+      }
     case .float32:
       UnsafeMutableRawBufferPointer(start: target, count: 4 * count).copyMemory(
         from: .init(rebasing: bytes[..<(4 * count)]))

@@ -8,7 +8,9 @@ public struct Shape: Hashable, Sendable, CustomStringConvertible, ExpressibleByA
     self.sizes = sizes
   }
 
-  public init(arrayLiteral elements: Int...) { self.init(elements) }
+  public init(arrayLiteral elements: Int...) {
+    self.init(elements)
+  }
 
   public static let scalar = Shape([])
 
@@ -23,7 +25,9 @@ public struct Shape: Hashable, Sendable, CustomStringConvertible, ExpressibleByA
   /// Between neighbours along each axis, in elements.
   public var strides: [Int] {
     var result = [Int](repeating: 1, count: rank)
-    for axis in stride(from: rank - 2, through: 0, by: -1) { result[axis] = result[axis + 1] * sizes[axis + 1] }
+    for axis in stride(from: rank - 2, through: 0, by: -1) {
+      result[axis] = result[axis + 1] * sizes[axis + 1]
+    }
     return result
   }
 

@@ -91,7 +91,9 @@ struct WinogradPlan {
     }
   }
 
-  func tiles(inBlock block: Int) -> Range<Int> { block * tilesPerBlock..<min(grid.count, (block + 1) * tilesPerBlock) }
+  func tiles(inBlock block: Int) -> Range<Int> {
+    block * tilesPerBlock..<min(grid.count, (block + 1) * tilesPerBlock)
+  }
 
   func panels(inBlock block: Int) -> Range<Int> {
     block * panelsPerBlock..<min(panelCount, (block + 1) * panelsPerBlock)

@@ -89,7 +89,9 @@ struct WinogradWeightGradient {
     }
     Threads.parallelFor(sums[0].buffer.count, grainSize: 1 << 14) { range in
       for other in sums.dropFirst() {
-        for index in range { sums[0].buffer.pointer[index] += other.buffer.pointer[index] }
+        for index in range {
+          sums[0].buffer.pointer[index] += other.buffer.pointer[index]
+        }
       }
     }
     storeGradientInParallel(sums[0].matrices)

@@ -15,7 +15,9 @@ extension TorchDevice {
     let results = call(
       "aten::native_batch_norm", .tensor(image(x, channels)), perChannel(scale), perChannel(shift), perChannel(mean),
       perChannel(variance), .bool(false), .double(0), .double(Double(epsilon)), results: 3)
-    for statistic in results[1...] { delete(statistic) }
+    for statistic in results[1...] {
+      delete(statistic)
+    }
     return buffer(imageResult(results[0], x.count, channels))
   }
 
@@ -33,7 +35,9 @@ extension TorchDevice {
   }
 
   /// PyTorch requires a single axis.
-  private func perChannel(_ x: Buffer) -> Argument { .some(.tensor(view(contiguous(tensor(of: x)), [x.count]))) }
+  private func perChannel(_ x: Buffer) -> Argument {
+    .some(.tensor(view(contiguous(tensor(of: x)), [x.count])))
+  }
 
   public func channelAffineGradient(
     _ cotangent: Buffer, x: Buffer, scale: Buffer?, channels: Int
@@ -56,7 +60,9 @@ extension TorchDevice {
   }
 
   /// All pixels of a buffer as one image with a single column, in PyTorch's order of axes.
-  private func image(_ x: Buffer, _ channels: Int) -> TorchTensor { images(x, [1, x.count / channels, 1, channels]) }
+  private func image(_ x: Buffer, _ channels: Int) -> TorchTensor {
+    images(x, [1, x.count / channels, 1, channels])
+  }
 
   private func imageResult(_ handle: TensorHandle?, _ count: Int, _ channels: Int) -> TorchTensor {
     images(handle, [1, channels, count / channels, 1])

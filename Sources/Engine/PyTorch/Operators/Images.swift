@@ -23,7 +23,9 @@ extension TorchDevice {
       // PyTorch's 16-bit integers have a sign: 0 is stored as -32,768.
       if type == .int16 {
         let values = chunk.bindMemory(to: UInt16.self)
-        for index in values.indices { values[index] ^= 0x8000 }
+        for index in values.indices {
+          values[index] ^= 0x8000
+        }
       }
       upload(
         UnsafeRawBufferPointer(chunk),

@@ -61,4 +61,6 @@ extension TorchDevice {
   }
 }
 
-extension IndexedAxis { fileprivate var sizes: [Int] { [outer, size, inner] } }
+extension IndexedAxis {
+  fileprivate var sizes: [Int] { [outer, size, inner] }
+}

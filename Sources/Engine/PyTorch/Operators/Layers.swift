@@ -10,7 +10,9 @@ extension TorchDevice {
   }
 
   /// Images that an operator returned (batch, channels, rows and columns), in heatsweep's order.
-  func images(_ handle: TensorHandle?, _ sizes: [Int]) -> TorchTensor { permuted(tensor(handle, sizes), [0, 2, 3, 1]) }
+  func images(_ handle: TensorHandle?, _ sizes: [Int]) -> TorchTensor {
+    permuted(tensor(handle, sizes), [0, 2, 3, 1])
+  }
 
   private func permuted(_ x: TorchTensor, _ axes: [Int]) -> TorchTensor {
     view(x, axes.map { x.sizes[$0] }, strides: axes.map { x.strides[$0] })

@@ -15,7 +15,9 @@ extension TorchDevice {
 
   public func standardize(_ x: Buffer, rowLength: Int, epsilon: Float) -> Buffer {
     let results = layerNormalization(rows(x, rowLength), epsilon)
-    for statistic in results[1...] { delete(statistic) }
+    for statistic in results[1...] {
+      delete(statistic)
+    }
     return rows(results[0], x.count, rowLength)
   }
 
@@ -28,7 +30,9 @@ extension TorchDevice {
     let gradients = call(
       "aten::native_layer_norm_backward", .tensor(rows(cotangent, rowLength)), .tensor(input), .integers([rowLength]),
       .tensor(statistics[0]), .tensor(statistics[1]), .none, .none, .bools([true, false, false]), results: 3)
-    for gradient in gradients[1...] { delete(gradient) }
+    for gradient in gradients[1...] {
+      delete(gradient)
+    }
     return rows(gradients[0], x.count, rowLength)
   }
 

@@ -73,7 +73,9 @@ package struct AnnotationFiles {
     if isDirectory.boolValue {
       folder = url
       paths = try FileTree(below: url).visibleFiles
-      for file in paths where Self.hasExtension(file) && !YOLOClasses.isClassFile(file) { try add(file) }
+      for file in paths where Self.hasExtension(file) && !YOLOClasses.isClassFile(file) {
+        try add(file)
+      }
     } else {
       folder = url.deletingLastPathComponent()
       paths = []

@@ -70,7 +70,9 @@ struct COCOFile: AnnotationFormat, Decodable {
     /// That of the box in exports of CVAT, in degrees.
     let rotation: Double?
 
-    private enum CodingKeys: CodingKey { case rotation }
+    private enum CodingKeys: CodingKey {
+      case rotation
+    }
 
     init(from decoder: any Decoder) {
       // Other tools have other attributes.
@@ -84,7 +86,9 @@ struct COCOFile: AnnotationFormat, Decodable {
 
     case runs(RunLengths)
 
-    private enum CodingKeys: String, CodingKey { case size, counts }
+    private enum CodingKeys: String, CodingKey {
+      case size, counts
+    }
 
     init(from decoder: any Decoder) throws {
       let value = try decoder.singleValueContainer()

@@ -10,7 +10,9 @@ extension DatasetSettings {
       if count > 0 {
         manifest.notes.append("`\(field)` replaces the masks that the dataset lists for \(count.counted("image")).")
       }
-      for index in manifest.entries.indices { manifest.entries[index].mask = nil }
+      for index in manifest.entries.indices {
+        manifest.entries[index].mask = nil
+      }
     }
     if let maskFolder {
       try manifest.addMasks(in: maskFolder)

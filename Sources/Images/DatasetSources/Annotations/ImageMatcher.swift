@@ -18,15 +18,21 @@ package struct ImagePath: Hashable {
     var name = components.popLast() ?? ""
     if let ending = AnnotationFiles.fileExtensions.first(where: name.hasSuffix) { name.removeLast(ending.count) }
     // Some tools keep an extension before their own, as in `1.jpg.json` and `1.webp.jpg`.
-    for _ in 0..<2 { name = String(ImageFileName(name).stem) }
+    for _ in 0..<2 {
+      name = String(ImageFileName(name).stem)
+    }
     self.components = [name] + components.reversed().filter { !Self.ignoredFolders.contains($0) }
   }
 
-  private init(components: [String]) { self.components = components }
+  private init(components: [String]) {
+    self.components = components
+  }
 
   var name: String { components[0] }
 
-  func renamed(_ name: String) -> ImagePath { ImagePath(components: [name] + components.dropFirst()) }
+  func renamed(_ name: String) -> ImagePath {
+    ImagePath(components: [name] + components.dropFirst())
+  }
 
   /// The number of components of the shorter path if the longer path ends with the shorter path; `nil` otherwise.
   func agreement(with other: ImagePath) -> Int? {
@@ -58,7 +64,11 @@ struct ImageMatcher {
       }
       // Entries of arrays have numbers instead of names.
       let path =
-        if case .arrayEntry(_, let number) = entry.pixels { ImagePath("\(number)") } else { ImagePath(entry.name) }
+        if case .arrayEntry(_, let number) = entry.pixels {
+          ImagePath("\(number)")
+        } else {
+          ImagePath(entry.name)
+        }
       indicesByPixels[entry.pixels] = images.count
       indicesByName[path.name, default: []].append(images.count)
       images.append(Image(path: path, name: entry.name, entryIndices: [entryIndex]))
@@ -75,7 +85,9 @@ struct ImageMatcher {
     var usedPaths: [Int: ImagePath] = [:]
     for paths in candidates {
       var match: (index: Int, path: ImagePath)?
-      for path in paths where match == nil { match = try findImage(at: path, location: location).map { ($0, path) } }
+      for path in paths where match == nil {
+        match = try findImage(at: path, location: location).map { ($0, path) }
+      }
       matches.append(match?.index)
       guard let (index, path) = match else { continue }
       // An image can have several masks, such as `1_mask_1` and `1_mask_2`, but not from different folders.
@@ -87,7 +99,9 @@ struct ImageMatcher {
       usedPaths[index] = path
     }
     var nameCounts: [String: Int] = [:]
-    for path in Set(candidates.compactMap(\.first)) { nameCounts[path.name, default: 0] += 1 }
+    for path in Set(candidates.compactMap(\.first)) {
+      nameCounts[path.name, default: 0] += 1
+    }
     for (position, paths) in candidates.enumerated() where matches[position] == nil {
       guard let name = paths.first?.name, nameCounts[name] == 1, let indices = indicesByName[name],
         indices.count == 1, usedPaths[indices[0]] == nil

@@ -20,7 +20,9 @@ struct LabelStudioFile: AnnotationFormat {
     /// `nil` for numbers, lists and so on.
     let text: String?
 
-    init(from decoder: any Decoder) throws { text = try? decoder.singleValueContainer().decode(String.self) }
+    init(from decoder: any Decoder) throws {
+      text = try? decoder.singleValueContainer().decode(String.self)
+    }
   }
 
   fileprivate struct Region: Decodable {

@@ -13,7 +13,10 @@ struct PascalVOCFile: AnnotationFormat {
   }
 
   func addImages(to annotations: inout AnnotationFiles, path: String, location: String) throws {
-    func side(_ name: String) -> Double? { root["size"]?.text(name).flatMap { Double($0) } }
+    func side(_ name: String) -> Double? {
+      root["size"]?.text(name).flatMap { Double($0) }
+    }
+
     let objects = try root.children.filter { $0.name == "object" }.enumerated().map { index, object in
       AnnotatedObject(
         category: object.text("name") ?? "object",
@@ -112,7 +115,9 @@ private final class XMLTreeBuilder {
 
   private(set) var root: XMLTree?
 
-  init(_ parser: XML_Parser) { self.parser = parser }
+  init(_ parser: XML_Parser) {
+    self.parser = parser
+  }
 
   static func from(_ data: UnsafeMutableRawPointer?) -> XMLTreeBuilder {
     // Expat passes the pointer that it got, which is not null.
@@ -137,7 +142,11 @@ private final class XMLTreeBuilder {
   func end() {
     // Expat reports an end only after the beginning.
     guard let element = open.popLast() else { return }
-    if open.isEmpty { root = element } else { open[open.count - 1].children.append(element) }
+    if open.isEmpty {
+      root = element
+    } else {
+      open[open.count - 1].children.append(element)
+    }
   }
 
   func append(_ text: UnsafePointer<CChar>?, count: Int) {

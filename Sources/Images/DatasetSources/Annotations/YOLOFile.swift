@@ -74,7 +74,9 @@ struct YOLOClasses {
   private static let fileNames = ["classes.txt", "obj.names", "data.yaml", "data.yml"]
 
   /// Whether a file contains class names instead of objects.
-  static func isClassFile(_ path: String) -> Bool { fileNames.contains { path == $0 || path.hasSuffix("/\($0)") } }
+  static func isClassFile(_ path: String) -> Bool {
+    fileNames.contains { path == $0 || path.hasSuffix("/\($0)") }
+  }
 
   /// Reads the names from one of `paths`, all files in the folder, or from a file in it or at most two levels above.
   init(folder: URL, paths: [String]) throws {

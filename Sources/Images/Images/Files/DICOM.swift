@@ -10,7 +10,9 @@ enum DICOM: DecodableImageFormat {
   static let fileExtensions = ["dcm", "dicom"]
 
   /// The usual prefix, after 128 bytes of any contents.
-  static func hasPrefix(_ bytes: FileBytes) -> Bool { bytes.hasBytes(Array("DICM".utf8), at: 128) }
+  static func hasPrefix(_ bytes: FileBytes) -> Bool {
+    bytes.hasBytes(Array("DICM".utf8), at: 128)
+  }
 
   static func matches(_ bytes: FileBytes) -> Bool {
     // Files without the prefix begin with an element of group 2 or 8.
@@ -26,7 +28,9 @@ enum DICOM: DecodableImageFormat {
 
 extension ImageDecoder {
   /// Whether a file has the usual prefix of DICOM files, with any name.
-  public static func isDICOM(_ url: URL) -> Bool { (try? FileBytes(contentsOf: url)).map(DICOM.hasPrefix) ?? false }
+  public static func isDICOM(_ url: URL) -> Bool {
+    (try? FileBytes(contentsOf: url)).map(DICOM.hasPrefix) ?? false
+  }
 }
 
 /// Decodes DICOM files in processes of `heatsweep-dicom`, since its library takes long to load, and some damaged files
@@ -36,15 +40,25 @@ package final class DICOMDecoder: Sendable {
   private let program: String
   private let idle = Mutex<[DecoderProcess]>([])
 
-  package init(program: String) { self.program = program }
+  package init(program: String) {
+    self.program = program
+  }
 
-  deinit { for process in idle.withLock({ $0 }) { process.end() } }
+  deinit {
+    for process in idle.withLock({ $0 }) {
+      process.end()
+    }
+  }
 
   /// - Returns: the image, whose samples must be released by `free`: `nil` with a `message` if it cannot be decoded.
   /// - Throws: `ImageFileError` if the program is missing or crashes.
   package func read(_ path: String) throws(ImageFileError) -> heatsweep_image {
     let process: DecoderProcess
-    do { process = try startDecoding(path) } catch { throw ImageFileError(file: path, reason: "\(error)") }
+    do {
+      process = try startDecoding(path)
+    } catch {
+      throw ImageFileError(file: path, reason: "\(error)")
+    }
     guard let image = process.receiveImage() else {
       // For a damaged file, the exit code is 1, or 0 after a signal. Higher codes mean that the program cannot run.
       let exitCode = process.end()
@@ -87,7 +101,11 @@ private struct DecoderProcess {
       throw HeatsweepError("cannot connect to `heatsweep-dicom`: \(String(cString: strerror(errno)))")
     }
     let devNull = open("/dev/null", O_WRONLY | O_CLOEXEC)
-    defer { for descriptor in [ends[1], devNull] { close(descriptor) } }
+    defer {
+      for descriptor in [ends[1], devNull] {
+        close(descriptor)
+      }
+    }
     do {
       identifier = try ChildProcess.spawn(
         command: [program, "\(Limits.elements)"], streams: (input: ends[1], output: ends[1], errors: devNull))

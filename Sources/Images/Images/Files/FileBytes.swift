@@ -53,7 +53,11 @@ struct FileBytes: Sendable {
   /// Maps a file into memory: only the parts that are read take memory. The file must not shrink meanwhile.
   init(contentsOf url: URL) throws(ImageFileError) {
     let path = url.path
-    func failure(_ reason: String) -> ImageFileError { ImageFileError(file: path, reason: reason) }
+
+    func failure(_ reason: String) -> ImageFileError {
+      ImageFileError(file: path, reason: reason)
+    }
+
     var status = stat()
     guard stat(path, &status) == 0 else { throw failure("cannot be opened: \(String(cString: strerror(errno)))") }
     // Pipes and devices may have no end.
@@ -72,7 +76,9 @@ struct FileBytes: Sendable {
 
   var count: Int { data.count }
 
-  func failure(_ reason: String) -> ImageFileError { ImageFileError(file: file, reason: reason) }
+  func failure(_ reason: String) -> ImageFileError {
+    ImageFileError(file: file, reason: reason)
+  }
 
   /// Shares the memory of the whole; `file` replaces its name in errors.
   func slice(_ start: Int, count: Int, file: String? = nil) throws(ImageFileError) -> FileBytes {

@@ -194,7 +194,9 @@ extension DecodedImage {
     func converted<Sample>(_ type: Sample.Type, _ convert: (Sample) -> Float) -> [Float] {
       let samples = samples.assumingMemoryBound(to: type)
       return [Float](unsafeUninitializedCapacity: count) { result, resultCount in
-        for index in 0..<count { result[index] = convert(samples[index]) }
+        for index in 0..<count {
+          result[index] = convert(samples[index])
+        }
         resultCount = count
       }
     }
@@ -216,7 +218,9 @@ extension DecodedImage {
     blended.values.reserveCapacity(values.count / channels * blended.channels)
     for pixel in stride(from: 0, to: values.count, by: channels) {
       let alpha = values[pixel + channels - 1]
-      for value in values[pixel..<pixel + channels - 1] { blended.values.append(blend(value, alpha)) }
+      for value in values[pixel..<pixel + channels - 1] {
+        blended.values.append(blend(value, alpha))
+      }
     }
     return blended
   }
@@ -254,7 +258,9 @@ extension DecodedImage {
     for row in 0..<frameCount * upright.height {
       var pixel = row / upright.height * height * width + first + row % upright.height * rowStep
       for _ in 0..<upright.width {
-        for channel in 0..<channels { upright.values.append(values[pixel * channels + channel]) }
+        for channel in 0..<channels {
+          upright.values.append(values[pixel * channels + channel])
+        }
         pixel += columnStep
       }
     }

@@ -12,18 +12,34 @@ public struct NumPyArray: ImageFileFormat {
   /// The file's path and, for an array in an archive, its name.
   public var file: String { bytes.file }
 
-  public var isString: Bool { if case .number = header.element { false } else { true } }
+  public var isString: Bool {
+    if case .number = header.element {
+      false
+    } else {
+      true
+    }
+  }
 
-  public var isUInt8: Bool { if case .number(let format) = header.element { format.kind == .uint8 } else { false } }
+  public var isUInt8: Bool {
+    if case .number(let format) = header.element {
+      format.kind == .uint8
+    } else {
+      false
+    }
+  }
 
   private let header: NumPyHeader
   private let bytes: FileBytes
 
   /// The file must not change while the array is in use.
-  public init(contentsOf url: URL) throws(ImageFileError) { try self.init(FileBytes(contentsOf: url)) }
+  public init(contentsOf url: URL) throws(ImageFileError) {
+    try self.init(FileBytes(contentsOf: url))
+  }
 
   /// - Parameter file: its name in errors.
-  public init(data: Data, file: String) throws(ImageFileError) { try self.init(FileBytes(data, file: file)) }
+  public init(data: Data, file: String) throws(ImageFileError) {
+    try self.init(FileBytes(data, file: file))
+  }
 
   init(_ bytes: FileBytes) throws(ImageFileError) {
     header = try NumPyHeader(bytes)
@@ -40,7 +56,9 @@ public struct NumPyArray: ImageFileFormat {
   }
 
   /// In C order, at most 2^28. Integers beyond 2^53 are rounded.
-  public func numbers() throws(ImageFileError) -> [Double] { try decode(0..<header.count) }
+  public func numbers() throws(ImageFileError) -> [Double] {
+    try decode(0..<header.count)
+  }
 
   /// In C order, at most 2^24. Bytes (`S`) must be UTF-8. Padding zeros are removed.
   public func strings() throws(ImageFileError) -> [String] {
@@ -51,7 +69,9 @@ public struct NumPyArray: ImageFileFormat {
     var strings: [String] = []
     strings.reserveCapacity(header.count)
     try forEachRun(in: 0..<header.count) { (start, count, step) throws(ImageFileError) in
-      for index in 0..<count { strings.append(try string(start + index * step)) }
+      for index in 0..<count {
+        strings.append(try string(start + index * step))
+      }
     }
     return strings
   }
@@ -118,7 +138,9 @@ extension NumPyArray {
       }
       scalars = text.unicodeScalars
     }
-    while scalars.last == "\0" { scalars.removeLast() }
+    while scalars.last == "\0" {
+      scalars.removeLast()
+    }
     return String(scalars)
   }
 }
@@ -132,9 +154,13 @@ public struct NumPyArchive: Sendable {
   private let bytes: FileBytes
 
   /// The file must not change while the archive or its arrays are in use.
-  public init(contentsOf url: URL) throws(ImageFileError) { try self.init(FileBytes(contentsOf: url)) }
+  public init(contentsOf url: URL) throws(ImageFileError) {
+    try self.init(FileBytes(contentsOf: url))
+  }
 
-  public init(data: Data, file: String) throws(ImageFileError) { try self.init(FileBytes(data, file: file)) }
+  public init(data: Data, file: String) throws(ImageFileError) {
+    try self.init(FileBytes(data, file: file))
+  }
 
   private init(_ bytes: FileBytes) throws(ImageFileError) {
     self.bytes = bytes

@@ -38,9 +38,13 @@ public struct Volume: ImageFileFormat {
   public var frameCount: Int { extents[3] }
 
   /// At most 2^28 voxels. The file must not change while the volume is in use.
-  public init(contentsOf url: URL) throws(ImageFileError) { try self.init(FileBytes(contentsOf: url)) }
+  public init(contentsOf url: URL) throws(ImageFileError) {
+    try self.init(FileBytes(contentsOf: url))
+  }
 
-  public init(data: Data, file: String) throws(ImageFileError) { try self.init(FileBytes(data, file: file)) }
+  public init(data: Data, file: String) throws(ImageFileError) {
+    try self.init(FileBytes(data, file: file))
+  }
 
   private init(_ bytes: FileBytes) throws(ImageFileError) {
     let inflater = try bytes.hasBytes([0x1F, 0x8B]) ? Inflater(bytes, isGzip: true) : nil

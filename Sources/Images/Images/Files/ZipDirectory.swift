@@ -19,7 +19,9 @@ struct ZipDirectory {
     let directory = try bytes.slice(location.start, count: location.size)
     var entries: [ZipEntry] = []
     var position = 0
-    for _ in 0..<location.count { entries.append(try ZipEntry(directory, at: &position, limit: location.start)) }
+    for _ in 0..<location.count {
+      entries.append(try ZipEntry(directory, at: &position, limit: location.start))
+    }
     guard position == location.size else {
       throw bytes.failure("expected \(location.count) entries in the zip file's directory, found more")
     }

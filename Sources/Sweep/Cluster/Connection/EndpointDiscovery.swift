@@ -14,10 +14,17 @@ package struct EndpointFile {
   private static let complete = "complete"
   private let path: String
 
-  package init(directory: URL) { path = directory.appending(path: "endpoint").path }
+  package init(directory: URL) {
+    path = directory.appending(path: "endpoint").path
+  }
 
   package func write(_ state: State) throws {
-    let text = if case .listening(let endpoint) = state { endpoint.description } else { Self.complete }
+    let text =
+      if case .listening(let endpoint) = state {
+        endpoint.description
+      } else {
+        Self.complete
+      }
     try DurableFile.write(Data("\(text)\n".utf8), to: path)
   }
 
@@ -26,7 +33,11 @@ package struct EndpointFile {
     guard let bytes = FileManager.default.contents(atPath: path) else { return nil }
     let text = String(decoding: bytes.prefix(512), as: UTF8.self).trimmingCharacters(in: .whitespacesAndNewlines)
     if text == Self.complete { return .complete }
-    do { return .listening(try Endpoint(text)) } catch { throw HeatsweepError("\(path): \(error)") }
+    do {
+      return .listening(try Endpoint(text))
+    } catch {
+      throw HeatsweepError("\(path): \(error)")
+    }
   }
 }
 
@@ -83,7 +94,9 @@ package final class PrivateDirectory {
     rmdir(file.deletingLastPathComponent().path)
   }
 
-  deinit { try? FileManager.default.removeItem(atPath: path) }
+  deinit {
+    try? FileManager.default.removeItem(atPath: path)
+  }
 }
 
 extension Endpoint {

@@ -57,8 +57,14 @@ extension Socket {
       do {
         guard let message = try receiveMessage() else { return }
         bytes -= message.size
-        do { try handle(message) } catch let error as MalformedMessage { warn("dropped a message: \(error)", message) }
-      } catch let error as ZeroMQError where error.kind == .oversizedMessage { warn("\(error)", nil) }
+        do {
+          try handle(message)
+        } catch let error as MalformedMessage {
+          warn("dropped a message: \(error)", message)
+        }
+      } catch let error as ZeroMQError where error.kind == .oversizedMessage {
+        warn("\(error)", nil)
+      }
     }
   }
 }

@@ -14,14 +14,18 @@ import ZeroMQ
 public struct KeyDirectory: Sendable {
   public let url: URL
 
-  public init(_ url: URL) { self.url = url }
+  public init(_ url: URL) {
+    self.url = url
+  }
 
   /// `~/.config/heatsweep/keys`, or `$XDG_CONFIG_HOME/heatsweep/keys`.
   public static var standard: KeyDirectory { KeyDirectory(UserDirectory.configuration.appending(path: "keys")) }
 
   static let nameRequirement = "1 to 64 letters, digits, '.', '_' and '-', not starting with '.'"
 
-  static func isValidName(_ name: String) -> Bool { name.isSafeFileName && name.utf8.count <= 64 }
+  static func isValidName(_ name: String) -> Bool {
+    name.isSafeFileName && name.utf8.count <= 64
+  }
 
   /// Throws `HeatsweepError` for invalid names, which could escape the directory.
   public static func validateName(_ name: String) throws {
@@ -32,7 +36,9 @@ public struct KeyDirectory: Sendable {
 
   package var allowListPath: String { url.appending(path: "allowed").path }
 
-  private func workerKeyFile(name: String) -> URL { url.appending(path: "workers/\(name).key") }
+  private func workerKeyFile(name: String) -> URL {
+    url.appending(path: "workers/\(name).key")
+  }
 
   /// Adds a key to the allow-list, or replaces the key with this name. Returns the key file.
   public func makeWorkerKey(name: String) throws -> URL {

@@ -53,10 +53,14 @@ package final class PartialFile {
       return stat(path, &status) == 0 ? (path: path, time: status.st_mtim.tv_sec) : nil
     }
     // A draft that can be acquired is not being received. Its deinitializer removes it.
-    for file in files.sorted(by: { $0.time > $1.time }).dropFirst(count) { _ = try? DraftFile.acquire(path: file.path) }
+    for file in files.sorted(by: { $0.time > $1.time }).dropFirst(count) {
+      _ = try? DraftFile.acquire(path: file.path)
+    }
   }
 
-  deinit { if isKept, size > 0 { draft.keep() } }
+  deinit {
+    if isKept, size > 0 { draft.keep() }
+  }
 
   package func append(_ chunk: Data) throws {
     hash.update(chunk)

@@ -21,7 +21,9 @@ public struct WorkerKey: Sendable {
       ])
   }
 
-  func write(to url: URL) throws { try SecretFile.write(text, to: url.path) }
+  func write(to url: URL) throws {
+    try SecretFile.write(text, to: url.path)
+  }
 }
 
 extension WorkerKey {

@@ -36,7 +36,9 @@ final class AccessControl {
   }
 
   /// Must be called before the socket is bound. Reports clients that fail before authentication.
-  func monitorHandshakes(of socket: Socket) throws { socketMonitor = try SocketMonitor(socket, in: context) }
+  func monitorHandshakes(of socket: Socket) throws {
+    socketMonitor = try SocketMonitor(socket, in: context)
+  }
 
   func add(to poller: inout Poller) {
     poller.add(authenticator.socket)
@@ -72,7 +74,9 @@ final class AccessControl {
     }
   }
 
-  func keyName(of message: ReceivedMessage) -> String { message.user.flatMap(allowList.name) ?? "" }
+  func keyName(of message: ReceivedMessage) -> String {
+    message.user.flatMap(allowList.name) ?? ""
+  }
 }
 
 /// The allow-list in memory, reloaded when its file changes. If the file is invalid, the previous list stays in effect.
@@ -109,11 +113,15 @@ private struct CachedAllowList {
   private mutating func update(with list: [AllowedKey]) {
     let keys = list + (localKey.map { [$0] } ?? [])
     let new = Dictionary(uniqueKeysWithValues: keys.map { ($0.publicKey, $0.name) })
-    for (key, name) in allowedKeys where new[key] == nil { removedKeys[key] = name }
+    for (key, name) in allowedKeys where new[key] == nil {
+      removedKeys[key] = name
+    }
     allowedKeys = new
   }
 
-  func name(of key: String) -> String? { allowedKeys[key] ?? removedKeys[key] }
+  func name(of key: String) -> String? {
+    allowedKeys[key] ?? removedKeys[key]
+  }
 
   func rejectionReason(for key: String) -> String? {
     guard allowedKeys[key] == nil else { return nil }
@@ -131,7 +139,9 @@ struct ConnectionMonitor {
   /// The error of the connection that closes next; `nil` for a normal end.
   private var reason: String?
 
-  func isOpen(_ descriptor: Int32) -> Bool { addresses[descriptor] != nil }
+  func isOpen(_ descriptor: Int32) -> Bool {
+    addresses[descriptor] != nil
+  }
 
   /// Returns a line if the event completes a rejection.
   mutating func handle(_ event: SocketMonitor.Event) -> String? {

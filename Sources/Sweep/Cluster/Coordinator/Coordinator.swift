@@ -135,7 +135,9 @@ public final class Coordinator {
       count: min(options.localWorkers, stateMachine.trials.count { !$0.state.isFinal }),
       logs: directory.appending(path: "logs"))
     self.launchers = [localLauncher] + launchers
-    for launcher in self.launchers { try launcher.start(endpoint: socket.lastEndpoint) }
+    for launcher in self.launchers {
+      try launcher.start(endpoint: socket.lastEndpoint)
+    }
   }
 
   private static func openSocket(
@@ -174,13 +176,17 @@ public final class Coordinator {
     // A closed pipe on standard error must not end the study.
     signal(SIGPIPE, SIG_IGN)
     defer {
-      for launcher in launchers { launcher.kill() }
+      for launcher in launchers {
+        launcher.kill()
+      }
       files.finish(isComplete: isComplete)
     }
     do {
       try begin()
       var poller = makePoller(signals)
-      while !shutDownIfDone() { try runStep(&poller, signals) }
+      while !shutDownIfDone() {
+        try runStep(&poller, signals)
+      }
     } catch let failure as HeatsweepError {
       let error = outputDirectory.moveError ?? failure
       // After an action has failed, no other action may be executed.
@@ -221,7 +227,9 @@ public final class Coordinator {
     let hasMessages = try poller.wait(milliseconds: 100)[0]
     // Checked first: without the directory, workers report errors that would hide this cause.
     if let error = outputDirectory.moveError { throw error }
-    for line in try accessControl?.poll() ?? [] { warn(line) }
+    for line in try accessControl?.poll() ?? [] {
+      warn(line)
+    }
     handle(signals)
     if hasMessages { try receiveMessages() }
     try handleFileEvents()
@@ -235,12 +243,16 @@ public final class Coordinator {
     guard isComplete || isInterrupted else { return false }
     let deadline = drainDeadline ?? now + .seconds(10)
     drainDeadline = deadline
-    for launcher in launchers { launcher.stop(isComplete: isComplete, at: now) }
+    for launcher in launchers {
+      launcher.stop(isComplete: isComplete, at: now)
+    }
     let haveWorkersLeft = keepsExternalWorkers || stateMachine.workers.isEmpty
     return haveWorkersLeft && !launchers.contains(where: \.isRunning) || now >= deadline
   }
 
-  private func step(_ input: CoordinatorStateMachine.Input) { pendingActions += stateMachine.step(input, at: now) }
+  private func step(_ input: CoordinatorStateMachine.Input) {
+    pendingActions += stateMachine.step(input, at: now)
+  }
 
   private func receiveMessages() throws {
     try socket.receiveMessages(
@@ -282,7 +294,9 @@ public final class Coordinator {
     return false
   }
 
-  private func keyName(of message: ReceivedMessage) -> String { accessControl?.keyName(of: message) ?? "" }
+  private func keyName(of message: ReceivedMessage) -> String {
+    accessControl?.keyName(of: message) ?? ""
+  }
 
   private func handleFileEvents() throws {
     for event in files.dequeueEvents() {
@@ -346,18 +360,24 @@ public final class Coordinator {
       return
     }
     pendingActions = CoordinatorActions()
-    for task in actions.fileTasks { files.perform(task, stateMachine.trials) }
+    for task in actions.fileTasks {
+      files.perform(task, stateMachine.trials)
+    }
     // If a queue is full or a peer has left, the protocol repeats the message.
     for outgoing in actions.messages {
       _ = try socket.send([outgoing.recipient.bytes] + MessageCodec.encode(outgoing.message))
     }
-    for event in newEvents { try publish(event, at: time) }
+    for event in newEvents {
+      try publish(event, at: time)
+    }
     if !actions.changes.isEmpty { FaultPoint.messagesSent.hit() }
   }
 
   /// Returns `nil` and tells the user if the disk is full. Local workers need space, too, so that the study ends then.
   private func waitingForSpace<Value>(_ write: () throws -> Value) throws -> Value? {
-    do { return try write() } catch let error where error.isDiskFull && options.localWorkers == 0 {
+    do {
+      return try write()
+    } catch let error where error.isDiskFull && options.localWorkers == 0 {
       let line = "\(directory.path): no space left on the disk; the study continues as soon as there is some"
       if let line = logLimiters["", default: LogRateLimiter()].filter(line, at: now) {
         try publish(.notice(line), at: time)
@@ -368,8 +388,12 @@ public final class Coordinator {
 
   private func publish(_ event: Event, at time: Double) throws {
     status.apply(event, at: time)
-    for observer in observers { observer.handle(event, status: status) }
-    for launcher in launchers { launcher.handle(event) }
+    for observer in observers {
+      observer.handle(event, status: status)
+    }
+    for launcher in launchers {
+      launcher.handle(event)
+    }
     // Local workers share the coordinator's disk and executable: another local worker would fail in the same way.
     switch event {
     case .workerFault(let worker, let reason) where localLauncher.owns(worker.identity):
@@ -386,7 +410,9 @@ public final class Coordinator {
     if let line = logLimiters[keyName, default: LogRateLimiter()].filter(line, at: now) { notice("warning: \(line)") }
   }
 
-  private func notice(_ line: String) { pendingActions.events.append(.notice(line)) }
+  private func notice(_ line: String) {
+    pendingActions.events.append(.notice(line))
+  }
 
   private func refreshDisplays() throws {
     if now >= nextRefresh {
@@ -394,7 +420,9 @@ public final class Coordinator {
       status.advance(to: time)
       for observer in observers {
         observer.refresh(status)
-        for line in observer.dequeueNotices() { notice(line) }
+        for line in observer.dequeueNotices() {
+          notice(line)
+        }
       }
     }
     guard now >= nextStatus else { return }
@@ -416,7 +444,9 @@ public final class Coordinator {
     localLauncher.stop(isComplete: false, at: now)
     // Not a drain: results cannot be acknowledged any more, and stay on the workers' disks.
     let rejection = try MessageCodec.encode(.reject(Reason(error.description)))
-    for identity in localWorkers { _ = try socket.send([identity.bytes] + rejection) }
+    for identity in localWorkers {
+      _ = try socket.send([identity.bytes] + rejection)
+    }
     let deadline = now + .seconds(5)
     while localLauncher.isRunning, now < deadline {
       usleep(50_000)
@@ -436,7 +466,9 @@ private final class OutputDirectory {
     guard descriptor >= 0 else { throw FileError(path: path, action: "open", code: errno) }
   }
 
-  deinit { close(descriptor) }
+  deinit {
+    close(descriptor)
+  }
 
   /// The error if the path no longer leads to the directory.
   var moveError: HeatsweepError? {

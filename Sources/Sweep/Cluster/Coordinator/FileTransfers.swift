@@ -84,7 +84,11 @@ final class FileTransfers: Sendable {
     case .publish(let files, let trialNumber): reportErrors { try publish(files, of: trials[trialNumber].stored) }
     case .remove(let names, let trialNumber):
       let paths = names.map { path($0, of: trials[trialNumber].stored) }
-      run { _ in for path in paths { unlink(path) } }
+      run { _ in
+        for path in paths {
+          unlink(path)
+        }
+      }
     case .sendChunk(let request, let trialNumber, let identity):
       sendChunk(for: request, of: trials[trialNumber].stored, to: identity)
     case .sendDataInfo(let query, _, let identity):
@@ -121,7 +125,9 @@ final class FileTransfers: Sendable {
         if upload.offer.isInSharedDirectory {
           // The worker has written the file, whose content is verified when it is read.
           (try? FileManager.default.attributesOfItem(atPath: path))?[.size] as? Int == upload.offer.file.size
-        } else { try state.uploads.removeValue(forKey: identity)?.finish() ?? false }
+        } else {
+          try state.uploads.removeValue(forKey: identity)?.finish() ?? false
+        }
       events.post(.input(.uploadFinished(upload, from: identity, isIntact: isIntact)))
     }
   }
@@ -148,7 +154,9 @@ final class FileTransfers: Sendable {
     // The names of unpublished artifacts end in a digest of 64 digits.
     let directory = modelsDirectory.appending(path: trial.id).path
     for name in (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
-    where name.split(separator: ".").last?.utf8.count == 64 { unlink("\(directory)/\(name)") }
+    where name.split(separator: ".").last?.utf8.count == 64 {
+      unlink("\(directory)/\(name)")
+    }
   }
 
   private func dataInfo(for name: String, _ state: inout State) throws -> DataInfo {
@@ -193,7 +201,9 @@ final class FileTransfers: Sendable {
     guard isComplete else { return }
     state.withLock { state in
       state.uploads = [:]
-      for directory in state.uploadDirectories { PartialFile.removeInterrupted(in: directory, keeping: 0) }
+      for directory in state.uploadDirectories {
+        PartialFile.removeInterrupted(in: directory, keeping: 0)
+      }
     }
   }
 
@@ -202,7 +212,9 @@ final class FileTransfers: Sendable {
   ) {
     guard pendingPeers.withLock({ $0.insert(identity).inserted }) else { return }
     run { [self] state in
-      do { events.post(.reply(OutgoingMessage(try makeReply(&state), to: identity))) } catch {
+      do {
+        events.post(.reply(OutgoingMessage(try makeReply(&state), to: identity)))
+      } catch {
         pendingPeers.withLock { _ = $0.remove(identity) }
         throw error
       }
@@ -214,7 +226,9 @@ final class FileTransfers: Sendable {
     _ upload: Upload, from identity: PeerIdentity, _ job: @escaping @Sendable (inout State) throws -> Void
   ) {
     run { [events] state in
-      do { try job(&state) } catch {
+      do {
+        try job(&state)
+      } catch {
         events.post(.input(.uploadFinished(upload, from: identity, isIntact: false)))
         throw error
       }
@@ -226,6 +240,10 @@ final class FileTransfers: Sendable {
   }
 
   private func reportErrors(_ work: () throws -> Void) {
-    do { try work() } catch { events.post(.failed(HeatsweepError(error, at: modelsDirectory.path))) }
+    do {
+      try work()
+    } catch {
+      events.post(.failed(HeatsweepError(error, at: modelsDirectory.path)))
+    }
   }
 }

@@ -61,12 +61,21 @@ public final class HostAgent {
         // Removes the study's directory if it is empty. Hosts with the same home directory may still have files there.
         rmdir(directory.deletingLastPathComponent().path)
         return
-      case .resetFailures: for worker in workers { worker.slot.resetFailures() }
+      case .resetFailures:
+        for worker in workers {
+          worker.slot.resetFailures()
+        }
       case nil: break
       }
       reap(workers, mayRestart: true)
       updateRestriction()
-      if restriction.isEmpty { try startDueWorkers(keyFile) } else { for worker in workers { worker.stop(at: now) } }
+      if restriction.isEmpty {
+        try startDueWorkers(keyFile)
+      } else {
+        for worker in workers {
+          worker.stop(at: now)
+        }
+      }
       sendLogs()
       checkConnection()
     }
@@ -81,7 +90,9 @@ public final class HostAgent {
       AgentWorker(number: $0.number, name: $0.name, directory: directory, logOffset: $0.logOffset)
     }
     updateRestriction()
-    for worker in workers where worker.isRunning { report(.started(worker: worker.number)) }
+    for worker in workers where worker.isRunning {
+      report(.started(worker: worker.number))
+    }
   }
 
   /// Makes this the host's only agent. An older agent may still be waiting on a lost connection, and has no state to
@@ -119,7 +130,9 @@ public final class HostAgent {
     // Longer than `AgentWorker.stop` waits before it kills a process.
     let deadline = now + .seconds(9)
     while workers.contains(where: \.isRunning), now < deadline {
-      for worker in workers { worker.stop(at: now) }
+      for worker in workers {
+        worker.stop(at: now)
+      }
       usleep(50_000)
       reap(workers, mayRestart: false)
     }
@@ -147,7 +160,9 @@ public final class HostAgent {
 
   private func sendLogs() {
     for worker in workers {
-      while let bytes = worker.log.next() { report(.log(worker: worker.number, bytes: bytes)) }
+      while let bytes = worker.log.next() {
+        report(.log(worker: worker.number, bytes: bytes))
+      }
     }
   }
 
@@ -168,7 +183,9 @@ public final class HostAgent {
 
   /// Exits if the connection is lost.
   private func report(_ report: AgentReport) {
-    do { try FileHandle.standardOutput.write(contentsOf: JSONEncoder().encode(report) + Data("\n".utf8)) } catch {
+    do {
+      try FileHandle.standardOutput.write(contentsOf: JSONEncoder().encode(report) + Data("\n".utf8))
+    } catch {
       exit(EX_IOERR)
     }
   }
@@ -340,7 +357,11 @@ final class AgentWorker {
     // The shell waits for a line of input before it executes the worker, since the next agent would not find a worker
     // without a record.
     let (readEnd, writeEnd) = try makePipe(isBlocking: true)
-    defer { for end in [readEnd, writeEnd] { close(end) } }
+    defer {
+      for end in [readEnd, writeEnd] {
+        close(end)
+      }
+    }
     let process = try ChildProcess.spawn(
       command: ["/bin/sh", "-c", "read -r go || exit 1; \(configuration.workerScript)", "sh"] + command,
       standardInput: readEnd, environment: environment, log: slot.logPath, startsNewSession: true)

@@ -155,7 +155,9 @@ public struct LaunchHost: Sendable, Equatable {
   }
 
   /// The name of a worker, its key and its log. Numbers count from 1.
-  func workerName(_ number: Int) -> String { "\(name)-\(number)" }
+  func workerName(_ number: Int) -> String {
+    "\(name)-\(number)"
+  }
 
   var isLocal: Bool { address == "local" }
 

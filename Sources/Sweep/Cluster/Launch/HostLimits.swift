@@ -64,7 +64,10 @@ public struct WorkingHours: Codable, Sendable, Equatable, CustomStringConvertibl
   }
 
   public var description: String {
-    func text(_ minutes: Int) -> String { "\(minutes / 60):\(minutes % 60 < 10 ? "0" : "")\(minutes % 60)" }
+    func text(_ minutes: Int) -> String {
+      "\(minutes / 60):\(minutes % 60 < 10 ? "0" : "")\(minutes % 60)"
+    }
+
     return intervals.map { "\(text($0.start))-\(text($0.end))" }.joined(separator: ", ")
   }
 }

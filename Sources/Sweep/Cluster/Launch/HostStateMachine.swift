@@ -192,7 +192,11 @@ package struct HostStateMachine {
         identity: identity, description: isExpected ? nil : description.sanitized(),
         crash: lines?.joined(separator: "\n"))
       guard !willRestart, phase == .running else { return [action] }
-      if isClean { dismissedWorkers.insert(number) } else { failedWorkers.insert(number) }
+      if isClean {
+        dismissedWorkers.insert(number)
+      } else {
+        failedWorkers.insert(number)
+      }
       return [action] + workerGivenUp(description.sanitized(), now)
     case .warning(let reason): return [.notify(reason.sanitized())]
     }
@@ -349,7 +353,9 @@ package struct HostStateMachine {
   }
 
   /// A port below the range of ephemeral ports, which the system assigns to other connections.
-  private static func randomPort(_ random: inout SplitMix64) -> Int { Int.random(in: 20_000...29_999, using: &random) }
+  private static func randomPort(_ random: inout SplitMix64) -> Int {
+    Int.random(in: 20_000...29_999, using: &random)
+  }
 }
 
 /// An action that `HostStateMachine` requests. It requests a new ssh process only when the previous process has exited.

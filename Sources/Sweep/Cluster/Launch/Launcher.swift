@@ -75,10 +75,14 @@ final class WorkerSlot {
     logPath = logs.appending(path: "\(name).log").path
   }
 
-  func isStartDue(at now: Duration) -> Bool { nextStart.map { now >= $0 } ?? false }
+  func isStartDue(at now: Duration) -> Bool {
+    nextStart.map { now >= $0 } ?? false
+  }
 
   /// Other processes cannot guess it.
-  func makeIdentity() -> PeerIdentity { PeerIdentity("\(name)-\(UInt64.random(in: 0...UInt64.max))") }
+  func makeIdentity() -> PeerIdentity {
+    PeerIdentity("\(name)-\(UInt64.random(in: 0...UInt64.max))")
+  }
 
   func recordStart(of processID: pid_t, as identity: PeerIdentity, at now: Duration) {
     self.processID = processID
@@ -110,7 +114,9 @@ final class WorkerSlot {
       isClean: wasStopped || status == .exited(0))
   }
 
-  func resetFailures() { consecutiveFailures = 0 }
+  func resetFailures() {
+    consecutiveFailures = 0
+  }
 }
 
 /// Starts workers on this machine. They exit when the coordinator's process exits.
@@ -167,7 +173,9 @@ public final class LocalLauncher: Launcher {
     return events
   }
 
-  public func stop(isComplete: Bool, at now: Duration) { mayStart = false }
+  public func stop(isComplete: Bool, at now: Duration) {
+    mayStart = false
+  }
 
   public func kill() {
     for process in slots.compactMap(\.processID) {
@@ -190,5 +198,7 @@ public final class LocalLauncher: Launcher {
     return "local workers keep exiting before they get a trial: \(lastExit); see their logs in \(logDirectory.path)"
   }
 
-  public func owns(_ identity: PeerIdentity) -> Bool { slots.contains { $0.identity == identity } }
+  public func owns(_ identity: PeerIdentity) -> Bool {
+    slots.contains { $0.identity == identity }
+  }
 }

@@ -32,9 +32,13 @@ public struct ProgramBundle: Sendable {
     // `/proc/self/exe` would not work: `ldd`, which also gets this path, would find itself there.
     let program = "/proc/\(getpid())/exe"
     var files = [programName: URL(filePath: program)]
-    for name in siblings { files[name] = URL(filePath: CurrentExecutable.siblingPath(name)) }
+    for name in siblings {
+      files[name] = URL(filePath: CurrentExecutable.siblingPath(name))
+    }
     for program in [program] + siblings.map(CurrentExecutable.siblingPath) {
-      for (name, file) in try SharedLibraries.needed(by: program) { files["lib/\(name)"] = file }
+      for (name, file) in try SharedLibraries.needed(by: program) {
+        files["lib/\(name)"] = file
+      }
     }
     return try ProgramBundle(files: files)
   }
@@ -42,7 +46,9 @@ public struct ProgramBundle: Sendable {
   package init(files: [String: URL]) throws {
     self.files = files
     let openFiles = try files.mapValues { url in
-      do { return try FileHandle(forReadingFrom: url) } catch {
+      do {
+        return try FileHandle(forReadingFrom: url)
+      } catch {
         throw HeatsweepError("\(url.path): cannot read the file to copy it to hosts: \(reason(of: error))")
       }
     }

@@ -99,7 +99,9 @@ package struct HostFacts: Equatable {
     guard values["end"] == "yes" else { return nil }
   }
 
-  package func has(_ bundle: ProgramBundle) -> Bool { bundle.fileDigests.allSatisfy { fileDigests[$0] == $1 } }
+  package func has(_ bundle: ProgramBundle) -> Bool {
+    bundle.fileDigests.allSatisfy { fileDigests[$0] == $1 }
+  }
 
   /// `nil` if it has no copy or an undamaged copy.
   package func damage(to bundle: ProgramBundle) -> String? {

@@ -71,7 +71,9 @@ package struct LineBuffer {
   private var bytes = Data()
   private let limit: Int
 
-  package init(limit: Int) { self.limit = limit }
+  package init(limit: Int) {
+    self.limit = limit
+  }
 
   /// Reads the available data from a file. Returns `false` at the end of the file or after an error.
   mutating func fill(from descriptor: Int32) throws -> Bool {

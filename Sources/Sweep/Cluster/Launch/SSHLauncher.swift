@@ -24,7 +24,9 @@ public final class SSHLauncher: Launcher {
     /// Limits the number of messages that a faulty host can cause.
     var noticeLimiter = LogRateLimiter()
 
-    init(_ state: HostStateMachine) { self.state = state }
+    init(_ state: HostStateMachine) {
+      self.state = state
+    }
 
     var settings: LaunchHost { state.host }
   }
@@ -137,20 +139,28 @@ public final class SSHLauncher: Launcher {
   public func stop(isComplete: Bool, at now: Duration) {
     guard !isStopping else { return }
     isStopping = true
-    for host in managedHosts { perform(host.state.setGoal(.end(isComplete: isComplete), at: now), host, now) }
+    for host in managedHosts {
+      perform(host.state.setGoal(.end(isComplete: isComplete), at: now), host, now)
+    }
   }
 
   public func kill() {
     // Releasing a `PipedProcess` kills it.
-    for host in managedHosts { host.process = nil }
+    for host in managedHosts {
+      host.process = nil
+    }
   }
 
   public func poll(at now: Duration) -> [LauncherEvent] {
     guard now >= nextPoll else { return [] }
     nextPoll = now + .milliseconds(50)
-    for host in managedHosts { readOutput(of: host, now) }
+    for host in managedHosts {
+      readOutput(of: host, now)
+    }
     if !isStopping { checkFiles(now) }
-    for host in managedHosts { perform(host.state.tick(at: now), host, now) }
+    for host in managedHosts {
+      perform(host.state.tick(at: now), host, now)
+    }
     defer { events = [] }
     return events
   }
@@ -190,7 +200,9 @@ public final class SSHLauncher: Launcher {
 
   private func perform(_ actions: [HostAction], _ host: ManagedHost, _ now: Duration) {
     for action in actions {
-      do { try perform(action, host, now) } catch {
+      do {
+        try perform(action, host, now)
+      } catch {
         // Handled like an error of ssh, which exits with 255.
         perform(host.state.processExited(.exited(255), output: "", errors: "\(error)", at: now), host, now)
       }
@@ -220,7 +232,9 @@ public final class SSHLauncher: Launcher {
     notify("\(host.settings.name): \(line)")
   }
 
-  private func notify(_ line: String) { events.append(.notification(.notice(line))) }
+  private func notify(_ line: String) {
+    events.append(.notification(.notice(line)))
+  }
 
   /// - Parameter input: a shell command whose output the script reads; `nil` if the input is written to `host.process`.
   private func startSSH(
@@ -256,7 +270,9 @@ public final class SSHLauncher: Launcher {
     host.process?.write(try JSONEncoder().encode(configuration) + Data("\n".utf8))
   }
 
-  private func logPath(of worker: String) -> String { directory.appending(path: "logs/\(worker).log").path }
+  private func logPath(of worker: String) -> String {
+    directory.appending(path: "logs/\(worker).log").path
+  }
 
   /// Appends to a worker's log, up to 256 MB. Errors are ignored, since logs are not worth stopping a study for.
   private func appendLog(_ bytes: Data, of worker: String) {
@@ -269,7 +285,9 @@ public final class SSHLauncher: Launcher {
   private func checkFiles(_ now: Duration) {
     if now >= nextFileCheck {
       nextFileCheck = now + .seconds(1)
-      do { if try hostFile.refresh() { applyHostFile(now) } } catch {
+      do {
+        if try hostFile.refresh() { applyHostFile(now) }
+      } catch {
         notify("\(error); the previous version of the host file stays in effect")
       }
     }

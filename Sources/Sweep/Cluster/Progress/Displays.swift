@@ -17,7 +17,9 @@ public protocol StudyObserver: AnyObject {
 extension StudyObserver {
   public func refresh(_ status: StudyStatus) {}
 
-  public func dequeueNotices() -> [String] { [] }
+  public func dequeueNotices() -> [String] {
+    []
+  }
 }
 
 /// For standard error: live lines on a terminal, plain lines otherwise.
@@ -89,7 +91,9 @@ public final class PlainDisplay: StudyObserver {
   private let write: (String) -> Void
   private var latestOutput = 0.0
 
-  package init(write: @escaping (String) -> Void = { writeToStandardError($0 + "\n") }) { self.write = write }
+  package init(write: @escaping (String) -> Void = { writeToStandardError($0 + "\n") }) {
+    self.write = write
+  }
 
   public func handle(_ event: Event, status: StudyStatus) {
     guard let line = status.line(for: event) else { return }
@@ -128,7 +132,9 @@ public final class TerminalDisplay: StudyObserver {
     }
   }
 
-  public func refresh(_ status: StudyStatus) { screen.draw(lines(status)) }
+  public func refresh(_ status: StudyStatus) {
+    screen.draw(lines(status))
+  }
 
   private func lines(_ status: StudyStatus) -> [Screen.Line] {
     // Running hosts are represented by their workers.
@@ -148,7 +154,9 @@ public final class TerminalDisplay: StudyObserver {
     // On a narrow terminal, omits the time per trial and the description, instead of cutting off their units.
     let columns = screen.size().columns
     for column in [4, 3] where texts.contains(where: { $0.count >= columns }) {
-      for row in rows.indices { rows[row][column] = "" }
+      for row in rows.indices {
+        rows[row][column] = ""
+      }
       texts = TextTable(rows, textColumns: .max).lines
     }
     return zip(status.workers, texts).map { worker, text in

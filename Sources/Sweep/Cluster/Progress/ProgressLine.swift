@@ -52,14 +52,22 @@ public final class ProgressLine: Sendable {
       let time = now()
       guard let line = state.line, time >= state.nextOutput else { return }
       state.nextOutput = time + (isLive ? .milliseconds(200) : .seconds(10))
-      if isLive { state.screen.draw([Screen.Line(text: line)]) } else { write(line + "\n") }
+      if isLive {
+        state.screen.draw([Screen.Line(text: line)])
+      } else {
+        write(line + "\n")
+      }
     }
   }
 
   /// Writes a line that stays, above the progress.
   public func print(_ line: String) {
     state.withLock { state in
-      if isLive { state.screen.draw([], above: [line]) } else { write(line + "\n") }
+      if isLive {
+        state.screen.draw([], above: [line])
+      } else {
+        write(line + "\n")
+      }
     }
   }
 }

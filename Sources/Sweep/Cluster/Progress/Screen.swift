@@ -66,4 +66,6 @@ package func terminalSize(of descriptor: Int32) -> (columns: Int, rows: Int) {
 }
 
 /// Ignores errors: a closed pipe must not stop the program.
-package func writeToStandardError(_ text: String) { try? FileHandle.standardError.write(contentsOf: Data(text.utf8)) }
+package func writeToStandardError(_ text: String) {
+  try? FileHandle.standardError.write(contentsOf: Data(text.utf8))
+}

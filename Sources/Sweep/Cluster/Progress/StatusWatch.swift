@@ -3,7 +3,9 @@ import Foundation
 /// Shows the status of a study until it ends. The cursor stays on its own line, so that Ctrl-C needs no cleanup.
 public struct StatusWatch {
   /// The whole status, updated in place; or a summary line per change; or a JSON object per second.
-  public enum Mode: Sendable { case screen, lines, json }
+  public enum Mode: Sendable {
+    case screen, lines, json
+  }
 
   private let mode: Mode
   private var screen: Screen

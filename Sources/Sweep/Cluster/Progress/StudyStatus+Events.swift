@@ -28,7 +28,9 @@ extension StudyStatus {
   public mutating func advance(to newTime: Double) {
     time = max(time, newTime.rounded(places: 3))
     elapsedSeconds = max(0, time - startTime).rounded(places: 1)
-    for index in workers.indices { workers[index].advance(to: time) }
+    for index in workers.indices {
+      workers[index].advance(to: time)
+    }
     let throughput = throughput
     trialsPerHour = throughput.map { ($0.trialsPerSecond * 3600).rounded(places: 1) }
     secondsLeft = throughput.map { ($0.remainingTrials / $0.trialsPerSecond).rounded(places: 1) }
@@ -102,7 +104,11 @@ extension StudyStatus {
   private mutating func add(_ worker: Worker) {
     // A restarted worker may join before its previous process is reported as lost.
     workers.removeAll { $0.name == worker.name }
-    if workers.count < Self.maxWorkers { workers.append(worker) } else { omittedWorkers += 1 }
+    if workers.count < Self.maxWorkers {
+      workers.append(worker)
+    } else {
+      omittedWorkers += 1
+    }
   }
 
   private mutating func remove(_ worker: Event.Worker) {
@@ -150,7 +156,9 @@ extension StudyStatus {
     trials.adjustCount(of: storedTrials[number], by: 1)
     if storedTrials[number].failureReason != nil { listProblems() }
     guard state != .leased else { return }
-    for index in workers.indices { workers[index].end(attempt) }
+    for index in workers.indices {
+      workers[index].end(attempt)
+    }
   }
 
   private mutating func listProblems() {

@@ -28,7 +28,12 @@ public struct StudyStatus: JSONRepresentable, Sendable, Equatable {
         pending += change
         retrying += change
       case .leased, .running: running += change
-      case .done: if trial.isDiverged { diverged += change } else { done += change }
+      case .done:
+        if trial.isDiverged {
+          diverged += change
+        } else {
+          done += change
+        }
       case .failed: failed += change
       }
     }
@@ -207,7 +212,9 @@ extension StudyStatus {
       lines += workerLines
       if omittedWorkers > 0 { lines.append("  ... and \(omittedWorkers) more") }
     }
-    for host in hosts ?? [] where !host.isRunning { lines.append(host.line(at: time)) }
+    for host in hosts ?? [] where !host.isRunning {
+      lines.append(host.line(at: time))
+    }
     if let incidentLine { lines += ["incidents: \(incidentLine)"] }
     for failure in failures {
       let state = failure.isFinal ? "failed" : "retrying"

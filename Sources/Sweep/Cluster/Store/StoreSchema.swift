@@ -81,7 +81,11 @@ enum StoreSchema {
     guard let file = FileHandle(forReadingAtPath: path), let header = try? file.read(upToCount: 100),
       header.count == 100, let size = try? file.seekToEnd()
     else { return false }
-    func number(_ range: Range<Int>) -> Int { header[range].reduce(0) { $0 << 8 | Int($1) } }
+
+    func number(_ range: Range<Int>) -> Int {
+      header[range].reduce(0) { $0 << 8 | Int($1) }
+    }
+
     // 1 stands for 65536.
     let pageSize = number(16..<18) == 1 ? 65536 : number(16..<18)
     // If there is a log, it may contain the other pages. The count is valid only if these two header fields are equal.

@@ -37,7 +37,9 @@ public final class StudyStore {
     }
     let temporaryPath = "\(path).new"
     try withReadableErrors(path: path) {
-      for suffix in ["", "-journal"] { try? FileManager.default.removeItem(atPath: temporaryPath + suffix) }
+      for suffix in ["", "-journal"] {
+        try? FileManager.default.removeItem(atPath: temporaryPath + suffix)
+      }
       let database = try Database(path: temporaryPath)
       try database.transaction(isWriting: true) {
         try database.execute(StoreSchema.tables)
@@ -47,13 +49,17 @@ public final class StudyStore {
           INSERT INTO study (id, name, fingerprint, text, plan, trials, generation, secret)
           VALUES (1, ?, ?, ?, ?, ?, 0, lower(hex(randomblob(32))))
           """, [sweep.name, sweep.fingerprint, sweep.studyText, sweep.analysisPlan, sweep.trials.count])
-        for trial in sweep.trials { try database.insert(trial) }
+        for trial in sweep.trials {
+          try database.insert(trial)
+        }
       }
       try DurableFile.rename(temporaryPath, to: path)
     }
   }
 
-  private static func lockFile(_ directory: URL) -> String { directory.appending(path: "study.lock").path }
+  private static func lockFile(_ directory: URL) -> String {
+    directory.appending(path: "study.lock").path
+  }
 
   /// Throws `HeatsweepError` with the process ID of another coordinator that is using the directory.
   public static func lock(_ directory: URL) throws -> FileLock {
@@ -68,7 +74,9 @@ public final class StudyStore {
         + "wait until it has finished, or stop it")
   }
 
-  public static func isLocked(_ directory: URL) -> Bool { FileLock.holder(lockFile(directory)) != nil }
+  public static func isLocked(_ directory: URL) -> Bool {
+    FileLock.holder(lockFile(directory)) != nil
+  }
 
   /// Returns the number of coordinators that were started for this study.
   public func beginGeneration() throws -> Int {
@@ -136,12 +144,16 @@ public final class StudyStore {
   {
     guard !changes.isEmpty || events.contains(where: { $0.incident != nil }) else { return events }
     return try writeTransaction {
-      for change in changes { try change.write(to: database) }
+      for change in changes {
+        try change.write(to: database)
+      }
       return try events.filter { try $0.record(in: database, at: time) }
     }
   }
 
-  public func incidents() throws -> IncidentCounts { try withReadableErrors(path: path) { try database.incidents() } }
+  public func incidents() throws -> IncidentCounts {
+    try withReadableErrors(path: path) { try database.incidents() }
+  }
 
   /// A `StudyStatus` as JSON, for programs that read the directory.
   public func save(status: Data) throws {
@@ -179,7 +191,9 @@ func withReadableErrors<Value>(path: String, _ work: () throws -> Value) throws 
       default: error.description
       }
     throw HeatsweepError("\(path): \(reason)")
-  } catch let error where error.isDiskFull { throw HeatsweepError("\(path): \(HeatsweepError.diskFullMessage)") }
+  } catch let error where error.isDiskFull {
+    throw HeatsweepError("\(path): \(HeatsweepError.diskFullMessage)")
+  }
 }
 
 extension DurableChange {
@@ -204,7 +218,9 @@ extension DurableChange {
     case .requeued(let trialNumber):
       try database.writeRows(of: "trial", "UPDATE trial SET state = 'pending' WHERE number = ?", [trialNumber])
     case .restarted(let trialNumber):
-      for table in ["result", "file"] { try database.execute("DELETE FROM \(table) WHERE trial = ?", [trialNumber]) }
+      for table in ["result", "file"] {
+        try database.execute("DELETE FROM \(table) WHERE trial = ?", [trialNumber])
+      }
       try database.writeRows(
         of: "trial", "UPDATE trial SET state = 'pending', open_attempts = '' WHERE number = ?", [trialNumber])
     case .failed(let attempt, let failures, let reason, let domains, let state):
@@ -222,7 +238,9 @@ extension DurableChange {
         of: "trial", "UPDATE trial SET state = 'done', worker = ? WHERE number = ?",
         [worker, report.attempt.trialNumber])
       try database.execute("DELETE FROM file WHERE trial = ?", [report.attempt.trialNumber])
-      for file in report.artifacts { try database.insert(file, .artifact, ofTrial: report.attempt.trialNumber) }
+      for file in report.artifacts {
+        try database.insert(file, .artifact, ofTrial: report.attempt.trialNumber)
+      }
     case .fileStored(let attempt, let file, let kind):
       try database.insert(file, kind, ofTrial: attempt.trialNumber)
       // Keeps only the latest files, as `StoredTrial.add` does.

@@ -65,7 +65,9 @@ extension StudyStore {
     try writeTransaction {
       // Trials get their new numbers before the rows that refer to them.
       try database.execute("PRAGMA defer_foreign_keys = ON")
-      for conflict in matching.replacements { try delete(conflict.stored) }
+      for conflict in matching.replacements {
+        try delete(conflict.stored)
+      }
       try renumber(
         matching.storedNumbers.enumerated().compactMap { new, old in old.map { ($0, new) } }
           + matching.omittedNumbers.enumerated().map { ($1, sweep.trials.count + $0) })
@@ -170,9 +172,13 @@ extension StudyStore {
     }
 
     // Uses temporary names at first, since trials may have exchanged their IDs. No real ID starts with a period.
-    for (source, target) in renames where !source.hasPrefix(".") { try rename(source, ".\(target)") }
+    for (source, target) in renames where !source.hasPrefix(".") {
+      try rename(source, ".\(target)")
+    }
     try writeTransaction { try database.execute("UPDATE renamed_directory SET source = '.' || target") }
-    for (_, target) in renames { try rename(".\(target)", target) }
+    for (_, target) in renames {
+      try rename(".\(target)", target)
+    }
     try writeTransaction { try database.execute("DELETE FROM renamed_directory") }
   }
 }

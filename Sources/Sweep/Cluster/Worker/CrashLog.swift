@@ -69,7 +69,9 @@ final class CrashLog: Sendable {
     _ = (text + Data("\n".utf8)).withUnsafeBytes { Foundation.write(descriptor, $0.baseAddress, $0.count) }
   }
 
-  func remove() { unlink(path) }
+  func remove() {
+    unlink(path)
+  }
 }
 
 /// Signal handlers that add crashes of the process to its crash log.

@@ -31,5 +31,7 @@ public struct TrialOutcome: Sendable {
 public struct WorkerFault: Error, CustomStringConvertible {
   public let description: String
 
-  public init(_ description: String) { self.description = description }
+  public init(_ description: String) {
+    self.description = description
+  }
 }

@@ -146,7 +146,9 @@ public final class TrialSession: Sendable {
     // Removed first, so that no result remains without its files if the process is killed here.
     PendingResultFile.remove(from: directory)
     if usesSharedDirectory {
-      for name in state.withLock({ $0.checkpoints }) { unlink(directory.appending(path: name).path) }
+      for name in state.withLock({ $0.checkpoints }) {
+        unlink(directory.appending(path: name).path)
+      }
     } else {
       try? FileManager.default.removeItem(at: directory)
     }
@@ -197,7 +199,11 @@ public final class TrialSession: Sendable {
   private func loadOrComputeResult(with runner: any TrialRunner) throws -> PendingResultFile {
     // An earlier attempt that another worker is still running in this directory fails, which does not matter.
     DurableFile.removeTemporaryFiles(in: directory.path)
-    do { try artifactDirectory.makeDirectory() } catch { throw WorkerFault("\(error)") }
+    do {
+      try artifactDirectory.makeDirectory()
+    } catch {
+      throw WorkerFault("\(error)")
+    }
     if let existing = PendingResultFile.read(from: directory, fingerprint: fingerprint, trialID: trialID),
       existing.artifacts.allSatisfy({ (try? file($0.name, in: directory)) == $0 })
     {
@@ -248,7 +254,9 @@ public final class TrialSession: Sendable {
     guard offset < size else { return }
     stateMachineCalls.post { $0.request(.file(digest: digest, size: size), from: offset, at: $1) }
     // The last response is `downloaded` or `fileNotFound`.
-    while case .receivedChunk(let chunk) = try nextResponse() { try receive(chunk.payload) }
+    while case .receivedChunk(let chunk) = try nextResponse() {
+      try receive(chunk.payload)
+    }
   }
 
   private func nextResponse() throws -> WorkerAction {
@@ -283,7 +291,9 @@ package struct PendingResultFile: Codable, Equatable {
     sha256(Data("\(fingerprint) \(trialID) ".utf8) + payload)
   }
 
-  private static func path(_ directory: URL) -> String { directory.appending(path: "result.pending").path }
+  private static func path(_ directory: URL) -> String {
+    directory.appending(path: "result.pending").path
+  }
 
   package func write(to directory: URL) throws {
     try DurableFile.write(try JSONEncoder().encode(self), to: Self.path(directory))
@@ -297,7 +307,9 @@ package struct PendingResultFile: Codable, Equatable {
     return file
   }
 
-  package static func remove(from directory: URL) { unlink(path(directory)) }
+  package static func remove(from directory: URL) {
+    unlink(path(directory))
+  }
 
   /// The worker's state machine sets the request number.
   func report(for attempt: TrialAttempt) -> ResultReport {

@@ -135,7 +135,11 @@ public final class Worker {
 
   /// An iteration of the event loop.
   private func runStep(_ poller: inout Poller, _ signals: SignalPipe) throws {
-    do { try updateEndpoint() } catch { try perform(stateMachine.leave(.fault(reason: "\(error)"), at: now)) }
+    do {
+      try updateEndpoint()
+    } catch {
+      try perform(stateMachine.leave(.fault(reason: "\(error)"), at: now))
+    }
     // In the order in which the items were added to the poller.
     let isReady = try poller.wait(milliseconds: 200)
     if options.isSupervised, isReady[1] {
@@ -147,7 +151,9 @@ public final class Worker {
     try checkHandshakes()
     try reconnectIfSilent()
     if isReady[0] { try socket.receiveMessages(atMost: 100, bytes: .max, warn: { line, _ in warn(line) }, receive) }
-    for call in stateMachineCalls.receiveAll() { try perform(call(&stateMachine, now)) }
+    for call in stateMachineCalls.receiveAll() {
+      try perform(call(&stateMachine, now))
+    }
     try handle(signals)
     if endpoint != nil {
       try perform(stateMachine.tick(at: now))
@@ -231,7 +237,9 @@ public final class Worker {
     try perform(stateMachine.receive(try MessageCodec.decodeCoordinatorMessage(message.frames), at: now))
   }
 
-  private func warn(_ line: String) { if let line = logLimiter.filter(line, at: now) { log.warning("\(line)") } }
+  private func warn(_ line: String) {
+    if let line = logLimiter.filter(line, at: now) { log.warning("\(line)") }
+  }
 
   private func perform(_ actions: [WorkerAction]) throws {
     for action in actions {

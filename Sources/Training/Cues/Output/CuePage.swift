@@ -46,7 +46,9 @@ package struct CuePageData: Encodable {
         number: cue.number, isIrrelevant: cue.isIrrelevant, facts: cue.effect.sentences(classes: file.classes),
         pictures: try shown.map { image, pixels in
           var bytes = images.bytes(of: image)
-          for value in bytes.indices where !pixels[value / images.format.channels] { bytes[value] /= 4 }
+          for value in bytes.indices where !pixels[value / images.format.channels] {
+            bytes[value] /= 4
+          }
           let name = images.names.isEmpty ? "" : ": \(images.names[image])"
           return Picture(
             label: images.className(of: image) + name, source: try ImageRenderer.imageDataURI(bytes, images.format))

@@ -101,7 +101,9 @@ package struct DerivedStudy {
     }
   }
 
-  private static func heading(_ command: String) -> String { "# Written by `\(command)`" }
+  private static func heading(_ command: String) -> String {
+    "# Written by `\(command)`"
+  }
 
   /// Writes a derived study next to the original one, and returns its path.
   package func write(
@@ -118,7 +120,9 @@ package struct DerivedStudy {
   }
 
   /// The path of a derived study.
-  package func path(name: String) -> String { "\(file.lastIndex(of: "/").map { file[...$0] } ?? "")\(name).yaml" }
+  package func path(name: String) -> String {
+    "\(file.lastIndex(of: "/").map { file[...$0] } ?? "")\(name).yaml"
+  }
 
   /// - Parameters:
   ///   - heading: lines of a comment.
@@ -129,7 +133,11 @@ package struct DerivedStudy {
   ) -> String {
     let replacesImages = if case .table = data { true } else { false }
     let omitted = Self.omittedFields + (replacesImages ? Self.imageFields : [])
-    func line(_ field: (name: String, value: YAMLNode)) -> String { "\(field.name): \(field.value.flowText)" }
+
+    func line(_ field: (name: String, value: YAMLNode)) -> String {
+      "\(field.name): \(field.value.flowText)"
+    }
+
     var lines = heading.map { "# \($0)" } + ["name: \(name)"]
     if let question { lines.append("question: \(YAMLText.scalar(question))") }
     lines += root.filter { !omitted.contains($0.name) }.map(line)
@@ -163,7 +171,9 @@ package struct DerivedStudy {
     return lines
   }
 
-  private func irrelevant(_ values: [UInt8]) -> [String] { values.isEmpty ? [] : ["  irrelevant: \(values)"] }
+  private func irrelevant(_ values: [UInt8]) -> [String] {
+    values.isEmpty ? [] : ["  irrelevant: \(values)"]
+  }
 
   private func relative(_ path: String) -> String {
     YAMLText.scalar(StudyDraft.path(URL(filePath: path).standardizedFileURL.path, from: directory))

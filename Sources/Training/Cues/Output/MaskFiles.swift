@@ -78,7 +78,9 @@ package struct MaskFiles {
         }
         for result in written {
           let (item, (size, marked)) = try result.get()
-          for (category, region) in marked.enumerated() where region != nil { imageCounts[category] += 1 }
+          for (category, region) in marked.enumerated() where region != nil {
+            imageCounts[category] += 1
+          }
           annotations.add(
             item.file == nil ? "images/\(item.name).png" : images.names[item.index], size, regions: marked)
           let label = images.className(of: item.index)
@@ -118,7 +120,9 @@ package struct MaskFiles {
     let images = sets[split]
     var mask = oldValues.isEmpty ? [UInt8](repeating: 0, count: images.format.pixelsPerImage) : images.mask(of: index)
     for (category, region) in zip(categories, regions) {
-      for pixel in region.indices where region[pixel] { mask[pixel] = category.value }
+      for pixel in region.indices where region[pixel] {
+        mask[pixel] = category.value
+      }
     }
     let imageName = images.names.isEmpty ? "" : images.names[index]
     let file = files?[imageName]
