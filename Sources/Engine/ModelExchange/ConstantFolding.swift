@@ -108,13 +108,25 @@ enum ConstantFolding {
 
   private static func binary(_ op: ONNXFile.Operator, _ a: Constant, _ b: Constant) throws -> Constant? {
     let comparisons: [String: (Double, Double) -> Bool] = [
-      "Equal": { $0 == $1 }, "Less": { $0 < $1 }, "LessOrEqual": { $0 <= $1 }, "Greater": { $0 > $1 },
-      "GreaterOrEqual": { $0 >= $1 }, "And": { $0 != 0 && $1 != 0 }, "Or": { $0 != 0 || $1 != 0 },
+      "Equal": { $0 == $1 },
+      "Less": { $0 < $1 },
+      "LessOrEqual": { $0 <= $1 },
+      "Greater": { $0 > $1 },
+      "GreaterOrEqual": { $0 >= $1 },
+      "And": { $0 != 0 && $1 != 0 },
+      "Or": { $0 != 0 || $1 != 0 },
     ]
     // Integer division rounds to zero, and the remainder has the sign of the divisor.
     let integerFunctions: [String: (Int, Int) -> Int] = [
-      "Add": { $0 &+ $1 }, "Sub": { $0 &- $1 }, "Mul": { $0 &* $1 }, "Max": { max($0, $1) }, "Min": { min($0, $1) },
-      "Div": { $1 == 0 ? 0 : $1 == -1 ? 0 &- $0 : $0 / $1 },
+      "Add": { $0 &+ $1 },
+      "Sub": { $0 &- $1 },
+      "Mul": { $0 &* $1 },
+      "Max": { max($0, $1) },
+      "Min": { min($0, $1) },
+      "Div": { a, b in
+        guard b != 0 else { return 0 }
+        return a.dividedReportingOverflow(by: b).partialValue
+      },
       "Mod": { a, b in
         guard b != 0, b != -1 else { return 0 }
         let remainder = a % b
@@ -122,8 +134,13 @@ enum ConstantFolding {
       },
     ]
     let functions: [String: (Float, Float) -> Float] = [
-      "Add": { $0 + $1 }, "Sub": { $0 - $1 }, "Mul": { $0 * $1 }, "Div": { $0 / $1 }, "Pow": { pow($0, $1) },
-      "Max": { max($0, $1) }, "Min": { min($0, $1) },
+      "Add": { $0 + $1 },
+      "Sub": { $0 - $1 },
+      "Mul": { $0 * $1 },
+      "Div": { $0 / $1 },
+      "Pow": { pow($0, $1) },
+      "Max": { max($0, $1) },
+      "Min": { min($0, $1) },
     ]
     guard comparisons[op.opType] != nil || functions[op.opType] != nil || op.opType == "Mod",
       let sizes = Shape.broadcast([a.sizes, b.sizes])

@@ -71,8 +71,11 @@ struct GELUPattern {
   /// The input that an operator multiplies by a constant, and the constant.
   private func scaling(_ op: ONNXFile.Operator) -> (input: String, factor: Float)? {
     guard let (input, value) = constant(of: op) else { return nil }
-    return op.opType == "Mul"
-      ? (input, value) : op.opType == "Div" && op.inputs.first == input ? (input, 1 / value) : nil
+    switch op.opType {
+    case "Mul": return (input, value)
+    case "Div" where op.inputs.first == input: return (input, 1 / value)
+    default: return nil
+    }
   }
 
   /// The constant number among the two inputs of an operator, and the name of the other input.

@@ -54,7 +54,8 @@ struct LayerNames {
     let weight = op.inputs.dropFirst().first { $0.hasSuffix(".weight") }.map { String($0.dropLast(".weight".count)) }
     guard let module = op.module else { return op.name.isEmpty ? weight ?? kind : op.name }
     if hasWeights(op) {
-      return weightedCounts[module] == 1 ? (module.isEmpty ? kind : module) : weight ?? (module.isEmpty ? kind : module)
+      let moduleName = module.isEmpty ? kind : module
+      return weightedCounts[module] == 1 ? moduleName : weight ?? moduleName
     }
     guard !module.isEmpty else { return kind }
     return weightedCounts[module] == nil && otherCounts[module, default: 0] < 2 ? module : "\(module).\(kind)"

@@ -193,7 +193,8 @@ extension ONNXImporter {
     case .layer(let value)?: return try resolved(value)
     case .constant(let constant)?:
       let sizes = constant.constant.sizes
-      let shape = sizes.isEmpty ? [1] : sizes.first == 1 && sizes.count > 1 ? Array(sizes.dropFirst()) : sizes
+      let withoutBatch = sizes.first == 1 ? Array(sizes.dropFirst()) : sizes
+      let shape = withoutBatch.isEmpty ? [1] : withoutBatch
       let parameter = constant.declared(shape: shape, isInOrder: true)
       let index = try add(
         "\(name(of: op)).\(parameter.name)", LearnedTensor(parameter), [reference],

@@ -108,8 +108,12 @@ private struct ONNXGraph {
       for (step, op) in operators.enumerated() {
         let name = step == 0 ? layer.name : "\(layer.name)/\(step)"
         let constants = op.constants.enumerated().map { addConstant("\(name)/constant\($0.offset)", $0.element) }
-        let source =
-          previousOutput.map { op.alsoTakesLayerInput ? [inputs[0], $0] : [$0] } ?? (op.takesInputs ? inputs : [])
+        let source: [String] =
+          if let previousOutput {
+            op.alsoTakesLayerInput ? [inputs[0], previousOutput] : [previousOutput]
+          } else {
+            op.takesInputs ? inputs : []
+          }
         let parameters = (op.parameters?.map { weights[$0] } ?? (step == 0 ? weights : [])) + constants
         previousOutput = addOperator(
           op.opType, op.startsWithParameters ? parameters + source : source + parameters,

@@ -33,9 +33,12 @@ final class TorchTensor: DeviceMemory {
     self.sizes = sizes
     elementType = type
     let contiguous = Shape(sizes).strides
+    let strides = strides ?? contiguous
     // The stride of an axis with a single index has no effect. PyTorch still expects that of a contiguous tensor.
-    isContiguous = strides.map { zip(sizes, zip($0, contiguous)).allSatisfy { $0 < 2 || $1.0 == $1.1 } } ?? true
-    self.strides = isContiguous ? contiguous : strides ?? contiguous
+    isContiguous = zip(sizes.indices, strides).allSatisfy { axis, stride in
+      sizes[axis] < 2 || stride == contiguous[axis]
+    }
+    self.strides = isContiguous ? contiguous : strides
   }
 
   deinit {

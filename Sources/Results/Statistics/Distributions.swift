@@ -34,7 +34,9 @@ func polynomial(_ coefficients: [Double], at x: Double) -> Double {
 extension NormalDistribution {
   /// Quantile, to about 1e-16 relative (Wichura, Algorithm AS 241, PPND16, Applied Statistics 37, 1988).
   package static func quantile(_ p: Double) -> Double {
-    guard p > 0, p < 1 else { return p == 0 ? -.infinity : p == 1 ? .infinity : .nan }
+    if p == 0 { return -.infinity }
+    if p == 1 { return .infinity }
+    guard p > 0, p < 1 else { return .nan }
     let centered = p - 0.5
     if abs(centered) <= 0.425 {
       let x = 0.180625 - centered * centered

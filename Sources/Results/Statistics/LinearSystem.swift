@@ -56,7 +56,7 @@ package func crossValidatedPredictions(
     }
     let coefficients = solution(of: matrix, vector)
     for (number, row) in rows.enumerated() where number % parts == part {
-      predictions[number] = zip(row, coefficients).reduce(0) { $0 + $1.0 * $1.1 }
+      predictions[number] = zip(row, coefficients).map(*).reduce(0, +)
     }
   }
   return predictions

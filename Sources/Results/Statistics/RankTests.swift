@@ -54,7 +54,10 @@ public func wilcoxonSignedRank(_ differences: [Double]) throws -> Double {
   let nonzero = differences.filter { $0 != 0 }
   guard !nonzero.isEmpty else { return 1 }
   let midranks = Midranks(nonzero.map(abs))
-  let positiveRankSum = zip(nonzero, midranks.ranks).reduce(0) { $1.0 > 0 ? $0 + $1.1 : $0 }
+  var positiveRankSum = 0.0
+  for (difference, rank) in zip(nonzero, midranks.ranks) where difference > 0 {
+    positiveRankSum += rank
+  }
   let n = Double(nonzero.count)
   let totalRankSum = n * (n + 1) / 2
   let statistic = min(positiveRankSum, totalRankSum - positiveRankSum)

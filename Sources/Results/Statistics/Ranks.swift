@@ -23,7 +23,9 @@ func equalizingTies(_ values: [Double], scales: [Double]? = nil) -> [Double] {
 
 /// Differences of matched pairs, second value minus first, without rounding errors that would break ties.
 public func pairedDifferences(_ pairs: [(Double, Double)]) -> [Double] {
-  equalizingTies(pairs.map { $0.1 - $0.0 }, scales: pairs.map { max(abs($0.0), abs($0.1)) })
+  let differences = pairs.map { first, second in second - first }
+  let scales = pairs.map { first, second in max(abs(first), abs(second)) }
+  return equalizingTies(differences, scales: scales)
 }
 
 /// Ranks of a sample, from 1; tied values get their mean rank. Infinities are ranked like other values.

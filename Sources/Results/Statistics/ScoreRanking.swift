@@ -56,7 +56,7 @@ struct ScoreRanking {
     }
     /// For each tie, the fraction of positive observations with a higher score.
     let higherPositiveFractions = ties.map { ($0.higherPositiveCount + $0.positiveCount / 2) / positiveCount }
-    let value = zip(ties, lowerNegativeFractions).reduce(0) { $0 + $1.0.positiveCount * $1.1 } / positiveCount
+    let value = zip(ties.map(\.positiveCount), lowerNegativeFractions).map(*).reduce(0, +) / positiveCount
     return metric(
       value, positive: lowerNegativeFractions.map { ($0 - value) / positiveCount },
       negative: higherPositiveFractions.map { ($0 - value) / negativeCount })
@@ -67,7 +67,7 @@ struct ScoreRanking {
     let includedPositiveCounts = ties.map { $0.higherPositiveCount + $0.positiveCount }
     let includedCounts = zip(ties, includedPositiveCounts).map { $0.higherNegativeCount + $0.negativeCount + $1 }
     let precisions = zip(includedPositiveCounts, includedCounts).map { $0 / $1 }
-    let value = zip(ties, precisions).reduce(0) { $0 + $1.0.positiveCount * $1.1 } / positiveCount
+    let value = zip(ties.map(\.positiveCount), precisions).map(*).reduce(0, +) / positiveCount
     // An observation also changes the precision at all lower thresholds, which include it.
     var positiveInfluences = precisions.map { ($0 - value) / positiveCount }
     var negativeInfluences = [Double](repeating: 0, count: ties.count)

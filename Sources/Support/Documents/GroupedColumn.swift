@@ -12,7 +12,8 @@ package struct GroupedColumn: Equatable, Sendable {
     /// The pairs of matched values: the other group's value, then this group's value.
     package func pairs(with other: Group) -> [(Double, Double)] {
       let otherValues = Dictionary(
-        zip(other.matchIDs, other.values).filter { !$0.0.isEmpty }, uniquingKeysWith: { first, _ in first })
+        zip(other.matchIDs, other.values).filter { matchID, _ in !matchID.isEmpty },
+        uniquingKeysWith: { first, _ in first })
       return zip(matchIDs, values).compactMap { matchID, value in otherValues[matchID].map { ($0, value) } }
     }
   }

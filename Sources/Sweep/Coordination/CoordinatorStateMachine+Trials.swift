@@ -134,8 +134,8 @@ extension CoordinatorStateMachine {
     let counts = workers.trialCounts
     let hasFewerTrials = counts[otherHost.domain.keyName, default: 0] + 1 < counts[owner.domain.keyName, default: 0]
     // One key must not keep all trials, and a worker that reports progress forever must not keep one.
-    let maxDuration: Duration =
-      hasFewerTrials ? .zero : longestDuration > .zero ? longestDuration * 2 : timing.stallTimeout
+    let usualLimit = longestDuration > .zero ? longestDuration * 2 : timing.stallTimeout
+    let maxDuration = hasFewerTrials ? .zero : usualLimit
     guard now - lease.startTime >= max(maxDuration, timing.backupDelay) else { return nil }
     return (otherHost, "\(owner.hello.name) takes long")
   }

@@ -237,7 +237,7 @@ public struct WorkerStateMachine: Sendable {
     pendingRequest = nil
     if task != .idle {
       task = .idle
-      requestNumber = requestNumber + 1
+      requestNumber += 1
     }
     if exitReason != nil { return finishLeaving() }
     return isRegistered ? [.send(.heartbeat(status))] : []

@@ -86,7 +86,11 @@ package struct AccessToken: Sendable, Equatable {
     let expected = Array(text.utf8)
     let actual = Array(guess.utf8)
     guard expected.count == actual.count else { return false }
-    return zip(expected, actual).reduce(UInt8(0)) { $0 | ($1.0 ^ $1.1) } == 0
+    var differingBits: UInt8 = 0
+    for (expectedByte, actualByte) in zip(expected, actual) {
+      differingBits |= expectedByte ^ actualByte
+    }
+    return differingBits == 0
   }
 }
 

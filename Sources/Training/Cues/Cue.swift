@@ -71,9 +71,11 @@ package struct CueEffect: Codable, Sendable, Equatable {
 
   /// A mean over all images would hide a cue that decides about a rare class, or that changes only one class.
   package var mostAffectedClass: (index: Int, exchanged: Estimate, elsewhere: Estimate)? {
-    zip(exchanged.byClass, elsewhere.byClass).enumerated().compactMap { index, rates in
-      rates.0.flatMap { exchanged in rates.1.map { (index, exchanged, $0) } }
-    }.max { $0.1.value - $0.2.value < $1.1.value - $1.2.value }
+    var classes: [(index: Int, exchanged: Estimate, elsewhere: Estimate)] = []
+    for case (let index, (let exchanged?, let elsewhere?)) in zip(exchanged.byClass, elsewhere.byClass).enumerated() {
+      classes.append((index, exchanged, elsewhere))
+    }
+    return classes.max { $0.exchanged.value - $0.elsewhere.value < $1.exchanged.value - $1.elsewhere.value }
   }
 
   /// How cues are ranked: by the most affected class, beyond the effect of replacing any region of the same size.
@@ -89,14 +91,20 @@ extension CueEffect {
     }
 
     let frequencies = zip(classes, frequencies).enumerated().prefix(10).map { index, item in
-      "\(Int((item.1 * 100).rounded())) % of \(index == 0 ? "the images of " : "")\(item.0)"
+      let (name, frequency) = item
+      let subject = index == 0 ? "the images of \(name)" : name
+      return "\(Int((frequency * 100).rounded())) % of \(subject)"
     }
-    return [
+    var sentences = [
       "In \(frequencies.joined(separator: ", ")).",
       "Replaced by the same part of an image of another class, it changes \(list(exchanged)); another part of the same "
         + "size changes \(list(elsewhere)).",
       "Removed, it changes \(list(removed)).",
-    ] + (added.map { ["Copied into images of other classes, it changes \(list($0)) to its class."] } ?? [])
+    ]
+    if let added {
+      sentences.append("Copied into images of other classes, it changes \(list(added)) to its class.")
+    }
+    return sentences
   }
 
   package static func percent(_ estimate: Estimate) -> String {

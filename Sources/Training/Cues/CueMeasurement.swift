@@ -135,7 +135,9 @@ package struct CueMeasurement {
     let height = images.format.height
     let width = images.format.width
     return region.indices.map { pixel in
-      region[(pixel / width + height / 2) % height * width + (pixel % width + width / 2) % width]
+      let row = (pixel / width + height / 2) % height
+      let column = (pixel % width + width / 2) % width
+      return region[row * width + column]
     }
   }
 }

@@ -35,7 +35,8 @@ package struct CueSearch {
     self.report = report
     // Classes alternate, so that the first images include all of them. Fewer are tested with large networks.
     let count = Int(Self.operations / Double(max(1, ensemble.operationsPerImage * Self.testsPerImage)))
-    images = sets.test.subset(0..<min(sets.test.count, min(max(count, Self.minImages), Self.maxImages)))
+    let limitedCount = min(max(count, Self.minImages), Self.maxImages)
+    images = sets.test.subset(0..<min(sets.test.count, limitedCount))
     measurement = CueMeasurement(ensemble, images: images, seed: seed)
   }
 

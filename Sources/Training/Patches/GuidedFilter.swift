@@ -38,13 +38,12 @@ package struct GuidedFilter {
       let d = y.y + smoothing
       let e = y.z
       let f = products[2][pixel].z - mean.z * mean.z + smoothing
+      // The cofactors of the symmetric matrix with the rows (a, b, c), (b, d, e) and (c, e, f).
       let first = SIMD4(d * f - e * e, c * e - b * f, b * e - c * d, 0)
-      let second = (a * f - c * c, b * c - a * e)
+      let second = SIMD4(first.y, a * f - c * c, b * c - a * e, 0)
+      let third = SIMD4(first.z, second.z, a * d - b * b, 0)
       let scale = 1 / (a * first.x + b * first.y + c * first.z)
-      return (
-        first * scale, SIMD4(first.y, second.0, second.1, 0) * scale,
-        SIMD4(first.z, second.1, a * d - b * b, 0) * scale
-      )
+      return (first * scale, second * scale, third * scale)
     }
     self.mean = mean
     self.colors = colors

@@ -78,8 +78,10 @@ package struct ObjectMasks: Sendable {
     let count = features.patchesPerImage
     return features.attention.sorted { $0.key < $1.key }.flatMap { image, attention -> [PatchClassifier.Example] in
       let patches = attention.indices.sorted { attention[$0] > attention[$1] }.map { image * count + $0 }
-      return patches.prefix(Int(attendedFraction * Double(count))).map { .init(patch: $0, isPositive: true, weight: 1) }
-        + patches.suffix(Int(ignored * Double(count))).map { .init(patch: $0, isPositive: false, weight: 1) }
+      let mostAttended = patches.prefix(Int(attendedFraction * Double(count)))
+      let leastAttended = patches.suffix(Int(ignored * Double(count)))
+      return mostAttended.map { PatchClassifier.Example(patch: $0, isPositive: true, weight: 1) }
+        + leastAttended.map { PatchClassifier.Example(patch: $0, isPositive: false, weight: 1) }
     }
   }
 
@@ -129,10 +131,14 @@ extension [Bool] {
         let pixel = region[next]
         let (row, column) = (pixel / size.columns, pixel % size.columns)
         next += 1
-        for (isInImage, neighbor) in [
-          (row > 0, pixel - size.columns), (row < size.rows - 1, pixel + size.columns), (column > 0, pixel - 1),
-          (column < size.columns - 1, pixel + 1),
-        ] where isInImage && !isVisited[neighbor] && self[neighbor] == self[start] {
+        let neighbors = [
+          (isInImage: row > 0, pixel: pixel - size.columns),
+          (isInImage: row < size.rows - 1, pixel: pixel + size.columns),
+          (isInImage: column > 0, pixel: pixel - 1),
+          (isInImage: column < size.columns - 1, pixel: pixel + 1),
+        ]
+        for (isInImage, neighbor) in neighbors where isInImage && !isVisited[neighbor] && self[neighbor] == self[start]
+        {
           isVisited[neighbor] = true
           region.append(neighbor)
         }

@@ -238,7 +238,7 @@ extension [[Float]] {
     var result: [[Float]] = []
     for var vector in self {
       for other in result {
-        let product = zip(vector, other).reduce(0) { $0 + $1.0 * $1.1 }
+        let product = zip(vector, other).map(*).reduce(0, +)
         for index in vector.indices {
           vector[index] -= product * other[index]
         }

@@ -51,7 +51,9 @@ package struct PatchGroups: Codable, Sendable, Equatable {
     var patches = patches(of: group, image: image)
     if Double(patches.count { $0 }) < Self.smallFraction * Double(patches.count) { patches = enlarged(patches) }
     return (0..<format.pixelsPerImage).map { pixel in
-      patches[pixel / format.width * rows / format.height * columns + pixel % format.width * columns / format.width]
+      let row = pixel / format.width * rows / format.height
+      let column = pixel % format.width * columns / format.width
+      return patches[row * columns + column]
     }
   }
 
@@ -139,6 +141,7 @@ package struct PatchGroups: Codable, Sendable, Equatable {
 
 private func squaredDistance(_ a: ArraySlice<Float>, _ b: [Float]) -> Float {
   var sum: Float = 0
+  // Unsafe buffers avoid bounds checks in the innermost loop of k-means. Both vectors have the same length.
   a.withUnsafeBufferPointer { a in
     b.withUnsafeBufferPointer { b in
       for index in 0..<b.count {

@@ -21,8 +21,8 @@ extension Tensor {
   public func padded(before: [Int], after: [Int], value: Float = 0) -> Tensor {
     let padded = Shape(shape.sizes.indices.map { before[$0] + shape[$0] + after[$0] })
     let strides = padded.strides
-    let interior = StridedView(
-      offset: zip(before, strides).reduce(0) { $0 + $1.0 * $1.1 }, sizes: shape.sizes, strides: strides)
+    let offset = zip(before, strides).map(*).reduce(0, +)
+    let interior = StridedView(offset: offset, sizes: shape.sizes, strides: strides)
     let result = scattered(to: interior, shape: padded)
     guard value != 0 else { return result }
     // 1 in the interior, 0 in the border.

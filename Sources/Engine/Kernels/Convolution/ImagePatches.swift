@@ -105,7 +105,7 @@ struct ImagePatches {
       column += 1
       if column == columns.count { (row, column) = (row + 1, 0) }
       if row == rows.count {
-        image = image + 1
+        image += 1
         row = 0
       }
     }

@@ -28,7 +28,7 @@ public struct StridedView: Hashable, Sendable {
     var sizes = sizes
     var strides = strides
     sizes[axis] = count
-    strides[axis] = strides[axis] * step
+    strides[axis] *= step
     return StridedView(offset: offset + start * self.strides[axis], sizes: sizes, strides: strides)
   }
 
@@ -49,7 +49,12 @@ public struct StridedView: Hashable, Sendable {
 
   /// Of a buffer that contains the view.
   public var requiredCount: Int {
-    count == 0 ? 0 : offset + 1 + zip(sizes, strides).reduce(0) { $0 + ($1.0 - 1) * $1.1 }
+    guard count != 0 else { return 0 }
+    var lastIndex = offset
+    for (size, stride) in zip(sizes, strides) {
+      lastIndex += (size - 1) * stride
+    }
+    return lastIndex + 1
   }
 
   /// With as few axes as possible, but at least two.

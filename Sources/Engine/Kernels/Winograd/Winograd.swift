@@ -65,15 +65,12 @@ enum Winograd {
 struct WinogradStorage {
   let buffer: Buffer
   let matrices: WinogradMatrices
+}
 
+extension WinogradStorage {
   init(_ tile: TileSize, rows: Int, panels: Int) {
     buffer = Buffer(uninitialized: WinogradMatrices.count(tile, rows: rows, panels: panels))
     matrices = WinogradMatrices(buffer.pointer, tile, rows: rows, panels: panels)
-  }
-
-  init(buffer: Buffer, matrices: WinogradMatrices) {
-    self.buffer = buffer
-    self.matrices = matrices
   }
 }
 

@@ -43,9 +43,15 @@ struct WinogradPlan {
     let blockSize = areWeightsCached ? blockSizeWithCachedWeights : blockSizeWithStreamedWeights
     // A multiple of four, since the microkernels are fastest with four or six tiles at a time.
     let fittingTiles = blockSize / (grid.tile.frequencyCount * (inputChannels + outputChannels)) / 4 * 4
+    let tilesPerBlock =
+      if areWeightsCached {
+        max(8, fittingTiles)
+      } else {
+        fittingTiles >= 24 ? fittingTiles : 72
+      }
     return WinogradPlan(
       grid, inputChannels: inputChannels, panelCount: outputChannels / panelWidth,
-      tilesPerBlockForSmallWeights: areWeightsCached ? max(8, fittingTiles) : fittingTiles >= 24 ? fittingTiles : 72)
+      tilesPerBlockForSmallWeights: tilesPerBlock)
   }
 
   /// The plan for products of input tiles with tiles of the cotangent, the loss's gradient with respect to the output.

@@ -165,7 +165,13 @@ extension DatasetError {
       // Ends, for example, with `found a string instead.` or `found null value instead`.
       let found = context.debugDescription.firstMatch(of: /found (.+?)( value)? instead/).map { String($0.1) }
       let expected =
-        type == String.self ? "text" : type == Double.self || type == Int.self ? "a number" : "other contents"
+        if type == String.self {
+          "text"
+        } else if type == Double.self || type == Int.self {
+          "a number"
+        } else {
+          "other contents"
+        }
       codingPath = context.codingPath
       problem = "expected \(expected)" + (found.map { ", found \($0)" } ?? "")
     case DecodingError.dataCorrupted(let context):
@@ -195,8 +201,11 @@ struct AnnotatedImage {
   /// The paths, also without the prefix that Label Studio gives to uploaded files, such as `3f2a1b9c-cat.jpg`.
   var imagePaths: [ImagePath] {
     let imagePaths = paths.map(ImagePath.init)
-    return imagePaths
-      + imagePaths.compactMap { $0.name.wholeMatch(of: /[0-9a-f]{8}-(.+)/).map { ImagePath(String($0.1)) } }
+    let withoutPrefixes = imagePaths.compactMap { path -> ImagePath? in
+      guard let match = path.name.wholeMatch(of: /[0-9a-f]{8}-(.+)/) else { return nil }
+      return ImagePath(String(match.1))
+    }
+    return imagePaths + withoutPrefixes
   }
 }
 

@@ -5,7 +5,8 @@ import Images
 extension DatasetSettings {
   /// Assigns masks from `maskFolder` or `annotations` to the images, and adds their values and those of `ignoredBoxes`.
   package mutating func applyAnnotations(to manifest: inout DatasetManifest) throws {
-    if let field = maskFolder != nil ? "masks" : annotations != nil ? "annotations" : nil {
+    if maskFolder != nil || annotations != nil {
+      let field = maskFolder != nil ? "masks" : "annotations"
       let count = manifest.entries.count { $0.mask != nil }
       if count > 0 {
         manifest.notes.append("`\(field)` replaces the masks that the dataset lists for \(count.counted("image")).")
@@ -82,7 +83,7 @@ extension DatasetSettings {
       manifest.notes.append(
         "Objects are annotated in \(annotatedCount) of \(matcher.images.count.counted("image")): \(objects).")
     }
-    let unmatched = zip(files.images, imageIndices).filter { $1 == nil }.map { $0.0.paths[0] }
+    let unmatched = zip(files.images, imageIndices).compactMap { image, index in index == nil ? image.paths[0] : nil }
     if let first = unmatched.first {
       manifest.notes.append(
         "\(unmatched.count.counted("annotated image")) not in the dataset, such as \(quoted(first)).")

@@ -110,7 +110,7 @@ private struct MaskFile {
     // Matches names such as `a_mask`, `a-seg` or, if an image has several masks, `a_mask_1`.
     let nameWithEnding =
       /(.+?)[ _.-]+(?:masks?|seg|segmentation|gt|ground_?truth|labels?|annotation|lesion)(?:[ _-]*[0-9]+)?/
-    let match = path.name.wholeMatch(of: nameWithEnding)
-    return (match.map { [path.renamed(String($0.1))] } ?? []) + [path]
+    guard let match = path.name.wholeMatch(of: nameWithEnding) else { return [path] }
+    return [path.renamed(String(match.1)), path]
   }
 }

@@ -172,9 +172,15 @@ extension DecodedImage {
       throw bytes.failure("\(problem)\(String(cArray: image.message))".inOneLine)
     }
     defer { free(samples) }
+    let whiteLevel: Int? =
+      switch image.type {
+      case HEATSWEEP_UINT8: 255
+      case HEATSWEEP_UINT16: 65_535
+      default: nil
+      }
     self.init(
       height: Int(image.height), width: Int(image.width), channels: Int(image.channels),
-      whiteLevel: image.type == HEATSWEEP_UINT8 ? 255 : image.type == HEATSWEEP_UINT16 ? 65_535 : nil,
+      whiteLevel: whiteLevel,
       values: Self.floats(samples, of: image))
     frameCount = Int(image.frames)
     fullHeight = Int(image.full_height)

@@ -236,7 +236,11 @@ final class FileTransfers: Sendable {
   }
 
   private func run(_ job: @escaping @Sendable (inout State) throws -> Void) {
-    queue.async { [self] in state.withLock { state in reportErrors { try job(&state) } } }
+    queue.async { [self] in
+      state.withLock { state in
+        reportErrors { try job(&state) }
+      }
+    }
   }
 
   private func reportErrors(_ work: () throws -> Void) {

@@ -41,8 +41,10 @@ public struct WorkingHours: Codable, Sendable, Equatable, CustomStringConvertibl
   /// A correction of two times in another notation, such as `20-7` or `8pm-7.30am`; empty for other texts.
   private static func suggestion(for text: String) -> String {
     let times = text.lowercased().matches(of: /(\d\d?)(?:[:.h](\d\d))? *(am|pm)?/).map { match in
-      let hour = Int(match.1) ?? 0
-      return "\(match.3 == nil ? hour : hour % 12 + (match.3 == "pm" ? 12 : 0)):\(match.2 ?? "00")"
+      let (_, hourDigits, minuteDigits, period) = match.output
+      var hour = Int(hourDigits) ?? 0
+      if let period { hour = hour % 12 + (period == "pm" ? 12 : 0) }
+      return "\(hour):\(minuteDigits ?? "00")"
     }
     let correction = times.joined(separator: "-")
     return interval(correction) == nil ? "" : "; write `\(correction)`"

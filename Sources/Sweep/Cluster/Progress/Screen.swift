@@ -32,8 +32,9 @@ struct Screen {
     // One cell stays empty, because some terminals wrap full lines.
     let lines = newLines.map { Line(text: String($0.text.prefix(max(1, columns - 1))), style: $0.style) }
     let rows = drawnWidths.reduce(0) { $0 + max(1, ($1 + columns - 1) / max(1, columns)) }
-    let up = endsWithNewline ? rows : rows - 1
-    let erase = drawnWidths.isEmpty ? "" : "\r" + (up > 0 ? "\u{1B}[\(up)A" : "") + "\u{1B}[J"
+    let rowsUp = endsWithNewline ? rows : rows - 1
+    let moveUp = rowsUp > 0 ? "\u{1B}[\(rowsUp)A" : ""
+    let erase = drawnWidths.isEmpty ? "" : "\r\(moveUp)\u{1B}[J"
     // Between ?2026h and ?2026l, the terminal collects changes and shows them at once, without flicker.
     write(
       "\u{1B}[?2026h" + erase + above.map { $0 + "\n" }.joined() + lines.map(styledText).joined(separator: "\n")

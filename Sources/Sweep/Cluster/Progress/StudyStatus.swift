@@ -236,7 +236,12 @@ extension StudyStatus {
   }
 
   private var headline: String {
-    let state = isRunning ? "running" : isComplete ? "complete" : "not running"
+    let state =
+      if isRunning {
+        "running"
+      } else {
+        isComplete ? "complete" : "not running"
+      }
     var line = "\(study): \(state), \(trials.finished)/\(trials.planned) trials finished"
     if let elapsedSeconds { line += " after \(elapsedSeconds.formattedDuration)" }
     if let trialsPerHour { line += ", \(trialsPerHour.formattedRate) trials/h" }
@@ -263,11 +268,14 @@ extension StudyStatus {
 
   /// Incidents except failed trials and different results, which have their own lines; `nil` if there were none.
   private var incidentLine: String? {
-    let parts = [
-      (incidents.workersLost, "worker", " lost"), (incidents.trialsRequeued, "trial", " requeued"),
-      (incidents.failuresRetried, "failure", " retried"), (incidents.duplicateResults, "duplicate result", ""),
-      (incidents.fencedResults, "fenced result", ""),
-    ].filter { $0.0 > 0 }.map { $0.counted($1) + $2 }
+    let counts = [
+      (count: incidents.workersLost, noun: "worker", suffix: " lost"),
+      (count: incidents.trialsRequeued, noun: "trial", suffix: " requeued"),
+      (count: incidents.failuresRetried, noun: "failure", suffix: " retried"),
+      (count: incidents.duplicateResults, noun: "duplicate result", suffix: ""),
+      (count: incidents.fencedResults, noun: "fenced result", suffix: ""),
+    ]
+    let parts = counts.filter { $0.count > 0 }.map { $0.count.counted($0.noun) + $0.suffix }
     return parts.isEmpty ? nil : parts.joined(separator: ", ")
   }
 }

@@ -131,9 +131,13 @@ public final class StudyStore {
   }
 
   private func files(_ kind: FileOffer.Kind) throws -> [Int: [TrialFile]] {
-    try database.rows("SELECT * FROM file WHERE kind = ? ORDER BY id DESC", [kind.rawValue]).reduce(into: [:]) {
-      try $0[$1["trial"], default: []].append(TrialFile(name: $1["name"], digest: $1["digest"], size: $1["size"]))
+    var files: [Int: [TrialFile]] = [:]
+    let rows = try database.rows("SELECT * FROM file WHERE kind = ? ORDER BY id DESC", [kind.rawValue])
+    for row in rows {
+      let file = try TrialFile(name: row["name"], digest: row["digest"], size: row["size"])
+      try files[row["trial"], default: []].append(file)
     }
+    return files
   }
 
   /// In one transaction. Returns the events, except duplicate results that were recorded before.

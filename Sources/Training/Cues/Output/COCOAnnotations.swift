@@ -8,7 +8,8 @@ struct COCOAnnotations: Encodable {
     fileprivate var counts = [0]
 
     fileprivate var area = 0
-    private var (rows, columns) = (0..<0, 0..<0)
+    private var rows = 0..<0
+    private var columns = 0..<0
 
     /// - Parameter mask: rows x columns.
     /// - Returns: `nil` if no pixel has the value.
