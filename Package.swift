@@ -225,7 +225,8 @@ let tests: [Target] = [
     name: "MicrokernelsTests", dependencies: ["Kernels", "Microkernels", "Microkernels8"] + wideMicrokernels),
   .testTarget(name: "KernelsTests", dependencies: ["Kernels", "Randomness", "TestKit"]),
   .testTarget(
-    name: "AutodiffTests", dependencies: ["Autodiff", "Kernels", "Randomness", "TestKit"], resources: [.copy("Golden")]),
+    name: "AutodiffTests", dependencies: ["Autodiff", "Kernels", "Randomness", "TestKit"],
+    resources: [.copy("Golden")]),
   .testTarget(name: "PyTorchTests", dependencies: ["Files", "Kernels", "PyTorch", "TestKit"]),
   .testTarget(
     name: "NetworksTests", dependencies: ["Autodiff", "Files", "Kernels", "Networks", "Randomness", "TestKit"],

@@ -15,8 +15,8 @@ import Training
   private static let images: ImageDataset = {
     let format = ImageFormat(
       height: 28, width: 28, classes: ["dark", "light"], segments: [Segment(value: 1, name: "object", region: .inside)])
-    var pixels = [UInt8]()
-    var labels = [UInt8]()
+    var pixels: [UInt8] = []
+    var labels: [UInt8] = []
     for image in 0..<4 {
       for pixel in 0..<784 {
         let isForbidden = pixel % 28 == 0
@@ -98,8 +98,8 @@ import Training
       segments: [
         Segment(value: 0, name: "photograph", region: .inside), Segment(value: 1, name: "artefact", region: .marker),
       ])
-    var pixels = [UInt8]()
-    var labels = [UInt8]()
+    var pixels: [UInt8] = []
+    var labels: [UInt8] = []
     for image in 0..<3 {
       for pixel in 0..<784 {
         let (row, column) = (pixel / 28, pixel % 28)
