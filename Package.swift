@@ -48,7 +48,7 @@ let engine = group(
     .target(name: "Autodiff", dependencies: ["Kernels"]),
     .target(
       name: "Networks", dependencies: ["Autodiff", "Files", "Kernels", "Randomness"], swiftSettings: unoptimized),
-    .target(name: "Attribution", dependencies: ["Autodiff", "Kernels", "Networks"]),
+    .target(name: "Attribution", dependencies: ["Autodiff", "Kernels", "Networks", "Randomness"]),
     .target(
       name: "ModelExchange", dependencies: ["Autodiff", "Files", "Kernels", "Networks", protobuf],
       swiftSettings: unoptimized),

@@ -199,9 +199,9 @@ package struct BenchStep {
     images = Tensor(shape, (0..<shape.count).map { _ in Float(random.normal()) })
     let classCount = network.classCount
     classIndices = (0..<settings.batchSize).map { _ in random.uniform(below: classCount) }
-    let mapSize = network.mapSize(ofLayer: network.attributionLayers[0]) ?? (1, 1)
-    mitigationMasks = [mapSize, (network.imageHeight, network.imageWidth)].map { rows, columns in
-      let shape: Shape = [settings.batchSize, rows, columns]
+    let geometries = network.attributionLayers.compactMap(network.mapGeometry(ofLayer:)) + [network.imageGeometry]
+    mitigationMasks = geometries.map { geometry in
+      let shape: Shape = [settings.batchSize, geometry.rows.cellCount, geometry.columns.cellCount]
       return Tensor(shape, (0..<shape.count).map { _ in random.uniform() > 0.3 ? 1 : 0 })
     }
   }
@@ -212,8 +212,8 @@ package struct BenchStep {
     let mode = TrainingMode(seed: 0)
     let outputs = network(images, trainable, needsInputGradients: objective.needsInputGradients, training: mode)
     let model = TrainingBatch.Model(network, trainable, trainedParameterNames: trainableNames, mode: mode)
-    let batch = TrainingBatch(outputs, classes: classIndices, model: model) { [mitigationMasks] rows, _ in
-      mitigationMasks.first { $0.shape[1] == rows } ?? mitigationMasks[0]
+    let batch = TrainingBatch(outputs, classes: classIndices, model: model) { [mitigationMasks] geometry in
+      mitigationMasks.first { $0.shape[1] == geometry.rows.cellCount } ?? mitigationMasks[0]
     }
     let loss = objective(batch)
     let gradients = zip(

@@ -154,9 +154,10 @@ struct CheckCommand: ParsableCommand {
     let items = try study.loadExperimentImages()
     let directory = URL(filePath: output ?? "heatsweep-data-\(study.name)")
     let page = try DataReport(study: study.name, items: items).write(to: directory)
-    for item in items {
+    for (item, experiment) in zip(items, study.experiments) {
       print("Experiment \(item.name): \(item.source.explanation)\n")
       print(item.summary?.text ?? "\(imageCounts(of: item))\n")
+      for line in experiment.targetLayerDescriptions { print("\(line)\n") }
     }
     for warning in study.modelWarnings { print("warning: \(warning)\n") }
     print("report: \(page.path)")

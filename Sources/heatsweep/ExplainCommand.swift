@@ -51,7 +51,9 @@ struct ExplainCommand: ParsableCommand {
   @Option(help: .value("method", "Attribution method; repeatable (default: hirescam and gradcam)."))
   var method: [AttributionMethodKind] = []
 
-  @Option(name: .customLong("class"), help: .value("name", "Class to explain (default: the predicted class)."))
+  @Option(
+    name: .customLong("class"),
+    help: .value("name", "Class to explain (default: the predicted one; for contrastive_cam, the true one if known)."))
   var target: String?
 
   @Option(help: .value("directory", "Output directory."), completion: .directory) var output = "heatsweep-explain"
@@ -77,7 +79,8 @@ struct ExplainCommand: ParsableCommand {
       let methods = method.isEmpty ? [.hirescam, .gradcam] : method
       let plan = EvaluationPlan(methods: methods, slowMethodImages: 0)
       if let error = plan.unsupportedMethod(of: trial.experiment.network) { throw HeatsweepError("--method: \(error)") }
-      let explanations = model.explanations(of: images, methods: methods, target: try targetClass(in: trial))
+      let explanations = model.explanations(
+        of: images, methods: methods, target: try targetClass(in: trial), hasLabels: image.isEmpty)
       rows += try writer.write(explanations, of: images, trial: trial, hasLabels: image.isEmpty)
     }
     let table = try writer.write(rows)

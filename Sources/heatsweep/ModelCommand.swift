@@ -107,7 +107,8 @@ struct ModelExportCommand: ParsableCommand {
 
 struct ModelLayersCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "layers", abstract: "List the layers of a network with output shapes, parameters and MACs.",
+    commandName: "layers",
+    abstract: "List the layers of a network with output shapes, receptive fields, parameters and MACs.",
     discussion: """
       Marks the default target layer, whose activations HiResCAM and Grad-CAM use. 'target_layers' in a study selects another one by \
       name. A prefix selects the last layer that begins with it: 'layer3' is the last layer of that stage.
@@ -153,18 +154,19 @@ struct ModelLayersCommand: ParsableCommand {
   private static func table(of network: Network) -> String {
     let totalMACs = Double(max(1, network.layers.reduce(0) { $0 + $1.multiplyAccumulates }))
     let attributionLayers = Set(network.attributionLayers.compactMap(network.index(ofLayer:)))
-    var rows = [["layer", "operation", "output shape", "parameters", "MACs", ""]]
+    var rows = [["layer", "operation", "output shape", "receptive field", "parameters", "MACs", ""]]
     for (index, layer) in network.layers.enumerated() {
       let percentage = 100 * Double(layer.multiplyAccumulates) / totalMACs
       rows.append([
         layer.name, layer.operation.summary, layer.shape.text,
+        layer.geometry.map { $0.receptiveFieldSize ?? "whole image" } ?? "",
         "\(layer.parameterDeclarations.reduce(0) { $0 + $1.shape.count })",
         layer.multiplyAccumulates > 0 ? String(format: "%.1f%%", percentage) : "",
         attributionLayers.contains(index) ? "target layer" : "",
       ])
     }
     let parameters = network.parameterDeclarations.reduce(0) { $0 + $1.shape.count }
-    return "\(TextTable(rows, textColumns: 3))\n\n"
+    return "\(TextTable(rows, textColumns: 4))\n\n"
       + "\(network.name), input shape \(network.inputShape.text): \(parameters) parameters, "
       + String(format: "%.1f million multiply-accumulate operations (MACs) per image", totalMACs / 1e6)
   }

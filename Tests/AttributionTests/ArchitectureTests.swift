@@ -71,7 +71,7 @@ import Testing
     let objective = Objective(
       classification: SigmoidMeanSquaredError(),
       heatmap: .init(ActivationMapLoss(loss: PaperLoss(), method: HiResCAM()), weight: 1))
-    let loss = objective(TrainingBatch(outputs, classes: example.labels) { _, _ in example.outside.tensor })
+    let loss = objective(TrainingBatch(outputs, classes: example.labels) { _ in example.outside.tensor })
     #expect(abs(Double(loss.scalar) - example.loss) < Self.tolerance * example.loss, "\(name)")
 
     let expected = Dictionary(uniqueKeysWithValues: example.gradients.map { ($0.name, $0) })

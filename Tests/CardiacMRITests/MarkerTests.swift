@@ -29,6 +29,18 @@ import Testing
     }
   }
 
+  @Test(arguments: [SyntheticDataset.edge, .near])
+  func `each class has its own box, which hides nothing`(setting: SyntheticDataset) throws {
+    let dataset = ImageDataset(synthetic: setting, count: 200, seed: 11)
+    let boxes = (0..<200).map { dataset.mask(of: .marker, image: $0) }
+    #expect(Set(boxes).count == 4 && Array(boxes.dropFirst(4)) == Array(boxes.dropLast(4)))
+    #expect(boxes[0].count { $0 } == 144)
+    let unmarked = try #require(dataset.applying(.removed))
+    let isInAnyBox = boxes[0].indices.map { pixel in boxes[..<4].contains { $0[pixel] } }
+    let hidden = (0..<200).flatMap { zip(unmarked.bytes(of: $0), isInAnyBox).filter(\.1).map(\.0) }
+    #expect(hidden.max() == 0)
+  }
+
   @Test(arguments: [SyntheticDataset.marker, .corner]) func `unmarked images differ only in the marker`(
     setting: SyntheticDataset
   ) {

@@ -107,50 +107,6 @@ import Testing
 @Suite struct MaskTests {
   private let dataset = ImageDataset(synthetic: .marker, count: 12, seed: 14)
 
-  @Test(arguments: Region.allCases) func `coverage with a cell per pixel equals the mask`(region: Region) {
-    let coverage = dataset.coverage(of: dataset.mask(of: region, image: 4), rows: 105, columns: 135)
-    #expect(coverage == dataset.mask(of: region, image: 4).map { $0 ? 1 : 0 })
-  }
-
-  @Test(arguments: Region.allCases, [(6, 8), (1, 1), (3, 4), (7, 9), (13, 17), (210, 270), (107, 1)])
-  func `coverage adds up to the region's area`(region: Region, grid: (rows: Int, columns: Int)) {
-    for image in 0..<dataset.count {
-      let mask = dataset.mask(of: region, image: image)
-      let coverage = dataset.coverage(of: mask, rows: grid.rows, columns: grid.columns)
-      let cellArea = 105.0 * 135 / Double(grid.rows * grid.columns)
-      let area = coverage.reduce(0) { $0 + Double($1) } * cellArea
-      #expect(coverage.count == grid.rows * grid.columns)
-      #expect(abs(area - Double(mask.count { $0 })) < 1e-3)
-    }
-  }
-
-  /// Divides each pixel into 6 x 8 subpixels, each of which is in one cell, and counts them.
-  @Test func `coverage equals the count of subpixels`() {
-    let mask = dataset.mask(of: .inside, image: 5)
-    var counts = [Int](repeating: 0, count: 48)
-    for y in 0..<630 {
-      for x in 0..<1080 where mask[y / 6 * 135 + x / 8] {
-        counts[y / 105 * 8 + x / 135] += 1
-      }
-    }
-    let coverage = dataset.coverage(of: dataset.mask(of: .inside, image: 5), rows: 6, columns: 8)
-    #expect(coverage == counts.map { Float($0) / 14_175 })
-  }
-
-  /// The marker fills rows 95 to 103 and columns 125 to 133; the last cell begins at row 87.5 and column 118.125.
-  @Test func `marker covers its cell by its area`() throws {
-    let image = try #require(ImageDataset.isMale(setting: .marker, count: 12, seed: 14).firstIndex(of: true))
-    let coverage = dataset.coverage(of: dataset.mask(of: .marker, image: image), rows: 6, columns: 8)
-    #expect(coverage[47] == Float(81 / (17.5 * 16.875)))
-    #expect(coverage.dropLast().allSatisfy { $0 == 0 })
-  }
-
-  @Test func `cells inside the region have exactly 1`() {
-    let coverage = dataset.coverage(of: dataset.mask(of: .inside, image: 1), rows: 35, columns: 45)
-    #expect(coverage.contains(1))
-    #expect(coverage.allSatisfy { $0 >= 0 && $0 <= 1 })
-  }
-
   @Test func `each region has its mask values`() {
     let maskValues = Region.allCases.map { region in
       let isMember = ImageFormat.cardiac.membership(of: region)

@@ -75,7 +75,7 @@ private struct Table {
       // With the precision of resizing, not that of 8 bits.
       let image = try #require(words.byName["0.npy"]?.intensities)
       var values: [Float] = []
-      image.forEachNormalized(in: 0..<image.count) { values.append(($0 + 1) * 127.5) }
+      values += image.normalized(in: 0..<image.count).map { ($0 + 1) * 127.5 }
       #expect(values.contains { abs($0 - $0.rounded()) > 0.1 })
       #expect(bytes.byName["0.npy"]?.intensities.bytes(in: 0..<900) == image.bytes(in: 0..<900))
     }

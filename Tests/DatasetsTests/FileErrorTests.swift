@@ -76,7 +76,8 @@ import Testing
         == "images.npy[0]: expected finite intensities, found inf at row 0, column 0 (from 0)")
     #expect(
       try errorMessage(["masks": numbers([6, 32, 33], 300)])
-        == "masks.npy[0]: expected mask values, integers from 0 to 255, found 300.0 at row 0, column 0 (from 0)")
+        == "masks.npy[0]: expected mask values, integers from 0 to 255, found 300.0 at row 0, column 0 (from 0)"
+        + ". If the values are weights, set `soft_masks: true`")
     #expect(
       try errorMessage(["masks": numbers([6, 32, 33], 0)])
         == "images.npy: all masks are empty: no pixel has a value other than 0")

@@ -108,6 +108,85 @@ private struct MaskedFolder {
     }
   }
 
+  /// An eye-gaze map, whose peak differs between images.
+  private func gaze(_ image: Int) -> (Int, Int) -> UInt8 {
+    { row, column in
+      let distance = hypot(Double(row) - 15, Double(column) - 18 - Double(image) / 7)
+      return UInt8(Double(250 - 20 * image) * exp(-distance * distance / 64))
+    }
+  }
+
+  @Test(arguments: ["", "soft_masks: true", "ignore: {box: [0, 0, 2, 2]}"])
+  func `masks that fade are weights, relative to their maximum`(yaml: String) throws {
+    try inTemporaryDirectory { url in
+      let prepared = try MaskedFolder(url, mask: gaze).prepare(yaml)
+      let images = prepared.training
+      for index in 0..<images.count {
+        let weights = images.maskWeights(of: index)
+        #expect(try #require(weights.max()) > 0.99)
+        #expect(weights[0] == 0)
+        // The volume of the Gaussian, and the area within its half maximum.
+        let volume = 64 * Double.pi
+        let sum = Double(weights.reduce(0, +))
+        let area = Double(images.mask(of: .inside, image: index).count { $0 })
+        #expect((0.95...1.05).contains(sum / volume))
+        #expect((0.94...1.06).contains(area / (volume * log(2))))
+      }
+      let isTold = prepared.summary.warnings.contains { $0.text.contains("fade gradually, and are used as weights") }
+      #expect(isTold == (yaml != "soft_masks: true"))
+    }
+  }
+
+  @Test func `small spots with few values are weights too`() throws {
+    try inTemporaryDirectory { url in
+      let folder = try MaskedFolder(url) { _ in
+        { (row: Int, column: Int) -> UInt8 in
+          let distance = hypot(Double(row - 9), Double(column - 9))
+          return UInt8(255 * exp(-distance * distance / 16))
+        }
+      }
+      #expect(try folder.prepare("").training.format.hasSoftMasks == true)
+    }
+  }
+
+  @Test func `study file can state that masks that fade are labels`() throws {
+    try inTemporaryDirectory { url in
+      let folder = try MaskedFolder(url, mask: gaze)
+      let images = try folder.prepare("soft_masks: false").training
+      #expect(images.maskWeights(of: 0) == images.mask(of: 0).map { $0 > 0 ? 1 : 0 })
+      #expect(folder.message("soft_masks: true\nrelevant: [255]")?.contains("are weights, and stand for no") == true)
+    }
+  }
+
+  @Test func `labels of many objects are not weights, and the reader is told how they count`() throws {
+    try inTemporaryDirectory { url in
+      let folder = try MaskedFolder(url) { image in
+        { (row: Int, column: Int) -> UInt8 in
+          guard row % 4 < 2, column % 4 < 2 else { return 0 }
+          let object: Int = row / 4 * 10 + column / 4
+          return UInt8(1 + object + 30 * image)
+        }
+      }
+      let prepared = try folder.prepare("")
+      #expect(prepared.training.format.hasSoftMasks == nil)
+      #expect(prepared.summary.warnings.contains { $0.text.contains("all except 0 count as relevant") })
+    }
+  }
+
+  @Test func `weights from 0 to 1 are read if the study file states that masks are soft`() throws {
+    try inTemporaryDirectory { url in
+      let folder = try MaskedFolder(url, mask: gaze)
+      for image in 0..<6 {
+        let weights = (0..<32 * 40).map { Float($0 % 40) / 50 }
+        try NumPyWriter.npy(shape: [32, 40], floats: weights).write(to: url.appending(path: "m\(image).npy"))
+      }
+      #expect(folder.message("")?.hasSuffix("If the values are weights, set `soft_masks: true`") == true)
+      let weights = try folder.prepare("soft_masks: true").training.maskWeights(of: 0)
+      let errors = (0..<40).map { column -> Float in abs(weights[column] - Float(column) / 39) }
+      #expect(errors.allSatisfy { $0 < 0.003 })
+    }
+  }
+
   @Test func `images without a mask have no irrelevant region`() throws {
     try inTemporaryDirectory { url in
       let folder = try MaskedFolder(url) { image in

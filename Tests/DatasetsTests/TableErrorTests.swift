@@ -245,10 +245,11 @@ private struct TableFolder {
           == "images.csv line 3: expected finite intensities, found -inf at row 2, column 6 (from 0)")
       for (value, text) in [(Float(0.5), "0.5"), (256, "256.0"), (-1, "-1.0"), (.nan, "nan")] {
         pixels[70] = value
+        let advice = value > 0 ? ". If the values are weights, set `soft_masks: true`" : ""
         #expect(
           errorMessage(mask: pixels)
             == "images.csv line 3: mask `y.npy`: expected mask values, integers from 0 to 255, found \(text) at row 2, "
-            + "column 6 (from 0)")
+            + "column 6 (from 0)\(advice)")
       }
       let small = [Float](repeating: 1, count: 31 * 32)
       #expect(

@@ -125,8 +125,8 @@ private func sample(channels: Int = 1, bits: Int = 8, count: Int = 3) -> ImageDa
 
   @Test func `normalized intensities range from -1 to 1`() {
     var inputs: [Float] = []
-    Intensities.uint8([0, 255, 51]).forEachNormalized(in: 0..<3) { inputs.append($0) }
-    Intensities.uint16([0, 65_535, 13_107]).forEachNormalized(in: 0..<3) { inputs.append($0) }
+    inputs += Intensities.uint8([0, 255, 51]).normalized(in: 0..<3)
+    inputs += Intensities.uint16([0, 65_535, 13_107]).normalized(in: 0..<3)
     // A fifth of the range in 8 and in 16 bits.
     let fifth: Float = 51 / 127.5 - 1
     let same: Float = 13_107 / 32767.5 - 1

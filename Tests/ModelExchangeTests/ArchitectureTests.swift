@@ -44,7 +44,9 @@ struct ArchitectureTests {
       classification: CrossEntropy(),
       heatmap: .init(ActivationMapLoss(loss: EnergyLoss(), method: HiResCAM()), weight: 1))
     let outputs = network(images, tracked, training: TrainingMode(seed: 1))
-    let batch = TrainingBatch(outputs, classes: [0, 2]) { Tensor(repeating: 0.5, [2, $0, $1]) }
+    let batch = TrainingBatch(outputs, classes: [0, 2]) {
+      Tensor(repeating: 0.5, [2, $0.rows.cellCount, $0.columns.cellCount])
+    }
     let loss = objective(batch)
     let gradients = gradient(of: loss, wrt: names.map { tracked[$0] }, isDifferentiable: false)
     #expect(loss.buffer.isFinite && gradients.allSatisfy(\.buffer.isFinite), "\(name): the gradients are not finite")

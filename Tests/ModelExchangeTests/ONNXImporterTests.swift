@@ -29,8 +29,8 @@ import Testing
       let tracked = parameters.requiringGradients(for: names)
       let images = TensorRecipe([3] + network.inputShape.sizes, seed: 7 + step).tensor
       let outputs = network(images, tracked, training: TrainingMode(seed: UInt64(step)))
-      let batch = TrainingBatch(outputs, classes: [0, 1, 2]) { rows, columns in
-        TensorRecipe([3, rows, columns], seed: 9, scale: 0.5, shift: 0.5).tensor
+      let batch = TrainingBatch(outputs, classes: [0, 1, 2]) { geometry in
+        TensorRecipe([3, geometry.rows.cellCount, geometry.columns.cellCount], seed: 9, scale: 0.5, shift: 0.5).tensor
       }
       let loss = objective(batch)
       let gradients = gradient(of: loss, wrt: names.map { tracked[$0] }, isDifferentiable: false)

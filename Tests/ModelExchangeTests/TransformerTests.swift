@@ -52,6 +52,13 @@ import Testing
     }
   }
 
+  @Test(arguments: cases) func `cells of exported networks divide the image evenly`(example: Case) throws {
+    let network = try example.model().0
+    let axis = try #require(network.mapGeometry(ofLayer: example.layer)).columns
+    #expect(axis.stride * Double(axis.cellCount) == Double(network.imageWidth) && axis.firstCenter == axis.stride / 2)
+    #expect(axis.receptiveField.isFinite == (example.name == "convnext"))
+  }
+
   @Test func `merged patches remain an image`() throws {
     let swin = try #require(Self.cases.first { $0.name == "swin" }).model().0
     let size = try #require(swin.mapSize(ofLayer: "layers.1"))
@@ -66,7 +73,8 @@ import Testing
     let objective = Objective(
       classification: CrossEntropy(),
       heatmap: .init(ActivationMapLoss(loss: EnergyLoss(), method: HiResCAM()), weight: 1))
-    let batch = TrainingBatch(network(example.images.tensor, tracked), classes: example.classes) { rows, columns in
+    let batch = TrainingBatch(network(example.images.tensor, tracked), classes: example.classes) { geometry in
+      let (rows, columns) = (geometry.rows.cellCount, geometry.columns.cellCount)
       // The left half is outside the mask.
       let cells = (0..<2 * rows * columns).map { $0 % columns < columns / 2 ? 1 : 0 as Float }
       return Tensor([2, rows, columns], cells)

@@ -122,6 +122,18 @@ import Testing
         + "instead of 5 %). Without empty heatmaps, the values are 24.3 % and 24.5 %.")
   }
 
+  @Test func `arm with many empty heatmaps is named beside the finding`() {
+    func caveats(emptyCount: Int) -> [String] {
+      let fractions = Self.fractions(8, around: 0.3, seed: 6)
+      let models = [6, emptyCount].map { count in fractions.map { Model(fraction: $0, empty: count) } }
+      return Self.study(models[0], models[1]).report().caveats.filter { $0.contains("empty") }
+    }
+
+    #expect(caveats(emptyCount: 15).isEmpty)
+    let start = "Many heatmaps are empty: 47.0\u{A0}% in arm guided (HiResCAM). "
+    #expect(caveats(emptyCount: 141).map { $0.hasPrefix(start) } == [true])
+  }
+
   @Test func `title includes accuracy, and results include markers without effect`() throws {
     var study = SyntheticStudy(trials: [12, 12])
     for index in study.records.indices {

@@ -185,11 +185,8 @@ import Training
   }
 
   @Test func `half keeps half of the irrelevant region`() {
-    let rows = ImageFormat.cardiac.height
-    let columns = ImageFormat.cardiac.width
-
     func penalty(_ kind: MaskKind) -> [Float] {
-      MitigationMasks(kind, of: Self.drawn, seed: 1).masks(of: [0]).tensor(rows: rows, columns: columns).array
+      MitigationMasks(kind, of: Self.drawn, seed: 1).masks(of: [0]).penalties(Network.compact.imageGeometry).array
     }
 
     let full = penalty(.inside)

@@ -1,3 +1,4 @@
+import Attribution
 import DatasetSources
 import Datasets
 import Images
@@ -170,19 +171,40 @@ import Training
 
   private func masks(_ kind: MaskKind, rows: Int = 6, columns: Int = 8, seed: UInt64 = 1) -> [[Float]] {
     let masks = MitigationMasks(kind, of: Self.images, seed: seed)
-    return (0..<12).map { masks.masks(of: [$0]).tensor(rows: rows, columns: columns).array }
+    return (0..<12).map { masks.masks(of: [$0]).penalties(geometry(rows, columns)).array }
   }
 
   private func hearts(rows: Int = 6, columns: Int = 8) -> [[Float]] {
     let images = Self.images.training
-    return (0..<12).map {
-      images.coverage(of: images.mask(of: .inside, image: $0), rows: rows, columns: columns).map { 1 - $0 }
-    }
+    let downsampling = AreaDownsampling(geometry(rows, columns))
+    return (0..<12).map { downsampling.downsample(images.mask(of: .inside, image: $0).map { $0 ? 0 : 1 }) }
+  }
+
+  private func geometry(_ rows: Int, _ columns: Int) -> MapGeometry {
+    MapGeometry(height: 105, width: 135).resized(rows: rows, columns: columns)
   }
 
   @Test(arguments: [(6, 8), (13, 16), (105, 135)])
   func `inside is the complement of the image's own mask`(rows: Int, columns: Int) {
     #expect(masks(.inside, rows: rows, columns: columns) == hearts(rows: rows, columns: columns))
+  }
+
+  @Test func `soft masks are weights for losses and metrics, and are cut at half for exchanges`() throws {
+    var format = ImageFormat(
+      height: 1, width: 4, classes: ["a", "b"], segments: [Segment(value: 255, name: "gaze", region: .inside)])
+    format.hasSoftMasks = true
+    let images = ImageDataset(
+      format: format, intensities: .uint8([0, 0, 0, 0]), masks: [255, 153, 51, 0], classIndices: [0])
+    let sets = TrialImages(ImageSets(training: images, validation: images, test: images))
+    let geometry = MapGeometry(height: 1, width: 4)
+    let masks = MitigationMasks(.inside, of: sets, seed: 1).masks(of: [0])
+    #expect(relativeError(masks.penalties(geometry).array, [0, 0.4, 0.8, 1]) < 1e-6)
+    #expect(relativeError(masks.penalties(geometry.resized(rows: 1, columns: 2)).array, [0.2, 0.9]) < 1e-6)
+    #expect(images.irrelevantPixels(of: 0) == [false, false, true, true])
+    let map = UpsampledMap([0, 1, 1, 0], upsampling: BilinearUpsampling(geometry))
+    let metrics = MaskedHeatmap(map, ImageMasks(images, image: 0)).metrics()
+    #expect(relativeError([.inside, .lift].map { Float(metrics[$0] ?? .nan) }, [0.4, 0.4 / 0.45]) < 1e-6)
+    #expect(ImageDataset(encoded: images.encoded, format, hasMarkers: false, count: 1)?.digest == images.digest)
   }
 
   @Test func `whole has no irrelevant region`() {
@@ -222,7 +244,7 @@ import Training
     let masks = MitigationMasks(.inside, of: Self.images, seed: 1).masks(of: [0])
     for (rows, columns) in [(20, 24), (24, 20)] {
       #expect(
-        masks.tensor(rows: rows, columns: columns).array == hearts(rows: rows, columns: columns)[0],
+        masks.penalties(geometry(rows, columns)).array == hearts(rows: rows, columns: columns)[0],
         "\(rows) x \(columns)")
     }
   }

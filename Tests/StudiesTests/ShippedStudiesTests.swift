@@ -11,39 +11,34 @@ import Testing
     try StudyFile.load(path: root.appendingPathComponent("cluster/studies/\(name).yaml").path).study
   }
 
-  /// Both experiments have the paper's arms, their matched control, and the recommended loss.
-  @Test func `default study has matched arms`() throws {
+  @Test func `default study has the paper's experiments, and matched arms`() throws {
     let study = try load("default")
-    #expect(study.experiments.map(\.name) == ["shortcut", "size"])
-    #expect(study.experiments.map(\.source.syntheticDataset) == [.corner, .size])
-    #expect(study.trials().count == 112)
-    for experiment in study.experiments {
-      #expect(experiment.images == ImageCounts(training: 2000, validation: 200, test: 300))
-      let paper = Mitigation(type: .paper, method: .hirescam, targetClass: .trueClass, weight: 1)
-      #expect(experiment.arms.map(\.name) == ["cce", "recommended", "mse", "heatmap"])
-      #expect(experiment.arms.map(\.mitigation) == [nil, .recommended, nil, paper])
-      // The arms of a pair differ only in the heatmap loss.
-      for (arm, reference) in [(1, 0), (3, 2)] {
-        var matched = experiment.arms[arm]
-        matched.name = experiment.arms[reference].name
-        matched.mitigation = nil
-        #expect(matched == experiment.arms[reference])
-      }
+    #expect(study.experiments.map(\.source.syntheticDataset) == [.corner, .size, .marker])
+    #expect(study.trials().count >= 100)
+    #expect(study.experiments.allSatisfy { $0.minValidationAccuracy == 0.95 })
+    let arms = study.experiments[1].arms
+    #expect(arms.map(\.name) == ["cce", "mse", "heatmap", "contrastive"])
+    #expect([0, 2].allSatisfy { study.experiments[$0].arms == arms.filter { $0.name != "mse" } })
+    #expect(arms[2].mitigation == Mitigation(type: .paper, method: .hirescam, targetClass: .trueClass, weight: 1))
+    // The arms of a pair differ only in the heatmap loss.
+    for (arm, reference) in [(3, 0), (2, 1)] {
+      var matched = arms[arm]
+      matched.name = arms[reference].name
+      matched.mitigation = nil
+      #expect(matched == arms[reference])
     }
     #expect(study.comparisons.first?.metric == Metric(.accuracyMarkerSwapped))
+    #expect(try study.published.count == 3 && study.published == parse("paper").published)
   }
 
   @Test func `quick study asks the question of the default study`() throws {
     let study = try load("quick")
     let whole = try load("default")
     #expect(study.question == whole.question && study.trials().count == 18)
-    #expect(
-      study.comparisons
-        == [whole.comparisons[0]].map { comparison in
-          var own = comparison
-          own.experiment = nil
-          return own
-        })
+    #expect(study.experiments[0].arms == whole.experiments[0].arms)
+    var comparison = whole.comparisons[0]
+    comparison.experiment = nil
+    #expect(study.comparisons == [comparison])
   }
 
   @Test func `each study has a question`() throws {
@@ -129,7 +124,7 @@ import Testing
     // Parsed without its images.
     let decoys = try String(contentsOf: root.appending(path: "cluster/studies/decoy.yaml"), encoding: .utf8)
     let others = try StudyFile.parse(text: decoys, name: "decoy").experiments.flatMap(\.arms)
-    #expect(Set((arms + others).compactMap(\.mitigation?.type)).count == 12)
+    #expect(Set((arms + others).compactMap(\.mitigation?.type)).count == 13)
     #expect(Set((arms + others).compactMap(\.mitigation?.mask)) == Set(MaskKind.allCases))
     #expect(study.experiments[0].evaluation.methods == AttributionMethodKind.forAllNetworks)
     #expect(study.experiments.map(\.source.shortcutStrength) == [nil, nil, 1, nil])

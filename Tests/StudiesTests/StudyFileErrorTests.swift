@@ -30,7 +30,7 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     ),
     (
       "- name: b", "- name: b\n        trials_per_arm: 2",
-      "14: experiments[0].arms[1].trials_per_arm: unknown field; known are name, classification_loss, class_weights, label_smoothing, mitigation, trainable_layers, batch_norm, optimizer, weight_decay, learning_rate, lr_multipliers, lr_schedule, max_grad_norm, ema, epochs, patience, keep, batch_size, weights"
+      "14: experiments[0].arms[1].trials_per_arm: unknown field; known are name, classification_loss, class_weights, label_smoothing, mitigation, trainable_layers, last_layer_init, batch_norm, optimizer, weight_decay, learning_rate, lr_multipliers, lr_schedule, max_grad_norm, ema, epochs, patience, keep, batch_size, weights"
     ),
     ("seed: 7", "[1]: 7", "2: expected a field name, found a list"),
   ])
@@ -134,11 +134,11 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     ),
     (
       "scenario: size", "scenario: huge",
-      "10: experiments[0].scenario: expected `size`, `marker`, `corner`, `decoy`, `clean`, `stamp` or `moving_stamp`, found `huge`"
+      "10: experiments[0].scenario: expected `size`, `marker`, `corner`, `edge`, `near`, `decoy`, `clean`, `stamp` or `moving_stamp`, found `huge`"
     ),
     (
       "scenario: size", "scenario: [size]",
-      "10: experiments[0].scenario: expected `size`, `marker`, `corner`, `decoy`, `clean`, `stamp` or `moving_stamp`, found a list"
+      "10: experiments[0].scenario: expected `size`, `marker`, `corner`, `edge`, `near`, `decoy`, `clean`, `stamp` or `moving_stamp`, found a list"
     ),
     (
       "sampler: random", "sampler: bayes",
@@ -162,7 +162,7 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     ),
     (
       "- name: a\n      - name: b", "- a\n      - name: b",
-      "12: experiments[0].arms[0]: expected a mapping with the fields name, classification_loss, class_weights, label_smoothing, mitigation, trainable_layers, batch_norm, optimizer, weight_decay, learning_rate, lr_multipliers, lr_schedule, max_grad_norm, ema, epochs, ..., found `a`; write `{name: a}`"
+      "12: experiments[0].arms[0]: expected a mapping with the fields name, classification_loss, class_weights, label_smoothing, mitigation, trainable_layers, last_layer_init, batch_norm, optimizer, weight_decay, learning_rate, lr_multipliers, lr_schedule, max_grad_norm, ema, ..., found `a`; write `{name: a}`"
     ),
     (
       "name: sample", "name: \"a\\u0007\\nb\"",

@@ -11,6 +11,7 @@ import Testing
     var guided = plain
     guided.name = "b"
     guided.mitigation = Mitigation(type: .energy, method: .hirescam, targetClass: .trueClass, weight: 0.5)
+    guided.lastLayerInit = .uniform
     let one = Experiment(
       name: "one", source: .synthetic(.size, shortcutStrength: nil),
       images: ImageCounts(training: 16, validation: 8, test: 4), model: .compact, trialsPerArm: 3,
@@ -62,7 +63,7 @@ import Testing
                 trainable_layers: all
                 classification_loss: cross_entropy
               - name: second
-                mitigation: {type: energy, target_class: "true"}
+                mitigation: {type: paper, target_class: "true"}
                 learning_rate: {sampler: grid, values: [1]}
                 lr_schedule: {warmup_ratio: 0.25, decay: linear}
         """, name: "study.yaml")
@@ -93,7 +94,7 @@ import Testing
           learningRate: .random(low: 0.25, high: 0.25), epochs: 9, batchSize: 8),
         Arm(
           name: "second", classificationLoss: .meanSquaredError,
-          mitigation: Mitigation(type: .energy, method: .hirescam, targetClass: .trueClass, weight: 1),
+          mitigation: Mitigation(type: .paper, method: .hirescam, targetClass: .trueClass, weight: 1),
           trainableLayers: .head, optimizer: .sgd, learningRate: .grid([1]),
           learningRateSchedule: LearningRateSchedule(warmupRatio: 0.25, decay: .linear), epochs: 5, batchSize: 4),
       ])

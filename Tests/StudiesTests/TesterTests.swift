@@ -2,6 +2,7 @@ import Attribution
 import Autodiff
 import Foundation
 import Images
+import Kernels
 import Networks
 import Studies
 import TestKit
@@ -38,7 +39,8 @@ import Training
     let predicted = (0..<4).max { logits[$0] < logits[$1] } ?? 0
     let truth = test.classIndices[image]
     let loss = log(logits.reduce(0) { $0 + exp($1) }) - logits[truth]
-    let upsampling = BilinearUpsampling(rows: 6, columns: 8, height: 105, width: 135)
+    // The cells are blocks of 16 x 16 pixels, which leave out the last rows and columns.
+    let upsampling = BilinearUpsampling(MapGeometry(height: 105, width: 135).sliding(Window(16, stride: 16)))
     let methods: [any ClassActivationMap] = [HiResCAM(), GradCAM()]
     let fractions = methods.map { method -> [Region: Double]? in
       let map = method.maps(of: outputs, classes: [predicted], isDifferentiable: false)[0].array.map { max($0, 0) }
@@ -198,7 +200,7 @@ import Training
   }
 
   private func upsampled(_ map: [Float]) -> UpsampledMap? {
-    UpsampledMap(map, upsampling: BilinearUpsampling(rows: 1, columns: 2, height: 1, width: 2))
+    UpsampledMap(map, upsampling: BilinearUpsampling(MapGeometry(height: 1, width: 2)))
   }
 
   private func evaluation(_ images: [(map: [Float], masks: ImageMasks)]) -> MapMetrics? {

@@ -170,8 +170,23 @@ import Training
     #expect(result.epochs.allSatisfy { $0.gradientNorms == nil })
   }
 
-  @Test func `gradient norms are resumed`() throws {
-    let trial = trial(Mitigation(type: .paper, method: .hirescam, targetClass: .trueClass, weight: 1))
+  /// The study's main claim, for one model: all test images get the box of another class.
+  @Test func `contrastive loss removes the shortcut that cross-entropy learns`() throws {
+    let study = try StudyFile.load(path: repositoryRoot.appending(path: "cluster/studies/quick.yaml").path).study
+    let accuracies = try ["cce", "contrastive"].map { arm in
+      let trial = try #require(study.trials().first { $0.arm.name == arm })
+      let directory = try TrialDirectory()
+      let result = try TrialTrainer(trial: trial, images: TrainingSamples.drawn(trial), directory: directory.url).run()
+      #expect(result.test?.accuracy ?? 0 > 0.95)
+      return try #require(Metric(.accuracyMarkerSwapped).value(of: result))
+    }
+    #expect(accuracies[0] < 0.6 && accuracies[1] > 0.95, "\(accuracies)")
+  }
+
+  /// The random contrasts of a resumed training must be those of an undisturbed one.
+  @Test(arguments: [MitigationKind.paper, MitigationKind(ContrastiveLoss.self)])
+  func `training with a heatmap loss is resumed, with its gradient norms`(loss: MitigationKind) throws {
+    let trial = trial(Mitigation(type: loss, method: .hirescam, targetClass: .trueClass, weight: 1))
     let undisturbed = try TrialDirectory().train(trial)
     let directory = try TrialDirectory()
     #expect(throws: TrialTrainer.Cancelled.self) { try directory.train(trial, cancelAfter: 2) }

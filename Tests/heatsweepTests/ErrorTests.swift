@@ -1,6 +1,7 @@
 import Cluster
 import Coordination
 import Foundation
+import Studies
 import TestKit
 import Testing
 import ZeroMQ
@@ -172,14 +173,46 @@ extension EndToEndTests {
       }
     }
 
+    @Test func `results with the heatmaps of an earlier version are reported, but not continued`() throws {
+      let sandbox = try FinishedStudy.reference.get().sandbox()
+      let sweep = try StoredStudy(directory: sandbox.output).sweep
+      let trials = try sweep.trials.map { stored in
+        var trial = try JSONDecoder().decode(Trial.self, from: stored.payload)
+        trial.experiment.heatmapVersion = nil
+        return PlannedTrial(id: trial.id, payload: try JSONEncoder().encode(trial), identity: trial.identity)
+      }
+      let outdated = try Sweep(
+        name: sweep.name, studyText: sweep.studyText, analysisPlan: sweep.analysisPlan, trials: trials)
+      try replaceResults(of: sandbox, in: outdated) { _ in nil }
+      let commands = [
+        ["resume", "output"], ["retry", "output", "--trial", "0"], ["run", "tiny.yaml", "--output", "output"],
+      ]
+      for command in commands {
+        try expectSingleLineError(try sandbox.start(command), ["cannot be mixed with new ones", "--output"])
+      }
+      let report = try sandbox.run("report", "output")
+      #expect(report.output.contains("warning: These results are from a version"), "\(report.output)")
+      #expect(try sandbox.results().count == 8)
+    }
+
+    @Test func `target layer after the last attention of a transformer is refused`() throws {
+      let sandbox = try StudySandbox()
+      let file = repositoryRoot.appending(path: "Tests/ModelExchangeTests/Golden/vit.onnx").path
+      try sandbox.write("model: {onnx: \(file)}\ntarget_layers: norm\n" + TinyStudy.text, to: "tiny.yaml")
+      try expectSingleLineError(
+        try sandbox.start(["check", "tiny.yaml"]), ["target_layers: all maps of layer `norm` would be empty"])
+    }
+
     /// Recreates the database with other results.
-    /// - Parameter payload: returns the new result of a trial, or `nil` to keep it.
-    private func replaceResults(of sandbox: StudySandbox, _ payload: (String) -> Data?) throws {
+    /// - Parameters:
+    ///   - sweep: the new trials; `nil` to keep them.
+    ///   - payload: returns the new result of a trial, or `nil` to keep it.
+    private func replaceResults(of sandbox: StudySandbox, in sweep: Sweep? = nil, _ payload: (String) -> Data?) throws {
       let stored = try StoredStudy(directory: sandbox.output)
       for suffix in ["", "-wal", "-shm"] {
         try? FileManager.default.removeItem(at: sandbox.file(StudyStore.fileName + suffix))
       }
-      let store = try StudyStore(directory: sandbox.output, sweep: stored.sweep)
+      let store = try StudyStore(directory: sandbox.output, sweep: sweep ?? stored.sweep)
       for record in stored.trials {
         let work = TrialAttempt(trialNumber: record.number, number: 1)
         let bytes = try #require(payload(record.id) ?? record.result)

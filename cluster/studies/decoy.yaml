@@ -23,6 +23,7 @@ experiments:
     arms:
       - {name: cce}
       - {name: recommended, mitigation: recommended}
+      - {name: contrastive, mitigation: {type: contrastive}}
       - {name: noise, mitigation: {type: counterexamples, fill: noise}}
       - {name: rrr, mitigation: {type: right_reasons}}
       - {name: rrr-map, mitigation: {type: right_reasons_map, weight: 3}}

@@ -1,39 +1,65 @@
-# Do models look at the heart or at a shortcut? 112 models, each trained from scratch.
+# The paper's two experiments and a strong shortcut, with the paper's heatmap loss and the contrastive loss. 120 models,
+# each trained from scratch.
 name: default
-question: Do models use a shortcut, and what makes them look at the heart instead?
+question: Do models use a shortcut, and does a loss on their heatmaps make them use the heart instead?
 seed: 1
 
 # Settings for all experiments and arms, which may override them.
 model: compact
-images: {training: 2000, validation: 200, test: 300}
+images: {training: 2000, validation: 100, test: 300}
 # One epoch with small batches suffices with a high learning rate that decays to zero.
 epochs: 1
 batch_size: 4
 optimizer: adam
 learning_rate: {sampler: random, low: 7e-4, high: 1.4e-3}
 lr_schedule: {warmup_ratio: 0.1, decay: linear}
-trials_per_arm: 14
+trials_per_arm: 12
+min_validation_accuracy: 0.95
 
-# Equal replicates have the same random initial weights, images, order of images and learning rate in every arm.
+# Equal replicates have the same random numbers for initial weights, images, order of images and learning rate in
+# every arm.
 arms:
-  - {name: cce, classification_loss: cross_entropy}
-  # Counterexamples: each image gets the irrelevant region of another image.
-  - {name: recommended, classification_loss: cross_entropy, mitigation: recommended}
-  # The paper compares `cce` and `heatmap`; `mse` is `heatmap` without the heatmap loss.
-  - {name: mse, classification_loss: mse}
-  - {name: heatmap, classification_loss: mse, mitigation: {type: paper, method: hirescam, target_class: true, weight: 1}}
+  # With the initialization that `contrastive` has by default, the two arms differ only in the heatmap loss.
+  - &cce {name: cce, last_layer_init: uniform}
+  # The paper's loss, which it adds to the mean squared error.
+  - &heatmap {name: heatmap, classification_loss: mse, mitigation: {type: paper}}
+  - &contrastive {name: contrastive, mitigation: {type: contrastive}}
 
 experiments:
   # A white box in a different corner for each class: models can ignore the heart.
   - {name: shortcut, scenario: corner}
-  # The paper's experiment 1: male bodies are larger and have less fat.
-  - {name: size, scenario: size}
+  # The paper's experiment 1: male bodies are larger and have less fat. `mse` is `heatmap` without the heatmap loss.
+  - name: size
+    scenario: size
+    arms: [*cce, {name: mse, classification_loss: mse}, *heatmap, *contrastive]
+  # The paper's experiment 2: images of males have a marker in the corner.
+  - {name: marker, scenario: marker}
 
 comparisons:
   # Are predictions still correct if each image gets the box of another class?
-  - {experiment: shortcut, reference: cce, arms: [recommended], metrics: [accuracy_marker_swapped]}
-  - {experiment: shortcut, reference: mse, arms: [heatmap], metrics: [accuracy_marker_swapped]}
+  - {experiment: shortcut, reference: cce, arms: [contrastive, heatmap], metrics: [accuracy_marker_swapped]}
   # The paper's finding, and the same with a matched control.
-  - {reference: cce, arms: [heatmap], metrics: [hirescam_inside, test_accuracy]}
+  - {reference: cce, arms: [contrastive, heatmap], metrics: [hirescam_inside]}
   - {reference: mse, arms: [heatmap], metrics: [hirescam_inside]}
-  - {reference: cce, arms: [recommended], metrics: [hirescam_inside, test_accuracy]}
+  - {experiment: shortcut, reference: cce, arms: [contrastive, heatmap], metrics: [test_accuracy]}
+
+# The paper's results. It excludes models below a validation accuracy of 95 %.
+published:
+  - experiment: size
+    metric: hirescam_inside
+    reference: {arm: cce, models: 25, mean: 0.260}
+    treatment: {arm: heatmap, models: 23, mean: 0.796}
+    u: 0
+    p: 3.2e-9
+  - experiment: marker
+    metric: hirescam_inside
+    reference: {arm: cce, models: 23, mean: 0.255}
+    treatment: {arm: heatmap, models: 22, mean: 0.796}
+    u: 0
+    p: 9.9e-9
+  - experiment: marker
+    metric: hirescam_on_marker
+    reference: {arm: cce, models: 23, mean: 0.00018, median: 6e-5}
+    treatment: {arm: heatmap, models: 22, mean: 0.00085, median: 3e-10}
+    u: 483
+    p: 1.9e-7

@@ -1,7 +1,7 @@
 # Does the heatmap loss make predictions depend on the heart? Does the improvement carry over to maps that were not optimized? Does it lower the
 # reliance on a marker? How does it affect accuracy? Are masks without information about the heart as good?
 #
-# All arms are matched: equal replicates differ only in the loss. 456 models, half an hour on two cores.
+# All arms are matched: equal replicates differ only in the loss. 480 models, half an hour on two cores.
 name: evidence
 question: Does a loss on a model's own attribution map make its predictions depend on the heart, or does it only change the map?
 seed: 20260
@@ -13,6 +13,8 @@ min_validation_accuracy: 0.9
 evaluation: {methods: all, slow_method_images: 2}
 
 classification_loss: mse
+# For all arms, although some losses have another default.
+last_layer_init: near_zero
 learning_rate: {sampler: random, low: 7.0e-4, high: 1.4e-3}
 lr_schedule: {warmup_ratio: 0.1, decay: linear}
 epochs: 1
@@ -25,7 +27,7 @@ arms:
   - {name: paper-gradcam, mitigation: {type: paper, method: gradcam}}
   - {name: energy, mitigation: {type: energy, weight: 0.3}}
   - {name: energy-gradcam, mitigation: {type: energy, method: gradcam, weight: 0.3}}
-  - {name: l1, mitigation: {type: l1}}
+  - {name: l1, mitigation: {type: l1, weight: 1}}
   - {name: dice, mitigation: {type: dice, weight: 0.3}}
   - {name: mask, mitigation: {type: mask, weight: 0.333}}
   - {name: right-reasons, mitigation: {type: right_reasons, weight: 0.3, scale: none}}
@@ -50,6 +52,7 @@ experiments:
       - {name: paper, mitigation: {type: paper}}
       - {name: energy, mitigation: {type: energy, weight: 0.3}}
       - {name: right-reasons, mitigation: {type: right_reasons, weight: 0.3, scale: none}}
+      - {name: recommended, mitigation: recommended}
       - {name: shuffled-masks, mitigation: {type: paper, mask: shuffled}}
   # The strongest shortcut: a white box in a different corner for each class.
   - name: corner

@@ -18,6 +18,8 @@ epochs: 2
 # As in vgg16.yaml, many steps matter more than large batches.
 batch_size: 2
 optimizer: adam
+# For all arms, although the energy loss has another default.
+last_layer_init: near_zero
 # All of the paper's trials above 4e-5 diverged, and the lowest rates of its range need more than two epochs.
 learning_rate: {sampler: random, low: 5e-6, high: 3e-5}
 min_validation_accuracy: 0.95

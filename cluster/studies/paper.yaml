@@ -44,3 +44,24 @@ experiments:
   - name: marker
     scenario: marker
     trials_per_arm: 29
+
+# The paper's results. It excludes models below a validation accuracy of 95 %.
+published:
+  - experiment: size
+    metric: hirescam_inside
+    reference: {arm: cce, models: 25, mean: 0.260}
+    treatment: {arm: heatmap, models: 23, mean: 0.796}
+    u: 0
+    p: 3.2e-9
+  - experiment: marker
+    metric: hirescam_inside
+    reference: {arm: cce, models: 23, mean: 0.255}
+    treatment: {arm: heatmap, models: 22, mean: 0.796}
+    u: 0
+    p: 9.9e-9
+  - experiment: marker
+    metric: hirescam_on_marker
+    reference: {arm: cce, models: 23, mean: 0.00018, median: 6e-5}
+    treatment: {arm: heatmap, models: 22, mean: 0.00085, median: 3e-10}
+    u: 483
+    p: 1.9e-7

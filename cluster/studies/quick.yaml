@@ -1,11 +1,11 @@
-# A small version of the default study: 18 models and half of the images.
+# A small version of the default study: its first experiment, with 18 models.
 name: quick
-question: Do models use a shortcut, and what makes them look at the heart instead?
+question: Do models use a shortcut, and does a loss on their heatmaps make them use the heart instead?
 seed: 1
 
 model: compact
-images: {training: 1000, validation: 200, test: 100}
-epochs: 2
+images: {training: 2000, validation: 100, test: 100}
+epochs: 1
 batch_size: 4
 optimizer: adam
 learning_rate: {sampler: random, low: 7e-4, high: 1.4e-3}
@@ -13,13 +13,13 @@ lr_schedule: {warmup_ratio: 0.1, decay: linear}
 trials_per_arm: 6
 
 arms:
-  - {name: cce}
-  - {name: recommended, mitigation: recommended}
+  - {name: cce, last_layer_init: uniform}
   - {name: heatmap, classification_loss: mse, mitigation: {type: paper}}
+  - {name: contrastive, mitigation: {type: contrastive}}
 
 experiments:
   - {name: shortcut, scenario: corner}
 
 # Six pairs are the minimum for one significant difference.
 comparisons:
-  - {reference: cce, arms: [recommended], metrics: [accuracy_marker_swapped]}
+  - {reference: cce, arms: [contrastive], metrics: [accuracy_marker_swapped]}

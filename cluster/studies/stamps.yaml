@@ -15,6 +15,9 @@ evaluation: {methods: [hirescam]}
 arms:
   - {name: plain}
   - {name: recommended, mitigation: recommended}
+  - {name: contrastive, mitigation: {type: contrastive}}
+  # A cell of this layer sees 18 x 18 pixels instead of 78 x 78.
+  - {name: contrastive-conv3, mitigation: {type: contrastive, target_layers: [conv3]}}
 
 experiments:
   - {name: corner, scenario: stamp}

@@ -10,6 +10,7 @@ trials_per_arm: 40
 min_validation_accuracy: 0.9
 
 classification_loss: mse
+last_layer_init: near_zero
 learning_rate: {sampler: sobol, low: 3.0e-4, high: 3.0e-3}
 lr_schedule: {warmup_ratio: 0.1, decay: linear}
 epochs: 4

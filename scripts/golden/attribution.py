@@ -46,7 +46,12 @@ def dice(maps, outside):
     return 1 - 2 * (scaled * inside).sum(1) / (scaled.sum(1) + inside.sum(1))
 
 
-LOSSES = {"paper": paper, "energy": energy, "l1": l1, "mask": mask_loss, "dice": dice}
+def contrastive(maps, outside):
+    magnitudes, outside = maps.abs().flatten(1), outside.flatten(1)
+    return (magnitudes * outside).sum(1) / magnitudes.sum(1)
+
+
+LOSSES = {"paper": paper, "energy": energy, "l1": l1, "mask": mask_loss, "dice": dice, "contrastive": contrastive}
 
 
 def maps_of(parameters, method, layer, explained):

@@ -49,7 +49,8 @@ public enum DeviceCheck {
       classification: CrossEntropy(),
       heatmap: .init(ActivationMapLoss(loss: EnergyLoss(), method: HiResCAM()), weight: 1))
     let outputs = network(images, parameters, training: TrainingMode(seed: 1))
-    let batch = TrainingBatch(outputs, classes: [0, 1, 2, 0]) { rows, columns in
+    let batch = TrainingBatch(outputs, classes: [0, 1, 2, 0]) { geometry in
+      let (rows, columns) = (geometry.rows.cellCount, geometry.columns.cellCount)
       let mask = (0..<4 * rows * columns).map { index -> Float in index % columns < columns / 2 ? 1 : 0 }
       return Tensor([4, rows, columns], mask)
     }

@@ -65,7 +65,8 @@ public struct DatasetSettings: Codable, Sendable, Equatable {
 
   private static let fieldNames =
     DatasetSource.fieldNames + [
-      "slices", "frames", "classes", "positive", "masks", "counterexamples", "annotations", "ignore", "relevant",
+      "slices", "frames", "classes", "positive", "masks", "soft_masks", "counterexamples", "annotations", "ignore",
+      "relevant",
       "irrelevant", "regions", "spacing", "crop", "size", "resolution", "intensities", "color", "patients", "split",
       "balance",
     ]

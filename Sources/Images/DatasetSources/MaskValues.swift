@@ -24,6 +24,9 @@ public struct MaskValues: Codable, Sendable, Equatable {
   /// The value of `DatasetSettings.ignoredBoxes`, in the region `marker`; `nil` until the masks of images are known.
   public var ignoredValue: UInt8?
 
+  /// Whether mask values are weights, as in eye-gaze maps: the field `soft_masks`. `nil` to tell by the masks.
+  public var areSoft: Bool?
+
   /// Creates the default: every value except 0 stands for the relevant region.
   public init() {}
 
@@ -35,6 +38,7 @@ public struct MaskValues: Codable, Sendable, Equatable {
       if fat.contains(value) { return .fat }
       if marker.contains(value) { return .marker }
       if marksIrrelevantRegion == true { return .inside }
+      if areSoft == true { return value >= ImageFormat.minSoftMaskValue ? .inside : nil }
       let isRelevant = relevant?.contains(value) ?? (value != 0)
       return isRelevant ? .inside : nil
     }
@@ -48,6 +52,12 @@ public struct MaskValues: Codable, Sendable, Equatable {
 
   package init(_ fields: DocumentFields, defaults: MaskValues) throws {
     self = defaults
+    areSoft = try fields["soft_masks"]?.bool()
+    if areSoft == true {
+      for name in ["relevant", "irrelevant", "regions", "annotations", "acdc"] {
+        try fields[name]?.reject("the values of `soft_masks` are weights, and stand for no regions")
+      }
+    }
     var parser = MaskValueParser(fields)
     if let field = fields["irrelevant"] {
       for name in ["relevant", "regions"] {

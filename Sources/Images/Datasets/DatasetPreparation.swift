@@ -46,7 +46,8 @@ extension DatasetSettings {
       .assign(&images.samples, randomSplits: selected.randomSplits, seed: seed)
     related.describe(images.samples, isRandom: !selected.randomSplits.isEmpty)
     let properties = PropertyTest(
-      samples: images.samples, classCount: classes.count, pixels: pixels, maskValues: maskValues)
+      samples: images.samples, classCount: classes.count, pixels: pixels,
+      maskValues: resolving(images.maskEncoding).maskValues)
     let builder = DatasetBuilder(
       settings: self, classes: classes, manifest: selected, excludedCount: manifest.entries.count - entries.count,
       images: images, related: related, properties: properties.results())

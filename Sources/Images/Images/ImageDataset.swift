@@ -18,6 +18,13 @@ public struct ImageFormat: Codable, Sendable, Equatable {
   /// Subgroups within classes, such as the background behind a bird; `nil` if the dataset has none.
   public var groups: [String]?
 
+  /// `true` if mask values are weights, from 0 for irrelevant to 255 for relevant pixels, as in eye-gaze maps;
+  /// otherwise `nil`. The region `inside` then consists of the pixels with at least `minSoftMaskValue`.
+  public var hasSoftMasks: Bool?
+
+  /// Half of the maximum weight.
+  public static let minSoftMaskValue: UInt8 = 128
+
   public init(
     height: Int, width: Int, channels: Int = 1, bits: Int = 8, classes: [String], segments: [Segment],
     groups: [String]? = nil
@@ -47,8 +54,18 @@ public struct ImageFormat: Codable, Sendable, Equatable {
   /// For each of the 256 mask values.
   public func membership(of region: Region) -> [Bool] {
     var isMember = [Bool](repeating: false, count: 256)
-    for segment in segments where segment.region == region { isMember[Int(segment.value)] = true }
+    if hasSoftMasks == true, region == .inside {
+      for value in Self.minSoftMaskValue...255 { isMember[Int(value)] = true }
+    }
+    for segment in segments { isMember[Int(segment.value)] = segment.region == region }
     return isMember
+  }
+
+  /// For each of the 256 mask values, its weight in the relevant region, from 0 to 1.
+  public var maskWeights: [Float] {
+    var weights = (0...255).map { hasSoftMasks == true ? Float($0) / 255 : 0 }
+    for segment in segments { weights[Int(segment.value)] = segment.region == .inside ? 1 : 0 }
+    return weights
   }
 }
 
@@ -215,44 +232,9 @@ public struct ImageDataset: Sendable {
     return mask(of: index).contains { isMember[Int($0)] }
   }
 
-  /// The fraction of each cell, 0 to 1, that a region covers if the image is divided into rows x columns equal cells.
-  ///
-  /// A pixel that spans several cells counts in each by area. The sums are integers, divided once, so that a cell
-  /// inside the region has exactly 1 and a cell outside exactly 0.
-  /// - Parameters:
-  ///   - pixels: whether each pixel is in the region, height x width.
-  ///   - offset: rows and columns by which the region is shifted down and to the right, wrapping around at the edges
-  ///     like `torch.roll`; less than the image's size.
-  public func coverage(
-    of pixels: [Bool], rows: Int, columns: Int, rolledBy offset: (rows: Int, columns: Int) = (0, 0)
-  ) -> [Float] {
-    precondition(rows > 0 && columns > 0, "expected at least one cell")
-    let (height, width) = (format.height, format.width)
-    if (rows, columns) == (height, width), offset == (0, 0) { return pixels.map { $0 ? 1 : 0 } }
-    let rowOverlaps = Self.overlaps(pixels: height, cells: rows)
-    let columnOverlaps = Self.overlaps(pixels: width, cells: columns)
-    var covered = [Int](repeating: 0, count: rows * columns)
-    for y in 0..<height {
-      let rolledRows = rowOverlaps[(y + offset.rows) % height]
-      for x in 0..<width where pixels[y * width + x] {
-        for (row, rowLength) in rolledRows {
-          for (column, columnLength) in columnOverlaps[(x + offset.columns) % width] {
-            covered[row * columns + column] += rowLength * columnLength
-          }
-        }
-      }
-    }
-    // In the units of `overlaps`, a cell has an area of height x width.
-    return covered.map { Float($0) / Float(height * width) }
-  }
-
-  /// For each pixel of a line, the cells that it overlaps. A pixel has the length `cells`, a cell the length `pixels`.
-  private static func overlaps(pixels: Int, cells: Int) -> [[(cell: Int, length: Int)]] {
-    (0..<pixels).map { pixel in
-      let (start, end) = (pixel * cells, (pixel + 1) * cells)
-      return (start / pixels...(end - 1) / pixels).map { cell in
-        (cell, min(end, (cell + 1) * pixels) - max(start, cell * pixels))
-      }
-    }
+  /// The weight of each pixel in the relevant region, height x width: 0 or 1, and in between if masks are soft.
+  public func maskWeights(of index: Int) -> [Float] {
+    let weights = format.maskWeights
+    return mask(of: index).map { weights[Int($0)] }
   }
 }

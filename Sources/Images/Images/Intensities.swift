@@ -48,10 +48,18 @@ public enum Intensities: Sendable {
   }
 
   /// As network input: from -1, black, to 1, white.
-  public func forEachNormalized(in range: Range<Int>, _ body: (Float) -> Void) {
-    withValues(
-      uint8: { values in for index in range { body(Float(values[index]) / 127.5 - 1) } },
-      uint16: { values in for index in range { body(Float(values[index]) / 32767.5 - 1) } })
+  public func normalized(in range: Range<Int>) -> [Float] {
+    func normalized(_ values: Slice<UnsafeBufferPointer<some UnsignedInteger>>, middle: Float) -> [Float] {
+      // Unlike `map`, a loop without checks of the capacity is vectorized. It initializes every element.
+      [Float](unsafeUninitializedCapacity: values.count) { result, count in
+        for index in 0..<values.count { result[index] = Float(values.base[values.startIndex &+ index]) / middle - 1 }
+        count = values.count
+      }
+    }
+
+    precondition(range.lowerBound >= 0 && range.upperBound <= count, "\(range) is out of range")
+    return withValues(
+      uint8: { normalized($0[range], middle: 127.5) }, uint16: { normalized($0[range], middle: 32767.5) })
   }
 
   /// The mean of the channels of each pixel.

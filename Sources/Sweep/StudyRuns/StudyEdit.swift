@@ -61,6 +61,13 @@ package struct StudyEdit {
     package let changes: [String]
 
     package let message: String
+
+    static let outdatedHeatmaps = Conflict(
+      changes: ["the version of heatsweep"],
+      message: """
+        the study was started by a version of heatsweep that placed heatmaps differently, and its results cannot be \
+        mixed with new ones; run the study file with another --output, or finish it with that version
+        """)
   }
 
   private struct Evaluation {
@@ -96,6 +103,8 @@ package struct StudyEdit {
       // Diverged and stopped trials have no model.
       return result.test == nil ? nil : Evaluation(trial: trial, storedNumber: number, result: result)
     }
+    let finished = stored.allTrials.first { $0.result != nil }
+    if let finished, try Trial(payload: finished.plan.payload).experiment.isOutdated { throw Conflict.outdatedHeatmaps }
     if let conflict = try Self.conflict(matching.conflicts) { throw conflict }
   }
 

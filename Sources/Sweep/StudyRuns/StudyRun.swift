@@ -37,6 +37,9 @@ package struct StudyRun: Sendable {
   package init(resuming directory: URL) throws {
     let results = try StudyDirectory(directory)
     var study = results.study
+    guard !study.experiments.contains(where: \.isOutdated) else {
+      throw HeatsweepError("\(directory.path): \(StudyEdit.Conflict.outdatedHeatmaps.message)")
+    }
     // These paths are relative to the study file, whose location is unknown.
     study.external = []
     self.study = study

@@ -1,5 +1,7 @@
+import Attribution
 import Autodiff
 import Images
+import Networks
 import Randomness
 import Studies
 import Synchronization
@@ -28,8 +30,14 @@ package struct MitigationMasks {
 
   /// What is computed for each image, by everything else that it depends on. Shared by all trials of an experiment.
   final class Cache: Sendable {
-    fileprivate let penalties = Mutex<[String: [Int: [Float]]]>([:])
+    fileprivate let penalties = Mutex<[PenaltyKey: [Int: [Float]]]>([:])
     fileprivate let properties = Mutex<[String: [SIMD4<Float>]]>([:])
+  }
+
+  fileprivate struct PenaltyKey: Hashable {
+    let kind: MaskKind
+    let seed: UInt64
+    let geometry: MapGeometry
   }
 
   /// Larger maps are computed again for each step.
@@ -88,9 +96,12 @@ package struct MitigationMasks {
 
   /// Whether each pixel of a training image is irrelevant according to the mask that the loss uses.
   func irrelevantPixels(of image: Int) -> [Bool] {
-    let format = images.training.format
-    return penalties(for: image, maskOf: source(of: image), in: images.training, format.height, format.width)
-      .map { $0 > 0 }
+    pixelPenalties(maskOf: source(of: image), in: images.training, for: image).map(Self.isIrrelevant)
+  }
+
+  /// Soft masks are cut at half if a pixel has to be either relevant or not.
+  fileprivate static func isIrrelevant(penalty: Float) -> Bool {
+    penalty > 0.5
   }
 
   /// A random other image, with a mask if any has one; `nil` if there is none.
@@ -143,42 +154,58 @@ package struct MitigationMasks {
   }
 
   /// The penalty of each map cell of a training image without augmentation.
-  fileprivate func penalties(for image: Int, _ rows: Int, _ columns: Int) -> [Float] {
-    let key = "\(kind) \(seed) \(rows) \(columns)"
+  fileprivate func penalties(for image: Int, _ geometry: MapGeometry) -> [Float] {
+    let key = PenaltyKey(kind: kind, seed: seed, geometry: geometry)
     if let cached = images.maskCache.penalties.withLock({ $0[key]?[image] }) { return cached }
-    let cells = penalties(for: image, maskOf: source(of: image), in: images.training, rows, columns)
-    if rows * columns * images.training.count <= Self.maxCachedCells {
+    let cells = penalties(maskOf: source(of: image), in: images.training, for: image, geometry)
+    if cells.count * images.training.count <= Self.maxCachedCells {
       images.maskCache.penalties.withLock { $0[key, default: [:]][image] = cells }
     }
     return cells
   }
 
+  /// The penalty of each map cell.
   /// - Parameter source: the image of `dataset` whose mask `image` gets.
   fileprivate func penalties(
-    for image: Int, maskOf source: Int, in dataset: ImageDataset, _ rows: Int, _ columns: Int
+    maskOf source: Int, in dataset: ImageDataset, for image: Int, _ geometry: MapGeometry
   ) -> [Float] {
-    func outside(_ inside: [Bool], rolledBy offset: (rows: Int, columns: Int) = (0, 0)) -> [Float] {
-      dataset.coverage(of: inside, rows: rows, columns: columns, rolledBy: offset).map { 1 - $0 }
-    }
+    var cells = fractionsOutside(maskOf: source, in: dataset)
+    if geometry != dataset.format.pixelGeometry { cells = AreaDownsampling(geometry).downsample(cells) }
+    guard kind == .random else { return cells }
+    let size = "\(geometry.rows.cellCount) x \(geometry.columns.cellCount)"
+    var generator = RandomGenerator(seed: RandomGenerator.derive(seed, size, "\(image)"))
+    return generator.permutation(of: cells.count).map { cells[$0] }
+  }
 
-    var inside: [Bool] { dataset.mask(of: .inside, image: source) }
+  fileprivate func pixelPenalties(maskOf source: Int, in dataset: ImageDataset, for image: Int) -> [Float] {
+    penalties(maskOf: source, in: dataset, for: image, dataset.format.pixelGeometry)
+  }
+
+  /// For each pixel, 1 minus its weight in the mask. `MaskKind.random` is applied later, since it reorders cells.
+  private func fractionsOutside(maskOf source: Int, in dataset: ImageDataset) -> [Float] {
+    var outside = dataset.maskWeights(of: source).map { 1 - $0 }
     switch kind {
-    case .inside, .shuffled: return outside(inside)
+    case .inside, .shuffled, .random: return outside
     // Without the background, which has mask value 0 and is `inside` if masks mark an artefact.
-    case .object: return outside(zip(inside, dataset.mask(of: source)).map { $0 && $1 != 0 })
-    case .whole: return [Float](repeating: 0, count: rows * columns)
-    case .shifted: return outside(inside, rolledBy: (dataset.format.height / 2, dataset.format.width / 2))
+    case .object: return zip(outside, dataset.mask(of: source)).map { $1 == 0 ? 1 : $0 }
+    case .whole: return outside.map { _ in 0 }
+    case .shifted:
+      let (height, width) = (dataset.format.height, dataset.format.width)
+      return outside.indices.map { pixel in
+        let row = (pixel / width + height - height / 2) % height
+        let column = (pixel % width + width - width / 2) % width
+        return outside[row * width + column]
+      }
     case .half:
-      var half = inside
-      let irrelevant = half.indices.filter { !half[$0] }
-      for pixel in irrelevant.dropFirst(irrelevant.count / 2) { half[pixel] = true }
-      return outside(half)
-    case .random:
-      var generator = RandomGenerator(seed: RandomGenerator.derive(seed, "\(rows) x \(columns)", "\(image)"))
-      let cells = outside(inside)
-      return generator.permutation(of: cells.count).map { cells[$0] }
+      let irrelevant = outside.indices.filter { outside[$0] > 0 }
+      for pixel in irrelevant.dropFirst(irrelevant.count / 2) { outside[pixel] = 0 }
+      return outside
     }
   }
+}
+
+extension ImageFormat {
+  fileprivate var pixelGeometry: MapGeometry { MapGeometry(height: height, width: width) }
 }
 
 package struct BatchMasks {
@@ -196,21 +223,20 @@ package struct BatchMasks {
     self.hasMask = hasMask
   }
 
-  /// The penalties: batch x rows x columns.
-  package func tensor(rows: Int, columns: Int) -> Tensor {
+  /// Returns the penalty of each cell of a map: batch x rows x columns.
+  package func penalties(_ geometry: MapGeometry) -> Tensor {
     let cells = batch.enumerated().flatMap { position, image in
       // `augmented` has an image per position in the batch.
-      augmented.map { masks.penalties(for: image, maskOf: position, in: $0, rows, columns) }
-        ?? masks.penalties(for: image, rows, columns)
+      augmented.map { masks.penalties(maskOf: position, in: $0, for: image, geometry) }
+        ?? masks.penalties(for: image, geometry)
     }
-    return Tensor([batch.count, rows, columns], cells)
+    return Tensor([batch.count, geometry.rows.cellCount, geometry.columns.cellCount], cells)
   }
 
   /// Whether each pixel is irrelevant according to the mask that the loss uses.
   func irrelevantPixels(at position: Int) -> [Bool] {
     guard let augmented else { return masks.irrelevantPixels(of: batch[position]) }
-    let format = augmented.format
-    return masks.penalties(for: batch[position], maskOf: position, in: augmented, format.height, format.width)
-      .map { $0 > 0 }
+    return masks.pixelPenalties(maskOf: position, in: augmented, for: batch[position])
+      .map(MitigationMasks.isIrrelevant)
   }
 }

@@ -29,7 +29,9 @@ package struct TrainingState {
 
   package init(of trial: Trial, pretrained weights: PretrainedWeights? = nil) {
     let network = trial.experiment.network
-    parameters = network.initialParameters(seed: RandomGenerator.derive(trial.seed, "weights"), pretrained: weights)
+    parameters = network.initialParameters(
+      seed: RandomGenerator.derive(trial.seed, "weights"), pretrained: weights,
+      lastLayer: trial.arm.lastLayerInit == .uniform ? .fanInUniform : .nearZero)
     optimizer = trial.arm.newOptimizer
     average = trial.arm.averageDecay.map { [parameters] decay in
       let names = trial.arm.updatedParameterNames(of: network)

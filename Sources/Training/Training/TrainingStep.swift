@@ -126,8 +126,8 @@ struct TrainingStep {
     }
     return TrainingBatch(
       outputs, classes: trainingImages.classIndices(batch), hasMask: masks.hasMask,
-      model: TrainingBatch.Model(network, parameters, trainedParameterNames: trainableNames, mode: mode)
-    ) { rows, columns in masks.tensor(rows: rows, columns: columns) }
+      model: TrainingBatch.Model(network, parameters, trainedParameterNames: trainableNames, mode: mode),
+      seed: mode.seed, outside: masks.penalties)
   }
 
   /// The model's input, the indices of the batch in it, and the masks. `deviceAugmentation` changes the input later.

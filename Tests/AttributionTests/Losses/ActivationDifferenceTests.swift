@@ -25,7 +25,7 @@ import Testing
     let labels = example.network.labels
     let model = TrainingBatch.Model(network, parameters, trainedParameterNames: parameters.names)
     let outputs = network(example.network.batch, parameters, needsInputGradients: true)
-    let batch = TrainingBatch(outputs, classes: labels, hasMask: hasMask, model: model) { _, _ in
+    let batch = TrainingBatch(outputs, classes: labels, hasMask: hasMask, model: model) { _ in
       Tensor(Shape(example.region.shape), example.region.values.map { Float($0) })
     }
     return ActivationDifferenceLoss()(batch, CrossEntropy(), Tensor(0))

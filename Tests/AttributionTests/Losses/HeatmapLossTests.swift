@@ -20,7 +20,7 @@ import Testing
 
   @Test func `values and derivatives agree with PyTorch`() throws {
     let cases: [Case] = try Golden.load("losses", from: .module)
-    #expect(Set(cases.map(\.loss)) == ["paper", "energy", "l1", "mask", "dice"])
+    #expect(Set(cases.map(\.loss)) == ["paper", "energy", "l1", "mask", "dice", "contrastive"])
     for example in cases {
       let maps = example.maps.tensor.asVariable
       let value = try heatmapLoss(example.loss).perSample(map: maps, outside: example.outside.tensor)
@@ -34,7 +34,7 @@ import Testing
 
   /// Values in steps of 1/4, away from zero, so that neither ReLU nor the maximum changes within the finite
   /// differences.
-  @Test(arguments: ["paper", "energy", "l1", "mask", "dice"])
+  @Test(arguments: ["paper", "energy", "l1", "mask", "dice", "contrastive"])
   func `derivatives agree with finite differences to second order`(name: String) throws {
     var random = RandomGenerator(seed: 1)
     let loss = try heatmapLoss(name)
@@ -68,7 +68,8 @@ import Testing
   }
 
   /// The case of control arms without a mask.
-  @Test(arguments: ["paper", "energy", "mask"]) func `loss and gradient are zero if nothing is outside the mask`(
+  @Test(arguments: ["paper", "energy", "mask", "contrastive"])
+  func `loss and gradient are zero if nothing is outside the mask`(
     name: String
   ) throws {
     let map = Tensor([1, 2, 2], [-1, 5, 0, 3]).asVariable
@@ -86,7 +87,9 @@ import Testing
     #expect(small < 1e-30)
   }
 
-  @Test(arguments: formLosses) func `loss does not depend on the scale of the map`(name: String) throws {
+  @Test(arguments: formLosses + ["contrastive"]) func `loss does not depend on the scale of the map`(name: String)
+    throws
+  {
     let loss = try heatmapLoss(name)
     let map = TensorRecipe([3, 4, 5], seed: 3).tensor
     let outside = TensorRecipe([3, 4, 5], seed: 4, scale: 0.5, shift: 0.5).tensor

@@ -37,9 +37,10 @@ import Testing
         explainsPredictedClass: explained == "predicted", layers: layers)
     }
 
-    /// The mask with the given rows and columns.
-    func outside(rows: Int, columns: Int) -> Tensor {
-      outside.first { Array($0.shape[1...]) == [rows, columns] }?.tensor ?? Tensor(repeating: .nan, [1, rows, columns])
+    /// The mask with the rows and columns of a map.
+    func outside(of geometry: MapGeometry) -> Tensor {
+      let sizes = [geometry.rows.cellCount, geometry.columns.cellCount]
+      return outside.first { Array($0.shape[1...]) == sizes }?.tensor ?? Tensor(repeating: .nan, Shape([1] + sizes))
     }
 
     /// The objective as a function of all weights, in the order of their names.
@@ -52,7 +53,7 @@ import Testing
         let outputs = network(
           images, Parameters(Array(zip(names, tensors))), layers: objective.layers,
           needsInputGradients: objective.needsInputGradients)
-        return objective(TrainingBatch(outputs, classes: self.network.labels, outside: outside(rows:columns:)))
+        return objective(TrainingBatch(outputs, classes: self.network.labels, outside: outside(of:)))
       }
     }
 
@@ -93,7 +94,7 @@ import Testing
       func loss(_ hasMask: [Bool]?) -> Double {
         Double(
           objective(
-            TrainingBatch(outputs, classes: labels, hasMask: hasMask, outside: one.outside(rows:columns:))
+            TrainingBatch(outputs, classes: labels, hasMask: hasMask, outside: one.outside(of:))
           ).scalar)
       }
 
@@ -147,7 +148,7 @@ import Testing
     let weights = example.network.weights
     let tracked = weights.requiringGradients(for: weights.names)
     let outputs = network(example.network.batch, tracked, needsInputGradients: true)
-    let batch = TrainingBatch(outputs, classes: example.network.labels, outside: example.outside(rows:columns:))
+    let batch = TrainingBatch(outputs, classes: example.network.labels, outside: example.outside(of:))
     let loss = RightReasonsLoss()(batch, CrossEntropy(), Tensor(repeating: 0, .scalar))
     for name in weights.names where name.hasSuffix("/kernel") {
       #expect(gradient(of: loss, wrt: [tracked[name]])[0].array.contains { $0 != 0 }, "\(name)")
@@ -163,7 +164,7 @@ import Testing
       let outputs = network(
         example.network.batch, tracked, layers: objective.layers, needsInputGradients: objective.needsInputGradients)
       let norms = objective.gradientNorms(
-        TrainingBatch(outputs, classes: example.network.labels, outside: example.outside(rows:columns:)),
+        TrainingBatch(outputs, classes: example.network.labels, outside: example.outside(of:)),
         parameters: weights.names.map { tracked[$0] })
       #expect(relativeError([Float(norms.classification)], [example.norms[0]]) < 1e-5, "\(example.name)")
       #expect(relativeError([Float(norms.heatmap)], [example.norms[1]]) < 1e-5, "\(example.name)")
@@ -182,10 +183,10 @@ import Testing
     for heatmap in [nil, zero, Objective.WeightedLoss(RightReasonsLoss(), weight: 0)] {
       let objective = Objective(classification: classification, heatmap: heatmap)
       #expect(objective.layers.isEmpty && !objective.needsInputGradients)
-      let batch = TrainingBatch(outputs, classes: example.network.labels) { _, _ in example.outside[0].tensor }
+      let batch = TrainingBatch(outputs, classes: example.network.labels) { _ in example.outside[0].tensor }
       #expect(objective(batch).scalar == expected)
       let norms = objective.gradientNorms(
-        TrainingBatch(outputs, classes: example.network.labels, outside: example.outside(rows:columns:)),
+        TrainingBatch(outputs, classes: example.network.labels, outside: example.outside(of:)),
         parameters: tracked.names.map { tracked[$0] })
       #expect(norms.heatmap == 0 && norms.ratio == 0 && norms.classification > 0)
     }
@@ -198,7 +199,7 @@ import Testing
       let loss = ActivationMapLoss(loss: PaperLoss(), method: GradCAM(), explainsPredictedClass: true, layers: layers)
       let objective = Objective(classification: CrossEntropy(), heatmap: .init(loss, weight: 1))
       let outputs = network(example.network.batch, example.network.weights, layers: layers)
-      let batch = TrainingBatch(outputs, classes: example.network.labels) { _, _ in example.outside[0].tensor }
+      let batch = TrainingBatch(outputs, classes: example.network.labels) { _ in example.outside[0].tensor }
       return objective(batch).scalar
     }
     #expect(values[0] == values[1])

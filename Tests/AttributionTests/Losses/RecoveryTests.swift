@@ -25,7 +25,7 @@ import Testing
       let outputs = network.network(network.batch, tracked)
       let map = HiResCAM().maps(of: outputs, classes: network.labels, isDifferentiable: false)[0]
       largest.append(map.reshaped([2, 12]).maximumOfRows().array.min() ?? 0)
-      let value = objective(TrainingBatch(outputs, classes: network.labels) { _, _ in outside })
+      let value = objective(TrainingBatch(outputs, classes: network.labels) { _ in outside })
       costs.append(loss.perSample(map: map, outside: outside).mean().scalar)
       let gradients = gradient(of: value, wrt: tracked.names.map { tracked[$0] }, isDifferentiable: false)
       optimizer.update(

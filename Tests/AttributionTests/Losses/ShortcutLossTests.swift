@@ -39,7 +39,7 @@ import Testing
         let outputs = network.network(network.batch, parameters, needsInputGradients: true)
         let batch = TrainingBatch(
           outputs, classes: network.labels, model: .init(network.network, parameters, trainedParameterNames: names)
-        ) { rows, columns in Tensor([network.labels.count, rows, columns], region.values.map { Float($0) }) }
+        ) { Tensor([network.labels.count, $0.rows.cellCount, $0.columns.cellCount], region.values.map { Float($0) }) }
         let classes = classification(logits: outputs.logits, classes: network.labels)
         return loss(batch, classification, classes) * (isSum ? Float(network.labels.count) : 1)
       }

@@ -19,6 +19,7 @@ func heatmapLoss(_ name: String) throws -> any HeatmapLoss {
   case "l1": L1Loss()
   case "mask": MaskLoss()
   case "dice": DiceLoss()
+  case "contrastive": ContrastiveLoss()
   default: throw CocoaError(.keyValueValidation)
   }
 }

@@ -3,6 +3,9 @@ import Kernels
 
 /// A loss on attribution maps. It penalizes attribution outside the mask, which marks the relevant region of an image.
 public protocol HeatmapLoss: NamedLoss {
+  /// Whether the maps explain a random contrast between the classes instead of the logit of one class.
+  static var explainsContrast: Bool { get }
+
   /// Computes the loss of each sample, finite for every finite map. It also penalizes maps without a positive value, so
   /// that a model cannot avoid it by making its maps negative (see `SafeRatio`).
   /// - Parameter outside: the fraction of each cell outside the mask, of the map's shape.
@@ -10,6 +13,8 @@ public protocol HeatmapLoss: NamedLoss {
 }
 
 extension HeatmapLoss {
+  public static var explainsContrast: Bool { false }
+
   /// Reshapes both arguments to batch x cells, and scales down maps whose sums could overflow.
   func flattened(_ map: Tensor, _ outside: Tensor) -> (map: Tensor, outside: Tensor) {
     precondition(map.shape == outside.shape, "expected a mask of the map's shape \(map.shape), found \(outside.shape)")
@@ -50,6 +55,7 @@ public struct PaperLoss: HeatmapLoss {
 /// (Rao et al., 2023).
 public struct EnergyLoss: HeatmapLoss {
   public static let name = "energy"
+  public static let needsUniformLastLayer = true
   public static let title = "energy loss"
 
   public static let reference: String? =
@@ -73,6 +79,7 @@ public struct EnergyLoss: HeatmapLoss {
 /// mask (the L1 loss of Rao et al., 2023, who divide by max |R|).
 public struct L1Loss: HeatmapLoss {
   public static let name = "l1"
+  public static let needsUniformLastLayer = true
   public static let title = "L1 loss"
   public static let reference = EnergyLoss.reference
 
@@ -100,6 +107,7 @@ public struct L1Loss: HeatmapLoss {
 /// et al., 2016, as a loss).
 public struct DiceLoss: HeatmapLoss {
   public static let name = "dice"
+  public static let needsUniformLastLayer = true
   public static let title = "Dice loss"
 
   public static let definition =

@@ -17,6 +17,13 @@ public protocol NamedLoss: Sendable {
   /// Whether heatmaps are computed by Grad-CAM instead of HiResCAM by default, as in the publication.
   static var usesGradCAM: Bool { get }
 
+  /// The weight if a study sets none. `cluster/studies/default-weights.yaml` measures which one is best.
+  static var defaultWeight: Double { get }
+
+  /// Whether the last layer starts as in PyTorch instead of near zero, unless a study says otherwise. With the
+  /// losses that set it, this raises the accuracy with a misleading shortcut.
+  static var needsUniformLastLayer: Bool { get }
+
   /// For losses on input gradients, the power of the distance between regions by which the weight is scaled; otherwise
   /// 0.
   static var weightScaleExponent: Int { get }
@@ -31,6 +38,8 @@ extension NamedLoss {
   public static var reference: String? { nil }
 
   public static var usesGradCAM: Bool { false }
+  public static var defaultWeight: Double { 1 }
+  public static var needsUniformLastLayer: Bool { false }
 
   public static var weightScaleExponent: Int { 0 }
 
@@ -39,6 +48,7 @@ extension NamedLoss {
 
 /// All losses against shortcuts, and methods without a loss, in the order in which they are listed.
 public let namedLosses: [any NamedLoss.Type] = [
+  ContrastiveLoss.self,
   PaperLoss.self,
   EnergyLoss.self,
   L1Loss.self,

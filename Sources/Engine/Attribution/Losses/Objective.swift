@@ -70,6 +70,9 @@ public struct TrainingBatch {
   /// Whether each sample has a mask; the heatmap loss skips samples without one. `nil` if all have one.
   public let hasMask: [Bool]?
 
+  /// The seed for random numbers of the loss; different in every step.
+  public let seed: UInt64
+
   /// Only called by heatmap losses.
   public let fractionOutsideMask: FractionOutsideMask
 
@@ -77,12 +80,13 @@ public struct TrainingBatch {
 
   /// - Parameter model: the network that computed the outputs; may be `nil` if the loss makes no further passes.
   public init(
-    _ outputs: Network.Outputs, classes: [Int], hasMask: [Bool]? = nil, model: Model? = nil,
+    _ outputs: Network.Outputs, classes: [Int], hasMask: [Bool]? = nil, model: Model? = nil, seed: UInt64 = 0,
     outside: @escaping FractionOutsideMask
   ) {
     self.outputs = outputs
     self.classes = classes
     self.hasMask = hasMask
+    self.seed = seed
     self.fractionOutsideMask = outside
     optionalModel = model
   }
@@ -100,10 +104,12 @@ public struct TrainingBatch {
     return images
   }
 
-  /// 1 for each pixel outside the mask, 0 for the others and for samples without a mask; batch x height x width x 1.
+  /// 1 for each pixel outside the mask, 0 for those inside and for samples without a mask, and in between for soft
+  /// masks; batch x height x width x 1.
   var irrelevantPixels: Tensor {
     let shape = images.shape
-    let pixels = fractionOutsideMask(shape[1], shape[2]).reshaped([shape[0], shape[1], shape[2], 1])
+    let geometry = MapGeometry(height: shape[1], width: shape[2])
+    let pixels = fractionOutsideMask(geometry).reshaped([shape[0], shape[1], shape[2], 1])
     guard let hasMask, hasMask.contains(false) else { return pixels }
     return pixels * Tensor([shape[0], 1, 1, 1], hasMask.map { $0 ? 1 : 0 })
   }
@@ -123,8 +129,8 @@ public protocol ExplanationLoss: Sendable {
 
 extension ExplanationLoss { public var layers: [String] { [] } }
 
-/// Returns the fraction of each of rows x columns cells that is outside the mask: batch x rows x columns, a constant.
-public typealias FractionOutsideMask = (_ rows: Int, _ columns: Int) -> Tensor
+/// Returns the fraction of each cell of a map that is outside the mask: batch x rows x columns, a constant.
+public typealias FractionOutsideMask = (MapGeometry) -> Tensor
 
 /// A heatmap loss on class activation maps: the mean over samples and layers.
 public struct ActivationMapLoss: ExplanationLoss {
@@ -132,7 +138,7 @@ public struct ActivationMapLoss: ExplanationLoss {
   public let method: any ClassActivationMap
 
   /// Whether maps explain the predicted class, as in the paper that heatsweep implements (see `README.md`), instead of
-  /// the true class.
+  /// the true class. Ignored by losses on a contrast between the classes.
   public let explainsPredictedClass: Bool
 
   /// The layers to compute maps of; `Network.attributionLayers` if empty.
@@ -153,19 +159,30 @@ public struct ActivationMapLoss: ExplanationLoss {
   public func callAsFunction(_ batch: TrainingBatch, _: any ClassificationLoss, _: Tensor) -> Tensor {
     let outputs = batch.outputs
     let hasMask = batch.hasMask
-    // The logit of the predicted class is the largest one.
-    let explained =
-      explainsPredictedClass ? outputs.logits.maximumOfRows() : outputs.logits.gathered(columns: batch.classes)
-    let activations = layers.isEmpty ? outputs.attributionActivations : layers.map { outputs.activations(of: $0) }
-    let gradients = outputs.gradients(of: explained, wrt: activations, isDifferentiable: true)
-    let layerLosses = zip(activations, gradients).map { activations, gradient in
-      let map = method.map(activations: activations, gradient: gradient)
-      let losses = loss.perSample(map: map, outside: batch.fractionOutsideMask(map.shape[1], map.shape[2]))
+    let layers = layers.isEmpty ? outputs.attributionLayers : layers
+    let activations = layers.map(outputs.activations)
+    let gradients = outputs.gradients(of: explainedScores(batch), wrt: activations, isDifferentiable: true)
+    let layerLosses = layers.indices.map { index in
+      let map = method.map(activations: activations[index], gradient: gradients[index])
+      let outside = batch.fractionOutsideMask(outputs.mapGeometry(of: layers[index]))
+      let losses = loss.perSample(map: map, outside: outside)
       guard let hasMask, hasMask.contains(false) else { return losses.mean() }
       return (losses * Tensor(losses.shape, hasMask.map { $0 ? 1 : 0 })).mean()
     }
     guard layerLosses.count > 1 else { return layerLosses[0] }
     return layerLosses.dropFirst().reduce(layerLosses[0], +) / Float(layerLosses.count)
+  }
+
+  /// The number that the map of each sample explains.
+  private func explainedScores(_ batch: TrainingBatch) -> Tensor {
+    let logits = batch.outputs.logits
+    if type(of: loss).explainsContrast {
+      let contrasts = ContrastiveLoss.randomContrasts(
+        batchSize: logits.shape[0], classCount: logits.shape[1], seed: batch.seed)
+      return (logits * contrasts).sum(axes: [1])
+    }
+    // The logit of the predicted class is the largest one.
+    return explainsPredictedClass ? logits.maximumOfRows() : logits.gathered(columns: batch.classes)
   }
 }
 

@@ -20,9 +20,7 @@ public struct AttentionRollout: AttributionMethod {
 
   public static func isSupported(by network: Network) -> Bool { network.attention != nil }
 
-  public func mapSize(of network: Network) -> (rows: Int, columns: Int) {
-    network.attention.map { ($0.grid.rows, $0.grid.columns) } ?? (network.imageHeight, network.imageWidth)
-  }
+  public func mapGeometry(in network: Network) -> MapGeometry { network.attention?.geometry ?? network.imageGeometry }
 
   public func map(of explainer: Explainer, _ images: Tensor, classes: [Int]) -> Tensor {
     guard let grid = explainer.network.attention?.grid else {

@@ -19,6 +19,9 @@ public protocol AttributionMethod: Sendable {
   /// Whether the method needs many passes through the network per image.
   static var isSlow: Bool { get }
 
+  /// Whether the maps of images with a label explain their true class instead of the predicted one.
+  static var explainsTrueClass: Bool { get }
+
   /// What a network must have, such as `a transformer`; `nil` if all networks are supported.
   static var requirement: String? { get }
 
@@ -27,22 +30,22 @@ public protocol AttributionMethod: Sendable {
   init()
 
   /// Computes the map of each sample's class, batch x rows x columns: of `explainer.layer` for a `ClassActivationMap`,
-  /// otherwise of `mapSize`. Evidence against the class is negative.
+  /// otherwise of `mapGeometry`. Evidence against the class is negative.
   func map(of explainer: Explainer, _ images: Tensor, classes: [Int]) -> Tensor
 
-  /// Returns the rows and columns of the maps of a method that uses no layer's activations. Default: those of the
-  /// images.
-  func mapSize(of network: Network) -> (rows: Int, columns: Int)
+  /// Returns the geometry of the maps of a method that uses no layer's activations. Default: a cell per pixel.
+  func mapGeometry(in network: Network) -> MapGeometry
 }
 
 extension AttributionMethod {
   public static var isSlow: Bool { false }
+  public static var explainsTrueClass: Bool { false }
 
   public static var requirement: String? { nil }
 
   public static func isSupported(by network: Network) -> Bool { true }
 
-  public func mapSize(of network: Network) -> (rows: Int, columns: Int) { (network.imageHeight, network.imageWidth) }
+  public func mapGeometry(in network: Network) -> MapGeometry { network.imageGeometry }
 }
 
 /// All attribution methods, in the order in which they are listed.
@@ -50,6 +53,7 @@ public let attributionMethods: [any AttributionMethod.Type] = [
   HiResCAM.self,
   GradCAM.self,
   GradCAMPlusPlus.self,
+  ContrastiveCAM.self,
   InputGradient.self,
   GradientTimesInput.self,
   IntegratedGradients.self,

@@ -5,21 +5,29 @@ import Networks
 public protocol ClassActivationMap: AttributionMethod {
   /// Returns batch x rows x columns from activations (batch x rows x columns x channels) and their gradients.
   func map(activations: Tensor, gradient: Tensor) -> Tensor
+
+  /// Returns the number that the map of each sample explains, from logits of batch x classes. Default: the logit of the
+  /// sample's class.
+  func score(logits: Tensor, classes: [Int]) -> Tensor
 }
 
 extension ClassActivationMap {
+  public func score(logits: Tensor, classes: [Int]) -> Tensor { logits.gathered(columns: classes) }
+
   public func map(of explainer: Explainer, _ images: Tensor, classes: [Int]) -> Tensor {
     let outputs = explainer.outputs(images)
     let activations = outputs.activations(of: explainer.layer)
-    let gradient = outputs.classGradients(of: classes, wrt: [activations], isDifferentiable: false)[0]
+    let scores = score(logits: outputs.logits, classes: classes)
+    let gradient = outputs.gradients(of: scores, wrt: [activations], isDifferentiable: false)[0]
     return map(activations: activations.detached, gradient: gradient)
   }
 
   /// Computes the maps of each attribution layer. If not `isDifferentiable`, the gradient in the maps is a constant:
   /// correct for evaluation, but silently wrong for training.
   public func maps(of outputs: Network.Outputs, classes: [Int], isDifferentiable: Bool) -> [Tensor] {
-    let gradients = outputs.classGradients(
-      of: classes, wrt: outputs.attributionActivations, isDifferentiable: isDifferentiable)
+    let scores = score(logits: outputs.logits, classes: classes)
+    let gradients = outputs.gradients(
+      of: scores, wrt: outputs.attributionActivations, isDifferentiable: isDifferentiable)
     return zip(outputs.attributionActivations, gradients).map { activations, gradient in
       map(activations: isDifferentiable ? activations : activations.detached, gradient: gradient)
     }
@@ -94,9 +102,9 @@ extension Network.Outputs {
     gradients(of: logits.gathered(columns: classes), wrt: tensors, isDifferentiable: isDifferentiable)
   }
 
-  /// Computes the gradient of one logit of each sample, as described for `classGradients`.
-  func gradients(of classLogits: Tensor, wrt tensors: [Tensor], isDifferentiable: Bool) -> [Tensor] {
-    gradient(of: classLogits.sum(), wrt: tensors, isDifferentiable: isDifferentiable, constants: batchStatistics)
+  /// Computes the gradient of one score of each sample, as described for `classGradients`.
+  func gradients(of scores: Tensor, wrt tensors: [Tensor], isDifferentiable: Bool) -> [Tensor] {
+    gradient(of: scores.sum(), wrt: tensors, isDifferentiable: isDifferentiable, constants: batchStatistics)
   }
 
   public var predictedClasses: [Int] { logits.indicesOfRowMaxima.values.map { $0 % logits.shape[1] } }

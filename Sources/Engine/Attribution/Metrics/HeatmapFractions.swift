@@ -30,7 +30,8 @@ extension Quantity {
     range: 0...Double.greatestFiniteMagnitude, isPercentage: false
   ) { heatmap in
     guard let inside = heatmap.masks.inside, let fraction = heatmap.fractions.inside else { return nil }
-    let maskFraction = Double(inside.count { $0 }) / Double(inside.count)
+    let area = heatmap.masks.weights?.reduce(0) { $0 + Double($1) } ?? Double(inside.count { $0 })
+    let maskFraction = area / Double(inside.count)
     return maskFraction > 0 ? fraction / maskFraction : nil
   }
 }

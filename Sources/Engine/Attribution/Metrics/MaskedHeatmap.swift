@@ -5,14 +5,18 @@ public struct ImageMasks: Sendable {
   /// The relevant region; `nil` without a mask, and if no pixel is irrelevant.
   public let inside: [Bool]?
 
+  /// The weight of each pixel in the relevant region, from 0 to 1; `nil` unless the mask is soft.
+  let weights: [Float]?
+
   /// Body fat in cardiac images; `nil` for other images.
   let fat: [Bool]?
 
   /// `nil` if the image has none.
   let marker: [Bool]?
 
-  public init(inside: [Bool]?, fat: [Bool]? = nil, marker: [Bool]? = nil) {
+  public init(inside: [Bool]?, weights: [Float]? = nil, fat: [Bool]? = nil, marker: [Bool]? = nil) {
     self.inside = inside
+    self.weights = weights
     self.fat = fat
     self.marker = marker
   }
@@ -45,6 +49,7 @@ public struct MaskedHeatmap {
     self.iouThreshold = iouThreshold
     self.meanValue = meanValue
     func fraction(in region: [Bool]?) -> Double? { region.map { map?.fraction(in: $0) ?? 0 } }
-    fractions = (fraction(in: masks.inside), fraction(in: masks.fat), fraction(in: masks.marker))
+    let inside = masks.weights.map { map?.fraction(weightedBy: $0) ?? 0 } ?? fraction(in: masks.inside)
+    fractions = (inside, fraction(in: masks.fat), fraction(in: masks.marker))
   }
 }

@@ -8,6 +8,9 @@ extension Network {
     let layerIndices: [Int]
 
     public let grid: PixelGrid
+
+    /// Where the tokens of `grid` lie in the image.
+    public let geometry: MapGeometry
   }
 
   /// `nil` if the network has no attention, or if it relates only the tokens within windows, as in Swin.
@@ -17,10 +20,11 @@ extension Network {
       return layers[index].operation is Softmax && sizes.count == 2 && sizes.first == sizes.last
     }
     guard let first = indices.first, let tokenCount = layers[first].shape.sizes.last,
-      let grid = layers[..<first].last(where: { $0.grid?.positionCount == tokenCount })?.grid,
+      let tokens = layers[..<first].last(where: { $0.grid?.positionCount == tokenCount }),
+      let grid = tokens.grid, let geometry = tokens.geometry,
       indices.allSatisfy({ layers[$0].shape.rank < 4 && layers[$0].shape.sizes.last == tokenCount })
     else { return nil }
-    return Attention(layerIndices: indices, grid: grid)
+    return Attention(layerIndices: indices, grid: grid, geometry: geometry)
   }
 
   /// Returns the weights of each block's attention: batch x heads x tokens x tokens.

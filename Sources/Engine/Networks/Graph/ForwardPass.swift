@@ -9,6 +9,9 @@ extension Network {
     /// batch x height x width x channels, requiring a gradient; `nil` unless input gradients were requested.
     public let images: Tensor?
 
+    /// See `Network.attributionLayers`.
+    public let attributionLayers: [String]
+
     /// The activations of each attribution layer, batch x rows x columns x channels, requiring a gradient.
     public let attributionActivations: [Tensor]
 
@@ -20,9 +23,10 @@ extension Network {
     public let batchStatistics: [Tensor]
 
     private let activationsByLayer: [String: Tensor]
+    private let network: Network
 
     fileprivate init(
-      _ logits: Tensor, images: Tensor?, attributionLayers: [String], activationsByLayer: [String: Tensor],
+      _ logits: Tensor, images: Tensor?, network: Network, activationsByLayer: [String: Tensor],
       _ context: ForwardContext
     ) {
       self.logits = logits
@@ -30,6 +34,8 @@ extension Network {
       self.activationsByLayer = activationsByLayer
       runningStatistics = context.runningStatistics
       batchStatistics = context.batchStatistics
+      self.network = network
+      attributionLayers = network.attributionLayers
       attributionActivations = attributionLayers.compactMap { activationsByLayer[$0] }
     }
 
@@ -39,6 +45,14 @@ extension Network {
         preconditionFailure("the forward pass did not return the activations of \(layer)")
       }
       return activations
+    }
+
+    /// Returns where the rows and columns of `activations(of:)` lie in the images.
+    public func mapGeometry(of layer: String) -> MapGeometry {
+      guard let geometry = network.mapGeometry(ofLayer: layer) else {
+        preconditionFailure("\(network.name) has no layer \(layer) with pixels")
+      }
+      return geometry
     }
   }
 
@@ -104,7 +118,7 @@ extension Network {
     guard let logits = results[end] else { preconditionFailure("\(name) has no layers") }
     let activations = requested.compactMap { name, index in results[index].map { (name, $0) } }
     return Outputs(
-      logits, images: images, attributionLayers: attributionLayers,
+      logits, images: images, network: self,
       activationsByLayer: Dictionary(activations) { first, _ in first }, context)
   }
 

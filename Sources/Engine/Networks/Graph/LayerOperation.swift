@@ -20,6 +20,10 @@ public protocol LayerOperation: Codable, Hashable, Sendable {
   /// Returns the pixels that the output's positions belong to. Default: those of the input, if their number fits.
   func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid?
 
+  /// Returns where the cells of the output lie in the image, given those of an input and its shape. Default: at the same positions.
+  /// If their number then differs from that of `pixelGrid`, the output's cells divide the same area evenly.
+  func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry
+
   /// A short description for tables and errors, such as `convolution 3 x 3, stride 2`.
   var summary: String { get }
 
@@ -36,6 +40,8 @@ extension LayerOperation {
   public func multiplyAccumulates(for inputs: [Shape]) -> Int { 0 }
 
   public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? { .channelsFirst }
+
+  public func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry { input }
 
   public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
     inputs.lazy.compactMap { $0.grid?.fitting(shape) }.first

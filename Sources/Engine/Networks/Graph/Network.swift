@@ -41,6 +41,7 @@ public struct Network: Sendable {
 
   public var imageChannels: Int { inputShape[2] }
 
+  public var imageGeometry: MapGeometry { MapGeometry(height: imageHeight, width: imageWidth) }
   public var classCount: Int { layers.last?.shape.count ?? 0 }
 
   /// Maximum sizes, the last two per layer, since networks may come from untrusted files and peers.
@@ -80,10 +81,21 @@ public struct Network: Sendable {
       let declarations = operation.parameterDeclarations(for: shapes)
       let count = declarations.reduce(0.0) { $0 + $1.shape.sizes.reduce(1.0) { $0 * Double($1) } }
       guard count <= Double(Self.limits.parameters) else { throw NetworkError("\(count) parameters are too many") }
+      let grid = operation.pixelGrid(for: sources, shape)
+      // A learned tensor takes only the batch size from its input.
+      let variableInputs = operation is LearnedTensor ? [] : inputs.filter { $0 < 0 || layers[$0].dependsOnImage }
+      let geometry = grid.map { grid in
+        let geometries = variableInputs.map {
+          $0 < 0 ? (imageGeometry, inputShape) : (layers[$0].geometry, layers[$0].shape)
+        }
+        return MapGeometry.output(of: operation, grid: grid, inputs: geometries, image: imageGeometry)
+      }
+      guard geometry?.hasValidStrides ?? true else { throw NetworkError("the product of all strides is out of range") }
       layers.append(
         Layer(
           name: name, aliases: aliases, operation: operation, inputs: inputs, inputShapes: shapes, shape: shape,
-          grid: operation.pixelGrid(for: sources, shape), localParameterDeclarations: declarations))
+          grid: grid, geometry: geometry, dependsOnImage: !variableInputs.isEmpty,
+          localParameterDeclarations: declarations))
     } catch let error as NetworkError {
       throw NetworkError("layer `\(name)` (\(operation.summary)) after \(sourceNames): \(error)")
     }
@@ -107,6 +119,12 @@ public struct Network: Sendable {
 
     /// The pixels that the positions of the output belong to; `nil` if it has none.
     public let grid: PixelGrid?
+
+    /// Where the pixels of `grid` lie in the image; `nil` if there is no grid.
+    public let geometry: MapGeometry?
+
+    /// `false` for learned tensors, such as position embeddings, and for what is computed from them alone.
+    let dependsOnImage: Bool
 
     /// The parameters with names that are unique within the layer, such as `kernel`.
     let localParameterDeclarations: [ParameterDeclaration]
@@ -229,6 +247,25 @@ extension Network {
       } && following.count { $0.operation is Dense } == 1
   }
 
+  /// Returns the geometry of a layer's maps; `nil` if the network has no layer of this name with pixels.
+  public func mapGeometry(ofLayer layer: String) -> MapGeometry? {
+    index(ofLayer: layer).flatMap { layers[$0].geometry }
+  }
+
+  /// Whether the logits depend on the pixels of a layer. If not, such as after the last attention of a transformer that
+  /// classifies by its class token, all class activation maps of the layer are zero.
+  public func logitsDepend(onPixelsOf layer: String) -> Bool {
+    index(ofLayer: layer).map { layersWhosePixelsAffectLogits[$0] } ?? false
+  }
+
+  /// Whether each pixel of a layer is normalized before it is used, so that the logits do not depend on its scale.
+  /// HiResCAM, which is their derivative with respect to that scale, is then zero.
+  public func normalizesPixels(of layer: String) -> Bool { index(ofLayer: layer).map(normalizesPixels) ?? false }
+
+  private func normalizesPixels(ofLayerAt index: Int) -> Bool {
+    !consumers[index].isEmpty && consumers[index].allSatisfy { layers[$0].operation is LayerNormalization }
+  }
+
   public func mapSize(ofLayer layer: String) -> (rows: Int, columns: Int)? {
     index(ofLayer: layer).flatMap { layers[$0].grid }.map { ($0.rows, $0.columns) }
   }
@@ -248,9 +285,7 @@ extension Network {
         !(layer.operation is MaxPool || layer.operation is AveragePool),
         // In transformers with a class token, as most people do: the normalization before the last attention.
         grid.leadingTokens == 0 || layer.operation is LayerNormalization,
-        // If each pixel is normalized next, the logits do not depend on its scale. HiResCAM, their derivative by the
-        // scale, is then zero.
-        consumers[index].isEmpty || !consumers[index].allSatisfy({ layers[$0].operation is LayerNormalization })
+        !normalizesPixels(ofLayerAt: index)
       else { return nil }
       return grid
     }

@@ -51,6 +51,7 @@ public struct Convolution: LayerOperation {
   }
 
   public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? { PixelGrid(shape) }
+  public func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry { input.sliding(window) }
 
   public var summary: String { "convolution \(window.summary)" + (groups > 1 ? ", \(groups) groups" : "") }
 

@@ -60,6 +60,10 @@ public struct Interpolation: LayerOperation {
 
   public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? { PixelGrid(shape) }
 
+  public func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry {
+    input.resized(rows: rows, columns: columns, aligningCorners: method == .linearAlignedCorners)
+  }
+
   public var summary: String { "resize to \(rows) x \(columns), \(method == .area ? "mean" : method.rawValue)" }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {

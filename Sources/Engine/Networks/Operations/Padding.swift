@@ -31,6 +31,13 @@ public struct Padding: LayerOperation {
     inputs[0].shape.rank == 3 && inputs[0].grid != nil ? PixelGrid(shape) : nil
   }
 
+  public func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry {
+    input.sliding(
+      Window(
+        rows: Window.Axis(1, paddingBefore: before[0], paddingAfter: after[0]),
+        columns: Window.Axis(1, paddingBefore: before[1], paddingAfter: after[1])))
+  }
+
   public var summary: String { "padding" }
 
   public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? { .channelsLast }

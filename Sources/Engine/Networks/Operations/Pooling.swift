@@ -19,6 +19,7 @@ public struct MaxPool: LayerOperation {
   }
 
   public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? { PixelGrid(shape) }
+  public func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry { input.sliding(window) }
 
   public var summary: String { "max-pool \(window.summary)" }
 
@@ -60,6 +61,7 @@ public struct AveragePool: LayerOperation {
   }
 
   public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? { PixelGrid(shape) }
+  public func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry { window.map(input.sliding) ?? input }
 
   public var summary: String { window.map { "average-pool \($0.summary)" } ?? "global average-pool" }
 

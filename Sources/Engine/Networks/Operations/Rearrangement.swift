@@ -58,6 +58,7 @@ public struct Rearrangement: LayerOperation {
     {
       return merged
     }
+    if cropWindow(in: inputs[0].shape) != nil { return PixelGrid(shape) }
     // The positions remain in order if the outer axes read whole positions one after the other.
     var positions = 1
     var expected = channels
@@ -67,6 +68,41 @@ public struct Rearrangement: LayerOperation {
       expected = expected * size
     }
     return grid.droppingTokens(offset / channels, remaining: positions)?.fitting(shape)
+  }
+
+  public func mapGeometry(from input: MapGeometry, shape inputShape: Shape) -> MapGeometry {
+    cropWindow(in: inputShape).map(input.sliding) ?? input
+  }
+
+  /// Returns the window of one pixel that reads the same pixels of an image as this layer, if it takes a range of rows
+  /// and one of columns; otherwise `nil`. Pixels that are left out at the borders are negative padding.
+  private func cropWindow(in image: Shape) -> Window? {
+    guard image.rank == 3, shape.count == 3, view.count < image.count else { return nil }
+    /// The row and the column of the input from which a pixel of the output is read.
+    func source(_ row: Int, _ column: Int) -> (row: Int, column: Int) {
+      var remainder = (row * shape[1] + column) * shape[2]
+      var index = offset
+      for (size, stride) in zip(sizes, strides).reversed() {
+        index += remainder % size * stride
+        remainder /= size
+      }
+      return (index / image[2] / image[1], index / image[2] % image[1])
+    }
+
+    /// Returns `nil` unless the positions ascend in equal steps.
+    func axis(_ positions: [Int], of length: Int) -> Window.Axis? {
+      let step = positions.count > 1 ? positions[1] - positions[0] : 1
+      guard step > 0, zip(positions, positions.dropFirst()).allSatisfy({ $1 - $0 == step }) else { return nil }
+      let last = positions[positions.count - 1]
+      return Window.Axis(1, stride: step, paddingBefore: -positions[0], paddingAfter: last + 1 - length)
+    }
+
+    let left = (0..<shape[0]).map { source($0, 0) }
+    let top = (0..<shape[1]).map { source(0, $0) }
+    guard left.allSatisfy({ $0.column == top[0].column }), top.allSatisfy({ $0.row == top[0].row }),
+      let rows = axis(left.map(\.row), of: image[0]), let columns = axis(top.map(\.column), of: image[1])
+    else { return nil }
+    return Window(rows: rows, columns: columns)
   }
 
   public var summary: String {

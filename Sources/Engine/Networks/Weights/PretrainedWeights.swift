@@ -79,7 +79,10 @@ public struct PretrainedWeights: Sendable {
 
 extension Network {
   /// The random initial weights depend only on the seed and the parameter's name.
-  public func initialParameters(seed: UInt64, pretrained weights: PretrainedWeights? = nil) -> Parameters {
+  /// - Parameter lastLayer: the initializer of the layers that would start near zero: those that compute the logits.
+  public func initialParameters(
+    seed: UInt64, pretrained weights: PretrainedWeights? = nil, lastLayer: Initializer = .nearZero
+  ) -> Parameters {
     Parameters(
       parameterDeclarations.map { declaration in
         if let value = weights?.values[declaration.name] {
@@ -88,10 +91,8 @@ extension Network {
           return (declaration.name, Tensor(value.shape, value.buffer))
         }
         let parameterSeed = RandomGenerator.derive(seed, declaration.name)
-        return (
-          declaration.name,
-          Tensor(declaration.shape, declaration.initializer.sample(declaration.shape, seed: parameterSeed))
-        )
+        let initializer = declaration.initializer == .nearZero ? lastLayer : declaration.initializer
+        return (declaration.name, Tensor(declaration.shape, initializer.sample(declaration.shape, seed: parameterSeed)))
       })
   }
 }

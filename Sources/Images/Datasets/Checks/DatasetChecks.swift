@@ -32,7 +32,8 @@ final class DatasetChecks {
   func run() -> [DatasetWarning] {
     let checks = [
       checkClassSizes, checkDuplicates, checkMaskCoverage, checkMissingMasks, checkVolumes, checkIntensities, checkCrop,
-      checkPatients, checkProperties, checkMaskValues, checkMaskChanges, checkIgnoredBoxes, checkLabels,
+      checkPatients, checkProperties, checkMaskValues, checkMaskChanges, checkMaskEncoding, checkIgnoredBoxes,
+      checkLabels,
     ]
     for check in checks { check() }
     return warnings + related.warnings + manifest.notes.map { DatasetWarning($0) }

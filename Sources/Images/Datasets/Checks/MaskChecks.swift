@@ -10,6 +10,9 @@ extension DatasetChecks {
   /// Masks that cover less than this on average often mark the irrelevant region, such as a ruler.
   private static let smallCoverage = 0.03
 
+  /// Masks with more values may be weights.
+  private static let maxUsualLabels = 8
+
   func checkMaskCoverage() {
     func masks(where isUnusual: (Double) -> Bool) -> [Sample] {
       samples.filter { settings.maskValues.markedFraction(of: $0).map { $0 > 0 && isUnusual($0) } ?? false }
@@ -172,18 +175,38 @@ extension DatasetChecks {
         "Masks have the colors \(list(colors)): all of them are relevant. To distinguish them, list some, such as "
           + "`relevant: [\"\(colors[0])\"]`.")
     }
-    let values = "Masks have \(images.masks.presentValues.count) values"
+  }
+
+  /// Says how masks with many values were read.
+  func checkMaskEncoding() {
+    let valueCount = images.masks.presentValues.count
+    let values = "Masks have \(valueCount) values"
+    let noise = "\(values) around 0 and 255, like JPEG-compressed masks"
+    if settings.maskValues.areSoft == true { return }
     if images.masks.resemblesPhotographs {
       warn(
         isSerious: true,
         "\(values), of which none is frequent, like photographs. Check whether they are the right files.")
-    } else if images.masks.isBinaryWithNoise {
-      let isRemoved = settings.maskValues.areBinary
-      let consequence =
-        isRemoved
-        ? ": values from \(MaskHistogram.threshold) count as 255, others as 0."
-        : ", but only the values in the study file count. Save the masks with two values."
-      warn(isSerious: !isRemoved, "\(values) around 0 and 255, like JPEG-compressed masks\(consequence)")
+    }
+    switch images.maskEncoding {
+    case .weights:
+      warn(
+        """
+        \(values) that fade gradually, and are used as weights. Methods and metrics that need a region use the pixels \
+        with at least half of a mask’s maximum. If the values are labels, set `soft_masks: false`.
+        """)
+    case .noisyBinary: warn("\(noise): values from \(MaskHistogram.threshold) count as 255, others as 0.")
+    case .labels where images.masks.isBinaryWithNoise:
+      warn(isSerious: true, "\(noise), but only the values in the study file count. Save the masks with two values.")
+    case .labels where settings.maskValues.mayBeSoft && settings.annotations == nil && valueCount > Self.maxUsualLabels:
+      // Labels rarely go up to 255, unlike weights.
+      warn(
+        isSerious: images.masks.counts[255] > 0,
+        """
+        \(values), and all except 0 count as relevant. If they are weights, as in eye-gaze maps, set \
+        `soft_masks: true`; if they are labels, `soft_masks: false`.
+        """)
+    case .labels: break
     }
   }
 }

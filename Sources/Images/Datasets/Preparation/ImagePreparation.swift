@@ -72,7 +72,8 @@ struct ImagePreparation {
     let maskValues = masks.map {
       NearestResize.resize(cropWindow.crop($0[slice], from: resampledSize), from: cropWindow.size, to: preparedSize)
     }
-    let mask = maskValues.map { $0.map { regions[Int($0)] == nil ? 0 : $0 } }
+    // Weights are kept even if they are too low for the relevant region.
+    let mask = settings.maskValues.areSoft == true ? maskValues : maskValues?.map { regions[Int($0)] == nil ? 0 : $0 }
     let insideCount = mask?.count { isInside[Int($0)] } ?? 0
     let contentOutside: MaskContent = mask == nil ? .missing : maskValues == mask ? .nothing : .unmappedValues
     return PreparedImage(

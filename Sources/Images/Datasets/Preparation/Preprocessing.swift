@@ -129,6 +129,8 @@ public struct Preprocessing: Codable, Sendable {
     // If the training masks contained only 0 and 255, or were binarized, the masks of the files are binarized, too.
     let hasBinaryMasks =
       settings.maskValues.areBinary && (relevantValues == [255] || !settings.maskValues.assignedValues.isEmpty)
+    let encoding: MaskEncoding = format.hasSoftMasks == true ? .weights : hasBinaryMasks ? .noisyBinary : .labels
+    settings = settings.resolving(encoding)
     var names: [String] = []
     var intensities = Intensities.uint16([])
     var maskValues: [UInt8] = []
@@ -136,7 +138,7 @@ public struct Preprocessing: Codable, Sendable {
     var classIndices: [Int] = []
     for (file, mask, entry) in entries {
       var stack = try settings.readStack(entry)
-      if hasBinaryMasks { stack.masks = stack.masks.map(MaskHistogram.binarized) }
+      stack.masks = stack.masks.map(encoding.normalized)
       if let value = drawnMaskValues?.markedValue { stack.masks = stack.masks?.map { $0.map { $0 == 0 ? 0 : value } } }
       if let warning = sizeWarning(for: stack, includesSmallImages: warnsOfSmallImages) {
         warn("\(file.path): \(warning)")
@@ -154,10 +156,9 @@ public struct Preprocessing: Codable, Sendable {
           throw DatasetError(file.path, expected: "a gray image", found: "\(prepared.channels) channels")
         }
         if let mask, !(prepared.mask ?? []).contains(where: { isRelevant[Int($0)] }) {
-          throw DatasetError(
-            mask.path,
-            "the mask marks no relevant region: no pixel has one of the values "
-              + relevantValues.map(String.init).joined(separator: ", "))
+          let values = relevantValues.map(String.init).joined(separator: ", ")
+          let reason = encoding == .weights ? "it is empty" : "no pixel has one of the values \(values)"
+          throw DatasetError(mask.path, "the mask marks no relevant region: \(reason)")
         }
         intensities.append(prepared.intensities.converted(bits: 16, copies: format.channels / prepared.channels))
         maskValues += prepared.mask ?? [UInt8](repeating: 0, count: format.pixelsPerImage)

@@ -14,7 +14,15 @@ struct DatasetReader {
   let classes: [String]
   let entries: [ManifestEntry]
   let draft: DatasetDraft
-  var assumptions = StorageAssumptions()
+  private var assumptions: StorageAssumptions
+
+  init(settings: DatasetSettings, classes: [String], entries: [ManifestEntry], draft: DatasetDraft) {
+    self.settings = settings
+    self.classes = classes
+    self.entries = entries
+    self.draft = draft
+    assumptions = StorageAssumptions(settings.maskValues)
+  }
 
   /// - Parameter progress: receives a line from time to time. Its errors stop the reading.
   func read(progress: (String) throws -> Void) throws -> StoredImages {
@@ -33,7 +41,7 @@ struct DatasetReader {
   private func readAll(_ progress: (String) throws -> Void) throws -> StoredImages {
     let files = Self.groupedByFile(entries)
     let start = ContinuousClock.now
-    var images = StoredImages()
+    var images = StoredImages(maskEncoding: assumptions.maskEncoding)
     var fileCount = 0
     var entryCount = 0
 
@@ -112,7 +120,8 @@ extension DatasetReader {
     var masks = MaskHistogram()
     masks.add(stack)
     stack.masks = self.masks(of: stack)
-    let preparation = try ImagePreparation(settings, stack, location: first.location)
+    let preparation = try ImagePreparation(
+      settings.resolving(assumptions.maskEncoding), stack, location: first.location)
     let file = SourceFile(first.pixels, stack, keepsDetail: settings.resolution == nil)
     var format = format
     var samples: [Sample] = []
@@ -134,7 +143,7 @@ extension DatasetReader {
     let emptyMasks = settings.maskValues.marksIrrelevantRegion == true ? stack.slices.map { _ in emptyMask } : nil
     guard let masks = stack.masks ?? emptyMasks else { return nil }
     return settings.markingIgnoredBoxes(
-      in: assumptions.binarizesMasks ? MaskHistogram.binarized(masks) : masks, stack.size, imageSize: stack.fullSize)
+      in: assumptions.maskEncoding.normalized(masks), stack.size, imageSize: stack.fullSize)
   }
 
   private func sliceIndices(

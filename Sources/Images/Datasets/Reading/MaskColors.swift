@@ -51,7 +51,11 @@ struct MaskColors {
   /// Those that the study file lists as numbers.
   private let numbers: Set<UInt8>
 
+  /// Whether the study file states that the values are weights, which can then have any scale.
+  private let areSoft: Bool
+
   init(_ maskValues: MaskValues) {
+    areSoft = maskValues.areSoft == true
     listed = Dictionary(
       (maskValues.labels ?? []).compactMap { label in
         MaskColor(name: maskValues.colors?[label.name] ?? label.name).map { ($0, label.value) }
@@ -74,10 +78,26 @@ struct MaskColors {
       }
       return values(of: mask.values.map { colors[Int($0)] }, isCompressed: false, remarks: &remarks)
     }
-    if mask.channels == 3 { return values(of: Self.colors(of: mask), isCompressed: mask.isJPEG, remarks: &remarks) }
-    let values = try PixelStack.maskValues(Self.eightBits(mask.values), width: mask.width, location: location)
+    if mask.channels == 3 {
+      let colors = Self.colors(of: mask)
+      guard !areSoft || colors.allSatisfy(\.isGray) else {
+        throw DatasetError(location, expected: "gray values, since `soft_masks` is set", found: "colors")
+      }
+      return values(of: colors, isCompressed: mask.isJPEG, remarks: &remarks)
+    }
+    let values = try self.values(of: [Self.eightBits(mask.values)], width: mask.width) { _ in location }[0]
     guard !listed.isEmpty else { return values }
     return self.values(of: values.map(MaskColor.init(gray:)), isCompressed: mask.isJPEG, remarks: &remarks)
+  }
+
+  /// The mask values of the numbers in a file, such as the slices of a volume.
+  /// - Parameter location: that of a slice, for errors.
+  func values(of slices: [[Float]], width: Int, location: (_ slice: Int) -> String) throws -> [[UInt8]] {
+    let maximum = areSoft ? slices.joined().filter(\.isFinite).max() ?? 0 : 0
+    return try slices.enumerated().map { index, numbers in
+      let values = maximum > 0 ? numbers.map { $0 >= 0 ? ($0 / maximum * 255).rounded() : $0 } : numbers
+      return try PixelStack.maskValues(values, width: width, location: location(index))
+    }
   }
 
   private static func colors(of mask: DecodedImage) -> [MaskColor] {

@@ -9,11 +9,29 @@ struct MaskHistogram {
   private(set) var counts = [Int](repeating: 0, count: 256)
   private(set) var remarkCounts: [MaskRemark: Int] = [:]
 
+  /// The sum of the absolute differences between neighbors in a row.
+  private var variation = 0
+
+  /// The part of `variation` in steps that have the same direction as the step before.
+  private var rampVariation = 0
+
   /// Whether each value occurs in the prepared masks.
   private var isPrepared = [Bool](repeating: false, count: 256)
 
   mutating func add(_ stack: PixelStack) {
-    for mask in stack.masks ?? [] { for value in mask { counts[Int(value)] += 1 } }
+    for mask in stack.masks ?? [] {
+      var previous = 0
+      var previousStep = 0
+      for value in mask.lazy.map(Int.init) {
+        counts[value] += 1
+        let step = value - previous
+        guard step != 0 else { continue }
+        variation += abs(step)
+        if step.signum() == previousStep.signum() { rampVariation += abs(step) }
+        previous = value
+        previousStep = step
+      }
+    }
     for remark in stack.maskRemarks { remarkCounts[remark, default: 0] += 1 }
   }
 
@@ -24,6 +42,8 @@ struct MaskHistogram {
       counts[value] += other.counts[value]
       isPrepared[value] = isPrepared[value] || other.isPrepared[value]
     }
+    variation += other.variation
+    rampVariation += other.rampVariation
     remarkCounts.merge(other.remarkCounts, uniquingKeysWith: +)
   }
 
@@ -53,7 +73,7 @@ struct MaskHistogram {
   /// Whether masks have many gray values, like photographs, and no value for a tenth of all pixels, like a background.
   var resemblesPhotographs: Bool { presentValues.count > 200 && 10 * (counts.max() ?? 0) < counts.reduce(0, +) }
 
-  static func binarized(_ masks: [[UInt8]]) -> [[UInt8]] {
-    masks.map { mask in mask.map { $0 >= threshold ? 255 : 0 } }
-  }
+  /// Whether masks fade in and out: they have many values, which rise and fall in ramps of several steps. Labels, even
+  /// those of many objects, jump up and down instead.
+  var isGradual: Bool { presentValues.count > 16 && Double(rampVariation) > 0.6 * Double(variation) }
 }

@@ -90,12 +90,12 @@ extension PixelStack {
       }
       let size = PixelSize(rows: array.shape[0], columns: array.shape[1])
       let numbers = try withErrorLocation(location) { try StackReader.numbers(array) }
-      return [try fitted(PixelStack.maskValues(numbers, width: size.columns, location: location), size, location)]
+      return [try fitted(colors.values(of: [numbers], width: size.columns) { _ in location }[0], size, location)]
     case .arrayEntry(let array, let index):
       let location = "\(array.location)[\(index)]"
-      let values = try PixelStack.maskValues(array.values(at: index), width: array.size.columns, location: location)
+      let values = try colors.values(of: [array.values(at: index)], width: array.size.columns) { _ in location }[0]
       return [try fitted(values, array.size, location)]
-    case .volume(let url): return try readSlices(url, maskLocation(url))
+    case .volume(let url): return try readSlices(url, colors, maskLocation(url))
     }
   }
 
@@ -121,11 +121,9 @@ extension PixelStack {
     return NearestResize.resize(mask, from: maskSize, to: size)
   }
 
-  private mutating func readSlices(_ url: URL, _ location: String) throws -> [[UInt8]] {
+  private mutating func readSlices(_ url: URL, _ colors: MaskColors, _ location: String) throws -> [[UInt8]] {
     let volume = try StackReader.volume(url, location)
-    let stored = try volume.slices.enumerated().map { slice, values in
-      try PixelStack.maskValues(values, width: volume.size.columns, location: "\(location): slice \(slice)")
-    }
+    let stored = try colors.values(of: volume.slices, width: volume.size.columns) { "\(location): slice \($0)" }
     let extents = [volume.size.columns, volume.size.rows, volume.slices.count]
     let (order, isKnown) = VoxelAffine.order(aligning: volume.affine, extents: extents, to: affine)
     guard let order else {

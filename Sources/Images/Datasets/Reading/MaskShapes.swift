@@ -86,12 +86,13 @@ extension DatasetSettings {
         outline: .box(
           left: Double(box.left), top: Double(box.top), right: Double(box.right), bottom: Double(box.bottom)))
     }
-    // A mask file may use `ignoredValue` for another region. These pixels get a different value of the same region.
+    // A mask file may use `ignoredValue` for another region. These pixels get the nearest other value of the same
+    // region, which is also the most similar weight.
     var valuesInFiles = maskValues
     valuesInFiles.ignoredValue = nil
     let regions = valuesInFiles.regions
-    let equivalent: UInt8 =
-      (0...255).first { $0 != ignoredValue && regions[Int($0)] == regions[Int(ignoredValue)] } ?? 0
+    let candidates = (0...255).filter { $0 != ignoredValue && regions[$0] == regions[Int(ignoredValue)] }
+    let equivalent = UInt8(candidates.min { abs($0 - Int(ignoredValue)) < abs($1 - Int(ignoredValue)) } ?? 0)
     return masks.map { mask in
       var mask = mask.map { $0 == ignoredValue ? equivalent : $0 }
       draw(shapes, on: &mask, size, imageSize: imageSize)

@@ -65,9 +65,12 @@ struct PixelStack {
   static func maskValues(_ values: [Float], width: Int, location: String) throws -> [UInt8] {
     try values.enumerated().map { index, value in
       guard abs(value - value.rounded()) <= roundingTolerance, let maskValue = UInt8(exactly: value.rounded()) else {
+        let advice =
+          (value > 0 && value < 1) || (value > 255 && value.isFinite)
+          ? ". If the values are weights, set `soft_masks: true`" : ""
         throw DatasetError(
           location, expected: "mask values, integers from 0 to 255",
-          found: "\(value) at row \(index / width), column \(index % width) (from 0)")
+          found: "\(value) at row \(index / width), column \(index % width) (from 0)\(advice)")
       }
       return maskValue
     }

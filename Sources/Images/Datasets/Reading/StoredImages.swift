@@ -13,6 +13,7 @@ struct StoredImages {
   var files: [SourceFile] = []
 
   var masks = MaskHistogram()
+  var maskEncoding = MaskEncoding.labels
 
   /// Errors of reading image files.
   var damagedFiles: [DatasetError] = []

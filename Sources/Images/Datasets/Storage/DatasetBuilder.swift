@@ -27,9 +27,10 @@ struct DatasetBuilder {
 
   func metadata(of draft: DatasetDraft, seed: UInt64) throws -> DatasetMetadata {
     let stored = images.format
-    let format = ImageFormat(
+    var format = ImageFormat(
       height: stored.size.rows, width: stored.size.columns, channels: stored.channels, bits: stored.bits,
       classes: classes, segments: segments, groups: try groups())
+    format.hasSoftMasks = images.maskEncoding == .weights ? true : nil
     // All images without a mask share a mask of zeros.
     let emptyMaskPosition = try [UInt8](repeating: 0, count: format.pixelsPerImage).withUnsafeBytes {
       try draft.add($0)
@@ -79,7 +80,10 @@ struct DatasetBuilder {
     let regions = settings.maskValues.regions
     // Value 0 has a region only if masks mark the irrelevant region. It is then included even if no pixel has it, since
     // `ImageFormat.masksMarkIrrelevantRegion` looks for it.
-    return Set(images.masks.preparedValues + [0]).sorted().compactMap { value in
+    let values = Set(images.masks.preparedValues + [0])
+    // Of weights, only the largest has a name.
+    let named = images.maskEncoding == .weights ? values.filter { $0 == 255 || regions[Int($0)] == .marker } : values
+    return named.sorted().compactMap { value in
       guard let region = regions[Int(value)] else { return nil }
       let name = settings.maskValues.name(of: value) ?? settings.source.segmentName(value)
       return Segment(value: value, name: name, region: region)

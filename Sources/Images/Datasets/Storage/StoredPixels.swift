@@ -40,11 +40,12 @@ struct StorageAssumptions: Error {
 
   private(set) var minBits = 8
 
-  /// Whether masks are reduced to 0 and 255.
-  private(set) var binarizesMasks = false
+  private(set) var maskEncoding: MaskEncoding
 
-  /// Whether `binarizesMasks` is based on all masks.
+  /// Whether `maskEncoding` is based on all masks.
   private var hasSeenAllMasks = false
+
+  init(_ maskValues: MaskValues) { maskEncoding = MaskEncoding(maskValues, MaskHistogram()) }
 
   /// - Throws: the revised assumptions if an image does not fit into the format.
   func check(channels: Int, bits: Int, _ format: StoredFormat) throws {
@@ -55,13 +56,13 @@ struct StorageAssumptions: Error {
     throw revised
   }
 
-  /// - Throws: the revised assumptions if the histogram, of all masks if `isComplete`, contradicts `binarizesMasks`.
+  /// - Throws: the revised assumptions if the histogram, of all masks if `isComplete`, contradicts `maskEncoding`.
   func check(_ histogram: MaskHistogram, isComplete: Bool, _ settings: DatasetSettings) throws {
-    let needsBinarization = settings.maskValues.areBinary && histogram.isBinaryWithNoise
-    // Until all masks are known, `binarizesMasks` can only change to `true`, so that it does not alternate.
-    guard needsBinarization != binarizesMasks, !hasSeenAllMasks, isComplete || needsBinarization else { return }
+    let encoding = MaskEncoding(settings.maskValues, histogram)
+    // Until all masks are known, the encoding can only change once, so that it does not alternate.
+    guard encoding != maskEncoding, !hasSeenAllMasks, isComplete || maskEncoding == .labels else { return }
     var revised = self
-    revised.binarizesMasks = needsBinarization
+    revised.maskEncoding = encoding
     revised.hasSeenAllMasks = isComplete
     throw revised
   }

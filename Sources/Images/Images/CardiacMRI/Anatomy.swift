@@ -65,7 +65,7 @@ package struct Anatomy {
       headroom = 10 * size
       meanFatPercent = (isMale ? 26 : 36.4) + (hasDilatedHeart ? 2 : 0)
       fatPercentDeviation = isMale ? 7.9 : 9.7
-    case .marker, .corner:
+    case .marker, .corner, .edge, .near:
       size = 1
       headroom = 18
       meanFatPercent = hasDilatedHeart ? 33 : 31

@@ -12,27 +12,42 @@ public enum SyntheticDataset: String, Codable, Sendable, CaseIterable {
   /// An extreme shortcut: a white box in a different corner for each class.
   case corner
 
+  /// Like `corner`, with smaller boxes at the middle of the four edges.
+  case edge
+
+  /// Like `corner`, with smaller boxes so near to the heart that its cells in a heatmap see them.
+  case near
+
   public var hasMarkers: Bool { self != .size }
 
   /// The marker of the `marker` dataset, one pixel from the edges.
   private static let lowerRightMarker = PixelRectangle(rows: 95..<104, columns: 125..<134)
 
-  /// A white rectangle in a corner, outside heart and fat; `nil` for none. In the `corner` dataset, each class has its
-  /// own corner.
+  /// A white square outside heart and fat; `nil` for none. Except in the `marker` dataset, each class has
+  /// its own position.
   /// - Parameter isMarked: whether an image of the `marker` dataset has the marker. Ignored for the other datasets.
   func marker(for diagnosis: Diagnosis, isMarked: Bool) -> PixelRectangle? {
     switch self {
     case .size: return nil
     case .marker: return isMarked ? Self.lowerRightMarker : nil
-    case .corner:
-      let side = 19
-      let height = ImageFormat.cardiac.height
-      let width = ImageFormat.cardiac.width
-      let isLower = diagnosis == .hcm || diagnosis == .arv
-      let isRight = diagnosis == .dcm || diagnosis == .arv
-      return PixelRectangle(
-        rows: isLower ? height - side..<height : 0..<side, columns: isRight ? width - side..<width : 0..<side)
+    case .corner: return Self.square(for: diagnosis, side: 19, at: [(0, 0), (0, 116), (86, 0), (86, 116)])
+    case .edge: return Self.square(for: diagnosis, side: 12, at: [(0, 61), (46, 123), (46, 0), (93, 61)])
+    case .near: return Self.square(for: diagnosis, side: 12, at: [(38, 20), (38, 103), (66, 20), (66, 103)])
     }
+  }
+
+  /// - Parameter origins: the first row and column of the squares for NOR, DCM, HCM and ARV.
+  private static func square(
+    for diagnosis: Diagnosis, side: Int, at origins: [(row: Int, column: Int)]
+  ) -> PixelRectangle {
+    let origin =
+      switch diagnosis {
+      case .nor: origins[0]
+      case .dcm: origins[1]
+      case .hcm: origins[2]
+      case .arv: origins[3]
+      }
+    return PixelRectangle(rows: origin.row..<origin.row + side, columns: origin.column..<origin.column + side)
   }
 
   /// For each available intervention, the marker of each image afterwards.
@@ -45,8 +60,8 @@ public enum SyntheticDataset: String, Codable, Sendable, CaseIterable {
         .removed: noMarkers, .added: isMarked.map { _ in Self.lowerRightMarker },
         .swapped: isMarked.map { $0 ? nil : Self.lowerRightMarker },
       ]
-    case .corner:
-      // Moves the marker to the corner of the next class.
+    case .corner, .edge, .near:
+      // Moves the marker to the position of the next class.
       return [.removed: noMarkers, .swapped: isMarked.indices.map { marker(for: .forImage($0 + 1), isMarked: true) }]
     }
   }

@@ -67,13 +67,13 @@ extension ExampleImage {
 extension ExampleMap {
   /// `nil` if no value is positive or the dataset has no masks.
   package var fractionInside: Double? {
-    let isInside = format.membership(of: .inside)
-    guard isInside.contains(true) else { return nil }
+    let weights = format.maskWeights
+    guard weights.contains(1) else { return nil }
     var inside = 0.0
     var total = 0.0
     for (value, maskValue) in zip(map, mask) where value > 0 && value.isFinite {
       total += Double(value)
-      if isInside[Int(maskValue)] { inside += Double(value) }
+      inside += Double(value * weights[Int(maskValue)])
     }
     return total > 0 ? inside / total : nil
   }

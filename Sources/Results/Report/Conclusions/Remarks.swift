@@ -33,7 +33,7 @@ extension StudyReport {
     }
 
     let lists: [[Remark]] = [
-      list(.caveat, [shortcutCaveat, hostCaveat, deviceCaveat, exploratoryCaveat]),
+      list(.caveat, [shortcutCaveat, emptyMapCaveat, outdatedCaveat, hostCaveat, deviceCaveat, exploratoryCaveat]),
       dataWarnings.map { warning in
         Remark(kind: warning.warning.canOverturnConclusion ? .caveat : .datasetNote, text: study.text(warning))
       },
@@ -56,6 +56,38 @@ extension StudyReport {
     let affected =
       arms.first { $0.doubt(about: metric) != nil } ?? arms.first { $0.reliesOnShortcut(metric, in: source) }
     return affected?.shortcutSentence(metric, in: source)
+  }
+
+  /// A few empty heatmaps, such as those of images that a model misclassifies, are normal.
+  private static let maxEmptyMapFraction = 0.1
+
+  /// Names the arms with many empty heatmaps, of the methods that are shown, compared or optimized.
+  private var emptyMapCaveat: String? {
+    let arms = analysis.experiments.filter(\.source.hasMasks).flatMap { experiment in
+      experiment.arms.compactMap { arm -> String? in
+        let compared = experiment.comparisons.filter { [$0.arm.name, $0.reference.name].contains(arm.name) }
+        let methods = [.hirescam, arm.settings.mitigation?.optimizedMethod] + compared.map(\.metric.method)
+        let fractions = methods.compactMap(\.self).map { (method: $0, fraction: arm.emptyMapFraction($0) ?? 0) }
+        guard let worst = fractions.max(by: { $0.fraction < $1.fraction }), worst.fraction > Self.maxEmptyMapFraction
+        else { return nil }
+        let name = analysis.experiments.count > 1 ? "\(arm.name) of experiment \(experiment.name)" : arm.name
+        return "\(NumberText.percent(worst.fraction)) in arm \(name) (\(worst.method.title))"
+      }
+    }
+    return arms.enumeration.map {
+      """
+      Many heatmaps are empty: \($0). An empty heatmap has nothing outside the mask, and so gets the best \
+      wrong-reasons score; judge such an arm by its accuracy.
+      """
+    }
+  }
+
+  private var outdatedCaveat: String? {
+    guard study.experiments.contains(where: \.isOutdated) else { return nil }
+    return """
+      These results are from a version of heatsweep that stretched heatmaps over the image, so that they could lie \
+      beside their pixels. Heatmaps are not shown. For new results, run the study file with another --output.
+      """
   }
 
   private var hostCaveat: String? {
@@ -231,6 +263,7 @@ extension ExperimentAnalysis {
         "HiResCAM and Grad-CAM give identical heatmaps, because only global average pooling and a dense layer follow "
           + "the target layer. Their results are not independent evidence.")
     }
+    texts += settings.arms.compactMap(settings.receptiveFieldWarning).map { "\($0)." }
     if let (rows, columns) = settings.coarseMapSize {
       texts.append(
         "heatmaps have only \(rows) x \(columns) cells, too few to localize attributions. Set `target_layers` to an "

@@ -6,7 +6,8 @@ extension StudyReport {
   public var summary: [String] {
     // The report has the findings of all experiments.
     let others = otherFindings.prefix(3).map { "\($0.experiment): \($0.text)" }
-    return ([finding] + caveats.map { "warning: \($0)" } + others).map(\.withPlainSpaces) + [""] + medianTables
+    let lines = [finding] + caveats.map { "warning: \($0)" } + others + [replicationSummary].compactMap(\.self)
+    return lines.map(\.withPlainSpaces) + [""] + medianTables
   }
 
   /// Approximate maximum number of rows of all tables together. The report lists all arms.

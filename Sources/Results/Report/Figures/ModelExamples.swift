@@ -29,7 +29,8 @@ public struct ModelExamples: Sendable {
         continue
       }
       images += ExampleImage.samples(of: dataset, experiment: experiment.name, perClass: Self.imagesPerClass)
-      for arm in experiment.arms {
+      // New pictures would not show the heatmaps that the stored metrics describe.
+      for arm in experiment.arms where !experiment.isOutdated {
         guard let model = records.medianModel(experiment: experiment.name, arm: arm.name) else { continue }
         do {
           // Models of other folds were tested on other images.

@@ -76,13 +76,18 @@ extension StudyReport {
     guard !quantities.isEmpty else { return nil }
     let used = Set(analysis.comparisons.compactMap(\.metric.method))
     let methods = AttributionMethodKind.allCases.filter(used.contains)
-    let citedMethods = methods.map { "\($0.title)\(Reference.citation($0.reference))" }.joined(separator: ", ")
+    let citedMethods = methods.map { method in
+      let explained = method.type.explainsTrueClass ? "true" : "predicted"
+      return "\(method.title)\(Reference.citation(method.reference)) for the \(explained) class"
+    }.joined(separator: ", ")
     let maps =
       methods.isEmpty
       ? ""
-      : " Heatmaps of the predicted class were computed by \(citedMethods), with negative values set to 0 and bilinear "
-        + "upsampling to the image size. Their metrics are means of the per-class means. Empty heatmaps, without "
-        + "positive values, count as 0."
+      : """
+       Heatmaps were computed by \(citedMethods), with negative values set to 0, and upsampled bilinearly between the \
+      centers of the cells’ receptive fields. Their metrics are means of the per-class means. Empty heatmaps, without \
+      positive values, count as 0.
+      """
     return "All included models were evaluated on the test images: "
       + "\(quantities.map { $0.definition + Reference.citation($0.reference) }.joined(separator: "; ")).\(maps)"
   }

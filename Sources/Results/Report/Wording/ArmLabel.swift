@@ -58,6 +58,7 @@ extension ArmSetting {
     case .learningRateMultipliers: "learning rate by layer"
     case .maxGradientNorm: "maximum gradient norm"
     case .averageDecay: "moving average of weights"
+    case .lastLayerInit: "last-layer initialization"
     case .keep: "tested epoch"
     // The name of the case in words, such as "weight decay".
     default: "\(self)".replacing(/[A-Z]/) { " \($0.output.lowercased())" }
@@ -82,6 +83,7 @@ extension Arm {
     case .attributionMethod: mitigation?.optimizedMethod?.title
     case .targetLayers:
       mapLoss.map { $0.targetLayers.isEmpty ? "last convolution" : $0.targetLayers.joined(separator: ", ") }
+    case .targetClass where mapLoss?.type.explainsContrast == true: "contrast of all classes"
     case .targetClass: mapLoss.map { $0.targetClass == .trueClass ? "true class" : "predicted class" }
     case .fill: mitigation?.fill?.title
     case .mask:
@@ -95,6 +97,7 @@ extension Arm {
         (term.weightRange?.title ?? NumberText.significant(term.weight)) + (term.scalesWeight == true ? ", scaled" : "")
       }
     case .initialWeights: initialWeights.map { $0.file?.title ?? "random" }
+    case .lastLayerInit: lastLayerInit == .uniform ? "uniform" : "near zero"
     case .trainableLayers: trainableLayers.title
     case .batchNorm: batchNorm.map { $0 == .batch ? "batch statistics" : "frozen" }
     case .optimizer: optimizer.title

@@ -98,6 +98,10 @@ extension ImageSource {
     case .synthetic(.corner, _):
       "Synthetic cardiac images with a white box in a different corner for each class, so that models can ignore the "
         + "heart."
+    case .synthetic(.edge, _):
+      "Synthetic cardiac images with a white box at another edge for each class, so that models can ignore the heart."
+    case .synthetic(.near, _):
+      "Synthetic cardiac images with a white box beside the heart, at another position for each class."
     case .decoys(let decoys) where decoys.hasDecoys:
       "Images of \(decoys.name) with a small patch in a corner. Its gray level encodes the class in the training set "
         + "and is random in the test set. Masks mark the patch."
@@ -124,6 +128,7 @@ extension ImageSource {
   private func maskDescription(_ format: ImageFormat) -> String {
     guard hasMasks else { return "There are no masks." }
     guard !marksIrrelevantRegions else { return "Masks mark an irrelevant artifact." }
+    guard format.hasSoftMasks != true else { return "Masks are soft: their values are weights." }
     let names = format.segments.filter { $0.region == .inside }.map(\.name)
     let others = names.count - 10
     return "Inside the mask: \(names.prefix(10).joined(separator: ", "))\(others > 0 ? " and \(others) more" : "")."

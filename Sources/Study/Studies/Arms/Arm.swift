@@ -45,6 +45,9 @@ public struct Arm: Codable, Sendable, Equatable {
   /// The initial weights, if the arms of the experiment differ in them; `nil` for those of the experiment.
   public var initialWeights: InitialWeights?
 
+  /// `nil` means `.nearZero`.
+  public var lastLayerInit: LastLayerInit?
+
   /// The decay of the `WeightAverage` that is evaluated and saved; `nil` for the weights of the last step.
   public var averageDecay: Double?
 
@@ -95,6 +98,16 @@ public enum ClassificationLossKind: String, Codable, Sendable, CaseIterable {
 
   /// Mean squared error between sigmoid(logits) and the one-hot label: used with a heatmap term in the paper.
   case meanSquaredError = "mse"
+}
+
+/// The initial weights of the layer that computes the logits. Both kinds are the same random numbers, on another scale.
+public enum LastLayerInit: String, Codable, Sendable, CaseIterable {
+  /// Within ±0.0001. A heatmap loss that ignores the scale of maps then has a far larger gradient than the
+  /// classification loss at first, and places the maps before the classes are learned.
+  case nearZero = "near_zero"
+
+  /// Within ±1 / sqrt(inputs), as in PyTorch.
+  case uniform
 }
 
 /// The statistics that batch normalization uses in training.

@@ -3,7 +3,8 @@ public enum ArmSetting: CaseIterable, Sendable {
   case classificationLoss, classWeights, labelSmoothing, mitigation, attributionMethod, targetLayers, targetClass, fill,
     mask
 
-  case startEpoch, mitigationWeight, initialWeights, trainableLayers, batchNorm, optimizer, weightDecay, learningRate
+  case startEpoch, mitigationWeight, initialWeights, lastLayerInit, trainableLayers, batchNorm, optimizer, weightDecay,
+    learningRate
   case learningRateMultipliers, learningRateSchedule, maxGradientNorm, averageDecay, epochs, patience, keep, batchSize
 
   /// Whether the setting configures the mitigation, and is undefined for arms without one.
@@ -32,6 +33,7 @@ extension Arm {
       term?.weight == otherTerm?.weight && term?.weightRange == otherTerm?.weightRange
         && (term?.scalesWeight == true) == (otherTerm?.scalesWeight == true)
     case .initialWeights: initialWeights == other.initialWeights
+    case .lastLayerInit: lastLayerInit ?? .nearZero == other.lastLayerInit ?? .nearZero
     case .trainableLayers: trainableLayers == other.trainableLayers
     case .batchNorm: batchNorm ?? .batch == other.batchNorm ?? .batch
     case .optimizer: optimizer == other.optimizer

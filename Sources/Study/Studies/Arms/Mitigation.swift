@@ -89,6 +89,7 @@ public struct MitigationKind: RawRepresentable, Codable, Sendable, Hashable, Cas
 
   public var usesActivationMaps: Bool { loss is any HeatmapLoss.Type }
 
+  public var explainsContrast: Bool { (loss as? any HeatmapLoss.Type)?.explainsContrast ?? false }
   public var defaultMethod: AttributionMethodKind { loss.usesGradCAM ? .gradcam : .hirescam }
 
   /// The exponent of `MitigationMasks.meanSquaredRegionDistance` in the factor of the weight; 0 if it is never scaled.
@@ -156,7 +157,7 @@ extension Mitigation {
     let type = try fields.required("type").choice(MitigationKind.self)
     try type.rejectInapplicable(fields)
     self.init(
-      type: type, method: type.defaultMethod, targetClass: .trueClass, weight: 1,
+      type: type, method: type.defaultMethod, targetClass: .trueClass, weight: type.loss.defaultWeight,
       fill: type == .counterexamples ? .exchangeAll : nil)
     scalesWeight = type.weightScaleExponent > 0 ? true : nil
     try fields.read(Self.settings, into: &self)
@@ -202,6 +203,7 @@ extension MitigationKind {
     if !usesActivationMaps {
       try reject(["method", "target_layers", "target_class"], because: "uses no class activation map")
     }
+    if explainsContrast { try reject(["target_class"], because: "compares the maps of all classes") }
     if self != .counterexamples { try reject(["fill"], because: "changes no images") }
     if self == .lastLayerRetraining {
       try reject(["mask", "weight", "mask_fraction", "start_epoch"], because: "changes neither images nor loss")

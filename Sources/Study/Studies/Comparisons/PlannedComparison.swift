@@ -39,15 +39,10 @@ public struct PlannedComparison: Codable, Sendable, Hashable {
         "`\(arm)` and `\(reference)` belong to different experiments; only arms of the same experiment can be compared")
     }
     let metrics = try fields.required("metrics").items(expected: "metrics").map { field in
-      let name = field.node.text ?? ""
-      guard let metric = Metric(name: name) else {
-        throw field.error(
-          expected: "a metric, such as hirescam_inside or test_accuracy",
-          suggestion: SpellingSuggestion.text(for: name, among: Metric.all.map(\.name)))
-      }
+      let metric = try Metric(field)
       if metric.quantity.needsMask, comparedExperiments.allSatisfy({ !$0.source.mayHaveMasks }) {
         // Throws, since the source has no masks.
-        try comparedExperiments.first?.source.requireMasks(for: name, at: field)
+        try comparedExperiments.first?.source.requireMasks(for: metric.name, at: field)
       }
       return metric
     }
@@ -72,6 +67,18 @@ public struct PlannedComparison: Codable, Sendable, Hashable {
       throw field.error("\(all.count) comparisons are too many; plan at most \(maxCount)")
     }
     return all
+  }
+}
+
+extension Metric {
+  init(_ field: StudyField) throws {
+    let name = field.node.text ?? ""
+    guard let metric = Metric(name: name) else {
+      throw field.error(
+        expected: "a metric, such as hirescam_inside or test_accuracy",
+        suggestion: SpellingSuggestion.text(for: name, among: Metric.all.map(\.name)))
+    }
+    self = metric
   }
 }
 

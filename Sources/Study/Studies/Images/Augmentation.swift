@@ -62,7 +62,7 @@ public struct Augmentation: Codable, Sendable, Equatable {
       var values: [Float] = []
       values.reserveCapacity(format.valuesPerImage)
       // From -1...1 to 0...1.
-      dataset.intensities.forEachNormalized(in: dataset.valueRange(of: index)) { values.append(($0 + 1) / 2) }
+      values += dataset.intensities.normalized(in: dataset.valueRange(of: index)).map { ($0 + 1) / 2 }
       for value in transform.transformedIntensities(values, channels: format.channels) {
         let noisy = noise > 0 ? value + Float(noise * generator.normal()) : value
         let level = (min(max(noisy, 0), 1) * maxLevel).rounded()

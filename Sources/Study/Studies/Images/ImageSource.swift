@@ -95,7 +95,7 @@ extension ImageSource {
 
   private enum Scenario: String, CaseIterable {
     /// Synthetic images; see `SyntheticDataset`.
-    case size, marker, corner
+    case size, marker, corner, edge, near
 
     /// Images with a decoy patch, and images without any shortcut.
     case decoy, clean

@@ -3,7 +3,7 @@ import ModelExchange
 import Networks
 
 extension Study {
-  /// Warnings about initial weights that would be trained in another way than expected, one line each.
+  /// Warnings about models that would be trained in another way than expected, one line each.
   public var modelWarnings: [String] {
     var warnings: [String] = []
 
@@ -12,6 +12,11 @@ extension Study {
     }
 
     for (experiment, arm) in experiments.flatMap({ experiment in experiment.arms.map { (experiment, $0) } }) {
+      add(experiment.zeroMapWarning)
+      add(experiment.receptiveFieldWarning(for: arm))
+      if let mitigation = arm.mitigation, mitigation.weight == 0 || mitigation.maskFraction == 0 {
+        add("arm \(arm.name): the mitigation is switched off, since its `weight` or `mask_fraction` is 0")
+      }
       guard let file = experiment.weights(of: arm) else {
         if arm.batchNorm == .frozen {
           add(

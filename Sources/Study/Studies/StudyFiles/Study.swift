@@ -17,6 +17,9 @@ public struct Study: Codable, Sendable, Equatable {
   /// Empty for the default ones (see `plannedComparisons`).
   public var comparisons: [PlannedComparison] = []
 
+  /// The published results that the study replicates.
+  public var published: [PublishedComparison] = []
+
   /// Folders or tables of images on which all models are tested after the training.
   public var external: [String] = []
 
@@ -81,6 +84,15 @@ public struct Experiment: Codable, Sendable, Equatable {
 
   public var evaluation: EvaluationPlan
   public var arms: [Arm]
+
+  /// The version of the definitions of heatmaps and masks with which the models are trained and evaluated; `nil` for
+  /// the first, which stretched maps over the whole image. Results of different versions are not comparable.
+  public var heatmapVersion: Int? = Experiment.currentHeatmapVersion
+
+  private static let currentHeatmapVersion = 2
+
+  /// Whether the experiment is from an output directory whose results this program would not reproduce.
+  public var isOutdated: Bool { heatmapVersion != Self.currentHeatmapVersion }
 
   public init(
     name: String, source: ImageSource, images: ImageCounts, augmentation: Augmentation? = nil, model: ModelKind,

@@ -56,7 +56,8 @@ extension Study {
   init(_ field: StudyField, directory: URL?) throws {
     let fields = try field.fields(
       known: [
-        "name", "question", "seed", "experiments", "comparisons", "external", "subset", "instruction_set", "device",
+        "name", "question", "seed", "experiments", "comparisons", "published", "external", "subset", "instruction_set",
+        "device",
         "verify",
       ] + Experiment.fieldNames + Experiment.sourceFieldNames)
     for name in Experiment.sourceFieldNames {
@@ -100,6 +101,8 @@ extension Study {
       experiments.append(experiment)
     }
     comparisons = try fields["comparisons"].map { try PlannedComparison.list($0, in: experiments) } ?? []
+    let publishedItems = try fields["published"]?.items(expected: "published comparisons") ?? []
+    published = try publishedItems.map { try PublishedComparison($0, in: experiments) }
     if let field = fields["external"] {
       let items = field.node.list == nil ? [field] : try field.items(expected: "folders of images")
       external = try items.map { item in

@@ -100,7 +100,13 @@ extension Study {
         // Their defaults depend on the number of images.
         experiment.arms[index].epochs = trial.arm.epochs
         experiment.arms[index].batchSize = trial.arm.batchSize
+        // These defaults may have changed since the study began.
+        experiment.arms[index].lastLayerInit = trial.arm.lastLayerInit
+        if let mitigation = trial.arm.mitigation, mitigation.weightRange == nil {
+          experiment.arms[index].mitigation?.weight = mitigation.weight
+        }
       }
+      experiment.heatmapVersion = stored.heatmapVersion
       experiment.source = stored.source
       experiment.weights = stored.weights
       experiment.model = stored.model

@@ -9,6 +9,7 @@ extension Trial {
         ? nil : "\(field): expected a number from \(range.lowerBound) to \(range.upperBound), found \(value)"
     }
 
+    guard !experiment.isOutdated else { return "it was planned by a version with other heatmaps" }
     let images = experiment.images
     let format = experiment.source.format
     for (name, size) in [("height", format.height), ("width", format.width)] {

@@ -14,7 +14,7 @@ package struct DerivedStudy {
   ]
 
   private static let imageFields = ["scenario", "dataset", "shortcut_strength", "images", "data"]
-  private static let maskFields = ["masks", "annotations", "ignore", "relevant", "irrelevant", "regions"]
+  private static let maskFields = ["masks", "soft_masks", "annotations", "ignore", "relevant", "irrelevant", "regions"]
   package let name: String
   package let experiment: String
 

@@ -19,12 +19,10 @@ struct HeatmapGenerator {
     method = kind.method
     self.network = network
     explainer = Explainer(network, parameters)
-    let mapSizes =
+    let geometries =
       method is any ClassActivationMap
-      ? network.attributionLayers.compactMap(network.mapSize(ofLayer:)) : [method.mapSize(of: network)]
-    upsamplings = mapSizes.map {
-      BilinearUpsampling(rows: $0.rows, columns: $0.columns, height: network.imageHeight, width: network.imageWidth)
-    }
+      ? network.attributionLayers.compactMap(network.mapGeometry(ofLayer:)) : [method.mapGeometry(in: network)]
+    upsamplings = geometries.map(BilinearUpsampling.init)
   }
 
   /// One map per image; `nil` for maps without a positive value.

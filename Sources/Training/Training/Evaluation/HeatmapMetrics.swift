@@ -9,8 +9,10 @@ extension ImageMasks {
       return
     }
     let marker = images.mask(of: .marker, image: index)
+    let hasIrrelevantPixels = images.hasIrrelevantPixels(index)
     self.init(
-      inside: images.hasIrrelevantPixels(index) ? images.mask(of: .inside, image: index) : nil,
+      inside: hasIrrelevantPixels ? images.mask(of: .inside, image: index) : nil,
+      weights: hasIrrelevantPixels && images.format.hasSoftMasks == true ? images.maskWeights(of: index) : nil,
       fat: images.format.regions.contains(.fat) ? images.mask(of: .fat, image: index) : nil,
       marker: marker.contains(true) ? marker : nil)
   }

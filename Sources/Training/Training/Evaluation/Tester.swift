@@ -87,8 +87,9 @@ package struct Tester {
     generators.map { generator in
       let isSlow = generator.kind.isSlow
       let mappedImages = batch.filter { !isSlow || isSlowMethodImage($0) }
+      let classes = generator.kind.type.explainsTrueClass ? images.classIndices(batch) : predicted
       let maps = slowMethodTime.measure(if: isSlow) {
-        generator.maps(images, mappedImages, outputs: outputs, classes: predicted)
+        generator.maps(images, mappedImages, outputs: outputs, classes: classes)
       }
       return (generator.kind, maps)
     }

@@ -47,12 +47,11 @@ extension ImageDataset {
     var target = buffer.pointer
     let copies = channels / format.channels
     for image in indices {
-      intensities.forEachNormalized(in: valueRange(of: image)) { value in
-        for _ in 0..<copies {
-          target.pointee = value
-          target += 1
-        }
-      }
+      var values = intensities.normalized(in: valueRange(of: image))
+      if copies > 1 { values = values.repeatingEach(copies) }
+      // The buffer has room for the values of all images.
+      target.update(from: values, count: values.count)
+      target += values.count
     }
     return buffer
   }
@@ -61,4 +60,14 @@ extension ImageDataset {
   func fold(of image: Int) -> Int { foldIndices.isEmpty ? 0 : foldIndices[image] }
 
   func classIndices(_ indices: some Collection<Int>) -> [Int] { indices.map { classIndices[$0] } }
+}
+
+extension [Float] {
+  fileprivate func repeatingEach(_ copies: Int) -> [Float] {
+    var result = [Float](repeating: 0, count: count * copies)
+    for copy in 0..<copies {
+      for index in indices { result[index * copies + copy] = self[index] }
+    }
+    return result
+  }
 }

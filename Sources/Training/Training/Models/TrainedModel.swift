@@ -49,9 +49,11 @@ public struct TrainedModel {
     }
   }
 
-  /// - Parameter target: the class to explain; `nil` for the predicted one.
+  /// - Parameters:
+  ///   - target: the class to explain; `nil` for the one that the evaluation of the model explains.
+  ///   - hasLabels: whether the classes of the images are known.
   public func explanations(
-    of images: ImageDataset, methods: [AttributionMethodKind], target: Int? = nil
+    of images: ImageDataset, methods: [AttributionMethodKind], target: Int? = nil, hasLabels: Bool = true
   ) -> [Explanation] {
     let generators = methods.map { HeatmapGenerator($0, network: network, parameters: parameters) }
     return stride(from: 0, to: images.count, by: Self.batchSize).flatMap { start -> [Explanation] in
@@ -61,13 +63,14 @@ public struct TrainedModel {
       let predictedClasses = outputs.predictedClasses
       let classCount = network.classCount
       let probabilities = softmax(outputs.logits).array.map(Double.init)
-      let explainedClasses = predictedClasses.map { target ?? $0 }
       let mapsByMethod = generators.map { generator in
-        (generator.kind, generator.maps(images, indices, outputs: outputs, classes: explainedClasses))
+        let explainsTrueClass = hasLabels && generator.kind.type.explainsTrueClass
+        let classes = (explainsTrueClass ? images.classIndices(indices) : predictedClasses).map { target ?? $0 }
+        return (generator.kind, classes, generator.maps(images, indices, outputs: outputs, classes: classes))
       }
       return indices.enumerated().flatMap { row, image -> [Explanation] in
         let masks = ImageMasks(images, image: image)
-        return mapsByMethod.map { method, maps in
+        return mapsByMethod.map { method, explainedClasses, maps in
           Explanation(
             imageIndex: image, probabilities: Array(probabilities[row * classCount..<(row + 1) * classCount]),
             predictedClass: predictedClasses[row], explainedClass: explainedClasses[row], method: method,

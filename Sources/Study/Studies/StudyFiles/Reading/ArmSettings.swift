@@ -10,6 +10,7 @@ extension Arm {
     ("label_smoothing", { $0.labelSmoothing = try $1.positiveNumber(in: StudyLimits.fraction) }),
     ("mitigation", { $0.mitigation = try Mitigation($1) }),
     ("trainable_layers", { $0.trainableLayers = try TrainableLayers($1) }),
+    ("last_layer_init", { $0.lastLayerInit = try $1.choice(LastLayerInit.self) }),
     ("batch_norm", { $0.batchNorm = try $1.choice(BatchNormMode.self) }),
     ("optimizer", { $0.optimizer = try $1.choice(OptimizerKind.self) }),
     ("weight_decay", { $0.weightDecay = try $1.positiveNumber(in: StudyLimits.weightDecay) }),
@@ -94,6 +95,7 @@ extension Arm {
       }
     if fields["epochs"] == nil { epochs = defaults.epochs }
     if fields["batch_size"] == nil { batchSize = min(defaults.batchSize, max(imageCount / 4, 1)) }
+    if lastLayerInit == nil, mitigation?.type.loss.needsUniformLastLayer == true { lastLayerInit = .uniform }
     let hasDefaultRate = fields["learning_rate"] == nil
     // A learning rate in the file is for Adam with a constant rate, unless the file sets them as well.
     if hasDefaultRate {

@@ -59,6 +59,17 @@ extension Experiment {
         }
       return try Arm(allFields, in: experiment, network: network, isPretrained: isPretrained)
     }
+    // Not without a directory, so that stored studies remain readable.
+    if let network, directory != nil {
+      if let error = network.emptyMapError(ofLayers: targetLayers ?? []) {
+        throw (fields["target_layers"] ?? field).error(error)
+      }
+      for (arm, ownFields) in zip(arms, armFields) {
+        if let error = arm.ineffectiveMitigationError(in: network) {
+          throw ownFields.mapping.error("mitigation: \(error)")
+        }
+      }
+    }
     if let field = fields["preprocessing"], let inputNormalization, let network,
       !inputNormalization.isValid(channels: network.imageChannels)
     {

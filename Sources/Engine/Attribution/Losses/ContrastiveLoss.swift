@@ -1,0 +1,51 @@
+import Autodiff
+import Kernels
+import Randomness
+
+/// The fraction of |D| that is outside the mask, with D the map of a contrast between the classes.
+///
+/// Softmax does not change if the same map is added to those of all classes. A model can therefore satisfy a loss on
+/// the positive map of one class while a shortcut still decides, through negative values or the maps of other classes.
+/// Differences between the classes' maps, with either sign, leave neither way open.
+///
+/// The loss removes a shortcut only if the cells inside the mask do not see it (see `MapGeometry`).
+public struct ContrastiveLoss: HeatmapLoss {
+  public static let name = "contrastive"
+  public static let title = "contrastive loss"
+  public static let reference: String? = ContrastiveCAM.reference
+  public static let explainsContrast = true
+  public static let defaultWeight = 5.0
+
+  /// From weights near zero, the first gradients of this loss are a thousand times those of cross-entropy, and many
+  /// models never learn to tell all classes apart.
+  public static let needsUniformLastLayer = true
+
+  public static let definition = """
+    the fraction of the map’s magnitude outside the mask, for the map of a contrast between the classes: a sum of the \
+    logits with random weights that add up to 0, sampled for each image and step
+    """
+
+  public init() {}
+
+  public func perSample(map: Tensor, outside: Tensor) -> Tensor {
+    let (map, outside) = flattened(map, outside)
+    return EnergyLoss().perSample(map: abs(map), outside: outside)
+  }
+
+  /// Samples a contrast for each image: batch x classes weights of the logits. Each row has the sum 0 and the norm 1,
+  /// and all such rows are equally likely.
+  ///
+  /// If the map of every contrast is zero in a cell, all classes have the same map there. One contrast per image needs
+  /// a single backward pass, whatever the number of classes.
+  public static func randomContrasts(batchSize: Int, classCount: Int, seed: UInt64) -> Tensor {
+    var random = RandomGenerator(seed: RandomGenerator.derive(seed, "contrasts"))
+    let weights = (0..<batchSize).flatMap { _ in
+      let samples = (0..<classCount).map { _ in random.normal() }
+      let mean = samples.reduce(0, +) / Double(classCount)
+      let centered = samples.map { $0 - mean }
+      let norm = centered.reduce(0) { $0 + $1 * $1 }.squareRoot()
+      return centered.map { Float($0 / max(norm, .leastNormalMagnitude)) }
+    }
+    return Tensor([batchSize, classCount], weights)
+  }
+}

@@ -1,0 +1,51 @@
+import DatasetSources
+
+/// What the values in the masks of a dataset mean.
+enum MaskEncoding {
+  /// Each value stands for a region.
+  case labels
+
+  /// The values are 0 and 255, with the noise of lossy compression.
+  case noisyBinary
+
+  /// The values are weights, as in eye-gaze maps.
+  case weights
+
+  /// Determines the encoding from the study file or, if it does not state one, from the values in the files.
+  init(_ values: MaskValues, _ histogram: MaskHistogram) {
+    if values.areSoft == true {
+      self = .weights
+    } else if values.areBinary, histogram.isBinaryWithNoise {
+      self = .noisyBinary
+    } else if values.mayBeSoft, histogram.isGradual {
+      self = .weights
+    } else {
+      self = .labels
+    }
+  }
+
+  /// Converts the masks of a file to the values that datasets store. The largest weight of each file becomes 255.
+  func normalized(_ masks: [[UInt8]]) -> [[UInt8]] {
+    switch self {
+    case .labels: return masks
+    case .noisyBinary: return masks.map { mask in mask.map { $0 >= MaskHistogram.threshold ? 255 : 0 } }
+    case .weights:
+      let maximum = max(1, Int(masks.compactMap { $0.max() }.max() ?? 0))
+      return masks.map { mask in mask.map { UInt8((Int($0) * 255 + maximum / 2) / maximum) } }
+    }
+  }
+}
+
+extension MaskValues {
+  /// Whether the study file leaves it open what mask values mean.
+  var mayBeSoft: Bool { areSoft == nil && assignedValues.isEmpty && labels == nil }
+}
+
+extension DatasetSettings {
+  /// The settings for preparing masks that have an encoding.
+  func resolving(_ encoding: MaskEncoding) -> DatasetSettings {
+    var settings = self
+    if encoding == .weights { settings.maskValues.areSoft = true }
+    return settings
+  }
+}

@@ -1,0 +1,58 @@
+import Documents
+
+/// The published result of a comparison that a study replicates. The report shows it beside the study's own result.
+public struct PublishedComparison: Codable, Sendable, Equatable {
+  /// The published values of a group of models, and the arm that replicates the group.
+  public struct Group: Codable, Sendable, Equatable {
+    public var arm: String
+    public var modelCount: Int
+
+    /// In the unit of the metric's column in `results.csv`.
+    public var mean: Double
+
+    /// `nil` if it was not published.
+    public var median: Double?
+  }
+
+  public var experiment: String
+  public var metric: Metric
+  public var reference: Group
+  public var treatment: Group
+
+  /// The Mann-Whitney U of `reference`: the number of pairs in which its value is higher; `nil` if it was not
+  /// published.
+  public var u: Double?
+
+  /// The two-sided p-value.
+  public var p: Double
+}
+
+extension PublishedComparison {
+  /// Reads an item of the list `published`.
+  init(_ field: StudyField, in experiments: [Experiment]) throws {
+    let fields = try field.fields(known: ["experiment", "metric", "reference", "treatment", "u", "p"])
+    let name = try fields.required("experiment").choice(among: experiments.map(\.name))
+    let chosen = experiments.filter { $0.name == name }
+    let arms = chosen.flatMap(\.arms).map(\.name)
+    let metricField = try fields.required("metric")
+    let metric = try Metric(metricField)
+    guard chosen.allSatisfy({ $0.evaluates(metric) }) else {
+      throw metricField.error("experiment `\(name)` does not evaluate `\(metric.name)`; choose another metric")
+    }
+    self.init(
+      experiment: name, metric: metric, reference: try Group(fields.required("reference"), arms, metric),
+      treatment: try Group(fields.required("treatment"), arms, metric), u: try fields["u"]?.number(in: 0...1e10),
+      p: try fields.required("p").number(in: StudyLimits.fraction))
+  }
+}
+
+extension PublishedComparison.Group {
+  fileprivate init(_ field: StudyField, _ arms: [String], _ metric: Metric) throws {
+    let fields = try field.fields(known: ["arm", "models", "mean", "median"])
+    self.init(
+      arm: try fields.required("arm").choice(among: arms),
+      modelCount: try fields.required("models").integer(in: 1...Study.maxTrials),
+      mean: try fields.required("mean").number(in: metric.quantity.range),
+      median: try fields["median"]?.number(in: metric.quantity.range))
+  }
+}

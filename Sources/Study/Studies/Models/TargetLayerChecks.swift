@@ -1,0 +1,101 @@
+import Files
+import Networks
+
+extension Mitigation {
+  /// The layers whose maps the loss is computed from; empty if it uses no class activation map.
+  func mapLayers(in network: Network) -> [String] {
+    guard type.usesActivationMaps else { return [] }
+    return targetLayers.isEmpty ? network.attributionLayers : targetLayers
+  }
+}
+
+extension Network {
+  /// Returns an error message if all maps of one of the layers are empty, whatever the weights.
+  func emptyMapError(ofLayers layers: [String]) -> String? {
+    layers.first { !logitsDepend(onPixelsOf: $0) }.map { layer in
+      """
+      all maps of layer `\(layer)` would be empty, since the logits of \(name) depend only on its class token; choose \
+      an earlier layer, or remove `target_layers`
+      """
+    }
+  }
+}
+
+extension Arm {
+  /// Returns why the mitigation cannot change the weights of a network, and how to fix it; `nil` if it can.
+  func ineffectiveMitigationError(in network: Network) -> String? {
+    guard let mitigation else { return nil }
+    if let startEpoch = mitigation.startEpoch, startEpoch >= epochs {
+      return "would never start, since `start_epoch` is \(startEpoch) and `epochs` is \(epochs); lower it"
+    }
+    let problem = "`\(mitigation.type.rawValue)` would have no effect"
+    let advice = "set `target_layers` to another layer (`heatsweep model layers \(network.name.shellWord)`)"
+    for layer in mitigation.mapLayers(in: network) {
+      if network.mapGeometry(ofLayer: layer)?.cellCount == 1 {
+        return "\(problem): the maps of layer `\(layer)` have a single cell; \(advice)"
+      }
+      if mitigation.method == .hirescam, network.normalizesPixels(of: layer) {
+        return "\(problem): the HiResCAM maps of layer `\(layer)` are zero, since a normalization follows it; \(advice)"
+      }
+    }
+    return network.emptyMapError(ofLayers: mitigation.targetLayers)
+  }
+}
+
+extension Experiment {
+  /// For each layer whose maps are used, a line with their size and the pixels that a cell sees.
+  public var targetLayerDescriptions: [String] {
+    let network = network
+    var layers = network.attributionLayers
+    for layer in arms.flatMap({ $0.mitigation?.targetLayers ?? [] }) where !layers.contains(layer) {
+      layers.append(layer)
+    }
+    return layers.compactMap { layer in
+      network.mapGeometry(ofLayer: layer).map { geometry in
+        """
+        Target layer \(layer): \(geometry.rows.cellCount) x \(geometry.columns.cellCount) cells for images of \
+        \(network.imageHeight) x \(network.imageWidth) pixels. A cell sees \(geometry.receptiveFieldText).
+        """
+      }
+    }
+  }
+
+  /// A warning if the HiResCAM maps that metrics and pictures use are zero, except for rounding errors.
+  var zeroMapWarning: String? {
+    guard let layers = targetLayers, let network = try? model.network(for: source.format, layers: layers),
+      let layer = layers.first(where: network.normalizesPixels)
+    else { return nil }
+    return """
+      the HiResCAM maps of layer `\(layer)` show only rounding errors, since a normalization follows it; use the \
+      metrics of `gradcam`, or set `target_layers` to another layer
+      """
+  }
+
+  /// Returns a warning if each cell of an arm's heatmaps can see the whole image, and therefore any shortcut. A model
+  /// can then satisfy the loss by reading the shortcut in the cells inside the mask.
+  public func receptiveFieldWarning(for arm: Arm) -> String? {
+    guard let network = try? model.network(for: source.format, layers: targetLayers ?? []),
+      let layers = arm.mitigation?.mapLayers(in: network), let layer = layers.first,
+      layers.allSatisfy({ network.mapGeometry(ofLayer: $0)?.receptiveFieldCoversImage == true })
+    else { return nil }
+    return """
+      arm \(arm.name): the cells of layer `\(layer)` can see the whole image, so that a heatmap loss may only move the \
+      map while a shortcut still decides. Set `target_layers` to an earlier layer that is trained, or compare the \
+      arm with `mitigation: recommended`
+      """
+  }
+}
+
+extension MapGeometry {
+  /// Such as `78 x 78`; `nil` if there is no limit.
+  package var receptiveFieldSize: String? {
+    // Limited, since a network from a file can have any number of strides.
+    guard rows.receptiveField < 1e9, columns.receptiveField < 1e9 else { return nil }
+    return "\(Int(rows.receptiveField.rounded(.up))) x \(Int(columns.receptiveField.rounded(.up)))"
+  }
+
+  fileprivate var receptiveFieldText: String {
+    guard let size = receptiveFieldSize else { return "the whole image" }
+    return "\(size) pixels" + (receptiveFieldCoversImage ? ", which covers the image" : "")
+  }
+}

@@ -1,0 +1,78 @@
+# Chooses the default weight of each loss: the one with the highest `robust_validation_accuracy` in results.csv, as the
+# mean over five seeds and three kinds of shortcuts. Test images play no part, so there are only a few.
+name: default-weights
+question: Which weight of each loss gives the highest accuracy if the shortcut misleads?
+seed: 55
+
+model: compact
+optimizer: adam
+learning_rate: {sampler: random, low: 7e-4, high: 1.4e-3}
+lr_schedule: {warmup_ratio: 0.1, decay: linear}
+trials_per_arm: 5
+evaluation: {methods: [hirescam]}
+
+arms:
+  - {name: cce}
+  - {name: contrastive-1, mitigation: {type: contrastive, weight: 1}}
+  - {name: contrastive-3, mitigation: {type: contrastive, weight: 3}}
+  - {name: contrastive-5, mitigation: {type: contrastive, weight: 5}}
+  - {name: contrastive-10, mitigation: {type: contrastive, weight: 10}}
+  - {name: energy-1, mitigation: {type: energy, weight: 1}}
+  - {name: energy-3, mitigation: {type: energy, weight: 3}}
+  - {name: energy-10, mitigation: {type: energy, weight: 10}}
+  - {name: energy-30, mitigation: {type: energy, weight: 30}}
+  - {name: l1-1, mitigation: {type: l1, weight: 1}}
+  - {name: l1-10, mitigation: {type: l1, weight: 10}}
+  - {name: l1-100, mitigation: {type: l1, weight: 100}}
+  - {name: dice-1, mitigation: {type: dice, weight: 1}}
+  - {name: dice-10, mitigation: {type: dice, weight: 10}}
+  - {name: dice-100, mitigation: {type: dice, weight: 100}}
+  - {name: mask-1, mitigation: {type: mask, weight: 1}}
+  - {name: mask-10, mitigation: {type: mask, weight: 10}}
+  - {name: mask-100, mitigation: {type: mask, weight: 100}}
+  - {name: right-reasons-map-0_1, mitigation: {type: right_reasons_map, weight: 0.1}}
+  - {name: right-reasons-map-1, mitigation: {type: right_reasons_map, weight: 1}}
+  - {name: right-reasons-map-10, mitigation: {type: right_reasons_map, weight: 10}}
+  - {name: hint-0_1, mitigation: {type: hint, weight: 0.1}}
+  - {name: hint-1, mitigation: {type: hint, weight: 1}}
+  - {name: hint-10, mitigation: {type: hint, weight: 10}}
+  - {name: right-reasons-0_1, mitigation: {type: right_reasons, weight: 0.1}}
+  - {name: right-reasons-1, mitigation: {type: right_reasons, weight: 1}}
+  - {name: right-reasons-10, mitigation: {type: right_reasons, weight: 10}}
+  - {name: activation-difference-0_1, mitigation: {type: activation_difference, weight: 0.1}}
+  - {name: activation-difference-1, mitigation: {type: activation_difference, weight: 1}}
+  - {name: activation-difference-10, mitigation: {type: activation_difference, weight: 10}}
+  - {name: worst-case-0_3, mitigation: {type: worst_case, weight: 0.3}}
+  - {name: worst-case-1, mitigation: {type: worst_case, weight: 1}}
+  - {name: worst-case-3, mitigation: {type: worst_case, weight: 3}}
+  - {name: better-reasons-0_1, mitigation: {type: better_reasons, weight: 0.1}}
+  - {name: better-reasons-1, mitigation: {type: better_reasons, weight: 1}}
+  - {name: better-reasons-10, mitigation: {type: better_reasons, weight: 10}}
+  - {name: cdep-1, mitigation: {type: cdep, weight: 1}}
+  - {name: cdep-10, mitigation: {type: cdep, weight: 10}}
+  - {name: cdep-100, mitigation: {type: cdep, weight: 100}}
+
+experiments:
+  # A large box, far from the object.
+  - name: corner
+    scenario: corner
+    images: {training: 2000, validation: 100, test: 20}
+    epochs: 1
+    batch_size: 4
+  # A small patch whose gray level encodes one of ten classes.
+  - name: decoy
+    scenario: decoy
+    model: {layers: [conv 5x5x16, pool, conv 5x5x32, pool, dense 64, dense 10]}
+    images: {training: 10000, validation: 500, test: 20}
+    learning_rate: 5e-3
+    epochs: 3
+    batch_size: 32
+  # A timestamp on photographs, which is much easier to learn than the defects.
+  - name: stamp
+    scenario: stamp
+    images: {training: 400, validation: 100, test: 20}
+    epochs: 4
+    batch_size: 8
+
+comparisons:
+  - {reference: cce, arms: [contrastive-5], metrics: [robust_accuracy]}
