@@ -13,12 +13,14 @@ import machine
 OURS, NCHW, CHANNELS_LAST = "heatsweep", "torch", "torch, channels last"
 TURNS = [OURS, NCHW, OURS, CHANNELS_LAST]
 LOSSES = ["cce", "heatmap"]
+# Measured only in heatsweep, relative to cross-entropy.
+CONTRASTIVE = "contrastive"
 
 # Rounds and settings (batch size, threads, losses, measured steps) per network.
 PLANS = {
-    "compact": (4, [(16, 1, LOSSES, 20), (16, 2, LOSSES, 20)]),
+    "compact": (4, [(16, 1, [*LOSSES, CONTRASTIVE], 20), (16, 2, LOSSES, 20)]),
     "vgg16": (3, [(8, 1, LOSSES, 4), (8, 2, LOSSES, 5), (1, 1, ["heatmap"], 8), (1, 2, ["heatmap"], 12)]),
-    "resnet18": (3, [(8, 1, ["heatmap"], 4)]),
+    "resnet18": (3, [(8, 1, [*LOSSES, CONTRASTIVE], 4)]),
 }
 # The same for heatsweep with PyTorch's operators.
 DEVICE_PLANS = {
@@ -54,6 +56,8 @@ def measure(model, heatsweep, rounds=None, device="cpu"):
         for batch_size, threads, losses, steps in settings:
             for engine in TURNS:
                 for loss in losses:
+                    if loss == CONTRASTIVE and engine != OURS:
+                        continue
                     key = (engine, loss, batch_size, threads)
                     options = ["--model", model, "--loss", loss, "--batch-size", batch_size, "--threads", threads]
                     try:
@@ -109,9 +113,9 @@ def to_peer(rows, model, loss, batch_size, threads):
     return ours["ms_per_image_median"] / peer["ms_per_image_median"] if ours and peer else None
 
 
-def heatmap_to_cce(rows, engine, model, batch_size, threads):
-    """The time of the heatmap loss relative to cross-entropy: the median over consecutive runs, or None."""
-    cce, heatmap = (find(rows, engine, model, loss, batch_size, threads) for loss in LOSSES)
-    if not cce or not heatmap:
+def to_cce(rows, engine, model, loss, batch_size, threads):
+    """The time of a loss relative to cross-entropy: the median over consecutive runs, or None."""
+    cce, other = (find(rows, engine, model, name, batch_size, threads) for name in ("cce", loss))
+    if not cce or not other:
         return None
-    return statistics.median(b / a for a, b in zip(cce["medians"], heatmap["medians"]))
+    return statistics.median(b / a for a, b in zip(cce["medians"], other["medians"]))

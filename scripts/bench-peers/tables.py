@@ -25,7 +25,7 @@ def everything(result):
 def step_table(rows):
     lines = ["Training step, milliseconds per image: median of the runs' medians, and minimum of all steps", ""]
     lines.append(
-        f"{'network':9}{'batch':>5}{'threads':>9}  {'loss':9}{'engine':22}{'median':>9}{'min':>9}{'MiB':>7}"
+        f"{'network':9}{'batch':>5}{'threads':>9}  {'loss':13}{'engine':22}{'median':>9}{'min':>9}{'MiB':>7}"
         f"{'vs. PyTorch':>14}{'heatmap/cce':>13}"
     )
     settings = list(dict.fromkeys((r["model"], r["batch_size"], r["threads"], r["loss"]) for r in rows))
@@ -35,9 +35,9 @@ def step_table(rows):
             if not row:
                 continue
             to_peer = steps.to_peer(rows, model, loss, batch_size, threads) if engine == steps.OURS else None
-            to_cce = steps.heatmap_to_cce(rows, engine, model, batch_size, threads) if loss == "heatmap" else None
+            to_cce = steps.to_cce(rows, engine, model, loss, batch_size, threads) if loss != "cce" else None
             lines.append(
-                f"{model:9}{batch_size:5}{threads:9}  {loss:9}{engine:22}{row['ms_per_image_median']:9.3f}"
+                f"{model:9}{batch_size:5}{threads:9}  {loss:13}{engine:22}{row['ms_per_image_median']:9.3f}"
                 f"{row['ms_per_image_min']:9.3f}{row['peak_rss_mb']:7}{number(to_peer):>14}{number(to_cce):>13}".rstrip()
             )
     return "\n".join(lines)

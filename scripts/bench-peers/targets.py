@@ -13,6 +13,9 @@ def check(rows, sweep, overhead, keras=None):
     def ratio(model, batch_size):
         return steps.to_peer(rows, model, "heatmap", batch_size, 1)
 
+    def to_cce(model, loss, batch_size):
+        return steps.to_cce(rows, steps.OURS, model, loss, batch_size, 1)
+
     def time(model, batch_size, threads):
         row = steps.find(rows, steps.OURS, model, "heatmap", batch_size, threads)
         return row and row["ms_per_image_median"]
@@ -29,8 +32,10 @@ def check(rows, sweep, overhead, keras=None):
         (f"VGG16, heatmap, batch 1, 2 threads: ms (1/12 of Keras's {keras:.0f})", time("vgg16", 1, 2), "<=", keras / 12),
         ("compact, heatmap, batch 16, 1 thread: time relative to PyTorch", ratio("compact", 16), "<=", 1 / 3),
         ("ResNet-18, heatmap, batch 8, 1 thread: time relative to PyTorch", ratio("resnet18", 8), "<=", 1 / 2),
-        ("VGG16, batch 8: heatmap relative to cce", steps.heatmap_to_cce(rows, steps.OURS, "vgg16", 8, 1), "<=", 1.03),
-        ("compact, batch 16: heatmap relative to cce", steps.heatmap_to_cce(rows, steps.OURS, "compact", 16, 1), "<=", 1.03),
+        ("VGG16, batch 8: heatmap relative to cce", to_cce("vgg16", "heatmap", 8), "<=", 1.03),
+        ("compact, batch 16: heatmap relative to cce", to_cce("compact", "heatmap", 16), "<=", 1.03),
+        ("compact, batch 16: contrastive relative to cce", to_cce("compact", steps.CONTRASTIVE, 16), "<=", 1.2),
+        ("ResNet-18, batch 8: contrastive relative to cce", to_cce("resnet18", steps.CONTRASTIVE, 8), "<=", 1.2),
         ("speedup with two workers", sweep.get("two_worker_speedup"), ">=", 1.85),
         ("fraction of time that workers spend on computing", sweep.get("compute_fraction"), ">=", 0.97),
         ("empty trials per second, two workers", overhead.get("trials_per_second"), ">=", 300),
