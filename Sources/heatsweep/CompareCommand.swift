@@ -10,18 +10,21 @@ struct CompareCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "compare", abstract: "Compare groups of rows in a CSV file statistically.",
     discussion: """
-      Prints a row for each pair of groups, where A is the group that appears first in the file: the medians, the shift from A to \
-      B with its 95 % confidence interval, the p-value of a test (Wilcoxon signed-rank for matched rows, otherwise Mann-Whitney U), \
-      and the p-value after Holm's correction for all pairs. Rows with empty cells are skipped.
+      Prints a row for each pair of groups, where A is the group that appears first in the file: the medians, the \
+      shift from A to B with its 95 % confidence interval, the p-value of a test (Wilcoxon signed-rank for matched \
+      rows, otherwise Mann-Whitney U), and the p-value after Holm's correction for all pairs. Rows with empty cells \
+      are skipped.
 
-      The arms of a study are compared like in the report: only within an experiment, without excluded models, and with matching \
-      trials as pairs.
+      The arms of a study are compared like in the report: only within an experiment, without excluded models, and \
+      with matching trials as pairs.
 
       Examples: heatsweep compare results --value test_accuracy
                 heatsweep compare table.csv --value weight --group diet
       """)
 
-  enum Format: String, CaseIterable, ExpressibleByArgument { case text, csv }
+  enum Format: String, CaseIterable, ExpressibleByArgument {
+    case text, csv
+  }
 
   @Argument(help: .value("file", "CSV file with a header row, or output directory of a study.")) var file: String
 
@@ -89,7 +92,9 @@ struct CompareCommand: ParsableCommand {
     let isStudy = Set(["experiment", "included"]).isSubset(of: table.columns)
 
     /// Options override the rules for studies.
-    func isUnused(_ column: String) -> Bool { group != column && !conditions.contains { $0.column == column } }
+    func isUnused(_ column: String) -> Bool {
+      group != column && !conditions.contains { $0.column == column }
+    }
 
     var rowConditions = conditions
     if isStudy, isUnused("included") { rowConditions.append(RowCondition(column: "included", value: "true")) }

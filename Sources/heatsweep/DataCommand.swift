@@ -133,8 +133,9 @@ struct CheckCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "check", abstract: "Check a study and its datasets without training.",
     discussion: """
-      Reads the study file and loads the images of each experiment like a run would. Prints the number of images per class and \
-      split, and warnings, such as duplicates across splits. Writes a page with example images, and a table of all images.
+      Reads the study file and loads the images of each experiment like a run would. Prints the number of images per \
+      class and split, and warnings, such as duplicates across splits. Writes a page with example images, and a table \
+      of all images.
 
       Images are \(imageFileFormats.map { $0.name }.list("or")) files.
 
@@ -157,9 +158,13 @@ struct CheckCommand: ParsableCommand {
     for (item, experiment) in zip(items, study.experiments) {
       print("Experiment \(item.name): \(item.source.explanation)\n")
       print(item.summary?.text ?? "\(imageCounts(of: item))\n")
-      for line in experiment.targetLayerDescriptions { print("\(line)\n") }
+      for line in experiment.targetLayerDescriptions {
+        print("\(line)\n")
+      }
     }
-    for warning in study.modelWarnings { print("warning: \(warning)\n") }
+    for warning in study.modelWarnings {
+      print("warning: \(warning)\n")
+    }
     print("report: \(page.path)")
   }
 

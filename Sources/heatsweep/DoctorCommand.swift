@@ -16,8 +16,8 @@ struct DoctorCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "doctor", abstract: "Check that this machine can run studies, and suggest fixes.",
     discussion: """
-      Checks CPU, GPUs, memory, libraries, disk space, port and keys. Exits with 1 if there are errors; warnings do not affect the \
-      exit code.
+      Checks CPU, GPUs, memory, libraries, disk space, port and keys. Exits with 1 if there are errors; warnings do \
+      not affect the exit code.
 
       Examples: heatsweep doctor
                 heatsweep doctor --output /data/results --bind 'tcp://*:5555' --json
@@ -69,7 +69,9 @@ struct DoctorCommand: ParsableCommand {
   /// No GPU is no problem, since studies then run on the CPU.
   var gpuChecks: [CheckResult] {
     let installation: TorchInstallation
-    do throws(GPUSearch.Failure) { installation = try GPUSearch.run(python: pythonOption.python) } catch {
+    do throws(GPUSearch.Failure) {
+      installation = try GPUSearch.run(python: pythonOption.python)
+    } catch {
       let message = "\(error); studies use the CPU"
       return [error.fix.map { CheckResult.warning("GPU", message, fix: $0) } ?? .ok("GPU", message)]
     }

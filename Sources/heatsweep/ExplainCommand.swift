@@ -16,8 +16,8 @@ struct ExplainCommand: ParsableCommand {
       Writes an overlay (PNG) and the heatmap (NumPy, height x width, 0 to 1) for each image and method, and the table \
       explanations.csv. Images are preprocessed like those of the study.
 
-      Without --trial, uses the median model of each arm. Models are ranked by the fraction of their HiResCAM heatmaps inside the mask \
-      or, if there are no masks, by test accuracy.
+      Without --trial, uses the median model of each arm. Models are ranked by the fraction of their HiResCAM heatmaps \
+      inside the mask or, if there are no masks, by test accuracy.
 
       Examples: heatsweep explain results --count 4
                 heatsweep explain results --image photos/*.jpg
@@ -87,7 +87,9 @@ struct ExplainCommand: ParsableCommand {
     if json {
       try printJSON(rows)
     } else {
-      for row in rows { print(row.text(in: output)) }
+      for row in rows {
+        print(row.text(in: output))
+      }
       print(table.path)
     }
   }
@@ -100,7 +102,10 @@ struct ExplainCommand: ParsableCommand {
     }
     guard !medianModels.isEmpty else {
       throw HeatsweepError(
-        "\(results.directory): no trained model is included in the comparisons; select a trained trial with --trial, even an excluded one"
+        """
+        \(results.directory): no trained model is included in the comparisons; select a trained trial with --trial, \
+        even an excluded one
+        """
       )
     }
     return medianModels
@@ -123,7 +128,9 @@ struct ExplainCommand: ParsableCommand {
     }
     return try trial.experiment.source.preprocessing.images(
       files: image.map { URL(filePath: $0) }, masks: mask.map { URL(filePath: $0) }
-    ) { if warnings.insert($0).inserted { Logger.console.warning("\($0)") } }
+    ) {
+      if warnings.insert($0).inserted { Logger.console.warning("\($0)") }
+    }
   }
 }
 
@@ -218,7 +225,8 @@ struct ExplanationRow: Encodable {
   /// `nil` for files given by `--image`.
   let trueClass: String?
 
-  let predicted, explained: String
+  let predicted: String
+  let explained: String
   let probabilities: [String: Double]
   let method: String
   let inside: Double?
@@ -229,8 +237,9 @@ struct ExplanationRow: Encodable {
   /// Whether the maximum of the heatmap is inside the mask (the metric "pointing game").
   let isPointingHit: Bool?
 
-  /// Paths relative to the output directory; `nil` if the heatmap has no positive value.
-  let overlay, map: String?
+  // Paths relative to the output directory; `nil` if the heatmap has no positive value.
+  let overlay: String?
+  let map: String?
 
   static let columns = [
     "trial", "image", "name", "class", "predicted", "explained", "probability", "method", "inside", "lift", "pointing",

@@ -79,7 +79,9 @@ import Studies
 
 extension ArgumentHelp {
   /// The help for an option whose value has this name.
-  static func value(_ name: String, _ text: String) -> ArgumentHelp { ArgumentHelp(text, valueName: name) }
+  static func value(_ name: String, _ text: String) -> ArgumentHelp {
+    ArgumentHelp(text, valueName: name)
+  }
 }
 
 func printJSON(_ value: some Encodable) throws {

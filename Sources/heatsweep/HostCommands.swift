@@ -25,16 +25,19 @@ struct HostAgentCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "agent", abstract: "Manage the workers of a host for 'heatsweep launch'.", shouldDisplay: false)
 
-  func run() throws { try HostAgent(directory: URL(filePath: FileManager.default.currentDirectoryPath))?.run() }
+  func run() throws {
+    try HostAgent(directory: URL(filePath: FileManager.default.currentDirectoryPath))?.run()
+  }
 }
 
 struct KeysCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "keys", abstract: "Manage the keys that workers need to connect over a network.",
     discussion: """
-      A coordinator on tcp:// only accepts workers with a key that it issued, and encrypts all traffic. All workers of a machine \
-      use the same key. 'heatsweep launch' creates a key for each host, with the host's name. For other machines, create a key on \
-      the coordinator's machine, then copy the key file to the worker machine. Changes take effect immediately.
+      A coordinator on tcp:// only accepts workers with a key that it issued, and encrypts all traffic. All workers of \
+      a machine use the same key. 'heatsweep launch' creates a key for each host, with the host's name. For other \
+      machines, create a key on the coordinator's machine, then copy the key file to the worker machine. Changes take \
+      effect immediately.
       """, subcommands: [KeysMakeCommand.self, KeysListCommand.self, KeysRevokeCommand.self])
 }
 
@@ -55,8 +58,12 @@ struct KeysMakeCommand: ParsableCommand {
   }
 
   func run() throws {
-    for name in names { try KeyDirectory.validateName(name) }
-    for name in names { print(try options.directory.makeWorkerKey(name: name).path) }
+    for name in names {
+      try KeyDirectory.validateName(name)
+    }
+    for name in names {
+      print(try options.directory.makeWorkerKey(name: name).path)
+    }
   }
 }
 
@@ -85,15 +92,18 @@ struct KeysRevokeCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "revoke", abstract: "Revoke a key and delete its local file.",
     discussion: """
-      All workers that use the key are disconnected immediately; their trials are reassigned. 'heatsweep launch' starts no workers \
-      on a host whose key was revoked, until you create a new key for the host with 'heatsweep keys make'.
+      All workers that use the key are disconnected immediately; their trials are reassigned. 'heatsweep launch' \
+      starts no workers on a host whose key was revoked, until you create a new key for the host with 'heatsweep keys \
+      make'.
       """)
 
   @Argument(help: .value("name", "Name of the key.")) var name: String
 
   @OptionGroup var options: KeysOption
 
-  func run() throws { try options.directory.revoke(name: name) }
+  func run() throws {
+    try options.directory.revoke(name: name)
+  }
 }
 
 /// `--keys`: the key directory of a coordinator.

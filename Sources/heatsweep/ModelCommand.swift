@@ -18,17 +18,20 @@ struct ModelCommand: ParsableCommand {
 }
 
 struct ModelExportCommand: ParsableCommand {
-  enum Format: String, CaseIterable, ExpressibleByArgument { case onnx, safetensors }
+  enum Format: String, CaseIterable, ExpressibleByArgument {
+    case onnx, safetensors
+  }
 
   static let configuration = CommandConfiguration(
     commandName: "export", abstract: "Export a trained model as ONNX, or as safetensors for PyTorch.",
     discussion: """
-      The input has the shape N x channels x height x width. The file's metadata describe the required preprocessing ('size' and \
-      'preprocessing').
+      The input has the shape N x channels x height x width. The file's metadata describe the required preprocessing \
+      ('size' and 'preprocessing').
 
       The ONNX model returns the logits and the activations of the target layer.
 
-      cluster/models.md has PyTorch code to load the safetensors file. A study can use it as initial weights ('weights').
+      cluster/models.md has PyTorch code to load the safetensors file. A study can use it as initial weights \
+      ('weights').
 
       Examples: heatsweep model export results --best
                 heatsweep model export results --trial size-heatmap-00 --format safetensors
@@ -40,9 +43,9 @@ struct ModelExportCommand: ParsableCommand {
 
   @Flag(
     help: """
-      Select the model with the highest validation accuracy or, if the dataset has masks, the highest robust accuracy: the \
-      accuracy on images with the background of another class. Models excluded from comparisons are skipped. If the models \
-      of an arm differ only in their last layer, writes their mean.
+      Select the model with the highest validation accuracy or, if the dataset has masks, the highest robust accuracy: \
+      the accuracy on images with the background of another class. Models excluded from comparisons are skipped. If \
+      the models of an arm differ only in their last layer, writes their mean.
       """)
   var best = false
 
@@ -55,7 +58,10 @@ struct ModelExportCommand: ParsableCommand {
     guard best != (choice.trial != nil) else { throw ValidationError("expected either --trial or --best") }
     if format == nil, let output, Format(rawValue: URL(filePath: output).pathExtension.lowercased()) == nil {
       throw ValidationError(
-        "--output: expected a file name that ends with .onnx or .safetensors, found '\(output)'; for other names, add --format"
+        """
+        --output: expected a file name that ends with .onnx or .safetensors, found '\(output)'; for other names, add \
+        --format
+        """
       )
     }
     guard best || choice.arm == nil && choice.experiment == nil else {
@@ -110,8 +116,9 @@ struct ModelLayersCommand: ParsableCommand {
     commandName: "layers",
     abstract: "List the layers of a network with output shapes, receptive fields, parameters and MACs.",
     discussion: """
-      Marks the default target layer, whose activations HiResCAM and Grad-CAM use. 'target_layers' in a study selects another one by \
-      name. A prefix selects the last layer that begins with it: 'layer3' is the last layer of that stage.
+      Marks the default target layer, whose activations HiResCAM and Grad-CAM use. 'target_layers' in a study selects \
+      another one by name. A prefix selects the last layer that begins with it: 'layer3' is the last layer of that \
+      stage.
 
       Examples: heatsweep model layers resnet18 --size 224x224
                 heatsweep model layers network.onnx
@@ -235,10 +242,10 @@ enum WeightsDownload {
       } catch {
         throw HeatsweepError(
           """
-          \(error). To bring the weights from another machine, run 'heatsweep model fetch \(name)' there, copy the printed \
-          folder, and run 'heatsweep model fetch \(name) --from FOLDER' here. To train without them, from random weights, \
-          add '--model compact' for a folder of images, or remove `weights` from the study; on photographs, this usually \
-          costs 20 to 30 points of accuracy
+          \(error). To bring the weights from another machine, run 'heatsweep model fetch \(name)' there, copy the \
+          printed folder, and run 'heatsweep model fetch \(name) --from FOLDER' here. To train without them, from \
+          random weights, add '--model compact' for a folder of images, or remove `weights` from the study; on \
+          photographs, this usually costs 20 to 30 points of accuracy
           """)
       }
     }
@@ -263,6 +270,8 @@ enum WeightsDownload {
           }
         }
       }
-    } catch let error as WeightsError { throw HeatsweepError(error.description) }
+    } catch let error as WeightsError {
+      throw HeatsweepError(error.description)
+    }
   }
 }

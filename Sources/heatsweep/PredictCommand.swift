@@ -16,9 +16,10 @@ struct PredictCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "predict", abstract: "Classify images with a trained model.",
     discussion: """
-      Uses the best model of a study, as 'heatsweep model export --best' does, or an ONNX file that this command wrote. Prints a \
-      table, or writes it to a CSV or JSON file. The probabilities are calibrated on the validation images of the study: of the \
-      images with a probability of 0.9, about nine of ten should be right if they are like those images.
+      Uses the best model of a study, as 'heatsweep model export --best' does, or an ONNX file that this command \
+      wrote. Prints a table, or writes it to a CSV or JSON file. The probabilities are calibrated on the validation \
+      images of the study: of the images with a probability of 0.9, about nine of ten should be right if they are like \
+      those images.
 
       Examples: heatsweep predict photos new/ --output predictions.csv
                 heatsweep predict heatsweep-output-photos a.jpg b.jpg --heatmaps heatmaps
@@ -80,7 +81,9 @@ struct PredictCommand: ParsableCommand {
 
   private func loadClassifier() throws -> Classifier {
     guard !model.lowercased().hasSuffix(".onnx") else {
-      do { return try Classifier(onnx: URL(filePath: model)) } catch let error as NetworkError {
+      do {
+        return try Classifier(onnx: URL(filePath: model))
+      } catch let error as NetworkError {
         throw HeatsweepError("\(error)")
       }
     }
@@ -127,7 +130,8 @@ struct PredictCommand: ParsableCommand {
 
 /// The prediction for an image, with the names of the columns in `images.csv`.
 private struct PredictionRow: Encodable {
-  let file, predicted: String
+  let file: String
+  let predicted: String
 
   /// The calibrated probability of the predicted class.
   let probability: Double

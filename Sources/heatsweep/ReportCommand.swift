@@ -29,7 +29,9 @@ struct ReportCommand: ParsableCommand {
 
   func run() throws {
     let (_, file, warnings) = try results.read().writeReport(format: format)
-    for warning in warnings { Logger.console.warning("\(warning)") }
+    for warning in warnings {
+      Logger.console.warning("\(warning)")
+    }
     print(file.path)
   }
 }
@@ -40,11 +42,11 @@ struct TestCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "test", abstract: "Test all models of a study on new images.",
     discussion: """
-      Test images that were split from the same collection contain the same shortcuts. Images from another hospital, camera or year show \
-      how good models are. They need the same classes: a folder per class, or a table.
+      Test images that were split from the same collection contain the same shortcuts. Images from another hospital, \
+      camera or year show how good models are. They need the same classes: a folder per class, or a table.
 
-      Writes the accuracies beside those on the study's own test images into the report. For an ONNX file, which may be from other \
-      programs, prints them.
+      Writes the accuracies beside those on the study's own test images into the report. For an ONNX file, which may \
+      be from other programs, prints them.
 
       Examples: heatsweep test photos new-photos
                 heatsweep test network.onnx new-photos
@@ -75,14 +77,20 @@ struct TestCommand: ParsableCommand {
     let classifier: Classifier
     do {
       classifier = try Classifier(onnx: URL(filePath: study), classes: DatasetSurvey(folder: folder).classes)
-    } catch let error as NetworkError { throw HeatsweepError("\(error)") }
+    } catch let error as NetworkError {
+      throw HeatsweepError("\(error)")
+    }
     let (metrics, counts) = try classifier.metrics(onImagesAt: folder) { Logger.console.warning("\($0)") }
     guard let metrics else { throw HeatsweepError("\(study): the outputs are not finite") }
     print(zip(classifier.classes, counts).map { "\($1) of \($0)" }.joined(separator: ", "))
     let positive = classifier.classes.count == 2 ? " (\(classifier.classes[1]))" : ""
     let rows = Metric.Quantity.predictionQuantities.compactMap { quantity -> [String]? in
       guard let estimate = metrics.overall[quantity] else { return nil }
-      func text(_ value: Double) -> String { String(format: "%.3f", value) }
+
+      func text(_ value: Double) -> String {
+        String(format: "%.3f", value)
+      }
+
       let interval = estimate.interval.map { "\(text($0.lower)) to \(text($0.upper))" }
       let name = Metric(quantity).name + ([.sensitivity, .auroc, .averagePrecision].contains(quantity) ? positive : "")
       return [name, text(estimate.value), interval ?? ""]
@@ -116,7 +124,9 @@ struct StatusCommand: ParsableCommand {
     try statusWatch.run(from: waitForFirstStatus(), readStatus)
   }
 
-  private func readStatus() throws -> StudyStatus { try StudyDirectory.status(of: URL(filePath: source)) }
+  private func readStatus() throws -> StudyStatus {
+    try StudyDirectory.status(of: URL(filePath: source))
+  }
 
   /// Waits up to a minute for a coordinator that is just starting, at the same time as this command.
   private func waitForFirstStatus() throws -> StudyStatus {

@@ -93,7 +93,9 @@ struct StudyArgument: ParsableArguments {
     let result = Result { try StudyDraft(folder: folder, name: name, directory: directory, options: options) }
     CustomDataset.environment.report(nil)
     let draft = try result.get()
-    for note in draft.notes { Logger.console.notice("\(note)") }
+    for note in draft.notes {
+      Logger.console.notice("\(note)")
+    }
     try DurableFile.write(Data(draft.text.utf8), to: "\(name).yaml")
     Logger.console.info("study file: \(name).yaml, written for these images; it explains how to continue")
     return "\(name).yaml"
@@ -104,8 +106,11 @@ struct DraftOptions: ParsableArguments {
   @Option(
     help: .value(
       "name",
-      "For a folder of images: the network, with pretrained weights if there are any (default: best, which is "
-        + "dinov2_small). 'small' is resnet18, which takes a third of the time; 'compact' trains a small network from random weights."
+      """
+      For a folder of images: the network, with pretrained weights if there are any (default: best, which is \
+      dinov2_small). 'small' is resnet18, which takes a third of the time; 'compact' trains a small network from \
+      random weights.
+      """
     ))
   var model: String?
 
@@ -149,11 +154,15 @@ struct ResultsArgument: ParsableArguments {
 
   var url: URL { URL(filePath: directory) }
 
-  func read() throws -> StudyDirectory { try StudyDirectory(url) }
+  func read() throws -> StudyDirectory {
+    try StudyDirectory(url)
+  }
 }
 
 extension StudyDirectory {
-  static func defaultURL(study name: String) -> URL { URL(filePath: "heatsweep-output-\(name)") }
+  static func defaultURL(study name: String) -> URL {
+    URL(filePath: "heatsweep-output-\(name)")
+  }
 
   /// - Parameter path: the output directory, or the study file or folder of images that was run.
   init(ofStudy path: String) throws {

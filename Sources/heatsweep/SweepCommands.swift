@@ -11,13 +11,14 @@ struct RunCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "run", abstract: "Run a study on this machine.",
     discussion: """
-      Trains and evaluates all trials in local worker processes, and writes the report. Ctrl-C stops the study; run the same \
-      command to resume it.
+      Trains and evaluates all trials in local worker processes, and writes the report. Ctrl-C stops the study; run \
+      the same command to resume it.
 
-      If you add trials, arms or experiments to the study file and run the command again, only the new trials are trained.
+      If you add trials, arms or experiments to the study file and run the command again, only the new trials are \
+      trained.
 
-      For a folder of images, heatsweep writes a study file and prints its path. The folder contains a folder per class, or a \
-      table that lists the images.
+      For a folder of images, heatsweep writes a study file and prints its path. The folder contains a folder per \
+      class, or a table that lists the images.
 
       Examples: heatsweep run study.yaml --web 8080
                 heatsweep run photos
@@ -65,12 +66,12 @@ struct CoordinatorCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "coordinator", abstract: "Distribute the trials of a study to workers, and write the report.",
     discussion: """
-      Start workers with 'heatsweep worker --connect ENDPOINT'. For tcp://, workers need a key (see 'heatsweep keys'). For ipc://, \
-      the directory of the socket must be accessible to this user only. The file 'endpoint' in the output directory contains the \
-      coordinator's address.
+      Start workers with 'heatsweep worker --connect ENDPOINT'. For tcp://, workers need a key (see 'heatsweep keys'). \
+      For ipc://, the directory of the socket must be accessible to this user only. The file 'endpoint' in the output \
+      directory contains the coordinator's address.
 
-      After a crash or SIGTERM of the coordinator, workers continue training. Run the same command to resume the study; the \
-      workers then reconnect. Ctrl-C stops the coordinator and the workers.
+      After a crash or SIGTERM of the coordinator, workers continue training. Run the same command to resume the \
+      study; the workers then reconnect. Ctrl-C stops the coordinator and the workers.
       """)
 
   @OptionGroup var study: StudyArgument
@@ -85,14 +86,18 @@ struct CoordinatorCommand: ParsableCommand {
 
   @OptionGroup var options: SweepOptions
 
-  func validate() throws { try requireOption("--workers", workers, in: 0...1024) }
+  func validate() throws {
+    try requireOption("--workers", workers, in: 0...1024)
+  }
 
   func run() throws {
     let endpoint = try Endpoint(bind)
     if endpoint.usesNetwork, workers == 0, try options.keys.directory.list().isEmpty {
       throw HeatsweepError(
-        "\(endpoint): no worker can connect, since there are no keys in \(options.keys.directory.url.path); create one with "
-          + "'heatsweep keys make NAME'")
+        """
+        \(endpoint): no worker can connect, since there are no keys in \(options.keys.directory.url.path); create one \
+        with 'heatsweep keys make NAME'
+        """)
     }
     try SweepSession(
       studyRun: study.load(subset, output: output), endpoint: endpoint, workers: workers, options: options
@@ -104,8 +109,8 @@ struct LaunchCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "launch", abstract: "Run a study on remote hosts over SSH.",
     discussion: """
-      Copies this program to each host and starts workers there. Hosts only need sshd and key-based login. Unreachable hosts \
-      are retried while other hosts train. Ctrl-C stops all workers; run the same command to resume the study.
+      Copies this program to each host and starts workers there. Hosts only need sshd and key-based login. Unreachable \
+      hosts are retried while other hosts train. Ctrl-C stops all workers; run the same command to resume the study.
 
       The host file is read again when it changes: hosts can be added, removed and changed during a study.
 
@@ -128,7 +133,9 @@ struct LaunchCommand: ParsableCommand {
 
   @OptionGroup var options: SweepOptions
 
-  func validate() throws { try requireOption("--workers", workers, in: 0...1024) }
+  func validate() throws {
+    try requireOption("--workers", workers, in: 0...1024)
+  }
 
   func run() throws {
     let hostFile = try HostFile(path: hosts)
@@ -147,8 +154,8 @@ struct RetryCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "retry", abstract: "Run trials of a study again, on this machine.",
     discussion: """
-      Each trial keeps its old result until the new one is available. With the same settings and type of CPU, both results are \
-      equal, unless a machine was faulty.
+      Each trial keeps its old result until the new one is available. With the same settings and type of CPU, both \
+      results are equal, unless a machine was faulty.
 
       Examples: heatsweep retry results --failed
                 heatsweep retry results --trial size-heatmap-07

@@ -29,9 +29,11 @@ struct SweepOptions: ParsableArguments {
   @Option(
     help: .value(
       "address",
-      "Serve a live dashboard: PORT or ADDRESS:PORT, such as 8080; 0 selects a free port. With a port alone or a loopback "
-        + "address, only this machine can access the dashboard. Other addresses require the token in the printed URL; traffic is "
-        + "not encrypted."))
+      """
+      Serve a live dashboard: PORT or ADDRESS:PORT, such as 8080; 0 selects a free port. With a port alone or a \
+      loopback address, only this machine can access the dashboard. Other addresses require the token in the printed \
+      URL; traffic is not encrypted.
+      """))
   var web: String?
 
   @Flag(
@@ -93,7 +95,9 @@ struct WorkersOption: ParsableArguments {
       "n", "Number of worker processes (default: GPUs times --workers-per-gpu, or CPU cores divided by --threads)."))
   var count: Int?
 
-  func validate() throws { if let count { try requireOption("--workers", count, in: 1...1024) } }
+  func validate() throws {
+    if let count { try requireOption("--workers", count, in: 1...1024) }
+  }
 }
 
 /// Throws a `ValidationError` unless the value of an option is in its range.
@@ -107,7 +111,10 @@ struct CacheOptions: ParsableArguments {
   @Option(
     help: .value(
       "directory",
-      "Cache directory for preprocessed images and features of frozen layers (default: $HEATSWEEP_CACHE, or ~/.cache/heatsweep)."
+      """
+      Cache directory for preprocessed images and features of frozen layers (default: $HEATSWEEP_CACHE, or \
+      ~/.cache/heatsweep).
+      """
     ))
   var cache: String?
 
@@ -157,7 +164,9 @@ extension DatasetEnvironment {
   }
 
   /// Identifies this version of the program, since other versions may preprocess images differently.
-  private static func programBuild() -> String { (try? CurrentExecutable.buildID()) ?? CurrentExecutable.version }
+  private static func programBuild() -> String {
+    (try? CurrentExecutable.buildID()) ?? CurrentExecutable.version
+  }
 }
 
 extension DeviceSetting: ExpressibleByArgument {}
@@ -170,8 +179,10 @@ struct PythonOption: ParsableArguments {
 struct DeviceOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
-      "Device to train on. auto: a GPU if there is one that PyTorch can use, otherwise the CPU. torch-cpu: PyTorch on the CPU, "
-        + "for tests. With 'launch', this applies to all hosts."))
+      """
+      Device to train on. auto: a GPU if there is one that PyTorch can use, otherwise the CPU. torch-cpu: PyTorch on \
+      the CPU, for tests. With 'launch', this applies to all hosts.
+      """))
   var device = DeviceSetting.auto
 
   @OptionGroup var pythonOption: PythonOption
@@ -192,5 +203,7 @@ struct DeviceOptions: ParsableArguments {
   }
 
   /// Options of a worker process.
-  func workerArguments(_ device: DeviceSetting) -> [String] { ["--device", device.rawValue, "--python", python] }
+  func workerArguments(_ device: DeviceSetting) -> [String] {
+    ["--device", device.rawValue, "--python", python]
+  }
 }

@@ -83,8 +83,8 @@ struct SweepSession {
     try FileManager.default.moveItem(at: directory, to: target(number))
     Logger.console.info(
       """
-      since the last run, the images or settings have changed (\(changes.joined(separator: ", "))); training new models. \
-      The earlier results are now in \(target(number).relativePath)
+      since the last run, the images or settings have changed (\(changes.joined(separator: ", "))); training new \
+      models. The earlier results are now in \(target(number).relativePath)
       """)
   }
 
@@ -140,7 +140,9 @@ struct SweepSession {
     let warnings =
       [study.powerWarning].compactMap(\.self) + study.modelWarnings.map { "warning: \($0)" }
       + study.lines(for: study.dataWarnings, in: studyRun.file)
-    for line in [workers.deviceDescription].compactMap(\.self) + warnings { Logger.console.info("\(line)") }
+    for line in [workers.deviceDescription].compactMap(\.self) + warnings {
+      Logger.console.info("\(line)")
+    }
   }
 
   /// Returns the trials when all are finished. Throws an `ExitCode` if a signal stopped the study.
@@ -148,11 +150,15 @@ struct SweepSession {
     _ coordinator: Coordinator, _ launcher: SSHLauncher?, _ dashboard: DashboardObserver?
   ) throws -> [StoredTrial] {
     let trials: [StoredTrial]?
-    do { trials = try coordinator.run() } catch {
+    do {
+      trials = try coordinator.run()
+    } catch {
       dashboard?.finish(.failed)
       throw error
     }
-    for line in launcher?.summary ?? [] { Logger.console.info("\(line)") }
+    for line in launcher?.summary ?? [] {
+      Logger.console.info("\(line)")
+    }
     if let trials { return trials }
     dashboard?.finish(.interrupted)
     Logger.console.info("stopped; progress is saved. To resume, run: \(CurrentExecutable.commandLine)")
@@ -170,12 +176,20 @@ struct SweepSession {
     let results = try StudyDirectory(directory)
     for path in study.external {
       // The study is complete without these tests, which can be repeated.
-      do { try results.test(on: path) { Logger.console.warning("\($0)") } } catch { Logger.console.warning("\(error)") }
+      do {
+        try results.test(on: path) { Logger.console.warning("\($0)") }
+      } catch {
+        Logger.console.warning("\(error)")
+      }
     }
     let (report, file, warnings) = try results.writeReport()
     if printsConclusion {
-      for warning in warnings { Logger.console.warning("\(warning)") }
-      for line in [""] + report.summary + [""] { Logger.console.info("\(line)") }
+      for warning in warnings {
+        Logger.console.warning("\(warning)")
+      }
+      for line in [""] + report.summary + [""] {
+        Logger.console.info("\(line)")
+      }
       Logger.console.info("report: \(file.path)")
     }
     return DashboardConclusion(

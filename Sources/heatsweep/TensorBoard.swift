@@ -73,7 +73,9 @@ struct TensorBoardDirectory {
     var maps: [ModelMaps.Map] = []
     do {
       if record.result?.test != nil { maps = try heatmaps.maps(of: record.trial, models: results.modelsDirectory) }
-    } catch { warnings.append("no heatmaps of \(record.trial.id): \(error)") }
+    } catch {
+      warnings.append("no heatmaps of \(record.trial.id): \(error)")
+    }
     // Test metrics and heatmaps have the step of the last epoch.
     let step = record.result?.epochs.count ?? 0
     let metrics = record.tensorBoardMetrics
@@ -172,7 +174,9 @@ final class TensorBoardObserver: StudyObserver, Sendable {
   private let watcher = Mutex<StudyWatcher?>(nil)
   private let warnings = Mutex<[String]>([])
 
-  init(directory: URL) { self.directory = directory }
+  init(directory: URL) {
+    self.directory = directory
+  }
 
   func handle(_ event: Event, status: StudyStatus) {
     switch event {
@@ -190,7 +194,9 @@ final class TensorBoardObserver: StudyObserver, Sendable {
     }
   }
 
-  private func addWarning(_ warning: String) { warnings.withLock { $0.append(warning) } }
+  private func addWarning(_ warning: String) {
+    warnings.withLock { $0.append(warning) }
+  }
 
   private func makeUpdateHandler() -> StudyWatcher.ChangeHandler {
     do {
@@ -199,7 +205,9 @@ final class TensorBoardObserver: StudyObserver, Sendable {
       // Trials that changed in the store, and all running trials, which may have a new checkpoint, by number.
       var pending: [Int: StoredTrial] = [:]
       return { changes, _ in
-        for stored in changes { pending[stored.number] = stored }
+        for stored in changes {
+          pending[stored.number] = stored
+        }
         for (number, stored) in pending.sorted(by: { $0.key < $1.key }) {
           // Running trials, whose stored state is `leased`, stay in the list for their next checkpoints.
           if stored.state != .leased { pending[number] = nil }
@@ -251,7 +259,9 @@ struct ExportTensorBoardCommand: ParsableCommand {
     let results = try results.read()
     var eventFiles = try TensorBoardDirectory(of: results, at: output.map { URL(filePath: $0) })
     for record in results.records {
-      for warning in try eventFiles.write(record) { Logger.console.warning("\(warning)") }
+      for warning in try eventFiles.write(record) {
+        Logger.console.warning("\(warning)")
+      }
     }
     print(eventFiles.url.path)
   }

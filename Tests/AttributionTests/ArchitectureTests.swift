@@ -42,7 +42,9 @@ import Testing
   @Test func `architectures agree with torchvision`() throws {
     let cases: [Case] = try Golden.load("architectures", from: .module)
     #expect(cases.count == 6)
-    for example in cases { try expectAgreement(example) }
+    for example in cases {
+      try expectAgreement(example)
+    }
   }
 
   private func expectAgreement(_ example: Case) throws {

@@ -51,7 +51,9 @@ import Testing
     let check = DerivativeCheck(maxOrder: 1, step: 1 / 64, tolerance: 5e-3)
     let found = check.failures(at: names.map { parameters[$0].detached * 1 }) { weights in
       var moved = parameters
-      for (name, weight) in zip(names, weights) { moved[name] = weight.requiringGradient }
+      for (name, weight) in zip(names, weights) {
+        moved[name] = weight.requiringGradient
+      }
       let outputs = network(images, moved, training: TrainingMode(seed: 1))
       let map = HiResCAM().maps(of: outputs, classes: [1, 0, 2], isDifferentiable: true)[0]
       return (map * map).sum()

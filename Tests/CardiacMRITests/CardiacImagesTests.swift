@@ -4,11 +4,21 @@ import Randomness
 import Testing
 
 extension ImageDataset {
-  var pixels: [UInt8] { if case .uint8(let values) = intensities { values } else { [] } }
+  var pixels: [UInt8] {
+    if case .uint8(let values) = intensities {
+      values
+    } else {
+      []
+    }
+  }
 
   var pixelsWithoutMarker: [UInt8] {
     guard let markers else { return pixels }
-    return if case .uint8(let values) = markers.unmarked { values } else { [] }
+    return if case .uint8(let values) = markers.unmarked {
+      values
+    } else {
+      []
+    }
   }
 
   var diagnoses: [Diagnosis] { classIndices.compactMap { Diagnosis(rawValue: $0) } }

@@ -68,7 +68,9 @@ import Testing
     return (images, (0..<count).map { images.hasRegion(.marker, image: $0) })
   }
 
-  private func hasShortcutMarker(_ diagnosis: Diagnosis) -> Bool { diagnosis == .hcm || diagnosis == .arv }
+  private func hasShortcutMarker(_ diagnosis: Diagnosis) -> Bool {
+    diagnosis == .hcm || diagnosis == .arv
+  }
 
   @Test func `marker encodes the class at full strength`() {
     let (images, marked) = markers(1)

@@ -26,7 +26,9 @@ struct AnnotatedFolder {
     try data.write(to: file)
   }
 
-  func write(_ text: String, to path: String) throws { try write(Data(text.utf8), to: path) }
+  func write(_ text: String, to path: String) throws {
+    try write(Data(text.utf8), to: path)
+  }
 
   /// Writes a mask file in which a box has the value 1.
   func writeMask(_ box: PixelBox, to path: String, value: UInt8 = 1) throws {
@@ -48,7 +50,11 @@ struct AnnotatedFolder {
   static func mask(_ boxes: [(PixelBox, UInt8)]) -> [UInt8] {
     var mask = [UInt8](repeating: 0, count: rows * columns)
     for (box, value) in boxes {
-      for row in box.top..<box.bottom { for column in box.left..<box.right { mask[row * columns + column] = value } }
+      for row in box.top..<box.bottom {
+        for column in box.left..<box.right {
+          mask[row * columns + column] = value
+        }
+      }
     }
     return mask
   }
@@ -56,12 +62,16 @@ struct AnnotatedFolder {
 
 extension PreparedDataset {
   /// The mask of an image by its name without the extension; `nil` if it has none.
-  func mask(_ name: String) -> [UInt8]? { byName["\(name).npy"]?.mask }
+  func mask(_ name: String) -> [UInt8]? {
+    byName["\(name).npy"]?.mask
+  }
 
   /// The names and regions of mask values.
   var regions: [String: Region?] {
     Dictionary(uniqueKeysWithValues: sets.training.format.segments.map { ($0.name, $0.region) })
   }
 
-  func hasWarning(_ text: String) -> Bool { summary.warnings.contains { $0.text.contains(text) } }
+  func hasWarning(_ text: String) -> Bool {
+    summary.warnings.contains { $0.text.contains(text) }
+  }
 }

@@ -49,7 +49,8 @@ import Testing
   static let files: [[String: String]] = [
     [
       "annotations/instances.json": """
-      {"images": [{"id": 3, "file_name": "image0.jpg", "width": 48, "height": 40}, {"id": 4, "file_name": "image1.jpg"}],
+      {"images": [{"id": 3, "file_name": "image0.jpg", "width": 48, "height": 40}, {"id": 4, "file_name": \
+      "image1.jpg"}],
        "categories": [{"id": 1, "name": "ruler"}, {"id": 2, "name": "lesion"}],
        "annotations": [{"image_id": 3, "category_id": 1, "bbox": [4, 6, 16, 6], "segmentation": []},
                        {"image_id": 3, "category_id": 2, "bbox": [0, 0, 1, 1],
@@ -63,7 +64,8 @@ import Testing
         <size><width>48</width><height>40</height><depth>3</depth></size>
         <object><name>ruler</name><part><name>end</name><bndbox><xmin>1</xmin></bndbox></part>
           <bndbox><xmin>5</xmin><ymin>7</ymin><xmax>20</xmax><ymax>12</ymax></bndbox></object>
-        <object><name>lesion</name><bndbox><xmin>25</xmin><ymin>11</ymin><xmax>40</xmax><ymax>30</ymax></bndbox></object>
+        <object><name>lesion</name>
+          <bndbox><xmin>25</xmin><ymin>11</ymin><xmax>40</xmax><ymax>30</ymax></bndbox></object>
       </annotation>
       """
     ],
@@ -119,7 +121,9 @@ import Testing
   func `all formats give the same masks`(files: [String: String]) throws {
     try inTemporaryDirectory { url in
       let folder = try AnnotatedFolder(url)
-      for (path, text) in files { try folder.write(text, to: path) }
+      for (path, text) in files {
+        try folder.write(text, to: path)
+      }
       let artefacts = try folder.prepare("annotations: annotations\nirrelevant: [ruler]")
       #expect(artefacts.mask("image0") == AnnotatedFolder.mask([(Self.ruler, 1)]))
       #expect(artefacts.mask("image1") == AnnotatedFolder.mask([]))

@@ -88,7 +88,9 @@ import Testing
           to: "masks/image\(number).npy")
       }
       #expect(try folder.prepare("masks: masks").hasWarning("like photographs"))
-      for number in 0..<12 { try folder.writeMask(first, to: "masks/image\(number).npy") }
+      for number in 0..<12 {
+        try folder.writeMask(first, to: "masks/image\(number).npy")
+      }
       #expect(
         folder.message("masks: masks\nignore: {box: [0, 0, 30, 30]}")
           == "images.csv: the boxes of `ignore` cover everything that the masks mark")
@@ -124,7 +126,9 @@ import Testing
     try inTemporaryDirectory { url in
       let folder = try AnnotatedFolder(url)
       var table = "image,label,box\n"
-      for number in 0..<12 { table += "image\(number).npy,\(number % 2),14 14 34 34\n" }
+      for number in 0..<12 {
+        table += "image\(number).npy,\(number % 2),14 14 34 34\n"
+      }
       try folder.write(table, to: "images.csv")
       #expect(try folder.prepare("irrelevant: [1]").mask("image2") == AnnotatedFolder.mask([(second, 1)]))
       try folder.write(coco([("image2.jpg", "x", [4, 4, 20, 20])]), to: "coco.json")
@@ -205,7 +209,10 @@ import Testing
     ),
     (
       "a.json", #"{"images": [{"id": 1, "file_name": "a"}], "annotations": [{"image_id": 1, "bbox": [1, 1, 0, 5]}]}"#,
-      "a.json: annotations[0].bbox: expected left, top, width and height of a box with an area, found [1.0, 1.0, 0.0, 5.0]"
+      """
+      a.json: annotations[0].bbox: expected left, top, width and height of a box with an area, found [1.0, 1.0, 0.0, \
+      5.0]
+      """
     ),
     (
       "a.json", #"{"images": [], "annotations": [{"image_id": 1, "bbox": ["1", 1, 5, 5]}]}"#,
@@ -226,12 +233,17 @@ import Testing
     ),
     (
       "a.xml",
-      #"<annotations><image name="1" width="9" height="9"><mask rle="3,2" width="2" height="2"/></image></annotations>"#,
+      #"""
+      <annotations><image name="1" width="9" height="9"><mask rle="3,2" width="2" height="2"/></image></annotations>
+      """#,
       "a.xml: image `1`: mask: `rle`: expected run lengths with a sum of `width` x `height`"
     ),
     (
       "a.xml",
-      #"<annotations><image name="1" width="9" height="9"><mask rle="3600000000" width="60000" height="60000"/></image></annotations>"#,
+      #"""
+      <annotations><image name="1" width="9" height="9"><mask rle="3600000000" width="60000" \#
+      height="60000"/></image></annotations>
+      """#,
       "a.xml: image `1`: mask: `rle`: expected run lengths with a sum of `width` x `height`"
     ),
     ("a.xml", "<annotations><track/></annotations>", "a.xml: the file has the tracks of a video."),
@@ -245,7 +257,10 @@ import Testing
     ("a.txt", "1 20 30 40 50", "a.txt line 1: expected fractions of the image's sides, 0 to 1, found `20`"),
     (
       "a.txt", "1 0.5 0.5 0.1 0.1 0.1 0.1 0.1",
-      "a.txt line 1: expected a class number with center and size of a box, or with x and y of each corner of a polygon, found 8 numbers"
+      """
+      a.txt line 1: expected a class number with center and size of a box, or with x and y of each corner of a \
+      polygon, found 8 numbers
+      """
     ),
   ])
   func `malformed annotations are rejected`(file: String, text: String, expected: String) throws {

@@ -24,7 +24,9 @@ private struct Table {
     speckles(Self.rows * Self.columns * channels).map { $0 &+ UInt8(truncatingIfNeeded: 5 * image) }
   }
 
-  func write(_ npy: Data, _ name: String) throws { try npy.write(to: url.appending(path: "\(name).npy")) }
+  func write(_ npy: Data, _ name: String) throws {
+    try npy.write(to: url.appending(path: "\(name).npy"))
+  }
 
   func writeGray(_ image: Int) throws {
     try write(NumPyWriter.npy(shape: [Self.rows, Self.columns], uint8: pixels(image)), "\(image)")
@@ -55,7 +57,9 @@ private struct Table {
   @Test func `gray images are stored in color if a later image has colors`() throws {
     try inTemporaryDirectory { url in
       let table = try Table(url, count: 12)
-      for image in 0..<12 { try image == 9 ? table.writeColor(image) : table.writeGray(image) }
+      for image in 0..<12 {
+        try image == 9 ? table.writeColor(image) : table.writeGray(image)
+      }
       let prepared = try table.prepare()
       #expect(prepared.training.format.channels == 3)
       #expect(prepared.digest == (try table.prepare("color: rgb").digest))
@@ -66,7 +70,9 @@ private struct Table {
   @Test func `images have 16 bits if a later image needs them`() throws {
     try inTemporaryDirectory { url in
       let table = try Table(url, count: 12)
-      for image in 0..<12 { try table.writeGray(image) }
+      for image in 0..<12 {
+        try table.writeGray(image)
+      }
       let bytes = try table.prepare("size: [30, 30]")
       #expect(bytes.training.format.bits == 8)
       try table.writeFloats(11)
@@ -84,8 +90,12 @@ private struct Table {
   @Test func `first error in the order of the table is reported`() throws {
     try inTemporaryDirectory { url in
       let table = try Table(url, count: 60)
-      for image in 0..<60 { try table.writeGray(image) }
-      for image in [40, 41, 42, 43, 59] { try table.write(Data("damaged".utf8), "\(image)") }
+      for image in 0..<60 {
+        try table.writeGray(image)
+      }
+      for image in [40, 41, 42, 43, 59] {
+        try table.write(Data("damaged".utf8), "\(image)")
+      }
       for _ in 0..<5 {
         let error = message { _ = try table.prepare() }
         #expect(error?.contains("images.csv line 42") == true, "\(error ?? "")")
@@ -97,9 +107,13 @@ private struct Table {
     struct Cancelled: Error {}
     try inTemporaryDirectory { url in
       let table = try Table(url, count: 12)
-      for image in 0..<12 { try table.writeGray(image) }
+      for image in 0..<12 {
+        try table.writeGray(image)
+      }
       #expect(throws: Cancelled.self) {
-        try table.prepare { if !$0.hasSuffix(" 0 of 12") { throw Cancelled() } }
+        try table.prepare {
+          if !$0.hasSuffix(" 0 of 12") { throw Cancelled() }
+        }
       }
     }
   }

@@ -21,8 +21,10 @@ import Testing
         try NumPyWriter.npy(shape: [32, 40], uint8: mask).write(to: folder.appendingPathComponent("m\(number).npy"))
         let split = number < 8 ? "train" : number < 10 ? "val" : "test"
         rows.append(
-          "i\(number).npy,\([7, 8, 10].contains(number) ? "rare" : "usual"),\(number == 3 ? "" : "m\(number).npy"),\(split),"
-            + "p\(number / 2),\(number)")
+          """
+          i\(number).npy,\([7, 8, 10].contains(number) ? "rare" : "usual"),\(number == 3 ? "" : "m\(number).npy"),\
+          \(split),p\(number / 2),\(number)
+          """)
       }
       try Data(rows.joined(separator: "\n").utf8).write(to: folder.appendingPathComponent("images.csv"))
       prepared = try settings("table: images.csv\n\(yaml)", in: folder).prepare(seed: 3)
@@ -64,7 +66,9 @@ import Testing
       copy[500] ^= 128
       try folder.write(copy, to: "test/b/0.png")
       #expect(try duplicates() == [["test/b/0.png", "train/a/0.png"]])
-      for pixel in 480..<500 { copy[pixel] ^= 128 }
+      for pixel in 480..<500 {
+        copy[pixel] ^= 128
+      }
       try folder.write(copy, to: "test/b/0.png")
       #expect(try duplicates() == [])
 
@@ -81,7 +85,10 @@ import Testing
     #expect(
       try prepare().summary.warnings.map(\.text) == [
         "Training classes are imbalanced: 7 images of usual, 1 of rare. Consider setting `balance`.",
-        "1 image has a duplicate in another split, such as i11.npy (test) and i0.npy (training): the splits are not independent.",
+        """
+        1 image has a duplicate in another split, such as i11.npy (test) and i0.npy (training): the splits are not \
+        independent.
+        """,
         "1 mask covers more than 80 % of the image, such as that of i1.npy.",
         "1 image has no mask: excluded from heatmap losses and mask metrics.",
         "1 mask marks no relevant region, such as that of i2.npy: treated as images without a mask.",

@@ -92,7 +92,10 @@ import Testing
       let tooMany = errorMessage(of: folder, training: 90)
       #expect(
         tooMany
-          == "\(folder.path): the dataset has 100 images for training and validation and 40 for testing; the study needs 110 and 40"
+          == """
+          \(folder.path): the dataset has 100 images for training and validation and 40 for testing; the study needs \
+          110 and 40
+          """
       )
     }
     try withDataset { folder in

@@ -15,8 +15,12 @@ import Testing
         "masks": NumPyWriter.npy(shape: [6, 32, 33], uint8: values.map { $0 > 200 ? 1 : 0 }),
         "labels": NumPyWriter.npy(shape: [6], int64: [0, 1, 0, 1, 0, 1]),
       ]
-      for (name, data) in changes { arrays[name] = data }
-      for (name, data) in arrays { try data.write(to: folder.appendingPathComponent("\(name).npy")) }
+      for (name, data) in changes {
+        arrays[name] = data
+      }
+      for (name, data) in arrays {
+        try data.write(to: folder.appendingPathComponent("\(name).npy"))
+      }
       let files = arrays.keys.sorted().map { "\($0): \($0).npy" }.joined(separator: ", ")
       result = message { _ = try settings("npy: {\(files)}\n\(yaml)", in: folder).prepare(seed: 1) }?
         .replacingOccurrences(of: folder.standardizedFileURL.path + "/", with: "")
@@ -35,7 +39,8 @@ import Testing
 
   @Test func `arrays of wrong shapes are rejected`() throws {
     let shapes =
-      "images.npy: expected a numeric array, images x rows x columns or images x rows x columns x 1 or 3, found the shape "
+      "images.npy: expected a numeric array, images x rows x columns or images x rows x columns x 1 or 3, "
+      + "found the shape "
     #expect(try errorMessage(["images": numbers([32, 33])]) == shapes + "(32, 33)")
     #expect(try errorMessage(["images": numbers([6, 32, 33, 2])]) == shapes + "(6, 32, 33, 2)")
     #expect(try errorMessage(["images": numbers([0, 32, 33])]) == shapes + "(0, 32, 33)")
@@ -86,7 +91,9 @@ import Testing
   @Test func `too few patients are rejected`() throws {
     #expect(
       try errorMessage(["patients": NumPyWriter.npy(shape: [6], int64: [1, 1, 1, 2, 2, 2])])
-        == "images.npy: class `0` has too few patients: 2. At least 3 are needed, one each for training, validation, test"
+        == """
+        images.npy: class `0` has too few patients: 2. At least 3 are needed, one each for training, validation, test
+        """
     )
     // Three patients of both classes suffice.
     #expect(
@@ -146,7 +153,11 @@ import Testing
   }
 
   private func remove(_ names: String...) -> (URL) throws -> Void {
-    { folder in for name in names { try FileManager.default.removeItem(at: folder.appendingPathComponent(name)) } }
+    { folder in
+      for name in names {
+        try FileManager.default.removeItem(at: folder.appendingPathComponent(name))
+      }
+    }
   }
 
   @Test func `invalid Info.cfg files are rejected`() throws {
@@ -180,7 +191,9 @@ import Testing
           try FileManager.default.removeItem(at: folder.appendingPathComponent(String(format: "patient%03d", number)))
         }
       }
-        == "acdc: no patients found; expected directories patient001, patient002, ..., here or in training/ and testing/"
+        == """
+        acdc: no patients found; expected directories patient001, patient002, ..., here or in training/ and testing/
+        """
     )
   }
 

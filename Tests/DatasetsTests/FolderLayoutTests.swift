@@ -227,7 +227,9 @@ import Testing
     try inFolder(images(["benign", "malignant"])) { folder in
       let mask = (0..<32 * 32).map { UInt8($0 < 200 ? 255 : 0) }
       for name in ["benign", "malignant"] {
-        for number in 0..<3 { try folder.write(mask, to: "\(name)/\(number)_mask.png") }
+        for number in 0..<3 {
+          try folder.write(mask, to: "\(name)/\(number)_mask.png")
+        }
       }
       let prepared = try prepare(folder)
       #expect(prepared.byName.count == 6)
@@ -248,7 +250,9 @@ import Testing
     try inTemporaryDirectory { outer in
       let archive = try ImageFolder(outer.appending(path: "archive"), images(["a", "b"]))
       let folder = try ImageFolder(outer.appending(path: "photos"), [])
-      for number in 0..<3 { try folder.link("a/\(number).jpg", to: archive.url.appending(path: "a/\(number).jpg")) }
+      for number in 0..<3 {
+        try folder.link("a/\(number).jpg", to: archive.url.appending(path: "a/\(number).jpg"))
+      }
       try folder.link("b", to: archive.url.appending(path: "b"))
       // Must not lead to endless search.
       try folder.link("a/loop", to: folder.url)
@@ -263,7 +267,10 @@ import Testing
       ([], "no images"),
       (
         ["0.jpg", "1.jpg"],
-        "images that are not in folders. Move them, list them in a `table`, or set `annotations` if they define the classes"
+        """
+        images that are not in folders. Move them, list them in a `table`, or set `annotations` if they define the \
+        classes
+        """
       ),
       (images(["cat"]), "only `cat`"), (images(["photos/cat", "photos/dog"]), "only `photos`. Use PHOTOS/photos"),
     ]

@@ -26,7 +26,9 @@ private struct FormatFolder {
   }
 
   /// The pixels of an image.
-  static func gray(_ number: Int) -> [UInt8] { speckles(rows * columns).map { $0 &+ UInt8(number) } }
+  static func gray(_ number: Int) -> [UInt8] {
+    speckles(rows * columns).map { $0 &+ UInt8(number) }
+  }
 
   func prepare(_ yaml: String = "") throws -> PreparedDataset {
     try settings("table: images.csv\n\(yaml)", in: url).prepare(seed: 1)
@@ -62,7 +64,9 @@ private func colorMask(_ colors: [[UInt8]], noise: Bool = false) throws -> Data 
   }
 
   private func expectMask(_ values: [UInt8], _ prepared: PreparedDataset) {
-    for (name, image) in prepared.byName { #expect(image.mask == regions.map { values[$0] }, "\(name)") }
+    for (name, image) in prepared.byName {
+      #expect(image.mask == regions.map { values[$0] }, "\(name)")
+    }
   }
 
   @Test func `RGB masks with equal channels are gray`() throws {
@@ -78,7 +82,10 @@ private func colorMask(_ colors: [[UInt8]], noise: Bool = false) throws -> Data 
       expectMask([0, 255, 255], all)
       #expect(
         all.summary.warnings.map(\.text).contains(
-          "Masks have the colors #008000 and #ff0000: all of them are relevant. To distinguish them, list some, such as `relevant: [\"#008000\"]`."
+          """
+          Masks have the colors #008000 and #ff0000: all of them are relevant. To distinguish them, list some, such as \
+          `relevant: ["#008000"]`.
+          """
         ))
       expectMask([0, 1, 0], try folder.prepare("relevant: [\"#ff0000\"]"))
       let artefacts = try folder.prepare("irrelevant: [\"#FF0000\"]")
@@ -87,12 +94,16 @@ private func colorMask(_ colors: [[UInt8]], noise: Bool = false) throws -> Data 
       #expect(!artefacts.summary.warnings.contains { $0.text.contains("colors") })
       #expect(
         folder.message("relevant: [\"#0000ff\"]")
-          == "images.csv: no mask has `#0000ff`; masks contain black, #008000 and #ff0000. Change `relevant` in the study file, "
-          + "for example to [\"#008000\"]")
+          == """
+          images.csv: no mask has `#0000ff`; masks contain black, #008000 and #ff0000. Change `relevant` in the study \
+          file, for example to ["#008000"]
+          """)
       #expect(
         folder.message("irrelevant: [1]")
-          == "images.csv: no mask has the value 1; masks contain black, #008000 and #ff0000. Change `irrelevant` in the study file, "
-          + "for example to [\"#008000\"]")
+          == """
+          images.csv: no mask has the value 1; masks contain black, #008000 and #ff0000. Change `irrelevant` in the \
+          study file, for example to ["#008000"]
+          """)
     }
   }
 
@@ -102,7 +113,10 @@ private func colorMask(_ colors: [[UInt8]], noise: Bool = false) throws -> Data 
       expectMask([0, 1, 255], prepared)
       #expect(
         prepared.summary.warnings.map(\.text).contains(
-          "6 masks have colors that lossy compression has changed: they count as the nearest of black and the colors in the study file."
+          """
+          6 masks have colors that lossy compression has changed: they count as the nearest of black and the colors in \
+          the study file.
+          """
         ))
       expectMask([0, 255, 255], try folder.prepare())
     }
@@ -193,7 +207,9 @@ private func colorMask(_ colors: [[UInt8]], noise: Bool = false) throws -> Data 
 
   /// A DICOM file of 12 bits in which 0 is white, as in chest X-rays.
   private func invertedDICOM(_ values: [UInt16], frames: Int = 1, rows: Int, columns: Int) -> Data {
-    func bytes(_ number: Int) -> Data { Data([UInt8(number & 255), UInt8(number >> 8)]) }
+    func bytes(_ number: Int) -> Data {
+      Data([UInt8(number & 255), UInt8(number >> 8)])
+    }
 
     func element(_ group: Int, _ element: Int, _ type: String, _ value: Data) -> Data {
       // Values have an even length.
@@ -220,7 +236,11 @@ private func colorMask(_ colors: [[UInt8]], noise: Bool = false) throws -> Data 
 
   @Test func `DICOM images have the contrast that they state`() throws {
     let mask = try #require(mask)
-    func stored(_ number: Int) -> [UInt16] { FormatFolder.gray(number).map { 16 * UInt16($0) } }
+
+    func stored(_ number: Int) -> [UInt16] {
+      FormatFolder.gray(number).map { 16 * UInt16($0) }
+    }
+
     try inTemporaryDirectory { url in
       // Scanners often write names without an extension.
       let folder = try FormatFolder(

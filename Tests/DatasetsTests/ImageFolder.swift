@@ -18,7 +18,9 @@ struct ImageFolder {
     try write(PNGWriter.encode(pixels, width: 32, height: 32, as: .gray), to: path)
   }
 
-  func write(_ text: String, to path: String) throws { try write(Data(text.utf8), to: path) }
+  func write(_ text: String, to path: String) throws {
+    try write(Data(text.utf8), to: path)
+  }
 
   func write(_ data: Data, to path: String) throws {
     let file = url.appending(path: path)
@@ -32,7 +34,9 @@ struct ImageFolder {
     try FileManager.default.createSymbolicLink(at: file, withDestinationURL: target)
   }
 
-  func prepare(_ yaml: String) throws -> PreparedDataset { try settings(yaml, in: url).prepare(seed: 1) }
+  func prepare(_ yaml: String) throws -> PreparedDataset {
+    try settings(yaml, in: url).prepare(seed: 1)
+  }
 
   /// The error of preparing the images, without the folder.
   func message(_ yaml: String) -> String? {

@@ -54,9 +54,14 @@ import Testing
 
 @Suite struct ResizeTests {
   private struct Case: Decodable {
-    var rows, columns, toRows, toColumns: Int
-    var values, result: [Float]
-    var codes, resizedCodes: [UInt8]
+    var rows: Int
+    var columns: Int
+    var toRows: Int
+    var toColumns: Int
+    var values: [Float]
+    var result: [Float]
+    var codes: [UInt8]
+    var resizedCodes: [UInt8]
 
     var from: PixelSize { PixelSize(rows: rows, columns: columns) }
 
@@ -65,7 +70,8 @@ import Testing
 
   private struct Percentiles: Decodable {
     var values: [Float]
-    var percents, results: [Double]
+    var percents: [Double]
+    var results: [Double]
   }
 
   @Test func `resizing equals Pillow`() throws {
@@ -117,7 +123,9 @@ import Testing
     }
     var images = [[Int]](repeating: [Int](repeating: 0, count: counts[0].count), count: 3)
     for (patient, splitIndex) in splits.enumerated() {
-      for (classIndex, count) in counts[patient].enumerated() { images[splitIndex][classIndex] += count }
+      for (classIndex, count) in counts[patient].enumerated() {
+        images[splitIndex][classIndex] += count
+      }
     }
     return (splits, images)
   }
@@ -254,7 +262,10 @@ import Testing
         == "numpy.interp(pixels, [0, 255] if is_8_bit else window or numpy.percentile(pixels, [0.5, 99.5]), [-1, 1])")
     #expect(
       try preprocessing(table + "intensities: full").intensityExpression
-        == "numpy.interp(pixels, [0, 255] if is_8_bit else [0, 65535] if is_16_bit else [pixels.min(), pixels.max()], [-1, 1])"
+        == """
+        numpy.interp(pixels, [0, 255] if is_8_bit else [0, 65535] if is_16_bit else [pixels.min(), pixels.max()], [-1, \
+        1])
+        """
     )
     #expect(
       try preprocessing("acdc: acdc\nspacing: 1.5\ncrop: {size: [64, 60], center: mask}").sizeDescription

@@ -43,7 +43,9 @@ private struct Expected: Decodable {
     let prepared = try settings("table: table/images.csv").prepare(seed: 1)
     let expected: [Expected] = try Golden.json("table")
     #expect(prepared.byName.count == expected.count)
-    for image in expected { try image.check(prepared.byName) }
+    for image in expected {
+      try image.check(prepared.byName)
+    }
     let format = prepared.training.format
     #expect((format.height, format.width, format.channels, format.bits) == (32, 34, 1, 8))
     #expect(format.classes == ["well", "ill"])
@@ -57,7 +59,9 @@ private struct Expected: Decodable {
     let prepared = try settings("table: mixed/images.csv\nsize: [32, 40]").prepare(seed: 1)
     let expected: [Expected] = try Golden.json("mixed")
     #expect(prepared.byName.count == expected.count)
-    for image in expected { try image.check(prepared.byName) }
+    for image in expected {
+      try image.check(prepared.byName)
+    }
     #expect(prepared.training.format.channels == 3)
     #expect(prepared.training.format.bits == 16)
   }
@@ -72,7 +76,9 @@ private struct Expected: Decodable {
     let prepared = try settings("npz: arrays/all.npz").prepare(seed: 1)
     let expected: Arrays = try Golden.json("arrays")
     let images = prepared.byName
-    for image in expected.all { try image.check(images) }
+    for image in expected.all {
+      try image.check(images)
+    }
     for (number, split) in expected.split.enumerated() {
       #expect(images["images[\(number)]"]?.split.rawValue.hasPrefix(split) == true)
     }
@@ -86,7 +92,9 @@ private struct Expected: Decodable {
     let expected: Arrays = try Golden.json("arrays")
     let images = Dictionary(
       uniqueKeysWithValues: prepared.byName.map { ($0.key.replacingOccurrences(of: "x[", with: "images["), $0.value) })
-    for image in expected.all { try image.check(images) }
+    for image in expected.all {
+      try image.check(images)
+    }
   }
 
   @Test func `ACDC layout is read`() throws {
@@ -94,7 +102,9 @@ private struct Expected: Decodable {
     let prepared = try settings(yaml).prepare(seed: 1)
     let expected: [Expected] = try Golden.json("acdc")
     let images = prepared.byName
-    for image in expected { try image.check(images) }
+    for image in expected {
+      try image.check(images)
+    }
     #expect(prepared.training.format.classes == ["NOR", "MINF", "DCM", "HCM", "RV"])
     #expect(prepared.training.format.segments.map(\.value) == [1, 2, 3])
     // Two of three slices have something inside; a frame without a segmentation gives its middle slice.

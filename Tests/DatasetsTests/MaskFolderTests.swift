@@ -98,7 +98,9 @@ import Testing
       let names = (0..<12).map { "\($0 % 2 == 0 ? "a" : "b")/\($0)" }
       let folder = try ImageFolder(url, names.map { "tiles/\($0).jpg" })
       // Photographs in two formats.
-      for name in names { try folder.write(speckles(32 * 32), to: "tiles/\(name).png") }
+      for name in names {
+        try folder.write(speckles(32 * 32), to: "tiles/\(name).png")
+      }
       #expect(try folder.prepare("folder: tiles").byName.count == 24)
       for name in names.dropLast() {
         try folder.write((0..<32 * 32).map { $0 < 100 ? 255 : 0 }, to: "tiles/\(name).png")
@@ -156,7 +158,9 @@ import Testing
       let prepared = try AnnotatedFolder(url).prepare("ignore: \(ignore)")
       #expect(prepared.training.format.masksMarkIrrelevantRegion)
       #expect(prepared.regions == ["background": .inside, "ignored box": .marker])
-      for image in prepared.byName.values { #expect(image.mask == AnnotatedFolder.mask([(ignored, 254)])) }
+      for image in prepared.byName.values {
+        #expect(image.mask == AnnotatedFolder.mask([(ignored, 254)]))
+      }
     }
   }
 
@@ -212,7 +216,10 @@ import Testing
     ),
     (
       "relevant: [lesion]",
-      "data.relevant[0]: expected a mask value from 1 to 255, a color such as \"#ff0000\" or, with `annotations`, a category, found `lesion`"
+      """
+      data.relevant[0]: expected a mask value from 1 to 255, a color such as "#ff0000" or, with `annotations`, a \
+      category, found `lesion`
+      """
     ),
     ("annotations: table\nrelevant: [a, a]", "study.yaml:4: data.relevant[1]: duplicate name"),
     ("annotations: table\nrelevant: [a]\nregions: {marker: [a]}", "data.regions: `a` is in two regions"),

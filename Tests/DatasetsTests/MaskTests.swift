@@ -39,7 +39,9 @@ private struct MaskedFolder {
 }
 
 @Suite struct MaskTests {
-  private func isMarked(_ row: Int, _ column: Int) -> Bool { row < 8 && column < 20 }
+  private func isMarked(_ row: Int, _ column: Int) -> Bool {
+    row < 8 && column < 20
+  }
 
   @Test func `mask values that no mask has are rejected`() throws {
     try inTemporaryDirectory { url in
@@ -85,11 +87,15 @@ private struct MaskedFolder {
       }
       let prepared = try folder.prepare("")
       let expected = (0..<32 * 40).map { isMarked($0 / 40, $0 % 40) ? UInt8(255) : 0 }
-      for (name, image) in prepared.byName { #expect(image.mask == expected, "\(name)") }
+      for (name, image) in prepared.byName {
+        #expect(image.mask == expected, "\(name)")
+      }
       #expect(prepared.training.format.segments.map(\.value) == [255])
       #expect(
         prepared.summary.warnings.map(\.text).contains(
-          "Masks have 14 values around 0 and 255, like JPEG-compressed masks: values from 128 count as 255, others as 0."
+          """
+          Masks have 14 values around 0 and 255, like JPEG-compressed masks: values from 128 count as 255, others as 0.
+          """
         ))
 
       // Values listed in the study file are kept.

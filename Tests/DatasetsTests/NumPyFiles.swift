@@ -2,11 +2,17 @@ import Foundation
 import Images
 
 extension NumPyWriter {
-  static func npy(shape: [Int], uint8 values: [UInt8]) -> Data { npy(shape: shape, type: "|u1", Data(values)) }
+  static func npy(shape: [Int], uint8 values: [UInt8]) -> Data {
+    npy(shape: shape, type: "|u1", Data(values))
+  }
 
-  static func npy(shape: [Int], uint16 values: [UInt16]) -> Data { npy(shape: shape, type: "<u2", bytes(values)) }
+  static func npy(shape: [Int], uint16 values: [UInt16]) -> Data {
+    npy(shape: shape, type: "<u2", bytes(values))
+  }
 
-  static func npy(shape: [Int], int64 values: [Int64]) -> Data { npy(shape: shape, type: "<i8", bytes(values)) }
+  static func npy(shape: [Int], int64 values: [Int64]) -> Data {
+    npy(shape: shape, type: "<i8", bytes(values))
+  }
 
   /// An archive of arrays, not compressed, as specified by PKWARE's APPNOTE 6.3.
   static func npz(_ arrays: [(name: String, npy: Data)]) -> Data {
@@ -19,9 +25,13 @@ extension NumPyWriter {
       var fields = bytes([20, 0, 0, 0, 33] as [UInt16])
       fields += bytes([checksum(contents), UInt32(contents.count), UInt32(contents.count)])
       fields += bytes([UInt16(file.count), 0])
-      for part in [bytes([0x0403_4B50] as [UInt32]), fields, file, contents] { body += part }
+      for part in [bytes([0x0403_4B50] as [UInt32]), fields, file, contents] {
+        body += part
+      }
       let signature = bytes([0x0201_4B50] as [UInt32])
-      for part in [signature, Data([20, 0]), fields, Data(count: 10), bytes([start]), file] { directory += part }
+      for part in [signature, Data([20, 0]), fields, Data(count: 10), bytes([start]), file] {
+        directory += part
+      }
     }
     let count = UInt16(arrays.count)
     var end = bytes([0x0605_4B50] as [UInt32])

@@ -23,14 +23,20 @@ private struct SmallVolume {
     }
 
     set(0, Int32(348))
-    for (index, extent) in ([3] + extents + [1, 1, 1, 1]).enumerated() { set(40 + 2 * index, Int16(extent)) }
+    for (index, extent) in ([3] + extents + [1, 1, 1, 1]).enumerated() {
+      set(40 + 2 * index, Int16(extent))
+    }
     set(70, Int16(4))
-    for index in 0..<4 { set(76 + 4 * index, Float(1)) }
+    for index in 0..<4 {
+      set(76 + 4 * index, Float(1))
+    }
     set(108, Float(352))
     set(112, slope)
     set(254, Int16(affine == nil ? 0 : 1))
     for (column, vector) in (affine ?? []).enumerated() {
-      for row in 0..<3 { set(280 + 16 * row + 4 * column, vector[row]) }
+      for row in 0..<3 {
+        set(280 + 16 * row + 4 * column, vector[row])
+      }
     }
     data.replaceSubrange(344..<348, with: Data("n+1\0".utf8))
     return data + values.withUnsafeBytes { Data($0) }
@@ -42,7 +48,9 @@ private struct SmallVolume {
   private static let affine: [SIMD3<Float>] = [[1.5, 0, 0], [0, 1.25, 0], [0, 0, 8], [-90, 12, 30]]
 
   /// A mask that changes with any flip and any permutation of axes.
-  private static func maskValue(_ voxel: [Int]) -> Int16 { voxel[0] < 5 && voxel[1] < 9 + 3 * voxel[2] ? 1 : 0 }
+  private static func maskValue(_ voxel: [Int]) -> Int16 {
+    voxel[0] < 5 && voxel[1] < 9 + 3 * voxel[2] ? 1 : 0
+  }
 
   private static let image = SmallVolume(
     extents: extents, values: (0..<31 * 29 * 3).map { Int16($0 % 251) }, affine: affine)
@@ -127,7 +135,9 @@ private struct SmallVolume {
   @Test func `images in several orientations cause a warning`() throws {
     let mask = Self.mask(axes: [0, 1, 2], isReversed: [false, false, false])
     var images = [SmallVolume](repeating: Self.image, count: 6)
-    for number in [1, 3] { images[number].affine?[1] *= -1 }
+    for number in [1, 3] {
+      images[number].affine?[1] *= -1
+    }
     let warnings = try prepare([SmallVolume](repeating: mask, count: 6), images: images).summary.warnings
     let warning = warnings.first {
       $0.text.hasPrefix("2 volumes are stored in a different orientation than the first one")

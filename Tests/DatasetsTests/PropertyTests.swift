@@ -56,7 +56,9 @@ import Testing
     }
     #expect(revealed(blurred) == ["sharpness alone reveals the class"])
     #expect(blurred.properties.first { $0.property == "sharpness" }?.accuracy == 1)
-    let bright = try summary { classIndex, pixels, _ in if classIndex == 1 { pixels = pixels.map { $0 + 60 } } }
+    let bright = try summary { classIndex, pixels, _ in
+      if classIndex == 1 { pixels = pixels.map { $0 + 60 } }
+    }
     #expect(revealed(bright) == ["brightness alone reveals the class"])
     let large = try summary(side: { $0 == 0 ? 64 : 96 }, { _, _, _ in })
     #expect(large.warnings.contains { $0.text.hasPrefix("Image size alone predicts the class in 100 %") })
@@ -66,7 +68,9 @@ import Testing
   @Test func `slight differences in sharpness are found in enlarged images`() throws {
     let blurred = try summary(preparedSide: 128) { classIndex, pixels, side in
       guard classIndex == 1 else { return }
-      for pixel in pixels.indices.dropLast() { pixels[pixel] = 0.9 * pixels[pixel] + 0.1 * pixels[pixel + 1] }
+      for pixel in pixels.indices.dropLast() {
+        pixels[pixel] = 0.9 * pixels[pixel] + 0.1 * pixels[pixel + 1]
+      }
     }
     #expect(revealed(blurred) == ["sharpness alone reveals the class"], "\(blurred.properties)")
   }

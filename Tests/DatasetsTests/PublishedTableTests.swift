@@ -42,8 +42,11 @@ import Testing
         "\(row.0),\(row.1),0,\(number + 1),058Y,M,PA,2682,2749,0.143,0.143,"
       }
       try folder.write(
-        "Image Index,Finding Labels,Follow-up #,Patient ID,Patient Age,Patient Gender,View Position,OriginalImage[Width,Height],"
-          + "OriginalImagePixelSpacing[x,y],\n" + rows.joined(separator: "\n") + "\n", to: "Data_Entry_2017.csv")
+        """
+        Image Index,Finding Labels,Follow-up #,Patient ID,Patient Age,Patient Gender,View \
+        Position,OriginalImage[Width,Height],OriginalImagePixelSpacing[x,y],
+
+        """ + rows.joined(separator: "\n") + "\n", to: "Data_Entry_2017.csv")
       let yaml = "table: Data_Entry_2017.csv\ncolumns: {image: Image Index, label: Finding Labels, patient: Patient ID}"
       let prepared = try folder.prepare(yaml + "\nclasses: [No Finding, Effusion]")
       #expect(prepared.labels["images_002/images/00000005_000.png"] == "No Finding")
@@ -51,8 +54,11 @@ import Testing
       #expect(!prepared.summary.warnings.contains { $0.text.contains("no patient") })
       #expect(
         folder.message(yaml)
-          == "Data_Entry_2017.csv line 8: the label `Effusion|Infiltration` lists several classes, but an image needs exactly one. "
-          + "Correct the label, or keep only images with a single one by listing the classes, such as `classes: [Effusion, Hernia]`"
+          == """
+          Data_Entry_2017.csv line 8: the label `Effusion|Infiltration` lists several classes, but an image needs \
+          exactly one. Correct the label, or keep only images with a single one by listing the classes, such as \
+          `classes: [Effusion, Hernia]`
+          """
       )
     }
   }
@@ -75,8 +81,10 @@ import Testing
       }
       #expect(
         question.map(\.text) == [
-          "8 images have no patient: each file counts as a separate patient, so images of one person may be in several splits. "
-            + "Is the column `lesion_id` the patient? Then set `columns: {patient: lesion_id}`."
+          """
+          8 images have no patient: each file counts as a separate patient, so images of one person may be in several \
+          splits. Is the column `lesion_id` the patient? Then set `columns: {patient: lesion_id}`.
+          """
         ])
       let prepared = try folder.prepare(yaml + ", patient: lesion_id}")
       #expect(prepared.labels["HAM10000_images_part_2/ISIC_0027415.jpg"] == "nv")
@@ -178,13 +186,18 @@ import Testing
       try folder.write(rows.joined(), to: "labels.csv")
       #expect(
         folder.message("table: labels.csv")
-          == "labels.csv: the first row is no header. Set the columns by their numbers, such as `columns: {image: 1, label: 2}`"
+          == """
+          labels.csv: the first row is no header. Set the columns by their numbers, such as `columns: {image: 1, \
+          label: 2}`
+          """
       )
       let yaml = "table: labels.csv\ncolumns: {image: 1, label: 2}"
       #expect(
         folder.message(yaml)
-          == "labels.csv: the labels are 4 different numbers, such as `0.3333333333333333`. Set `label_threshold` to divide them "
-          + "into two classes, or list the classes in `classes`")
+          == """
+          labels.csv: the labels are 4 different numbers, such as `0.3333333333333333`. Set `label_threshold` to \
+          divide them into two classes, or list the classes in `classes`
+          """)
       let prepared = try folder.prepare(yaml + "\nlabel_threshold: 0.5")
       #expect(prepared.training.format.classes == ["below 0.5", "from 0.5"])
       #expect(prepared.labels[names[2]] == "from 0.5" && prepared.labels[names[3]] == "below 0.5")

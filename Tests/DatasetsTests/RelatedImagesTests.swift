@@ -63,7 +63,10 @@ import Testing
   }
 
   @Test func `patients are recognized by names and kept in one split`() throws {
-    func number(_ value: Int) -> String { value < 10 ? "0\(value)" : "\(value)" }
+    func number(_ value: Int) -> String {
+      value < 10 ? "0\(value)" : "\(value)"
+    }
+
     let paths: [(String, Int, Int) -> String] = [
       { "\($0)/patient\(number($1))/\($2).png" }, { "\($0)/p\(number($1))_00\($2).png" },
       { "\($0)/000034\(number($1))_00\($2).png" }, { "\($0)/scan-\($2)-subject-\($1).png" },
@@ -74,7 +77,9 @@ import Testing
       #expect(prepared.summary.classes == ["a", "b"])
       var patients: [String: String] = [:]
       for patient in 0..<12 {
-        for image in 0..<6 { patients[path(["a", "b"][patient % 2], patient, image)] = "\(patient)" }
+        for image in 0..<6 {
+          patients[path(["a", "b"][patient % 2], patient, image)] = "\(patient)"
+        }
       }
       let example = path("a", 0, 0)
       #expect(dividedCount(prepared) { patients[$0] ?? "" } == 0, "\(example)")
@@ -84,7 +89,10 @@ import Testing
   }
 
   @Test func `field patients replaces the recognition`() throws {
-    func path(_ label: String, _ patient: Int, _ image: Int) -> String { "\(label)/x\(image)y\(patient + 10)z.png" }
+    func path(_ label: String, _ patient: Int, _ image: Int) -> String {
+      "\(label)/x\(image)y\(patient + 10)z.png"
+    }
+
     let patient = { (name: String) in String(name.suffix(7).prefix(2)) }
     let named = try preparePatients(#"patients: 'y(\d+)z'"#, path)
     #expect(dividedCount(named, patient: patient) == 0)

@@ -84,4 +84,6 @@ func withCopy(of name: String, _ body: (URL) throws -> Void) throws {
 }
 
 /// Pixels of 251 gray levels, which repeat.
-func speckles(_ count: Int) -> [UInt8] { (0..<count).map { pixel in UInt8(pixel * 7 % 251) } }
+func speckles(_ count: Int) -> [UInt8] {
+  (0..<count).map { pixel in UInt8(pixel * 7 % 251) }
+}

@@ -95,7 +95,9 @@ import Testing
     ("TABLE\nroot: none", "study.yaml:3: data.root: file not found: GOLDEN/none"),
     (
       "TABLE\ncolumns: {picture: a}",
-      "study.yaml:3: data.columns.picture: unknown field; known are image, label, mask, box, split, patient, slice, group"
+      """
+      study.yaml:3: data.columns.picture: unknown field; known are image, label, mask, box, split, patient, slice, group
+      """
     ),
     (
       "npy: {images: a.npy}",
@@ -148,7 +150,10 @@ import Testing
     ),
     (
       "TABLE\nintensities: auto",
-      "study.yaml:3: data.intensities: expected `full`, `{percentiles: [low, high]}` or `{range: [low, high]}`, found `auto`"
+      """
+      study.yaml:3: data.intensities: expected `full`, `{percentiles: [low, high]}` or `{range: [low, high]}`, found \
+      `auto`
+      """
     ),
     ("TABLE\ncolor: red", "study.yaml:3: data.color: expected `gray` or `rgb`, found `red`"),
     (

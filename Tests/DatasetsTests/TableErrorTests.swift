@@ -17,7 +17,9 @@ private struct TableFolder {
     }
   }
 
-  func file(_ name: String) -> URL { url.appendingPathComponent(name) }
+  func file(_ name: String) -> URL {
+    url.appendingPathComponent(name)
+  }
 
   /// The error of preparing this table, without the folder.
   func message(_ table: String, _ yaml: String = "") -> String? {
@@ -68,10 +70,14 @@ private struct TableFolder {
         (Self.header + "a,b\n", "images.csv line 2: expected 3 cells, found 2"),
         (
           Self.header + "\"i0.npy,a,\n",
-          "images.csv line 2: expected a closing quotation mark for the cell that begins here, found the end of the file"
+          """
+          images.csv line 2: expected a closing quotation mark for the cell that begins here, found the end of the file
+          """
         ),
       ]
-      for (table, expected) in cases { #expect(folder.message(table) == expected) }
+      for (table, expected) in cases {
+        #expect(folder.message(table) == expected)
+      }
       // Undefined in Windows-1252.
       try Data([0x69, 0x0A, 0x81]).write(to: folder.file("images.csv"))
       #expect(
@@ -102,7 +108,9 @@ private struct TableFolder {
           "images.csv line 3: column `image`: expected a \(ImageFileName.formats) file, found `images.csv`"
         ),
       ]
-      for (table, expected) in cases { #expect(folder.message(table) == expected) }
+      for (table, expected) in cases {
+        #expect(folder.message(table) == expected)
+      }
     }
   }
 
@@ -158,11 +166,17 @@ private struct TableFolder {
           == "images.csv: remove `split` from the study file: the dataset defines the splits")
       #expect(
         folder.message(table(["train", "train", "dev", "val", "test", "test"]))
-          == "images.csv line 4: column `split`: expected `training`, `validation` or `test`, or all of 0, 1 and 2, found `dev`"
+          == """
+          images.csv line 4: column `split`: expected `training`, `validation` or `test`, or all of 0, 1 and 2, found \
+          `dev`
+          """
       )
       #expect(
         folder.message(table(["train", "train", "", "val", "test", "test"]))
-          == "images.csv line 4: column `split`: expected `training`, `validation` or `test`, or all of 0, 1 and 2, found an empty cell"
+          == """
+          images.csv line 4: column `split`: expected `training`, `validation` or `test`, or all of 0, 1 and 2, found \
+          an empty cell
+          """
       )
       #expect(
         folder.message(table(["train", "train", "val", "val", "train", "test"]))
@@ -185,7 +199,9 @@ private struct TableFolder {
           == "images.csv: no images of class `c`; the dataset has `a`, `b`")
       #expect(
         folder.message(changed("i5.npy,b", to: "i5.npy,c"))
-          == "images.csv: class `b` has too few images: 2. At least 3 are needed, one each for training, validation, test"
+          == """
+          images.csv: class `b` has too few images: 2. At least 3 are needed, one each for training, validation, test
+          """
       )
     }
   }
@@ -206,8 +222,10 @@ private struct TableFolder {
   @Test func `labels that list several classes are rejected`() throws {
     try inFolder { folder in
       let reason =
-        " lists several classes, but an image needs exactly one. Correct the label, or keep only images with a single one by "
-        + "listing the classes, such as `classes: [a, b]`"
+        """
+         lists several classes, but an image needs exactly one. Correct the label, or keep only images with a single \
+        one by listing the classes, such as `classes: [a, b]`
+        """
       for list in ["a|b", "b | c", "a;b"] {
         #expect(
           folder.message(changed("i5.npy,b", to: "i5.npy,\(list)")) == "images.csv line 7: the label `\(list)`\(reason)"
@@ -260,15 +278,20 @@ private struct TableFolder {
           == "images.csv line 3: mask `y.npy`: expected a numeric array, rows x columns, found the shape (31, 32, 1)")
       #expect(
         errorMessage(image: small, [992])
-          == "images.csv line 3: expected a numeric array, rows x columns or rows x columns x 1 or 3, in `x.npy`, found the "
-          + "shape (992)")
+          == """
+          images.csv line 3: expected a numeric array, rows x columns or rows x columns x 1 or 3, in `x.npy`, found \
+          the shape (992)
+          """)
       #expect(
         folder.message(
           changed("m1.npy", to: "").replacingOccurrences(of: ",m", with: ",").replacingOccurrences(
             of: ",\\d?(\\.npy)?\n", with: ",\n", options: .regularExpression)) == nil)
       #expect(
         folder.message(Self.good, "relevant: [7, 9]")
-          == "images.csv: no mask has the values 7 and 9; masks contain 0 and 1. Change `relevant` in the study file, for example to [1]"
+          == """
+          images.csv: no mask has the values 7 and 9; masks contain 0 and 1. Change `relevant` in the study file, for \
+          example to [1]
+          """
       )
     }
   }
@@ -279,7 +302,10 @@ private struct TableFolder {
       let mixed = changed("i1.npy", to: "x.npy").replacingOccurrences(of: "m1.npy", with: "")
       #expect(
         folder.message(mixed)
-          == "images.csv line 3: images differ in size: 40 x 32 here, 32 x 32 in images.csv line 2. Set `size` to resize them"
+          == """
+          images.csv line 3: images differ in size: 40 x 32 here, 32 x 32 in images.csv line 2. Set `size` to resize \
+          them
+          """
       )
       #expect(folder.message(mixed, "size: [32, 32]") == nil)
       #expect(folder.message(mixed, "crop: {size: [36, 36]}") == nil)

@@ -54,8 +54,10 @@ import Testing
       try folder.write(speckles(32 * 32), to: "part_3/c.png")
       #expect(
         folder.message("table: images.csv")
-          == "images.csv line 4: column `image`: 2 files match `c`, such as `part_1/c.jpg` and `part_3/c.png`. Set `root` to the folder "
-          + "with the right files")
+          == """
+          images.csv line 4: column `image`: 2 files match `c`, such as `part_1/c.jpg` and `part_3/c.png`. Set `root` \
+          to the folder with the right files
+          """)
       try folder.write(table("image,label", ["E.png", "b.png", "c.jpg", "d", "e.png", "f"]), to: "images.csv")
       #expect(folder.message("table: images.csv") == "images.csv line 2: column `image`: file not found: `E.png`")
     }
@@ -137,7 +139,10 @@ import Testing
       try folder.write(text.replacing("4 8 12 10", with: "4 8 2 10"), to: "images.csv")
       #expect(
         folder.message("table: images.csv")
-          == "images.csv line 2: column `box`: expected left, top, right and bottom in pixels, such as `10 20 110 80`, found `4 8 2 10`"
+          == """
+          images.csv line 2: column `box`: expected left, top, right and bottom in pixels, such as `10 20 110 80`, \
+          found `4 8 2 10`
+          """
       )
     }
   }

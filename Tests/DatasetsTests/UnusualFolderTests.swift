@@ -70,7 +70,8 @@ import Testing
   @Test func `folders of classes in outer folders are noticed`() throws {
     try inFolder(["train/cat", "train/dog", "holdout/cat", "holdout/dog"]) { folder in
       let problem =
-        "`holdout` and `train` contain the same folders, `cat` and `dog`. If these are the classes, name the outer folders "
+        "`holdout` and `train` contain the same folders, `cat` and `dog`. If these are the classes, "
+        + "name the outer folders "
       #expect(folder.message("folder: .")?.contains(problem) == true)
     }
     try inFolder(["site1/cat", "site1/dog", "site2/cat", "site2/dog"]) { folder in
@@ -97,7 +98,9 @@ import Testing
       // A color image after gray ones, because of which all images are read again.
       let color = try PNGWriter.encode(speckles(3 * 32 * 32), width: 32, height: 32, as: .rgb)
       try folder.write(color, to: "cat/5.jpg")
-      for path in ["dog/3.jpg", "cat/7.jpg", "cat/2.jpg"] { try folder.write("", to: path) }
+      for path in ["dog/3.jpg", "cat/7.jpg", "cat/2.jpg"] {
+        try folder.write("", to: path)
+      }
       #expect(
         folder.message("folder: .")
           == "cat/2.jpg: the file is empty. Others that cannot be read: cat/7.jpg, dog/3.jpg. To leave such files out, "
@@ -111,7 +114,11 @@ import Testing
       let warnings = prepared.summary.warnings.map(\.text)
       #expect(warnings.contains { $0.hasPrefix("Left out 3 files that cannot be read: /") }, "\(warnings)")
 
-      for number in 0..<20 { for name in ["cat", "dog"] { try folder.write("", to: "\(name)/\(number).jpg") } }
+      for number in 0..<20 {
+        for name in ["cat", "dog"] {
+          try folder.write("", to: "\(name)/\(number).jpg")
+        }
+      }
       let error = message { _ = try tolerant.prepare(seed: 1) }
       #expect(error?.contains("dog/19.jpg") == true, "\(error ?? "")")
     }

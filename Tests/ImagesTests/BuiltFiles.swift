@@ -31,7 +31,9 @@ struct BuiltZip {
   func file() throws -> Data {
     let stored = method == 8 ? try compressed(contents, window: -15) : contents
     var fields = Data()
-    for field in [20, flags, method, 0, 33] { fields += field.littleEndianBytes }
+    for field in [20, flags, method, 0, 33] {
+      fields += field.littleEndianBytes
+    }
     fields += (checksum ?? ImagesTests.checksum(contents)).littleEndianBytes
     fields += (compressedSize ?? UInt32(stored.count)).littleEndianBytes
     fields += (size ?? UInt32(contents.count)).littleEndianBytes
@@ -98,17 +100,27 @@ struct BuiltNIfTI {
 
   func file() -> Data {
     var data = Data(count: 352)
-    func set(_ start: Int, _ bytes: Data) { data.replaceSubrange(start..<start + bytes.count, with: bytes) }
+
+    func set(_ start: Int, _ bytes: Data) {
+      data.replaceSubrange(start..<start + bytes.count, with: bytes)
+    }
+
     set(0, headerSize.littleEndianBytes)
-    for (index, extent) in dimensions.enumerated() { set(40 + 2 * index, extent.littleEndianBytes) }
+    for (index, extent) in dimensions.enumerated() {
+      set(40 + 2 * index, extent.littleEndianBytes)
+    }
     set(70, type.littleEndianBytes)
-    for (index, distance) in spacing.enumerated() { set(76 + 4 * index, distance.bitPattern.littleEndianBytes) }
+    for (index, distance) in spacing.enumerated() {
+      set(76 + 4 * index, distance.bitPattern.littleEndianBytes)
+    }
     set(108, offset.bitPattern.littleEndianBytes)
     set(112, slope.bitPattern.littleEndianBytes)
     set(116, intercept.bitPattern.littleEndianBytes)
     data[123] = units
     set(344, Data(magic.utf8))
-    for number in 0..<voxels { data += Int16(number).littleEndianBytes }
+    for number in 0..<voxels {
+      data += Int16(number).littleEndianBytes
+    }
     return data
   }
 }

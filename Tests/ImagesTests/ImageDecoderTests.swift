@@ -8,7 +8,9 @@ import Testing
 /// Reference files by `scripts/golden/image_formats.py`.
 private struct GoldenImage: Decodable, Sendable {
   var file: String
-  var height, width, channels: Int
+  var height: Int
+  var width: Int
+  var channels: Int
 
   /// The value of white; `nil` for measurements.
   var white: Int?
@@ -22,12 +24,16 @@ private struct GoldenImage: Decodable, Sendable {
   var frames: Int?
 
   /// The height and width to which the image will be resized, and those in the file if it is reduced.
-  var target, full: [Int]?
+  var target: [Int]?
+
+  var full: [Int]?
 
   /// Integers of 8 or 16 bits or single-precision numbers, depending on `white`.
   var values: Data
 
-  static func images() throws -> [GoldenImage] { try Golden.cases("formats/images") }
+  static func images() throws -> [GoldenImage] {
+    try Golden.cases("formats/images")
+  }
 
   var numbers: [Float] {
     func numbers<Stored: FixedWidthInteger & BitwiseCopyable>(_ convert: (Stored) -> Float) -> [Float] {
@@ -76,7 +82,10 @@ private struct GoldenImage: Decodable, Sendable {
   }
 
   @Test func `PNM files of 8 and 16 bits are decoded`() throws {
-    func file(_ header: String, _ samples: [UInt8]) -> Data { Data(header.utf8) + Data(samples) }
+    func file(_ header: String, _ samples: [UInt8]) -> Data {
+      Data(header.utf8) + Data(samples)
+    }
+
     let gray = try ImageDecoder.read(file("P5\n# a comment\n3 2\n255\n", [0, 1, 9, 10, 35, 255]), file: "file")
     #expect((gray.height, gray.width, gray.channels, gray.whiteLevel) == (2, 3, 1, 255))
     #expect(gray.values == [0, 1, 9, 10, 35, 255])

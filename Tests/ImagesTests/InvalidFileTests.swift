@@ -94,7 +94,9 @@ import Testing
   ]
 
   private func expectRejection(_ reason: String, _ url: URL) {
-    for reader in Self.readers { expectError(reason, file: url.path) { try reader(url) } }
+    for reader in Self.readers {
+      expectError(reason, file: url.path) { try reader(url) }
+    }
   }
 
   @Test func `missing files and directories are rejected`() throws {

@@ -34,7 +34,9 @@ enum Format: String, CaseIterable {
   func read(_ data: Data) throws -> Int {
     func elements(_ array: NumPyArray) throws -> Int {
       if array.isString { return try array.strings().count }
-      for index in 0..<(array.shape.first ?? 0) where index < 100 { _ = try array.numbers(at: index) }
+      for index in 0..<(array.shape.first ?? 0) where index < 100 {
+        _ = try array.numbers(at: index)
+      }
       return try array.numbers().count
     }
 
@@ -51,7 +53,9 @@ enum Format: String, CaseIterable {
       let volume = try Volume(data: data, file: "file")
       var count = 0
       for frame in 0..<volume.frameCount {
-        for slice in 0..<volume.sliceCount { count += volume.slice(slice, frame: frame).count }
+        for slice in 0..<volume.sliceCount {
+          count += volume.slice(slice, frame: frame).count
+        }
       }
       return count
     }

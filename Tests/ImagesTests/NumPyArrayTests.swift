@@ -59,7 +59,9 @@ import Testing
     let stored: [Case] = try Golden.cases("numpy").filter { (golden: Case) in golden.file == "stored.npz" }
     let archive = try NumPyArchive(contentsOf: Golden.url("deflated.npz"))
     #expect(archive.names == stored.map(\.name))
-    for golden in stored { try check(archive.array(golden.name ?? ""), golden) }
+    for golden in stored {
+      try check(archive.array(golden.name ?? ""), golden)
+    }
   }
 
   @Test(arguments: [

@@ -5,7 +5,10 @@ import Testing
 @Suite struct PNGTests {
   struct Case: Decodable {
     var file: String
-    var height, width, channels, maximum: Int
+    var height: Int
+    var width: Int
+    var channels: Int
+    var maximum: Int
     var values: [Float]
     var labels: [Float]?
   }

@@ -10,7 +10,9 @@ enum Golden {
     return folder.appending(path: name)
   }
 
-  static func data(_ name: String) throws -> Data { try Data(contentsOf: url(name)) }
+  static func data(_ name: String) throws -> Data {
+    try Data(contentsOf: url(name))
+  }
 
   static func cases<Case: Decodable>(_ name: String) throws -> [Case] {
     let decoder = JSONDecoder()

@@ -10,7 +10,9 @@ import Testing
     var slices: [[Float]]
   }
 
-  private func distances(_ volume: Volume) -> [Double] { [volume.spacing.x, volume.spacing.y, volume.spacing.z] }
+  private func distances(_ volume: Volume) -> [Double] {
+    [volume.spacing.x, volume.spacing.y, volume.spacing.z]
+  }
 
   @Test func `volumes equal nibabel's`() throws {
     let cases: [Case] = try Golden.cases("nifti")
@@ -100,7 +102,9 @@ import Testing
     #expect(try first(2, 1) == [1, 3, 5])
     #expect(try first(1, 1) == [1, 2, 3])
     #expect(try first(-0.5, 0) == [0, -0.5, -1])
-    for slope in [0, .nan, .infinity] as [Float] { #expect(try first(slope, 7) == [0, 1, 2]) }
+    for slope in [0, .nan, .infinity] as [Float] {
+      #expect(try first(slope, 7) == [0, 1, 2])
+    }
   }
 
   @Test func `positions equal nibabel's`() throws {
@@ -118,7 +122,9 @@ import Testing
       let columns = affine.map { $0.steps + [$0.origin] } ?? []
       #expect(columns.count == golden.columns.count, "\(golden.file)")
       for (own, expected) in zip(columns, golden.columns) {
-        for axis in 0..<3 { #expect(abs(own[axis] - expected[axis]) < 1e-5, "\(golden.file)") }
+        for axis in 0..<3 {
+          #expect(abs(own[axis] - expected[axis]) < 1e-5, "\(golden.file)")
+        }
       }
     }
   }

@@ -74,7 +74,8 @@ import Testing
       classification: CrossEntropy(),
       heatmap: .init(ActivationMapLoss(loss: EnergyLoss(), method: HiResCAM()), weight: 1))
     let batch = TrainingBatch(network(example.images.tensor, tracked), classes: example.classes) { geometry in
-      let (rows, columns) = (geometry.rows.cellCount, geometry.columns.cellCount)
+      let rows = geometry.rows.cellCount
+      let columns = geometry.columns.cellCount
       // The left half is outside the mask.
       let cells = (0..<2 * rows * columns).map { $0 % columns < columns / 2 ? 1 : 0 as Float }
       return Tensor([2, rows, columns], cells)

@@ -78,8 +78,10 @@ import Testing
     let study = Self.study([0.31, 0.36, 0.33, 0.4], [0.79, 0.86, 0.8, 0.9])
     #expect(
       title(study)
-        == "With the heatmap loss, 83 % of the heatmap lies in the heart, up from 34 % (in all 4 pairs). 4 matched pairs are too few to "
-        + "reach significance.")
+        == """
+        With the heatmap loss, 83 % of the heatmap lies in the heart, up from 34 % (in all 4 pairs). 4 matched pairs \
+        are too few to reach significance.
+        """)
     #expect(try !text(study).contains("differ significantly") && !text(study).contains("significant difference"))
     let mixed = Self.study([0.31, 0.36, 0.33, 0.4], [0.39, 0.46, 0.3, 0.48])
     #expect(title(mixed).contains("43 % of the heatmap lies in the heart, up from 34 % (in 3 of 4 pairs)."))
@@ -91,7 +93,9 @@ import Testing
     let study = Self.study(control, zip(control, noise).map { $0 + $1 })
     #expect(
       title(study)
-        == "No significant difference with the heatmap loss: 31.1 % of the heatmap lies in the heart, compared with 31.4 %."
+        == """
+        No significant difference with the heatmap loss: 31.1 % of the heatmap lies in the heart, compared with 31.4 %.
+        """
     )
     #expect(try text(study).contains("points (95 % CI −"))
   }
@@ -102,8 +106,10 @@ import Testing
     let study = Self.study(control, control.enumerated().map { $0 % 2 == 0 ? nil : $1 + 0.45 })
     #expect(
       title(study)
-        == "8 of 16 models trained with the heatmap loss were excluded. For the other models, 82 % of the heatmap lies in the heart, up from "
-        + "37 %. If excluded models count as the worst, the difference is not significant.")
+        == """
+        8 of 16 models trained with the heatmap loss were excluded. For the other models, 82 % of the heatmap lies in \
+        the heart, up from 37 %. If excluded models count as the worst, the difference is not significant.
+        """)
     let comparison = try comparison(study)
     #expect(comparison["pairs"] as? Int == 8 && comparison["is_significant"] as? Bool == true)
     #expect(try #require(comparison["worst_rank_p_holm"] as? Double) > 0.05)
@@ -118,8 +124,10 @@ import Testing
       zip(control, noise).map { Model(fraction: ($0 + $1) * 0.4, empty: 180) })
     #expect(
       title(study)
-        == "With the heatmap loss, 10 % of the heatmap lies in the heart, down from 23 %, but only because more heatmaps are empty (60 % "
-        + "instead of 5 %). Without empty heatmaps, the values are 24.3 % and 24.5 %.")
+        == """
+        With the heatmap loss, 10 % of the heatmap lies in the heart, down from 23 %, but only because more heatmaps \
+        are empty (60 % instead of 5 %). Without empty heatmaps, the values are 24.3 % and 24.5 %.
+        """)
   }
 
   @Test func `arm with many empty heatmaps is named beside the finding`() {
@@ -193,7 +201,9 @@ import Testing
 
     #expect(try panels() == 2)
     // Metrics without any difference are left out.
-    for index in study.records.indices { study.records[index].result?.test?.accuracy = 1 }
+    for index in study.records.indices {
+      study.records[index].result?.test?.accuracy = 1
+    }
     #expect(try panels() == 1)
   }
 
@@ -232,7 +242,10 @@ import Testing
     let text = try text(study)
     #expect(
       text.contains(
-        "guided and control differ in several settings, so an effect cannot be attributed to one of them: mitigation, batch norm, epochs."
+        """
+        guided and control differ in several settings, so an effect cannot be attributed to one of them: mitigation, \
+        batch norm, epochs.
+        """
       ))
   }
 

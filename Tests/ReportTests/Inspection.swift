@@ -92,12 +92,14 @@ struct Inspection: Decodable {
           if (value > 100 || value < (isDifference ? -100 : 0)) invalidTicks.push(name(tick));
         }
         if (drawing.querySelector(".axis") && !drawing.querySelector("path.curve")) {
-          const marks = [...drawing.querySelectorAll(".mark")].filter((mark) => !mark.nextElementSibling?.matches(".row-label"));
+          const marks = [...drawing.querySelectorAll(".mark")].filter((mark) => \#
+    !mark.nextElementSibling?.matches(".row-label"));
           if (marks.length === 1) singlePointCharts.push(name(drawing));
         }
         const texts = [...drawing.querySelectorAll("text")].map((text) => [text, text.getBoundingClientRect()]);
         for (const [text, own] of texts)
-          if (own.left < box.left - 1 || own.right > box.right + 1 || own.top < box.top - 1 || own.bottom > box.bottom + 1)
+          if (own.left < box.left - 1 || own.right > box.right + 1 || own.top < box.top - 1 || own.bottom > \#
+    box.bottom + 1)
             clippedTexts.push(name(text));
         texts.forEach(([text, own], index) => {
           for (const [other, its] of texts.slice(index + 1)) {
@@ -109,10 +111,14 @@ struct Inspection: Decodable {
       }
       const table = document.querySelector("#evidence .table");
       return JSON.stringify({
-        viewport: innerWidth, width: document.documentElement.scrollWidth, figures: document.querySelectorAll("figure").length,
-        drawings: drawings.length, tables: document.querySelectorAll("#evidence .table").length, emptyDrawings, clippedTexts,
-        overlappingTexts, invalidTicks, singlePointCharts, errors, tableOverflow: table ? table.scrollWidth - table.clientWidth : 0,
-        headlineBottoms: [...document.querySelectorAll("h1, #finding svg.plot")].map((element) => element.getBoundingClientRect().bottom),
+        viewport: innerWidth, width: document.documentElement.scrollWidth, figures: \#
+    document.querySelectorAll("figure").length,
+        drawings: drawings.length, tables: document.querySelectorAll("#evidence .table").length, emptyDrawings, \#
+    clippedTexts,
+        overlappingTexts, invalidTicks, singlePointCharts, errors, tableOverflow: table ? table.scrollWidth - \#
+    table.clientWidth : 0,
+        headlineBottoms: [...document.querySelectorAll("h1, #finding svg.plot")].map((element) => \#
+    element.getBoundingClientRect().bottom),
       });
     })()
     """#

@@ -35,7 +35,9 @@ import Testing
 @Suite struct MedianModelTests {
   @Test func `median model has the median fraction among included models`() throws {
     var study = SyntheticStudy(trials: [5])
-    for index in 0..<5 { study.records[index].result?.test?[.hirescam]?.inside = [0.5, 0.1, 0.9, 0.3, 0.7][index] }
+    for index in 0..<5 {
+      study.records[index].result?.test?[.hirescam]?.inside = [0.5, 0.1, 0.9, 0.3, 0.7][index]
+    }
     #expect(study.records.medianModel(experiment: "size", arm: "cce")?.trial.replicate == 0)
     // The lower of two.
     study.records[2].result?.epochs[4].validationAccuracy = 0.1

@@ -56,7 +56,9 @@ import Testing
     var study = SyntheticStudy(trials: [3, 2])
     #expect(try !html(study).contains("subset of the study"))
     var experiments = study.study.experiments
-    for index in experiments.indices { experiments[index].trialsPerArm = 20 }
+    for index in experiments.indices {
+      experiments[index].trialsPerArm = 20
+    }
     study.study.subset = StudySubset(trialsPerArm: 3, imagesPerSplit: nil, fullExperiments: experiments)
     let html = try html(study)
     #expect(
@@ -115,7 +117,9 @@ import Testing
     study.study.comparisons = [.gradcamInside, .gradcamOnMarker].map {
       PlannedComparison(metric: $0, reference: "cce", arm: "heatmap")
     }
-    for index in study.records.indices { study.records[index].result?.test?[.gradcam]?.means[.onMarker] = nil }
+    for index in study.records.indices {
+      study.records[index].result?.test?[.gradcam]?.means[.onMarker] = nil
+    }
     let html = try html(study)
     #expect(
       html.contains("Experiment marker: gradcam_on_marker is undefined for all included models."))
@@ -155,7 +159,9 @@ import Testing
     #expect(!html.contains("The study is unfinished"))
 
     // It doesn't count as a failure of its arm.
-    func exclusionCount(_ html: String) -> Int { html.matches(of: /1 of 4 trials of arm cce excluded/).count }
+    func exclusionCount(_ html: String) -> Int {
+      html.matches(of: /1 of 4 trials of arm cce excluded/).count
+    }
 
     study.records[1].state = .failed
     #expect(try exclusionCount(self.html(study)) > exclusionCount(html))
@@ -171,15 +177,21 @@ import Testing
       study.records[index].result?.test?.accuracy = isMitigated ? 0.78 : 0.41
     }
     let warning =
-      "Experiment size: models excluded due to low accuracy: 4 of 4 in arm heatmap (required: validation accuracy of at least "
-      + "95\u{A0}%)."
+      """
+      Experiment size: models excluded due to low accuracy: 4 of 4 in arm heatmap (required: validation accuracy of at \
+      least 95\u{A0}%).
+      """
     let explanation =
-      " But their median test accuracy is higher, 78.0\u{A0}% compared with 41.0\u{A0}%: the included models may rely on a shortcut that "
-      + "the validation images share."
+      """
+       But their median test accuracy is higher, 78.0\u{A0}% compared with 41.0\u{A0}%: the included models may rely \
+      on a shortcut that the validation images share.
+      """
     #expect(study.report().caveats.contains(warning + explanation) && study.report().warnings == [])
     #expect(try html(study).contains(warning + explanation))
     // The excluded models also have the lower test accuracy.
-    for index in study.records.indices { study.records[index].result?.test?.accuracy = index < 4 ? 0.9 : 0.5 }
+    for index in study.records.indices {
+      study.records[index].result?.test?.accuracy = index < 4 ? 0.9 : 0.5
+    }
     #expect(study.report().warnings == [warning])
   }
 }
@@ -212,7 +224,9 @@ import Testing
     var study = SyntheticStudy(trials: [4])
     let warning = "cells, too few to localize attributions"
     #expect(try !study.report().html().contains(warning))
-    for index in study.study.experiments.indices { study.study.experiments[index].targetLayers = ["pool5"] }
+    for index in study.study.experiments.indices {
+      study.study.experiments[index].targetLayers = ["pool5"]
+    }
     #expect(try study.report().html().contains("heatmaps have only 3 x 4 \(warning)"))
   }
 

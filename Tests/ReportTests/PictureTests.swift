@@ -103,6 +103,8 @@ import Testing
   @Test(arguments: [Palette.light, Palette.dark])
   func `markers are visible on the background`(palette: Palette) {
     #expect(palette.arms.count == Palette.light.arms.count)
-    for color in palette.arms { #expect(contrast(color, palette.background) >= 3, "\(color.css)") }
+    for color in palette.arms {
+      #expect(contrast(color, palette.background) >= 3, "\(color.css)")
+    }
   }
 }

@@ -38,7 +38,9 @@ import Testing
       "Mann–Whitney U 0 1",
       "two-sided p 3.2 × 10⁻⁹ 0.0043",
     ]
-    for row in rows { #expect(text.contains(row.filter { !$0.isWhitespace }), "\(row)") }
+    for row in rows {
+      #expect(text.contains(row.filter { !$0.isWhitespace }), "\(row)")
+    }
   }
 
   @Test func `reversed or missing difference is not replicated`() throws {

@@ -54,8 +54,11 @@ import Testing
     #expect(page.text.contains("the loss is not finite in epoch 2, step 31"))
     #expect(
       page.text.contains(
-        "Models partly rely on the body around the heart: test accuracy drops from 99\u{A0}% to 68\u{A0}% if the body "
-          + "around the heart indicates a wrong class. Training with the heatmap loss raises accuracy in that case to 96\u{A0}%."
+        """
+        Models partly rely on the body around the heart: test accuracy drops from 99\u{A0}% to 68\u{A0}% if the body \
+        around the heart indicates a wrong class. Training with the heatmap loss raises accuracy in that case to \
+        96\u{A0}%.
+        """
       ))
   }
 
@@ -66,7 +69,9 @@ import Testing
     #expect(!page.elements.contains("link"))
     let addresses = page.attributes.filter { ["src", "href", "xlink:href", "srcset", "data"].contains($0.name) }.map(
       \.value)
-    for prefix in ["data:image/png;base64,", "data:text/csv;"] { #expect(addresses.contains { $0.hasPrefix(prefix) }) }
+    for prefix in ["data:image/png;base64,", "data:text/csv;"] {
+      #expect(addresses.contains { $0.hasPrefix(prefix) })
+    }
     for address in addresses {
       #expect(
         address.hasPrefix("data:image/png;base64,") || address.hasPrefix("data:text/csv;"), "\(address.prefix(60))")
@@ -95,7 +100,9 @@ import Testing
     let page = try #require(Reader.read(html))
     let levels = page.elements.compactMap { name in name.count == 2 && name.hasPrefix("h") ? Int(name.suffix(1)) : nil }
     #expect(levels.first == 1 && levels.count { $0 == 1 } == 1)
-    for (level, next) in zip(levels, levels.dropFirst()) { #expect(next <= level + 1) }
+    for (level, next) in zip(levels, levels.dropFirst()) {
+      #expect(next <= level + 1)
+    }
     let tables = html.components(separatedBy: "<table>").dropFirst().map { $0.components(separatedBy: "</table>")[0] }
     #expect(tables.count > 5)
     for table in tables {
@@ -123,7 +130,9 @@ import Testing
     #expect(html.utf8.count < StudyReport.maxPageBytes)
     #expect(html.contains("The best, median and worst heatmaps are omitted"))
     #expect(html.contains("id=\"size-maps\"") && !html.contains("id=\"size-gallery\""))
-    for index in study.examples.indices { study.examples[index].rank = nil }
+    for index in study.examples.indices {
+      study.examples[index].rank = nil
+    }
     let bare = try study.report().html()
     #expect(bare.utf8.count < StudyReport.maxPageBytes)
     #expect(bare.contains("All images and heatmaps are omitted") && !bare.contains("id=\"size-maps\""))
@@ -133,7 +142,9 @@ import Testing
     let hostile = "</title><script>alert(\"1\")</script>&amp;'\u{1}"
     var study = SyntheticStudy(trials: [4, 4], armNames: [hostile, "x\" onload=\"y", "]]>-->"])
     study.study.name = hostile
-    for index in study.records.indices { study.records[index].failure = hostile }
+    for index in study.records.indices {
+      study.records[index].failure = hostile
+    }
     let html = try study.report(text: "name: \(hostile)\n").html()
     let page = try #require(Reader.read(html))
     #expect(!page.elements.contains("script"))

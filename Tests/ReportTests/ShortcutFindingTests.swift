@@ -81,8 +81,11 @@ import Testing
       source, [("plain", Models(test: 0.41, robust: 0.05)), ("cured", Models(test: 0.81, robust: 0.8))])
     #expect(
       title(study)
-        == "Models rely on the patch: accuracy drops from 99 % on validation images to 5 % on test images, where the patch indicates a "
-        + "wrong class. Training with counterexamples raises accuracy in that case to 80 %. Test accuracy rises from 41 % to 81 %."
+        == """
+        Models rely on the patch: accuracy drops from 99 % on validation images to 5 % on test images, where the patch \
+        indicates a wrong class. Training with counterexamples raises accuracy in that case to 80 %. Test accuracy \
+        rises from 41 % to 81 %.
+        """
     )
   }
 
@@ -91,8 +94,10 @@ import Testing
       .synthetic(.corner, shortcutStrength: nil), [("plain", Models(robust: 0.02)), ("cured", Models(robust: 0.97))])
     #expect(
       title(study)
-        == "Models rely on the marker: test accuracy drops from 98 % to 2 % if the marker indicates a wrong class. "
-        + "Training with counterexamples raises accuracy in that case to 97 %. Test accuracy changes by less than 1 point."
+        == """
+        Models rely on the marker: test accuracy drops from 98 % to 2 % if the marker indicates a wrong class. \
+        Training with counterexamples raises accuracy in that case to 97 %. Test accuracy changes by less than 1 point.
+        """
     )
   }
 
@@ -117,7 +122,10 @@ import Testing
     let study = Self.study(try Self.stamps(), [("plain", models), ("cured", models)])
     #expect(
       title(study)
-        == "Whether models rely on the marked artifact cannot be determined: \(doubt.text). Test accuracy (98 %) does not reveal it."
+        == """
+        Whether models rely on the marked artifact cannot be determined: \(doubt.text). Test accuracy (98 %) does not \
+        reveal it.
+        """
     )
     #expect(try !study.report().html().contains("There are no models trained"))
     // A problem with one arm doesn't affect the other.
@@ -153,8 +161,10 @@ import Testing
       resamples: 100)
     #expect(
       report.finding.hasPrefix(
-        "Accuracy on new images cannot be determined: color alone reveals the class. The following covers only the marked artifact. "
-          + "Models trained with cross-entropy show no reliance on"))
+        """
+        Accuracy on new images cannot be determined: color alone reveals the class. The following covers only the \
+        marked artifact. Models trained with cross-entropy show no reliance on
+        """))
   }
 
   @Test func `models that guess leave the reliance undetermined`() throws {
@@ -171,7 +181,9 @@ import Testing
     let robustness = Robustness(robustAccuracy: nil, doubt: .fewMasks)
     study.records[3].result?.robustness = robustness
     #expect(!title(study).contains("cannot be determined"), "\(title(study))")
-    for index in study.records.indices { study.records[index].result?.robustness = robustness }
+    for index in study.records.indices {
+      study.records[index].result?.robustness = robustness
+    }
     #expect(
       title(study).hasPrefix("Whether models rely on the marked artifact cannot be determined: too few test images"))
   }
@@ -211,8 +223,10 @@ import Testing
     study.study.comparisons = [PlannedComparison(metric: .robustAccuracy, reference: "plain", arm: "other")]
     #expect(
       title(study)
-        == "Whether models rely on the marked artifact cannot be determined: these test images allow no test with a misleading shortcut. "
-        + "Test accuracy (98 %) does not reveal it.")
+        == """
+        Whether models rely on the marked artifact cannot be determined: these test images allow no test with a \
+        misleading shortcut. Test accuracy (98 %) does not reveal it.
+        """)
     study.study.comparisons = [PlannedComparison(metric: .gradcamInside, reference: "plain", arm: "other")]
     #expect(
       title(study)
@@ -260,7 +274,9 @@ import Testing
     // The reference's shortcut is no caveat for the better arm.
     var cured = Self.study(try Self.stamps(), [("plain", Models(robust: 0.02)), ("cured", Models(robust: 0.97))])
     cured.study.comparisons = [PlannedComparison(metric: .testAccuracy, reference: "plain", arm: "cured")]
-    for index in cured.records.indices.suffix(10) { cured.records[index].result?.test?.accuracy = 0.995 }
+    for index in cured.records.indices.suffix(10) {
+      cured.records[index].result?.test?.accuracy = 0.995
+    }
     #expect(cured.report().caveats == [])
   }
 

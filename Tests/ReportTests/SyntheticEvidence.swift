@@ -12,8 +12,10 @@ extension SyntheticStudy {
     var study = SyntheticStudy(experiments: experiments)
     study.study.name = "Does a heatmap loss make models look at the heart?"
     study.study.question =
-      "Does a heatmap loss raise the share of the map inside the mask against the matched MSE control, does the gain carry over to "
-      + "other maps, does it lower the reliance on the marker, and what does it cost in accuracy?"
+      """
+      Does a heatmap loss raise the share of the map inside the mask against the matched MSE control, does the gain \
+      carry over to other maps, does it lower the reliance on the marker, and what does it cost in accuracy?
+      """
     study.study.comparisons = ["paper", "energy-weak", "energy", "dice", "energy-gradcam", "random-mask", "cce"].flatMap
     { arm in
       [Metric.hirescamInside, .gradcamInside, .testAccuracy, Metric(.accuracyMarkerSwapped)].map {

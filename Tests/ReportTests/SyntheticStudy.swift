@@ -54,7 +54,9 @@ struct SyntheticStudy {
   private mutating func addRecords() {
     for experiment in study.experiments {
       for arm in experiment.arms {
-        for index in 0..<experiment.trialsPerArm { addRecord(experiment, arm, index) }
+        for index in 0..<experiment.trialsPerArm {
+          addRecord(experiment, arm, index)
+        }
       }
       addPictures(experiment)
     }
@@ -197,7 +199,11 @@ struct SyntheticStudy {
   private static func robustness(_ trial: Trial, _ profile: HeatmapProfile, _ accuracy: Double) -> Robustness {
     var noise = Noise(state: UInt64(trial.number * 7919 + 5))
     let loss = profile.isGuided ? 0.02 : profile.isMarker ? 0.8 : 0.3
-    func with(_ factor: Double) -> Double { accuracy - factor * loss - 0.01 * noise.uniform() }
+
+    func with(_ factor: Double) -> Double {
+      accuracy - factor * loss - 0.01 * noise.uniform()
+    }
+
     return Robustness(robustAccuracy: with(1), accuracyRegionRemoved: with(0.5), accuracyRegionAdded: with(0.6))
   }
 
@@ -205,7 +211,9 @@ struct SyntheticStudy {
     -> Evaluation
   {
     var maps: [AttributionMethodKind: MapMetrics] = [:]
-    for method in trial.experiment.evaluation.methods { maps[method] = map(method, profile, images) }
+    for method in trial.experiment.evaluation.methods {
+      maps[method] = map(method, profile, images)
+    }
     return Evaluation(imageCount: images, accuracy: min(accuracy + 0.004, 1), loss: 0.05, mapMetrics: maps)
   }
 
@@ -251,7 +259,9 @@ struct SyntheticStudy {
 /// Synthetic heatmaps.
 enum SyntheticMap {
   /// Guided heatmaps have one peak inside the mask, others have two more outside.
-  static func pixels(isGuided: Bool) -> [Float] { isGuided ? guided : unguided }
+  static func pixels(isGuided: Bool) -> [Float] {
+    isGuided ? guided : unguided
+  }
 
   private static let guided = draw(isGuided: true)
   private static let unguided = draw(isGuided: false)

@@ -89,8 +89,14 @@ import Testing
     let isIncluded = false
     let markup = group {
       "a"
-      for number in 1...2 { element("b") { "\(number)" } }
-      if isIncluded { "c" } else { "d" }
+      for number in 1...2 {
+        element("b") { "\(number)" }
+      }
+      if isIncluded {
+        "c"
+      } else {
+        "d"
+      }
       [Markup.text("e"), Markup.text("<")]
     }
     #expect(markup.source == "a<b>1</b><b>2</b>de&lt;")

@@ -21,7 +21,9 @@ import Training
     contents = try Data(contentsOf: file)
   }
 
-  private func load() throws -> TrainingState { try Checkpoint(url: file).load(trial) }
+  private func load() throws -> TrainingState {
+    try Checkpoint(url: file).load(trial)
+  }
 
   private func expectRefused(_ what: String, because reason: String? = nil, _ sourceLocation: SourceLocation) {
     let error = #expect(throws: WeightsError.self, "\(what)", sourceLocation: sourceLocation) { try load() }
@@ -156,7 +158,9 @@ import Training
 
   @Test func `training starts again if all checkpoints are damaged`() throws {
     let directory = try stopped()
-    for checkpoint in Checkpoints(directory: directory.url).all { try Data("x".utf8).write(to: checkpoint.url) }
+    for checkpoint in Checkpoints(directory: directory.url).all {
+      try Data("x".utf8).write(to: checkpoint.url)
+    }
     try expectSame(directory, setAside: 2, steps: 8)
   }
 

@@ -45,7 +45,9 @@ import Training
   @Test(arguments: [RegionFill.exchange, .noise]) func `only the region changes`(fill: RegionFill) {
     let before = Self.images.tensor([0], channels: 1).array
     let after = changed(0, fill, other: 1)
-    for pixel in 0..<784 where pixel % 28 != 0 { #expect(after[pixel] == before[pixel]) }
+    for pixel in 0..<784 where pixel % 28 != 0 {
+      #expect(after[pixel] == before[pixel])
+    }
     let region = stride(from: 0, to: 784, by: 28).map { after[$0] }
     #expect(region.allSatisfy { (-1...1).contains($0) && $0 != -1 })
     #expect(fill == .noise ? Set(region).count == 28 : region.allSatisfy { $0 == 1 })
@@ -164,7 +166,9 @@ import Training
     let region = (0..<784).map { (10..<18).contains($0 / 28) && (10..<18).contains($0 % 28) }
     var pixels = zip(slope, region).map { $1 ? -1 : $0 }
     RegionEditor(format, channels: 1).remove(&pixels, region: region)
-    for pixel in 0..<784 { #expect(abs(pixels[pixel] - slope[pixel]) < (region[pixel] ? 0.12 : 1e-6)) }
+    for pixel in 0..<784 {
+      #expect(abs(pixels[pixel] - slope[pixel]) < (region[pixel] ? 0.12 : 1e-6))
+    }
   }
 
   private static let drawn = TrialImages(

@@ -223,7 +223,9 @@ import Training
       return computed
     }
 
-    for number in 0..<3 { #expect(try use(number)) }
+    for number in 0..<3 {
+      #expect(try use(number))
+    }
     #expect(try !use(0))
     #expect(try use(3))
     #expect(sandbox.files().count == 3)

@@ -128,7 +128,9 @@ import Training
     let other = FeatureSandbox()
     let whole = try TrialDirectory().train(stored, pretrained: weights, features: other.cache())
     #expect(other.files() == [])
-    for (a, b) in zip(result.epochs, whole.epochs) { #expect(abs(a.trainingLoss - b.trainingLoss) < 1e-4) }
+    for (a, b) in zip(result.epochs, whole.epochs) {
+      #expect(abs(a.trainingLoss - b.trainingLoss) < 1e-4)
+    }
   }
 
   /// Counterexamples change the images, so that features cannot be stored.

@@ -141,7 +141,10 @@ import Training
       return try Safetensors(contentsOf: file).tensors.flatMap(\.tensor.array)
     }
 
-    func largestDifference(_ a: [Float], _ b: [Float]) -> Float { zip(a, b).map { abs($0 - $1) }.max() ?? .infinity }
+    func largestDifference(_ a: [Float], _ b: [Float]) -> Float {
+      zip(a, b).map { abs($0 - $1) }.max() ?? .infinity
+    }
+
     trial.experiment.source = .custom(dataset)
     let refit = try weights(trial, sets)
     dataset.foldCounts = nil
@@ -217,6 +220,8 @@ import Training
   private func expectClose(_ values: [Float], _ expected: [Float]) {
     let largest = expected.map(abs).max() ?? 0
     #expect(largest > 0 && values.count == expected.count)
-    for (a, b) in zip(values, expected) { #expect(abs(a - b) < 1e-5 * largest) }
+    for (a, b) in zip(values, expected) {
+      #expect(abs(a - b) < 1e-5 * largest)
+    }
   }
 }

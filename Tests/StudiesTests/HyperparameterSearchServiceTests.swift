@@ -35,7 +35,9 @@ import Testing
       }
     }
 
-    deinit { try? FileManager.default.removeItem(at: directory) }
+    deinit {
+      try? FileManager.default.removeItem(at: directory)
+    }
 
     func service() throws -> HyperparameterSearchService {
       try #require(try HyperparameterSearchService(study, directory: directory) { self.records.withLock { $0 } })
@@ -138,7 +140,8 @@ import Testing
         batch_size: 8
         trials_per_arm: \(count)
         learning_rate: \(rate)
-        arms: [{name: a, mitigation: {type: paper, weight: \(weight)}}, {name: b, mitigation: {type: dice, weight: \(weight)}}]
+        arms: [{name: a, mitigation: {type: paper, weight: \(weight)}}, {name: b, mitigation: {type: dice, weight: \
+        \(weight)}}]
         experiments: [{name: one, scenario: size}]
         """, name: "study.yaml"
     ).trials()

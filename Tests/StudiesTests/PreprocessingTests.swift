@@ -13,9 +13,13 @@ import Testing
 @Suite final class PreprocessingTests {
   private let directory = FileManager.default.temporaryDirectory.appending(path: "preprocessing-\(UUID().uuidString)")
 
-  init() throws { try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true) }
+  init() throws {
+    try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+  }
 
-  deinit { try? FileManager.default.removeItem(at: directory) }
+  deinit {
+    try? FileManager.default.removeItem(at: directory)
+  }
 
   private func study(_ settings: String) throws -> Study {
     let file = directory.appending(path: "study.yaml")

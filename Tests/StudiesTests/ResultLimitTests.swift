@@ -112,9 +112,13 @@ final class TrialFileLimitTests {
 
   private let trial = TrainingSamples.trial()
 
-  init() throws { try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true) }
+  init() throws {
+    try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+  }
 
-  deinit { try? FileManager.default.removeItem(at: directory) }
+  deinit {
+    try? FileManager.default.removeItem(at: directory)
+  }
 
   private func rejectionReason(_ change: (inout Parameters) -> Void) throws -> String? {
     var parameters = trial.experiment.network.initialParameters(seed: 1)

@@ -26,8 +26,12 @@ import Testing
     #expect(header.prefix(3) == ["trial", "trial_id", "experiment"])
     let changing = header.filter { $0.hasPrefix("worker") || $0 == "attempts" || $0.hasSuffix("_seconds") }
     #expect(changing == Self.changing)
-    for metric in Metric.all { #expect(header.contains(metric.name)) }
-    for name in ["nor", "dcm", "hcm", "arv"] { #expect(header.contains(name + "_hirescam_inside")) }
+    for metric in Metric.all {
+      #expect(header.contains(metric.name))
+    }
+    for name in ["nor", "dcm", "hcm", "arv"] {
+      #expect(header.contains(name + "_hirescam_inside"))
+    }
   }
 
   @Test func `only timing and worker columns depend on the run`() {
@@ -137,7 +141,10 @@ import Testing
     #expect(lines.count == 3)
     #expect(
       lines[0].hasPrefix(
-        "trial,trial_id,experiment,arm,replicate,learning_rate,mitigation_weight,seed,state,included,exclusion_reason,epochs,"
+        """
+        trial,trial_id,experiment,arm,replicate,learning_rate,mitigation_weight,seed,state,included,\
+        exclusion_reason,epochs,
+        """
       ))
     #expect(lines[1].hasPrefix("0,size-heatmap-00,size,heatmap,0,1e-05,1.0,"))
     #expect(lines[2] == "")

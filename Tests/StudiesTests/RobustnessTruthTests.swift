@@ -43,7 +43,9 @@ import Training
     var hidesObjects: Bool { [.coveringRuler, .largeRuler, .rulerAcross].contains(shortcut) }
   }
 
-  enum Shortcut { case ruler, movingRuler, coveringRuler, largeRuler, rulerAcross, dot, frame, background }
+  enum Shortcut {
+    case ruler, movingRuler, coveringRuler, largeRuler, rulerAcross, dot, frame, background
+  }
 
   enum Annotation {
     /// The artefact where it is, or the object if the shortcut is the background.
@@ -220,7 +222,9 @@ extension RobustnessTruthTests.Scenario {
     return (sets, truth)
   }
 
-  private func bytes(_ pixels: [Float]) -> [UInt8] { pixels.map { UInt8(min(max($0, 0), 255)) } }
+  private func bytes(_ pixels: [Float]) -> [UInt8] {
+    pixels.map { UInt8(min(max($0, 0), 255)) }
+  }
 
   /// Whether each pixel is marked.
   private func mask(
@@ -281,7 +285,9 @@ private struct Photograph {
     for y in 0..<side {
       for x in 0..<side {
         var level = 90 + 6 * random.normal()
-        for wave in ground { level += 12 * sin(wave.0 * Double(y) + wave.1 * Double(x) + wave.2) }
+        for wave in ground {
+          level += 12 * sin(wave.0 * Double(y) + wave.1 * Double(x) + wave.2)
+        }
         let isObject =
           (Double(y) - row) * (Double(y) - row) + (Double(x) - column) * (Double(x) - column) < radius * radius
         object.append(isObject)

@@ -186,9 +186,13 @@ final class TrialDirectory {
   /// The latest checkpoint.
   var checkpoint: URL { Checkpoints(directory: url).all.first?.url ?? url.appending(path: "none") }
 
-  init() throws { try FileManager.default.createDirectory(at: url, withIntermediateDirectories: true) }
+  init() throws {
+    try FileManager.default.createDirectory(at: url, withIntermediateDirectories: true)
+  }
 
-  deinit { try? FileManager.default.removeItem(at: url) }
+  deinit {
+    try? FileManager.default.removeItem(at: url)
+  }
 
   /// Trains a trial, resuming from its checkpoint.
   /// - Parameter steps: the number of cancellation checks before the training is cancelled.
@@ -210,7 +214,9 @@ final class TrialDirectory {
     return try trainer.run().reproduciblePart
   }
 
-  func weights() throws -> Data { try Data(contentsOf: url.appending(path: "weights.safetensors")) }
+  func weights() throws -> Data {
+    try Data(contentsOf: url.appending(path: "weights.safetensors"))
+  }
 }
 
 /// A temporary directory for features, and the warnings of its caches.
@@ -218,7 +224,9 @@ final class FeatureSandbox: Sendable {
   let url = FileManager.default.temporaryDirectory.appending(path: "features-\(UUID().uuidString)")
   private let lines = Mutex<[String]>([])
 
-  deinit { try? FileManager.default.removeItem(at: url) }
+  deinit {
+    try? FileManager.default.removeItem(at: url)
+  }
 
   var warnings: [String] { lines.withLock { $0 } }
 

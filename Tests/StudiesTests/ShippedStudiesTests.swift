@@ -157,7 +157,9 @@ import Testing
     let names = try #require(StudySamples.failure(study)?.components(separatedBy: "; known are ").last)
       .components(separatedBy: ", ")
     #expect(names.count > 15)
-    for name in names { #expect(readme.contains("`\(name)`"), "\(name)") }
+    for name in names {
+      #expect(readme.contains("`\(name)`"), "\(name)")
+    }
   }
 
   @Test func `README has the definition of every metric`() throws {
@@ -175,6 +177,8 @@ import Testing
     let readme = try String(contentsOf: root.appendingPathComponent(path), encoding: .utf8)
     let blocks = readme.components(separatedBy: "```yaml\n").dropFirst().map { $0.components(separatedBy: "```")[0] }
     #expect(blocks.count == 1)
-    for block in blocks { #expect(try StudyFile.parse(text: block, name: path).trials().count == 20) }
+    for block in blocks {
+      #expect(try StudyFile.parse(text: block, name: path).trials().count == 20)
+    }
   }
 }

@@ -14,7 +14,10 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     ),
     (
       "epochs: 2", "comparisons: [{reference: a, arms: [b], metrics: [hirescam_insde]}]\nepochs: 2",
-      "4: comparisons[0].metrics[0]: expected a metric, such as hirescam_inside or test_accuracy, found `hirescam_insde`; did you mean `hirescam_inside`?"
+      """
+      4: comparisons[0].metrics[0]: expected a metric, such as hirescam_inside or test_accuracy, found \
+      `hirescam_insde`; did you mean `hirescam_inside`?
+      """
     ),
     (
       "scenario: size", "scenario: size\n    learning_rates: 3",
@@ -30,7 +33,11 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     ),
     (
       "- name: b", "- name: b\n        trials_per_arm: 2",
-      "14: experiments[0].arms[1].trials_per_arm: unknown field; known are name, classification_loss, class_weights, label_smoothing, mitigation, trainable_layers, last_layer_init, batch_norm, optimizer, weight_decay, learning_rate, lr_multipliers, lr_schedule, max_grad_norm, ema, epochs, patience, keep, batch_size, weights"
+      """
+      14: experiments[0].arms[1].trials_per_arm: unknown field; known are name, classification_loss, class_weights, \
+      label_smoothing, mitigation, trainable_layers, last_layer_init, batch_norm, optimizer, weight_decay, \
+      learning_rate, lr_multipliers, lr_schedule, max_grad_norm, ema, epochs, patience, keep, batch_size, weights
+      """
     ),
     ("seed: 7", "[1]: 7", "2: expected a field name, found a list"),
   ])
@@ -41,19 +48,31 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
   @Test(arguments: [
     (
       "type: energy", "type: right_reasons, method: gradcam",
-      "14: experiments[0].arms[1].mitigation.method: does not apply to `right_reasons`, which uses no class activation map; remove it"
+      """
+      14: experiments[0].arms[1].mitigation.method: does not apply to `right_reasons`, which uses no class activation \
+      map; remove it
+      """
     ),
     (
       "type: energy", "type: energy, method: occlusion",
-      "14: experiments[0].arms[1].mitigation.method: expected a method that losses support, hirescam or gradcam, found `occlusion`"
+      """
+      14: experiments[0].arms[1].mitigation.method: expected a method that losses support, hirescam or gradcam, found \
+      `occlusion`
+      """
     ),
     (
       "type: energy", "type: energy, mask: insde",
-      "14: experiments[0].arms[1].mitigation.mask: expected `inside`, `object`, `random`, `shuffled`, `whole`, `shifted` or `half`, found `insde`; did you mean `inside`?"
+      """
+      14: experiments[0].arms[1].mitigation.mask: expected `inside`, `object`, `random`, `shuffled`, `whole`, \
+      `shifted` or `half`, found `insde`; did you mean `inside`?
+      """
     ),
     (
       "type: energy", "type: energy, target_layers: [conv9]",
-      "13: experiments[0].arms[1]: mitigation: compact has no layer `conv9` with a map; its layers are conv1, conv2, conv3, conv4, conv5"
+      """
+      13: experiments[0].arms[1]: mitigation: compact has no layer `conv9` with a map; its layers are conv1, conv2, \
+      conv3, conv4, conv5
+      """
     ),
     (
       "type: energy", "type: energy, target_layers: [conv4, conv4]",
@@ -69,7 +88,10 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     ),
     (
       "seed: 7", "seed: 7\nevaluation: {methods: all}",
-      "3: evaluation.methods: `integrated_gradients` is slow; set `slow_method_images`, the test images per class for such methods"
+      """
+      3: evaluation.methods: `integrated_gradients` is slow; set `slow_method_images`, the test images per class for \
+      such methods
+      """
     ),
     (
       "scenario: size", "scenario: size\n    shortcut_strength: 0.5",
@@ -85,7 +107,10 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     ),
     (
       "seed: 7", "seed: 7\ncomparisons: [{reference: a, arms: [b], metrics: [accuracy]}]",
-      "3: comparisons[0].metrics[0]: expected a metric, such as hirescam_inside or test_accuracy, found `accuracy`; did you mean `test_accuracy`?"
+      """
+      3: comparisons[0].metrics[0]: expected a metric, such as hirescam_inside or test_accuracy, found `accuracy`; did \
+      you mean `test_accuracy`?
+      """
     ),
     (
       "seed: 7", "seed: 7\ncomparisons: [{experiment: three, reference: a, arms: [b], metrics: [test_accuracy]}]",
@@ -97,11 +122,17 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     ),
     (
       "epochs: 2", "class_weights: balance\nepochs: 2",
-      "4: class_weights: expected `balanced`, `none` or a list of one number per class, found `balance`; did you mean `balanced`?"
+      """
+      4: class_weights: expected `balanced`, `none` or a list of one number per class, found `balance`; did you mean \
+      `balanced`?
+      """
     ),
     (
       "batch_size: 8", "class_weights: balanced\nbatch_size: 1",
-      "5: class_weights: class weights have no effect with `batch_size: 1`, since they weight the images of a batch; set a larger `batch_size`"
+      """
+      5: class_weights: class weights have no effect with `batch_size: 1`, since they weight the images of a batch; \
+      set a larger `batch_size`
+      """
     ),
   ])
   func `invalid setting`(old: String, new: String, line: String) {
@@ -116,11 +147,17 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     ("epochs: 2", "epochs:", "4: epochs: expected an integer from 1 to 10000, found nothing"),
     (
       "seed: 7", "seed: 7\nweights: [a]",
-      "3: weights: expected `none`, `random`, the path of a safetensors file, or weights such as timm/resnet18.a1_in1k, found a list"
+      """
+      3: weights: expected `none`, `random`, the path of a safetensors file, or weights such as timm/resnet18.a1_in1k, \
+      found a list
+      """
     ),
     (
       "seed: 7", "seed: 7\nweights:",
-      "3: weights: expected `none`, `random`, the path of a safetensors file, or weights such as timm/resnet18.a1_in1k, found nothing"
+      """
+      3: weights: expected `none`, `random`, the path of a safetensors file, or weights such as timm/resnet18.a1_in1k, \
+      found nothing
+      """
     ),
     ("epochs: 2", "epochs: [2]", "4: epochs: expected an integer from 1 to 10000, found a list"),
     ("epochs: 2", "epochs: {a: 2}", "4: epochs: expected an integer from 1 to 10000, found a mapping"),
@@ -134,15 +171,24 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     ),
     (
       "scenario: size", "scenario: huge",
-      "10: experiments[0].scenario: expected `size`, `marker`, `corner`, `edge`, `near`, `decoy`, `clean`, `stamp` or `moving_stamp`, found `huge`"
+      """
+      10: experiments[0].scenario: expected `size`, `marker`, `corner`, `edge`, `near`, `decoy`, `clean`, `stamp` or \
+      `moving_stamp`, found `huge`
+      """
     ),
     (
       "scenario: size", "scenario: [size]",
-      "10: experiments[0].scenario: expected `size`, `marker`, `corner`, `edge`, `near`, `decoy`, `clean`, `stamp` or `moving_stamp`, found a list"
+      """
+      10: experiments[0].scenario: expected `size`, `marker`, `corner`, `edge`, `near`, `decoy`, `clean`, `stamp` or \
+      `moving_stamp`, found a list
+      """
     ),
     (
       "sampler: random", "sampler: bayes",
-      "7: learning_rate.sampler: expected `random`, `grid`, `sobol` or `bayesian`, found `bayes`; did you mean `bayesian`?"
+      """
+      7: learning_rate.sampler: expected `random`, `grid`, `sobol` or `bayesian`, found `bayes`; did you mean \
+      `bayesian`?
+      """
     ),
     (
       "images: {training: 16, validation: 8, test: 4}", "images: 16",
@@ -150,11 +196,16 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     ),
     (
       "mitigation: {type: energy, weight: 0.5}", "mitigation: yes",
-      "14: experiments[0].arms[1].mitigation: expected `recommended`, `none` or the fields of a mitigation, such as type and weight, found `yes`"
+      """
+      14: experiments[0].arms[1].mitigation: expected `recommended`, `none` or the fields of a mitigation, such as \
+      type and weight, found `yes`
+      """
     ),
     (
       "epochs: 2", "lr_schedule: cosine\nepochs: 2",
-      "4: lr_schedule: expected `constant` or the fields warmup_ratio and decay, found `cosine`; write `{decay: cosine}`"
+      """
+      4: lr_schedule: expected `constant` or the fields warmup_ratio and decay, found `cosine`; write `{decay: cosine}`
+      """
     ),
     (
       "epochs: 2", "lr_schedule: {decay: exponential}\nepochs: 2",
@@ -162,11 +213,18 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     ),
     (
       "- name: a\n      - name: b", "- a\n      - name: b",
-      "12: experiments[0].arms[0]: expected a mapping with the fields name, classification_loss, class_weights, label_smoothing, mitigation, trainable_layers, last_layer_init, batch_norm, optimizer, weight_decay, learning_rate, lr_multipliers, lr_schedule, max_grad_norm, ema, ..., found `a`; write `{name: a}`"
+      """
+      12: experiments[0].arms[0]: expected a mapping with the fields name, classification_loss, class_weights, \
+      label_smoothing, mitigation, trainable_layers, last_layer_init, batch_norm, optimizer, weight_decay, \
+      learning_rate, lr_multipliers, lr_schedule, max_grad_norm, ema, ..., found `a`; write `{name: a}`
+      """
     ),
     (
       "name: sample", "name: \"a\\u0007\\nb\"",
-      "1: name: expected a name of 1 to 40 letters, digits, `.`, `-` and `_` that starts with a letter or digit, found the text \"a\\u{07}\\nb\"; write `a-b`"
+      """
+      1: name: expected a name of 1 to 40 letters, digits, `.`, `-` and `_` that starts with a letter or digit, found \
+      the text "a\\u{07}\\nb"; write `a-b`
+      """
     ),
   ])
   func `value of the wrong type`(old: String, new: String, line: String) {
@@ -274,11 +332,17 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     ("- name: two", "- name: one", "15: experiments[1]: duplicate experiment `one`"),
     (
       "- name: b", "- name: ../b",
-      "13: experiments[0].arms[1].name: expected a name of 1 to 40 letters, digits, `.`, `-` and `_` that starts with a letter or digit, found `../b`; write `b`"
+      """
+      13: experiments[0].arms[1].name: expected a name of 1 to 40 letters, digits, `.`, `-` and `_` that starts with a \
+      letter or digit, found `../b`; write `b`
+      """
     ),
     (
       "- name: b", "- name: ''",
-      "13: experiments[0].arms[1].name: expected a name of 1 to 40 letters, digits, `.`, `-` and `_` that starts with a letter or digit, found the text \"\""
+      """
+      13: experiments[0].arms[1].name: expected a name of 1 to 40 letters, digits, `.`, `-` and `_` that starts with a \
+      letter or digit, found the text ""
+      """
     ),
     (
       "marker\n    arms:\n      - name: a\n", "marker\n    arms: []\n",
@@ -328,7 +392,9 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     .replacing("marker\n    arms:\n      - name: a\n", with: "marker\n    arms: [{name: y-b}]\n")
     #expect(
       StudySamples.failure(text)
-        == "study.yaml:15: experiments[1]: trials of another experiment are named `x-y-b` too; rename the experiment or arm"
+        == """
+        study.yaml:15: experiments[1]: trials of another experiment are named `x-y-b` too; rename the experiment or arm
+        """
     )
   }
 

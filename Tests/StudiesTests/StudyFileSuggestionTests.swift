@@ -18,11 +18,17 @@ import Testing
     ),
     (
       "{type: energy, weight: 0.5}", "recomended",
-      "14: experiments[0].arms[1].mitigation: expected `recommended`, `none` or the fields of a mitigation, such as type and weight, found `recomended`; did you mean `recommended`?"
+      """
+      14: experiments[0].arms[1].mitigation: expected `recommended`, `none` or the fields of a mitigation, such as \
+      type and weight, found `recomended`; did you mean `recommended`?
+      """
     ),
     (
       "{type: energy, weight: 0.5}", "energy",
-      "14: experiments[0].arms[1].mitigation: expected `recommended`, `none` or the fields of a mitigation, such as type and weight, found `energy`; write `{type: energy}`"
+      """
+      14: experiments[0].arms[1].mitigation: expected `recommended`, `none` or the fields of a mitigation, such as \
+      type and weight, found `energy`; write `{type: energy}`
+      """
     ),
     (
       "seed: 7", "seed: 7\nmodel: resnet",
@@ -31,15 +37,24 @@ import Testing
     ("seed: 7", "seed: 7\nmodel: net.onnx", "3: model: write `{onnx: net.onnx}` for a model in a file"),
     (
       "seed: 7", "seed: 7\nmodel: models/net.keras",
-      "3: model: this is a file of Keras; load it there, run `model.export(\"network.onnx\", format=\"onnx\")`, and use that file"
+      """
+      3: model: this is a file of Keras; load it there, run `model.export("network.onnx", format="onnx")`, and use \
+      that file
+      """
     ),
     (
       "seed: 7", "seed: 7\ncomparisons: [{reference: a, arms: [b], metrics: [test accuracy]}]",
-      "3: comparisons[0].metrics[0]: expected a metric, such as hirescam_inside or test_accuracy, found `test accuracy`; did you mean `test_accuracy`?"
+      """
+      3: comparisons[0].metrics[0]: expected a metric, such as hirescam_inside or test_accuracy, found `test \
+      accuracy`; did you mean `test_accuracy`?
+      """
     ),
     (
       "name: sample", "name: Läsionen 2 (neu)",
-      "1: name: expected a name of 1 to 40 letters, digits, `.`, `-` and `_` that starts with a letter or digit, found `Läsionen 2 (neu)`; write `Lasionen-2-neu`"
+      """
+      1: name: expected a name of 1 to 40 letters, digits, `.`, `-` and `_` that starts with a letter or digit, found \
+      `Läsionen 2 (neu)`; write `Lasionen-2-neu`
+      """
     ),
   ])
   func `probable meaning of a name is suggested`(old: String, new: String, line: String) {
@@ -64,7 +79,10 @@ import Testing
     ),
     (
       "{sampler: random, low: 1e-4, high: 1e-2}", "[1e-3, 1e-4]",
-      "7: learning_rate: expected a number or the fields of a sampler, such as `{sampler: grid, values: [1e-3, 1e-4]}`, found a list"
+      """
+      7: learning_rate: expected a number or the fields of a sampler, such as `{sampler: grid, values: [1e-3, 1e-4]}`, \
+      found a list
+      """
     ),
     (
       "epochs: 2", "min_validation_accuracy: 90%",

@@ -205,7 +205,9 @@ import Training
 
   private func evaluation(_ images: [(map: [Float], masks: ImageMasks)]) -> MapMetrics? {
     var accumulator = EvaluationAccumulator()
-    for (map, masks) in images { accumulator.add(evaluation(map, loss: 1, true, masks)) }
+    for (map, masks) in images {
+      accumulator.add(evaluation(map, loss: 1, true, masks))
+    }
     return accumulator.mean?[.hirescam]
   }
 
@@ -217,7 +219,9 @@ import Training
   }
 
   /// Tolerance for single precision.
-  private func isNear(_ value: Double?, _ expected: Double) -> Bool { value.map { abs($0 - expected) < 1e-7 } ?? false }
+  private func isNear(_ value: Double?, _ expected: Double) -> Bool {
+    value.map { abs($0 - expected) < 1e-7 } ?? false
+  }
 
   @Test func `metrics of one map`() throws {
     let found = metrics([3, 1], plain)

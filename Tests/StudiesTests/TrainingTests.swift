@@ -71,7 +71,9 @@ import Training
       let starts = matched.map(start)
       #expect(matched.map(\.arm.name) == ["plain", "heatmap", "head"])
       #expect(Set(matched.map(\.learningRate)).count == 1)
-      for other in starts { #expect(other.weights == starts[0].weights && other.orders == starts[0].orders) }
+      for other in starts {
+        #expect(other.weights == starts[0].weights && other.orders == starts[0].orders)
+      }
     }
     let first = start(of: trials[0])
     let second = start(of: trials[1])

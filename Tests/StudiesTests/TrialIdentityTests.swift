@@ -4,7 +4,9 @@ import Testing
 
 /// Trials keep their identity if a study grows, and lose it if their training changes.
 @Suite struct TrialIdentityTests {
-  private func trials(_ text: String) throws -> [Trial] { try StudyFile.parse(text: text, name: "study.yaml").trials() }
+  private func trials(_ text: String) throws -> [Trial] {
+    try StudyFile.parse(text: text, name: "study.yaml").trials()
+  }
 
   private func trials(replacing old: String, by new: String) throws -> [Trial] {
     try trials(StudySamples.valid(replacing: old, by: new))
@@ -28,7 +30,9 @@ import Testing
     let few = try identities(3)
     let many = try identities(150)
     #expect(few.count == 9 && Set(few.values).count == 9 && many.count == 450)
-    for (name, identity) in few { #expect(many[name] == identity, "\(name)") }
+    for (name, identity) in few {
+      #expect(many[name] == identity, "\(name)")
+    }
   }
 
   @Test func `longer grid keeps the trials before its new value`() throws {

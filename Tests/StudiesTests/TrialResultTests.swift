@@ -77,7 +77,10 @@ struct TrialResultTests {
     record.result?.test = Evaluation(
       imageCount: 8, accuracy: 0.1, loss: 0.2, mapMetrics: [:])
     for (index, method) in AttributionMethodKind.allCases.enumerated() {
-      func value(_ offset: Int) -> Double { Double(30 + Metric.Quantity.mapQuantities.count * index + offset) / 100 }
+      func value(_ offset: Int) -> Double {
+        Double(30 + Metric.Quantity.mapQuantities.count * index + offset) / 100
+      }
+
       record.result?.test?[method] = MapMetrics(
         Dictionary(uniqueKeysWithValues: Metric.Quantity.mapQuantities.enumerated().map { ($1, value($0)) }),
         imageCount: 8)
@@ -219,9 +222,13 @@ struct TrialResultTests {
   /// 1.5 of 2 s are spent on one image per class, independent of the number of images.
   @Test func `time of slow methods does not depend on the number of images`() throws {
     var study = try study()
-    for index in study.experiments.indices { study.experiments[index].evaluation.slowMethodImages = 1 }
+    for index in study.experiments.indices {
+      study.experiments[index].evaluation.slowMethodImages = 1
+    }
     var records = records(study, featureSeconds: [nil, nil, nil, nil])
-    for index in records.indices { records[index].result?.slowMethodSeconds = 1.5 }
+    for index in records.indices {
+      records[index].result?.slowMethodSeconds = 1.5
+    }
     let estimate = try #require(study.fullStudySeconds(from: records))
     #expect(abs(estimate - 20 * (3 * 10 + 0.5 * 168 / 40 + 1.5)) < 1e-9)
   }

@@ -18,7 +18,9 @@ struct TrialValidationTests {
     return try #require(try StudyFile.parse(text: text, name: "s.yaml").trials().first)
   }
 
-  @Test func `trial of a study is valid`() throws { #expect(try Self.trial().rejectionReason == nil) }
+  @Test func `trial of a study is valid`() throws {
+    #expect(try Self.trial().rejectionReason == nil)
+  }
 
   private static let changes: [(String, @Sendable (inout Trial) -> Void)] = [
     ("images.training", { $0.experiment.images.training = -1 }),

@@ -16,7 +16,9 @@ import Testing
         "one-a-00", "one-a-01", "one-a-02", "one-b-00", "one-b-01", "one-b-02", "two-a-00", "two-a-01", "two-a-02",
       ])
     #expect(trials.map(\.replicate) == [0, 1, 2, 0, 1, 2, 0, 1, 2])
-    for trial in trials { #expect(trial.experiment.arms == [trial.arm]) }
+    for trial in trials {
+      #expect(trial.experiment.arms == [trial.arm])
+    }
     #expect(trials[4].arm.name == "b")
     #expect(trials[6].experiment.name == "two")
   }
@@ -121,7 +123,9 @@ import Testing
 
   @Test func `cosine decay`() {
     let expected = [1, 0.933_012_701_892_219_3, 0.75, 0.5, 0.25, 0.066_987_298_107_780_7]
-    for (factor, expected) in zip(factors(0, .cosine, steps: 6), expected) { #expect(abs(factor - expected) < 1e-12) }
+    for (factor, expected) in zip(factors(0, .cosine, steps: 6), expected) {
+      #expect(abs(factor - expected) < 1e-12)
+    }
   }
 
   @Test func `rate reaches its maximum after the warm-up`() {

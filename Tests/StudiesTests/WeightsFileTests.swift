@@ -20,11 +20,17 @@ import Training
     try trained.safetensors().write(to: file)
   }
 
-  deinit { try? FileManager.default.removeItem(at: directory) }
+  deinit {
+    try? FileManager.default.removeItem(at: directory)
+  }
 
-  private func digest() throws -> String { sha256(try Data(contentsOf: file)) }
+  private func digest() throws -> String {
+    sha256(try Data(contentsOf: file))
+  }
 
-  private func text(_ path: String) -> String { "weights: \(path)\n" + StudySamples.valid }
+  private func text(_ path: String) -> String {
+    "weights: \(path)\n" + StudySamples.valid
+  }
 
   private func load(_ path: String) throws -> Study {
     let study = directory.appending(path: "study.yaml")
@@ -45,7 +51,9 @@ import Training
     }
   }
 
-  private func trial() throws -> Trial { try load("trained.safetensors").trials()[0] }
+  private func trial() throws -> Trial {
+    try load("trained.safetensors").trials()[0]
+  }
 
   @Test func `paths are relative to the study file`() throws {
     let expected = WeightsFile(path: file.path, digest: try digest())

@@ -62,7 +62,9 @@ struct ArchitectureTests {
     }
     let modules = try Self.modules()
     #expect(Set(documented.keys) == Set(modules.keys))
-    for (name, module) in modules { #expect(documented[name] == module, "\(name)") }
+    for (name, module) in modules {
+      #expect(documented[name] == module, "\(name)")
+    }
   }
 
   @Test func `tree of groups matches the folders`() throws {
@@ -86,6 +88,8 @@ struct ArchitectureTests {
         let words = line.split(separator: " ")
         return (String(words[1]), Int(words[0]) ?? 0)
       })
-    for name in try ["heatsweep"] + Self.modules().keys { #expect(sizes[name, default: 0] > 0, "\(name)") }
+    for name in try ["heatsweep"] + Self.modules().keys {
+      #expect(sizes[name, default: 0] > 0, "\(name)")
+    }
   }
 }

@@ -25,7 +25,9 @@ import Testing
     process.currentDirectoryURL = folder
     let output = folder.appendingPathComponent("output")
     let errors = folder.appendingPathComponent("errors")
-    for url in [output, errors] { try Data().write(to: url) }
+    for url in [output, errors] {
+      try Data().write(to: url)
+    }
     process.standardOutput = try FileHandle(forWritingTo: output)
     process.standardError = try FileHandle(forWritingTo: errors)
     try process.run()
@@ -44,7 +46,16 @@ import Testing
   }
 
   static let twoArms =
-    "arm,fraction,included\ncce,0.2,true\nheatmap,0.8,true\ncce,0.3,true\nheatmap,,true\nheatmap,0.9,true\ncce,9,false\n"
+    """
+    arm,fraction,included
+    cce,0.2,true
+    heatmap,0.8,true
+    cce,0.3,true
+    heatmap,,true
+    heatmap,0.9,true
+    cce,9,false
+
+    """
 
   @Test func `all statistics are available as JSON`() throws {
     let outcome = try compare(

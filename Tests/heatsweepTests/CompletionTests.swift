@@ -7,7 +7,9 @@ extension EndToEndTests {
   @Suite struct CompletionTests {
     private let sandbox: StudySandbox
 
-    init() throws { sandbox = try StudySandbox() }
+    init() throws {
+      sandbox = try StudySandbox()
+    }
 
     /// Runs a bash script and returns its output. Expects exit code 0.
     private func bash(_ script: String) throws -> String {
@@ -46,7 +48,9 @@ extension EndToEndTests {
       let libraries = lines.dropFirst().map { $0.split(separator: " ") }
       #expect(libraries.contains { $0[0] == "lib/libzmq.so.5" })
       #expect(!libraries.contains { $0[0].hasPrefix("lib/libc.so") })
-      for library in libraries { #expect(FileManager.default.fileExists(atPath: String(library[1])), "\(library)") }
+      for library in libraries {
+        #expect(FileManager.default.fileExists(atPath: String(library[1])), "\(library)")
+      }
     }
 
     @Test func `bash completes commands, options and study files`() throws {
@@ -55,7 +59,8 @@ extension EndToEndTests {
       func completions(_ words: String) throws -> Set<String> {
         let script = """
           source completion.bash
-          COMP_WORDS=(\(words)); COMP_CWORD=$((${#COMP_WORDS[@]} - 1)); COMP_LINE="${COMP_WORDS[*]}"; COMP_POINT=${#COMP_LINE}
+          COMP_WORDS=(\(words)); COMP_CWORD=$((${#COMP_WORDS[@]} - 1)); COMP_LINE="${COMP_WORDS[*]}"; \
+          COMP_POINT=${#COMP_LINE}
           COMP_TYPE=9
           function=$(complete -p heatsweep | sed -E 's/.*-F ([^ ]+).*/\\1/')
           set +eu
@@ -74,7 +79,9 @@ extension EndToEndTests {
       throws
     {
       let script = try sandbox.run("--generate-completion-script", shell).output
-      for command in try commands() { #expect(script.contains(command), "\(command)") }
+      for command in try commands() {
+        #expect(script.contains(command), "\(command)")
+      }
     }
   }
 }

@@ -12,7 +12,9 @@ extension EndToEndTests {
     private static let keys = ["own-plain-00", "own-plain-01", "own-guided-00", "own-guided-01"]
     private let sandbox: StudySandbox
 
-    init() throws { sandbox = try StudySandbox() }
+    init() throws {
+      sandbox = try StudySandbox()
+    }
 
     @Test func `dataset in ACDC layout is checked, trained on and reported`() throws {
       try sandbox.writeACDC()

@@ -80,7 +80,9 @@ extension EndToEndTests {
       try sandbox.write(TinyStudy.text + "device: gpu\n", to: "tiny.yaml")
       let run = try start(sandbox, on: [(0, 0)], ["--trials", "1"])
       let worker = try WorkerProcess.pausedWhileTraining(run, sandbox)
-      for process in [run.identifier, worker.identifier] { kill(process, SIGKILL) }
+      for process in [run.identifier, worker.identifier] {
+        kill(process, SIGKILL)
+      }
       try run.waitForExit()
       let options = ["run", "tiny.yaml", "--output", "output", "--device", "cpu", "--trials", "1"]
       let refused = try sandbox.start(options)

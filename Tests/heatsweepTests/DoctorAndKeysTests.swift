@@ -15,7 +15,9 @@ extension EndToEndTests {
 
     private let sandbox: StudySandbox
 
-    init() throws { sandbox = try StudySandbox() }
+    init() throws {
+      sandbox = try StudySandbox()
+    }
 
     private func check(_ arguments: String..., code: Int32) throws -> [String: CheckResult] {
       let run = try sandbox.start(["doctor", "--json", "--keys", "keys", "--cache", "cache"] + arguments)
@@ -123,7 +125,9 @@ private let systemdAnalyze = ["/usr/bin/systemd-analyze", "/bin/systemd-analyze"
     let sandbox = try StudySandbox()
     let help = try sandbox.run("help", command[0])
     #expect(try help.waitForExit() == 0)
-    for option in command where option.hasPrefix("--") { #expect(help.output.contains("\(option) "), "\(option)") }
+    for option in command where option.hasPrefix("--") {
+      #expect(help.output.contains("\(option) "), "\(option)")
+    }
   }
 }
 

@@ -114,7 +114,8 @@ extension EndToEndTests {
       try expectSingleLineError(
         try sandbox.startStudy(),
         [
-          "output: arm `cce` of experiment `size` and 3 more have results with other settings: seed; restore the seed, or ",
+          "output: arm `cce` of experiment `size` and 3 more have results with other settings: seed; "
+            + "restore the seed, or ",
           "choose another directory with --output",
         ])
       try expectResultsUntouched(sandbox)
@@ -130,7 +131,9 @@ extension EndToEndTests {
       let file = sandbox.file("study.sqlite")
       let whole = try Data(contentsOf: file)
       var overwritten = whole
-      for index in 4096..<overwritten.count { overwritten[index] = UInt8(truncatingIfNeeded: index &* 31) }
+      for index in 4096..<overwritten.count {
+        overwritten[index] = UInt8(truncatingIfNeeded: index &* 31)
+      }
       for damaged in [whole.prefix(1000), whole.prefix(whole.count / 2), overwritten, Data("notes".utf8), Data()] {
         try damaged.write(to: file)
         try expectSingleLineError(

@@ -19,7 +19,8 @@ enum FakeHosts {
       unknown) echo "Host key verification failed." >&2; exit 255 ;;
       old) /bin/sh -c "$last" | sed -e "s/glibc glibc .*/glibc glibc 2.5/" -e "s/avx2//" ;;
       silent) exit 0 ;;
-      babbles) case $last in *" agent;"*) head -c 300000 /dev/zero | tr "\\\\0" x; sleep 60 ;; *) exec /bin/sh -c "$last" ;; esac ;;
+      babbles) case $last in *" agent;"*) head -c 300000 /dev/zero | tr "\\\\0" x; sleep 60 ;; *) exec /bin/sh -c \
+    "$last" ;; esac ;;
     esac
     """
 

@@ -34,7 +34,9 @@ struct WorkerProcess {
   }
 
   /// Whether a process has ended, including zombies.
-  static func hasEnded(_ process: pid_t) -> Bool { state(of: process).map { $0 == "Z" } ?? true }
+  static func hasEnded(_ process: pid_t) -> Bool {
+    state(of: process).map { $0 == "Z" } ?? true
+  }
 
   /// The last trial of the worker, if it has a checkpoint but no weights yet.
   private static func isTraining(_ process: pid_t, _ sandbox: StudySandbox) -> String? {
@@ -48,11 +50,17 @@ struct WorkerProcess {
     return trial
   }
 
-  static func isPaused(_ process: pid_t) -> Bool { state(of: process).map { $0 == "T" || $0 == "Z" } ?? true }
+  static func isPaused(_ process: pid_t) -> Bool {
+    state(of: process).map { $0 == "T" || $0 == "Z" } ?? true
+  }
 
-  private static func state(of process: pid_t) -> Substring? { status(process)?.first }
+  private static func state(of process: pid_t) -> Substring? {
+    status(process)?.first
+  }
 
-  private static func parent(of process: pid_t) -> pid_t? { status(process).flatMap { pid_t($0[1]) } }
+  private static func parent(of process: pid_t) -> pid_t? {
+    status(process).flatMap { pid_t($0[1]) }
+  }
 
   /// The fields of `/proc/PROCESS/stat` after the process name, which can contain spaces: state, parent, ...
   private static func status(_ process: pid_t) -> [Substring]? {
@@ -82,7 +90,9 @@ struct WorkerProcess {
     try sandbox.expectMatchesReference()
     let row = try #require(try sandbox.results()[trial])
     #expect(row["attempts"] == "2" && row["worker"] == "second")
-    for key in TinyStudy.keys { #expect(sandbox.checkpoints(key) == [], "\(key)") }
+    for key in TinyStudy.keys {
+      #expect(sandbox.checkpoints(key) == [], "\(key)")
+    }
   }
 
   /// Ctrl-C also stops the workers; after SIGTERM, they wait for the next coordinator.
@@ -121,7 +131,9 @@ struct WorkerProcess {
   }
 
   /// A socket in a private directory.
-  private func endpoint(_ sandbox: StudySandbox) -> String { "ipc://\(sandbox.root.path)/s/socket" }
+  private func endpoint(_ sandbox: StudySandbox) -> String {
+    "ipc://\(sandbox.root.path)/s/socket"
+  }
 
   private func startWorker(_ name: String, _ sandbox: StudySandbox) throws -> ProgramRun {
     let directory = sandbox.root.appending(path: name).path
@@ -161,7 +173,9 @@ struct WorkerProcess {
     let originalLog = try Data(contentsOf: log)
     // Lengths within the header, at page boundaries and within pages.
     for length in [0, 50, 4096, 4097, 8192, originalFile.count / 2, originalFile.count - 4096, originalFile.count - 1] {
-      for suffix in ["-wal", "-shm"] { try? FileManager.default.removeItem(atPath: file.path + suffix) }
+      for suffix in ["-wal", "-shm"] {
+        try? FileManager.default.removeItem(atPath: file.path + suffix)
+      }
       try originalFile.prefix(length).write(to: file)
       let run = try sandbox.startStudy()
       #expect(try await run.exitStatus() == 1, "\(length): \(run.errors)")
@@ -182,9 +196,13 @@ struct WorkerProcess {
   private func killInTheMiddle(_ run: ProgramRun) throws {
     try eventually("a trial is done: \(run.errors)") { run.errors.contains(" done in ") }
     let workers = WorkerProcess.all(of: run)
-    for process in [run.identifier] + workers { kill(process, SIGKILL) }
+    for process in [run.identifier] + workers {
+      kill(process, SIGKILL)
+    }
     try #require(try run.waitForExit() == -SIGKILL, "the process ended too early: \(run.errors)")
-    for process in workers { try eventually("worker \(process) ends") { WorkerProcess.hasEnded(process) } }
+    for process in workers {
+      try eventually("worker \(process) ends") { WorkerProcess.hasEnded(process) }
+    }
   }
 }
 
@@ -231,9 +249,13 @@ extension EndToEndTests {
       let first = try sandbox.startStudy()
       let worker = try WorkerProcess.pausedWhileTraining(first, sandbox)
       let workers = WorkerProcess.all(of: first)
-      for process in [first.identifier] + workers { kill(process, SIGKILL) }
+      for process in [first.identifier] + workers {
+        kill(process, SIGKILL)
+      }
       try first.waitForExit()
-      for process in workers { try eventually("worker \(process) ends") { WorkerProcess.hasEnded(process) } }
+      for process in workers {
+        try eventually("worker \(process) ends") { WorkerProcess.hasEnded(process) }
+      }
 
       let path = try #require(sandbox.checkpoints(worker.trial).first)
       var bytes = try Data(contentsOf: sandbox.file(path))

@@ -7,7 +7,9 @@ extension EndToEndTests {
   @Suite struct FolderStudyTests {
     private let sandbox: StudySandbox
 
-    init() throws { sandbox = try StudySandbox() }
+    init() throws {
+      sandbox = try StudySandbox()
+    }
 
     /// Writes 24 images of 32 x 32 pixels, on which the classes are easy to distinguish.
     private func writePhotos() throws {
@@ -81,10 +83,14 @@ extension EndToEndTests {
     @Test func `damaged photographs are reported together or left out`() throws {
       try writePhotos()
       let paths = ["photos/day/1.png", "photos/day/3.png", "photos/night/0.png"]
-      for path in paths { try sandbox.write("", to: path) }
+      for path in paths {
+        try sandbox.write("", to: path)
+      }
       let check = try sandbox.start(["check", "photos", "--model", "compact"])
       #expect(try check.waitForExit() == 1)
-      for path in paths { #expect(check.errors.contains("/\(path)"), "\(check.errors)") }
+      for path in paths {
+        #expect(check.errors.contains("/\(path)"), "\(check.errors)")
+      }
       let rest = try sandbox.start(["check", "photos", "--model", "compact", "--skip-damaged"])
       #expect(try rest.waitForExit() == 0, "\(rest.errors)")
       #expect(rest.output.contains("21 images of 32 x 32 pixels"), "\(rest.output)")
@@ -107,7 +113,10 @@ extension EndToEndTests {
       try expectSingleLineError(
         try sandbox.start(["run", "images.csv"]),
         [
-          "images.csv: this is a table; name it in a study file (`data: {table: images.csv}`), or run its folder: heatsweep run ."
+          """
+          images.csv: this is a table; name it in a study file (`data: {table: images.csv}`), or run its folder: \
+          heatsweep run .
+          """
         ])
       try sandbox.write("", to: "images.xlsx")
       try expectSingleLineError(

@@ -8,7 +8,9 @@ import Testing
   private let directory = FileManager.default.temporaryDirectory.appending(path: "slots-test-\(UUID().uuidString)")
   private lazy var slots = GPUSlots(directory: directory)
 
-  deinit { try? FileManager.default.removeItem(at: directory) }
+  deinit {
+    try? FileManager.default.removeItem(at: directory)
+  }
 
   private func gpu(_ id: String, free: Int = 20) -> TorchInstallation.GPU {
     TorchInstallation.GPU(

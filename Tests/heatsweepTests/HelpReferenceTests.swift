@@ -7,7 +7,9 @@ extension EndToEndTests {
   @Suite struct HelpReferenceTests {
     private let sandbox: StudySandbox
 
-    init() throws { sandbox = try StudySandbox() }
+    init() throws {
+      sandbox = try StudySandbox()
+    }
 
     /// The help texts as one line, with `README` as a file name.
     private func helpTexts() throws -> String {
@@ -24,7 +26,9 @@ extension EndToEndTests {
       let files = try helpTexts().matches(of: /(?:[\w-]+\/)*[\w-]+\.md|scripts\/[\w-]+/).map(\.output)
       #expect(files.contains("cluster/models.md"))
       // Studies write `report.md`.
-      for file in files where file != "report.md" { #expect(throws: Never.self) { try content(of: file) } }
+      for file in files where file != "report.md" {
+        #expect(throws: Never.self) { try content(of: file) }
+      }
     }
 
     /// Texts of the form "FILE has SUBJECT".

@@ -99,7 +99,9 @@ extension EndToEndTests {
       try FileManager.default.copyItem(at: ProgramRun.program, to: program)
       let run = try ProgramRun(
         ["run", "lab.yaml", "--workers", "1", "--output", "output"], in: sandbox.root, program: program)
-      defer { if run.isRunning { run.signal(SIGKILL) } }
+      defer {
+        if run.isRunning { run.signal(SIGKILL) }
+      }
       try eventually("the worker trains: \(run.errors)") { sandbox.log("worker-1").contains("starting ") }
       let worker = try process(of: "worker-1", sandbox)
       #expect(try String(contentsOfFile: "/proc/\(worker)/comm", encoding: .utf8) == "heatsweep\n")

@@ -93,9 +93,14 @@ extension EndToEndTests {
       let second = try sandbox.start(Self.arguments.dropLast() + ["moved"], environment: environment)
       try eventually("the worker is connected: \(second.errors)") { second.errors.contains(" done in ") }
       try sandbox.pausing(["here-1"]) {
-        func connectionCount() -> Int { second.errors.components(separatedBy: "here: running 1 worker").count }
+        func connectionCount() -> Int {
+          second.errors.components(separatedBy: "here: running 1 worker").count
+        }
+
         let count = connectionCount()
-        for connection in WorkerProcess.all(of: second) { kill(connection, SIGKILL) }
+        for connection in WorkerProcess.all(of: second) {
+          kill(connection, SIGKILL)
+        }
         try eventually("the next agent finds the worker: \(second.errors)") { connectionCount() > count }
       }
       #expect(try second.waitForExit() == 0, "\(second.errors)")
@@ -200,7 +205,9 @@ extension EndToEndTests {
       try eventually("the missing key is reported: \(run.errors)") {
         run.errors.contains("here: no valid key: it was revoked; create a new one with 'heatsweep keys make here'")
       }
-      for process in processes { try eventually("the workers exit") { WorkerProcess.hasEnded(process) } }
+      for process in processes {
+        try eventually("the workers exit") { WorkerProcess.hasEnded(process) }
+      }
       #expect(try sandbox.run("keys", "list").output == "")
       #expect(!run.errors.contains("tunnel"))
       #expect(try sandbox.run("keys", "make", "here").waitForExit() == 0)

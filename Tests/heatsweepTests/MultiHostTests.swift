@@ -26,7 +26,9 @@ extension EndToEndTests {
       try expectSecretsKept(sandbox, lab)
       first.signal(SIGINT)
       #expect(try first.waitForExit() == 130, "\(first.errors)")
-      for machine in lab.machines { #expect(try lab.heatsweepProcesses(on: machine) == []) }
+      for machine in lab.machines {
+        #expect(try lab.heatsweepProcesses(on: machine) == [])
+      }
 
       // The second launch does not copy the program again. After a lost SSH connection, the worker continues.
       let second = try sandbox.start(arguments, environment: lab.environment)
@@ -56,7 +58,9 @@ extension EndToEndTests {
       try LabStudy.expectMatchesReference(sandbox)
       // Once per launch.
       #expect(sandbox.log("lab1-1").count(of: " started") == 2)
-      for name in ["lab1: finished ", "lab2: finished ", "lab3: finished "] { #expect(second.errors.contains(name)) }
+      for name in ["lab1: finished ", "lab2: finished ", "lab3: finished "] {
+        #expect(second.errors.contains(name))
+      }
       for machine in lab.machines {
         try eventually("no process is left on lab\(machine.number)") { try lab.heatsweepProcesses(on: machine).isEmpty }
       }
@@ -105,7 +109,11 @@ extension EndToEndTests {
           ], on: machine, environment: ["HEATSWEEP_CACHE": sandbox.root.appending(path: "cache").path],
           log: sandbox.root.appending(path: "worker\(machine.number).log"))
       }
-      defer { for worker in workers where worker.isRunning { worker.terminate() } }
+      defer {
+        for worker in workers where worker.isRunning {
+          worker.terminate()
+        }
+      }
 
       func log(_ number: Int) -> String {
         (try? String(contentsOf: sandbox.root.appending(path: "worker\(number).log"), encoding: .utf8)) ?? ""
@@ -114,17 +122,25 @@ extension EndToEndTests {
       for number in 1...3 {
         try eventually("worker\(number) trains: \(log(number))") { log(number).contains("starting ") }
       }
-      for (machine, way) in zip(lab.machines, [NetworkLab.Cut.out, .in, .both]) { try lab.cut(machine, way) }
+      for (machine, way) in zip(lab.machines, [NetworkLab.Cut.out, .in, .both]) {
+        try lab.cut(machine, way)
+      }
       // The coordinator receives nothing from the two workers that cannot send.
       for number in [1, 3] {
         try eventually("worker\(number) is silent") { try secondsSinceLastSeen("worker\(number)", sandbox) > 5 }
       }
       #expect(workers.allSatisfy { $0.isRunning })
-      for machine in lab.machines { try lab.heal(machine) }
+      for machine in lab.machines {
+        try lab.heal(machine)
+      }
       #expect(try coordinator.waitForExit() == 0, "\(coordinator.errors)")
       try LabStudy.expectMatchesReference(sandbox)
-      for worker in workers { try eventually("the workers exit") { !worker.isRunning } }
-      for number in 1...3 { #expect(log(number).contains("finished trial")) }
+      for worker in workers {
+        try eventually("the workers exit") { !worker.isRunning }
+      }
+      for number in 1...3 {
+        #expect(log(number).contains("finished trial"))
+      }
     }
 
     private func status(_ sandbox: StudySandbox) throws -> String {
@@ -156,7 +172,9 @@ extension EndToEndTests {
           #expect(try mode(url.deletingLastPathComponent()) == 0o700)
           let secret = try #require(
             try String(contentsOf: url, encoding: .utf8).firstMatch(of: /secret-key[ :=]+"?(\S{40})/)?.1)
-          for line in try lab.heatsweepProcesses(on: machine) { #expect(!line.contains(secret)) }
+          for line in try lab.heatsweepProcesses(on: machine) {
+            #expect(!line.contains(secret))
+          }
           found += 1
         }
       }
@@ -176,7 +194,9 @@ extension EndToEndTests {
 }
 
 extension String {
-  fileprivate func count(of text: String) -> Int { components(separatedBy: text).count - 1 }
+  fileprivate func count(of text: String) -> Int {
+    components(separatedBy: text).count - 1
+  }
 }
 
 /// Messages of workers and host agents if the coordinator is unreachable.
@@ -224,7 +244,9 @@ extension String {
       crashing.reports.contains("\"willRestart\":false")
     }
     #expect(!crashing.reports.contains("tunnel"))
-    for agent in [isolated, crashing] { try agent.stop() }
+    for agent in [isolated, crashing] {
+      try agent.stop()
+    }
   }
 
   @Test func `worker reports why it cannot connect, and retries`() throws {

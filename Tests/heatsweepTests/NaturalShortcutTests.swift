@@ -20,7 +20,9 @@ extension EndToEndTests {
 
     private struct ExternalTest: Decodable {
       struct Metrics: Decodable {
-        struct Value: Decodable { let value: Double }
+        struct Value: Decodable {
+          let value: Double
+        }
 
         let overall: [String: Value]
       }
@@ -47,7 +49,10 @@ extension EndToEndTests {
       let results = try sandbox.results()
       #expect(results.count == 6)
       for (arm, trials) in Dictionary(grouping: results, by: { $0.value["arm"] ?? "" }) {
-        func mean(_ values: [Double]) -> Double { values.reduce(0, +) / Double(values.count) }
+        func mean(_ values: [Double]) -> Double {
+          values.reduce(0, +) / Double(values.count)
+        }
+
         let truth = mean(trials.compactMap { tests[0].metrics[$0.key]?.overall["balanced_accuracy"]?.value })
         let told = trials.compactMap { $0.value["robust_accuracy"].flatMap(Double.init) }
         #expect(trials.allSatisfy { $0.value["robust_accuracy"] != "" || $0.value["robustness_doubt"] != "" })

@@ -72,7 +72,9 @@ final class NetworkLab {
     _ = try Self.script(["cut", directory.path, "\(machine.number)", way.rawValue])
   }
 
-  func heal(_ machine: Machine) throws { _ = try Self.script(["heal", directory.path, "\(machine.number)"]) }
+  func heal(_ machine: Machine) throws {
+    _ = try Self.script(["heal", directory.path, "\(machine.number)"])
+  }
 
   /// Starts a program on a machine.
   /// - Parameter log: the file for its output and errors.
@@ -127,7 +129,9 @@ final class NetworkLab {
     return process
   }
 
-  private static func script(_ arguments: [String]) throws -> String { try output(path, arguments) }
+  private static func script(_ arguments: [String]) throws -> String {
+    try output(path, arguments)
+  }
 
   private static func output(_ program: String, _ arguments: [String]) throws -> String {
     let process = Process()
@@ -164,13 +168,19 @@ enum LabStudy {
 
 extension StudySandbox {
   /// The log of a worker in the output directory.
-  func log(_ worker: String) -> String { (try? String(contentsOf: file("logs/\(worker).log"), encoding: .utf8)) ?? "" }
+  func log(_ worker: String) -> String {
+    (try? String(contentsOf: file("logs/\(worker).log"), encoding: .utf8)) ?? ""
+  }
 
   /// Pauses workers during `body`, so that the study cannot finish in the meantime. They keep their leases for 30
   /// seconds.
   func pausing(_ workers: [String], _ body: () throws -> Void) throws {
     var processes: [pid_t] = []
-    defer { for process in processes { kill(process, SIGCONT) } }
+    defer {
+      for process in processes {
+        kill(process, SIGCONT)
+      }
+    }
     for worker in workers {
       try eventually("\(worker) is running: \(log(worker))") {
         guard let process = log(worker).matches(of: /process=(\d+)/).last.flatMap({ pid_t($0.1) }),

@@ -13,7 +13,9 @@ extension EndToEndTests {
       for name in ["results.csv", "summary.json", "report.html", "study.sqlite"] {
         #expect(files[name]?.isEmpty == false, "\(name)")
       }
-      for key in TinyStudy.keys { #expect(files["models/\(key)/weights.safetensors"]?.isEmpty == false, "\(key)") }
+      for key in TinyStudy.keys {
+        #expect(files["models/\(key)/weights.safetensors"]?.isEmpty == false, "\(key)")
+      }
     }
 
     @Test func `results.csv has a row per trial`() throws {
@@ -59,14 +61,22 @@ extension EndToEndTests {
         "compare", "output/results.csv", "--value", "hirescam_inside", "--group", "arm", "--json")
       #expect(try run.waitForExit() == 0)
       let compared = try JSONDecoder().decode([Comparison].self, from: Data(run.output.utf8))
-      struct Summary: Decodable { var comparisons: [Comparison] }
+
+      struct Summary: Decodable {
+        var comparisons: [Comparison]
+      }
+
       let summary = try JSONDecoder().decode(Summary.self, from: try #require(finished.files["summary.json"]))
       let planned = summary.comparisons.filter { $0.metric == "hirescam_inside" }
       #expect(planned == compared && compared.map(\.experiment) == ["size", "marker"])
 
       let header = finished.results[0]
       let rows = finished.results.dropFirst()
-      func column(_ name: String) throws -> Int { try #require(header.firstIndex(of: name)) }
+
+      func column(_ name: String) throws -> Int {
+        try #require(header.firstIndex(of: name))
+      }
+
       let experiment = try column("experiment")
       let arm = try column("arm")
       let value = try column("hirescam_inside")
@@ -143,7 +153,10 @@ extension EndToEndTests {
       let data = sandbox.root.appending(path: "data")
       let repository = hub.appending(path: "timm/tiny.test/resolve/main")
       try FileManager.default.createDirectory(at: repository, withIntermediateDirectories: true)
-      func write(_ contents: Data, to name: String) throws { try contents.write(to: repository.appending(path: name)) }
+
+      func write(_ contents: Data, to name: String) throws {
+        try contents.write(to: repository.appending(path: name))
+      }
 
       func start(_ arguments: String...) throws -> ProgramRun {
         try sandbox.start(arguments, environment: ["HF_ENDPOINT": "file://\(hub.path)", "XDG_DATA_HOME": data.path])

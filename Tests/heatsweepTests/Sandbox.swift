@@ -23,11 +23,15 @@ final class StudySandbox {
   }
 
   deinit {
-    for run in runs where run.isRunning { run.signal(SIGKILL) }
+    for run in runs where run.isRunning {
+      run.signal(SIGKILL)
+    }
     try? FileManager.default.removeItem(at: root)
   }
 
-  func write(_ text: String, to name: String) throws { try Data(text.utf8).write(to: root.appending(path: name)) }
+  func write(_ text: String, to name: String) throws {
+    try Data(text.utf8).write(to: root.appending(path: name))
+  }
 
   func start(_ arguments: [String], environment: [String: String] = [:]) throws -> ProgramRun {
     let run = try ProgramRun(arguments, in: root, environment: environment)
@@ -36,7 +40,9 @@ final class StudySandbox {
   }
 
   /// Starts the tiny study with two workers.
-  func startStudy() throws -> ProgramRun { try start(["run", "tiny.yaml", "--workers", "2", "--output", "output"]) }
+  func startStudy() throws -> ProgramRun {
+    try start(["run", "tiny.yaml", "--workers", "2", "--output", "output"])
+  }
 
   /// Runs the program and waits until it exits.
   func run(_ arguments: String..., sourceLocation: SourceLocation = #_sourceLocation) throws -> ProgramRun {
@@ -45,9 +51,13 @@ final class StudySandbox {
     return run
   }
 
-  func file(_ path: String) -> URL { output.appending(path: path) }
+  func file(_ path: String) -> URL {
+    output.appending(path: path)
+  }
 
-  func exists(_ path: String) -> Bool { FileManager.default.fileExists(atPath: file(path).path) }
+  func exists(_ path: String) -> Bool {
+    FileManager.default.fileExists(atPath: file(path).path)
+  }
 
   /// The paths of a trial's checkpoints, newest first.
   func checkpoints(_ trial: String) -> [String] {
@@ -175,7 +185,9 @@ final class ProgramRun {
   ) throws {
     standardOutput = directory.appending(path: ".\(UUID().uuidString).out")
     standardError = directory.appending(path: ".\(UUID().uuidString).err")
-    for url in [standardOutput, standardError] { try Data().write(to: url) }
+    for url in [standardOutput, standardError] {
+      try Data().write(to: url)
+    }
     process.executableURL = program ?? Self.program
     process.arguments = arguments
     process.currentDirectoryURL = directory
@@ -190,7 +202,9 @@ final class ProgramRun {
     try process.run()
   }
 
-  deinit { if process.isRunning { signal(SIGKILL) } }
+  deinit {
+    if process.isRunning { signal(SIGKILL) }
+  }
 
   /// The program in the build directory of the tests.
   static let program: URL = {
@@ -208,7 +222,9 @@ final class ProgramRun {
 
   var errorLines: [Substring] { errors.split(separator: "\n") }
 
-  func signal(_ number: Int32) { kill(identifier, number) }
+  func signal(_ number: Int32) {
+    kill(identifier, number)
+  }
 
   /// Waits until the process exits.
   /// - Returns: the exit code, or the negative signal number.
@@ -237,5 +253,7 @@ func expectSingleLineError(
   #expect(run.output == "", sourceLocation: sourceLocation)
   #expect(run.errorLines.count == 1, "\(run.errors)", sourceLocation: sourceLocation)
   #expect(run.errors.hasPrefix("Error: "), "\(run.errors)", sourceLocation: sourceLocation)
-  for text in texts { #expect(run.errors.contains(text), "\(run.errors)", sourceLocation: sourceLocation) }
+  for text in texts {
+    #expect(run.errors.contains(text), "\(run.errors)", sourceLocation: sourceLocation)
+  }
 }

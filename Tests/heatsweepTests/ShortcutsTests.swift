@@ -17,7 +17,9 @@ extension EndToEndTests {
   @Suite(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed")) struct ShortcutsTests {
     private let sandbox: StudySandbox
 
-    init() throws { sandbox = try StudySandbox() }
+    init() throws {
+      sandbox = try StudySandbox()
+    }
 
     /// Writes noisy images of 32 x 32 pixels. A white box in the upper right corner is all that distinguishes the
     /// classes.
@@ -95,7 +97,8 @@ extension EndToEndTests {
             """
             (() => {
               const shape = document.querySelector("main svg"), area = shape.getBoundingClientRect();
-              shape.dispatchEvent(new MouseEvent("click", { clientX: area.left + area.width / 4, clientY: area.top + area.height / 4 }));
+              shape.dispatchEvent(new MouseEvent("click", { clientX: area.left + area.width / 4, clientY: area.top + \
+            area.height / 4 }));
               return true;
             })()
             """))

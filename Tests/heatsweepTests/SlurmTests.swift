@@ -93,11 +93,15 @@ struct SlurmStudy {
   let array: String
 
   /// The job ID of a worker. Numbers start at 1.
-  func job(_ worker: Int) -> String { "\(array)_\(worker)" }
+  func job(_ worker: Int) -> String {
+    "\(array)_\(worker)"
+  }
 
   var coordinatorLog: String { log("coordinator-\(coordinator)") }
 
-  func workerLog(_ worker: Int) -> String { log("worker-\(array)-\(worker)") }
+  func workerLog(_ worker: Int) -> String {
+    log("worker-\(array)-\(worker)")
+  }
 
   /// Pauses workers between the first checkpoint and the end of a trial.
   /// - Returns: the processes and trials by worker number.
@@ -160,7 +164,9 @@ extension EndToEndTests {
 
     private var sandbox: StudySandbox { cluster.sandbox }
 
-    init() throws { cluster = try SlurmCluster(in: StudySandbox()) }
+    init() throws {
+      cluster = try SlurmCluster(in: StudySandbox())
+    }
 
     @Test func `study with interrupted jobs has the reference results`() throws {
       let study = try cluster.submitStudy(workers: 4)
@@ -209,7 +215,9 @@ extension EndToEndTests {
         #expect(results[process.trial]?["attempts"] == (worker == steady ? "1" : "2"), "\(process.trial)")
       }
       let interrupted = Set(workers.values.map(\.trial))
-      for (key, row) in results where !interrupted.contains(key) { #expect(row["attempts"] == "1", "\(key)") }
+      for (key, row) in results where !interrupted.contains(key) {
+        #expect(row["attempts"] == "1", "\(key)")
+      }
     }
 
     @Test func `cancelled study resumes when it is submitted again`() throws {

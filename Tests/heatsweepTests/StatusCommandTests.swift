@@ -5,7 +5,9 @@ import Testing
 extension EndToEndTests {
   /// The command `heatsweep status`.
   @Suite struct StatusCommandTests {
-    private func lines(_ run: ProgramRun) -> [Substring] { run.output.split(separator: "\n") }
+    private func lines(_ run: ProgramRun) -> [Substring] {
+      run.output.split(separator: "\n")
+    }
 
     private func object(_ line: some StringProtocol) throws -> [String: Any] {
       try #require(try JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any])
@@ -36,7 +38,9 @@ extension EndToEndTests {
 
       kill(worker.identifier, SIGCONT)
       #expect(try study.waitForExit() == 0, "\(study.errors)")
-      for watch in watches { #expect(try watch.waitForExit() == 0, "\(watch.errors)") }
+      for watch in watches {
+        #expect(try watch.waitForExit() == 0, "\(watch.errors)")
+      }
       #expect(lines(watches[0]).first?.hasPrefix("tiny: running, ") == true, "\(watches[0].output)")
       #expect(
         lines(watches[0]).last?.hasPrefix("tiny: complete, 8/8 trials finished") == true, "\(watches[0].output)")

@@ -90,7 +90,8 @@ extension EndToEndTests {
       try expectSingleLineError(
         try sandbox.startStudy(),
         [
-          "output: arm `heatmap` of experiment `size` and 1 more have results with other settings: mitigation.weight (1, now 2); ",
+          "output: arm `heatmap` of experiment `size` and 1 more have results with other settings: "
+            + "mitigation.weight (1, now 2); ",
           "restore the settings, or give the arms new names to train them beside the old results",
         ])
       #expect(try run(text.replacing("name: heatmap", with: "name: strong"), in: sandbox).trainings == 4)

@@ -26,7 +26,9 @@ extension EndToEndTests {
       try sandbox.expectMatchesReference()
       let results = try sandbox.results()
       #expect(Set(results.keys) == Set(TinyStudy.keys))
-      for (key, row) in results { #expect(row["attempts"] == (key == worker.trial ? "2" : "1"), "\(key)") }
+      for (key, row) in results {
+        #expect(row["attempts"] == (key == worker.trial ? "2" : "1"), "\(key)")
+      }
       #expect(run.errors.contains("; requeued \(worker.trial)"))
     }
 
@@ -37,9 +39,13 @@ extension EndToEndTests {
       let workers = WorkerProcess.all(of: first)
       #expect(workers.contains(worker.identifier))
       first.signal(SIGKILL)
-      for process in workers { kill(process, SIGKILL) }
+      for process in workers {
+        kill(process, SIGKILL)
+      }
       #expect(try first.waitForExit() == -SIGKILL)
-      for process in workers { try eventually("worker \(process) ends") { WorkerProcess.hasEnded(process) } }
+      for process in workers {
+        try eventually("worker \(process) ends") { WorkerProcess.hasEnded(process) }
+      }
       #expect(!sandbox.exists("results.csv"))
       let second = try sandbox.startStudy()
       #expect(try second.waitForExit() == 0, "\(second.errors)")
@@ -97,7 +103,9 @@ extension EndToEndTests {
       #expect(try second.waitForExit() == 0, "\(second.errors)")
       let after = try hyperparameters(sandbox)
       #expect(after.count == 6)
-      for (trial, hyperparameters) in before { #expect(after[trial] == hyperparameters) }
+      for (trial, hyperparameters) in before {
+        #expect(after[trial] == hyperparameters)
+      }
       let results = try sandbox.results()
       #expect(results.count == 6)
       for (trial, row) in results {
@@ -108,7 +116,10 @@ extension EndToEndTests {
     }
 
     private func hyperparameters(_ sandbox: StudySandbox) throws -> [String: [String: Double]] {
-      struct SearchState: Decodable { let hyperparameters: [String: [String: Double]] }
+      struct SearchState: Decodable {
+        let hyperparameters: [String: [String: Double]]
+      }
+
       return try JSONDecoder().decode(SearchState.self, from: Data(contentsOf: sandbox.file("search.json")))
         .hyperparameters
     }

@@ -60,7 +60,8 @@ extension EndToEndTests {
       let script = """
         import base64, csv, hashlib, io, json, sys, zipfile
         wheel = zipfile.ZipFile(sys.argv[1])
-        record = {row[0]: row[1:] for row in csv.reader(io.StringIO(wheel.read("heatsweep-1.2.3.dist-info/RECORD").decode()))}
+        record = {row[0]: row[1:] for row in \
+        csv.reader(io.StringIO(wheel.read("heatsweep-1.2.3.dist-info/RECORD").decode()))}
         assert set(record) == set(wheel.namelist())
         for name, (digest, size) in record.items():
             if name.endswith("/RECORD"):

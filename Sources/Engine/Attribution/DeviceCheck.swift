@@ -4,7 +4,9 @@ import Networks
 
 /// Compares a training step on a device with the same step on the CPU, since drivers and libraries can be faulty.
 public enum DeviceCheck {
-  public struct Failure: Error, CustomStringConvertible { public let description: String }
+  public struct Failure: Error, CustomStringConvertible {
+    public let description: String
+  }
 
   /// The maximum difference of a gradient from the CPU's, relative to its norm. GPUs may round the operands of
   /// convolutions to 10 bits.
@@ -19,7 +21,10 @@ public enum DeviceCheck {
   }
 
   package static func compare(_ found: [String: [Float]], with expected: [String: [Float]]) throws {
-    func norm(_ values: [Float]) -> Double { values.reduce(0) { $0 + Double($1) * Double($1) }.squareRoot() }
+    func norm(_ values: [Float]) -> Double {
+      values.reduce(0) { $0 + Double($1) * Double($1) }.squareRoot()
+    }
+
     for (name, expected) in expected.sorted(by: { $0.key < $1.key }) {
       let difference = norm(zip(found[name] ?? [], expected).map { $0 - $1 }) / norm(expected)
       guard difference <= tolerance, found[name]?.count == expected.count else {
@@ -39,7 +44,9 @@ public enum DeviceCheck {
       ("conv2", convolution), ("relu2", Activation.relu), ("flatten", Reshaping([8 * 8 * 16])), ("fc1", Dense(8)),
       ("relu3", Activation.relu), ("fc2", Dense(3)),
     ]
-    for (name, operation) in layers { try network.add(name, operation) }
+    for (name, operation) in layers {
+      try network.add(name, operation)
+    }
     network.attributionLayers = ["relu2"]
     let names = network.trainableParameterNames
     let parameters = network.initialParameters(seed: 1).requiringGradients(for: names)
@@ -50,7 +57,8 @@ public enum DeviceCheck {
       heatmap: .init(ActivationMapLoss(loss: EnergyLoss(), method: HiResCAM()), weight: 1))
     let outputs = network(images, parameters, training: TrainingMode(seed: 1))
     let batch = TrainingBatch(outputs, classes: [0, 1, 2, 0]) { geometry in
-      let (rows, columns) = (geometry.rows.cellCount, geometry.columns.cellCount)
+      let rows = geometry.rows.cellCount
+      let columns = geometry.columns.cellCount
       let mask = (0..<4 * rows * columns).map { index -> Float in index % columns < columns / 2 ? 1 : 0 }
       return Tensor([4, rows, columns], mask)
     }

@@ -47,7 +47,9 @@ public struct CrossEntropy: ClassificationLoss {
 public struct SigmoidCrossEntropy: ClassificationLoss {
   private let classWeights: [Float]?
 
-  public init(classWeights: [Float]? = nil) { self.classWeights = classWeights }
+  public init(classWeights: [Float]? = nil) {
+    self.classWeights = classWeights
+  }
 
   public func callAsFunction(logits: Tensor, classes: [Int]) -> Tensor {
     // log sigmoid(x) = -log(1 + exp(-x)). The constant factor max(1, exp(-x)) is taken out to avoid overflow.
@@ -62,11 +64,15 @@ public struct SigmoidCrossEntropy: ClassificationLoss {
 public struct SigmoidMeanSquaredError: ClassificationLoss {
   private let classWeights: [Float]?
 
-  public init(classWeights: [Float]? = nil) { self.classWeights = classWeights }
+  public init(classWeights: [Float]? = nil) {
+    self.classWeights = classWeights
+  }
 
   public func callAsFunction(logits: Tensor, classes: [Int]) -> Tensor {
     var oneHot = [Float](repeating: 0, count: logits.shape.count)
-    for (row, column) in classes.enumerated() { oneHot[row * logits.shape[1] + column] = 1 }
+    for (row, column) in classes.enumerated() {
+      oneHot[row * logits.shape[1] + column] = 1
+    }
     let difference = sigmoid(logits) - Tensor(logits.shape, oneHot)
     return (difference * difference).weighted(by: classWeights, classes: classes).mean()
   }

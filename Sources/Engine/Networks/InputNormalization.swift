@@ -88,5 +88,7 @@ extension InputNormalization {
 
 extension Network {
   /// Returns images (batch x height x width x channels, from -1 to 1) as the first layer gets them.
-  package func normalized(_ images: Tensor) -> Tensor { inputNormalization?(images) ?? images }
+  package func normalized(_ images: Tensor) -> Tensor {
+    inputNormalization?(images) ?? images
+  }
 }

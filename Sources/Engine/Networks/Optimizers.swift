@@ -16,7 +16,9 @@ extension Optimizer {
   /// Updates the parameters named in `gradients` with the same learning rate.
   public mutating func update(
     _ parameters: inout Parameters, gradients: consuming [(name: String, gradient: Tensor)], learningRate: Double
-  ) { update(&parameters, gradients: gradients) { _ in learningRate } }
+  ) {
+    update(&parameters, gradients: gradients) { _ in learningRate }
+  }
 }
 
 public struct OptimizerState {
@@ -39,7 +41,9 @@ public struct Adam: Optimizer {
 
   public var state = OptimizerState()
 
-  public init(weightDecay: Double = 0) { self.weightDecay = weightDecay }
+  public init(weightDecay: Double = 0) {
+    self.weightDecay = weightDecay
+  }
 
   public mutating func update(
     _ parameters: inout Parameters, gradients: consuming [(name: String, gradient: Tensor)],

@@ -16,6 +16,8 @@ public struct WeightAverage {
   /// - Parameter step: counted from 1.
   public mutating func add(_ parameters: Parameters, step: Int) {
     let retained = Float(min(decay, Double(1 + step) / Double(10 + step)))
-    for (name, average) in values { values[name] = average * retained + parameters[name].detached * (1 - retained) }
+    for (name, average) in values {
+      values[name] = average * retained + parameters[name].detached * (1 - retained)
+    }
   }
 }

@@ -42,8 +42,14 @@ public struct DatasetError: Error, Equatable, Sendable, CustomStringConvertible,
 
 /// Runs `body` and adds the location to errors without a location.
 package func withErrorLocation<Value>(_ location: String, _ body: () throws -> Value) throws -> Value {
-  do { return try body() } catch { throw DatasetError(location, reading: error) }
+  do {
+    return try body()
+  } catch {
+    throw DatasetError(location, reading: error)
+  }
 }
 
 /// Text from a file, truncated and on one line, for errors.
-package func quoted(_ text: String) -> String { DocumentField.quoted(text) }
+package func quoted(_ text: String) -> String {
+  DocumentField.quoted(text)
+}

@@ -68,7 +68,9 @@ struct DatasetFolder {
     return prefix.map { String(path.dropFirst($0.count)) } ?? path
   }
 
-  private static func prefix(_ folder: String) -> String { folder.hasSuffix("/") ? folder : folder + "/" }
+  private static func prefix(_ folder: String) -> String {
+    folder.hasSuffix("/") ? folder : folder + "/"
+  }
 
   /// The path with links resolved, or `nil` if it does not exist.
   static func resolve(_ path: String) -> String? {

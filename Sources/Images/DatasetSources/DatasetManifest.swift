@@ -97,7 +97,13 @@ package enum Patient: Hashable {
   /// The unknown patient of a file, or of an entry of an array. All slices of a file belong to one patient.
   case unknown(file: String)
 
-  package var isNamed: Bool { if case .unknown = self { false } else { true } }
+  package var isNamed: Bool {
+    if case .unknown = self {
+      false
+    } else {
+      true
+    }
+  }
 
   package var description: String {
     switch self {

@@ -59,7 +59,9 @@ public struct DatasetSettings: Codable, Sendable, Equatable {
   /// `true` to leave out image files that cannot be read, as the option `--skip-damaged` says; otherwise `nil`.
   public var skipsDamagedFiles: Bool?
 
-  public init(source: DatasetSource) { self.source = source }
+  public init(source: DatasetSource) {
+    self.source = source
+  }
 
   public var name: String { source.name }
 
@@ -120,22 +122,29 @@ public struct DatasetSettings: Codable, Sendable, Equatable {
       splitFractions = try SplitFractions(field)
       return
     }
-    for split in DatasetSplit.allCases { try fields?[split.rawValue]?.reject("all folds have the same size") }
+    for split in DatasetSplit.allCases {
+      try fields?[split.rawValue]?.reject("all folds have the same size")
+    }
     self.folds = try folds.integer(in: SplitFractions.minFolds...20)
   }
 
   private func rejectInapplicableFields(_ fields: DocumentFields) throws {
     switch source {
     case .acdc:
-      for name in ["masks", "annotations"] { try fields[name]?.reject("the dataset's layout defines the masks") }
+      for name in ["masks", "annotations"] {
+        try fields[name]?.reject("the dataset's layout defines the masks")
+      }
       try fields["counterexamples"]?.reject("the dataset's layout defines all images")
     // Annotations can define the classes, and files the masks.
     case .folder: break
-    default: if fields["annotations"] != nil { try fields["masks"]?.reject("`annotations` already defines the masks") }
+    default:
+      if fields["annotations"] != nil { try fields["masks"]?.reject("`annotations` already defines the masks") }
     }
     switch source {
     case .archive, .arrays:
-      for name in ["slices", "spacing"] { try fields[name]?.reject("arrays have no volumes") }
+      for name in ["slices", "spacing"] {
+        try fields[name]?.reject("arrays have no volumes")
+      }
     case .folder, .table, .acdc: break
     }
     if case .acdc = source { return }
@@ -217,7 +226,9 @@ package enum ClassName {
 }
 
 extension DocumentField {
-  package func reject(_ reason: String) throws { throw error("not allowed: \(reason)") }
+  package func reject(_ reason: String) throws {
+    throw error("not allowed: \(reason)")
+  }
 
   /// The items of a list of two; `expected` describes the list in errors.
   func pair(expected: String) throws -> (DocumentField, DocumentField) {
@@ -228,7 +239,8 @@ extension DocumentField {
 
 /// The fraction of images in each split.
 public struct SplitFractions: Codable, Sendable, Equatable {
-  public var training, validation: Double
+  public var training: Double
+  public var validation: Double
 
   /// `nil` if the dataset defines the test set.
   public var test: Double?
@@ -246,7 +258,11 @@ public struct SplitFractions: Codable, Sendable, Equatable {
 
   package init(_ field: DocumentField) throws {
     let fields = try field.fields(known: ["folds", "training", "validation", "test"])
-    func fraction(_ field: DocumentField) throws -> Double { try field.number(in: 0.01...0.98) }
+
+    func fraction(_ field: DocumentField) throws -> Double {
+      try field.number(in: 0.01...0.98)
+    }
+
     self.init(
       training: try fraction(fields.required("training")), validation: try fraction(fields.required("validation")),
       test: try fields["test"].map(fraction))

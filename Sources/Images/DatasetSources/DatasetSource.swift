@@ -45,7 +45,9 @@ public enum DatasetSource: Codable, Sendable, Equatable {
     let field = try fields.required(name)
     if name != "npz" { try fields["arrays"]?.reject("only `npz` has array names") }
     if name != "table" {
-      for tableField in TableFormat.fieldNames { try fields[tableField]?.reject("it describes a `table`") }
+      for tableField in TableFormat.fieldNames {
+        try fields[tableField]?.reject("it describes a `table`")
+      }
     }
     switch name {
     case "folder": self = .folder(path: try field.path(directory, expected: "a directory", isDirectory: true))
@@ -100,7 +102,9 @@ extension DatasetSettings {
         found: found.list("and"))
     }
     let groups = ImageFormat.counterexampleGroups
-    for index in manifest.entries.indices { manifest.entries[index].group = groups[1] }
+    for index in manifest.entries.indices {
+      manifest.entries[index].group = groups[1]
+    }
     manifest.entries += added.map { entry in
       var entry = entry
       entry.name = "\(groups[0])/\(entry.name)"
@@ -115,7 +119,12 @@ extension DatasetSettings {
 /// The names of the arrays in an archive (`nil` for the default), or the paths of arrays in files (`nil` for none).
 /// `images` and `masks` are count x height x width, and images also x 1 or 3. The others are strings or integers.
 public struct ArrayNames: Codable, Sendable, Equatable {
-  public var images, labels, masks, patients, split, groups: String?
+  public var images: String?
+  public var labels: String?
+  public var masks: String?
+  public var patients: String?
+  public var split: String?
+  public var groups: String?
 
   public init() {}
 
@@ -132,7 +141,9 @@ public struct ArrayNames: Codable, Sendable, Equatable {
 }
 
 /// Whether text is not empty and has no null characters.
-private func isPath(_ text: String) -> Bool { !text.isEmpty && !text.utf8.contains(0) }
+private func isPath(_ text: String) -> Bool {
+  !text.isEmpty && !text.utf8.contains(0)
+}
 
 extension DocumentField {
   /// A path. If `directory` is set, the path is resolved against it and must exist.

@@ -19,11 +19,15 @@ extension DatasetSplit {
   /// test. Numbers are valid only if all three occur, since 0 and 1 alone can also mean no and yes.
   package static func splits(named values: Set<String>) -> [String: DatasetSplit] {
     var splits: [String: DatasetSplit] = [:]
-    for value in values { splits[value] = DatasetSplit(name: value) }
+    for value in values {
+      splits[value] = DatasetSplit(name: value)
+    }
     // pandas writes 1 as 1.0 if cells of the column were empty once.
     let numbers = values.compactMap { value in decimalNumber(value).map { (value, number: $0) } }
     guard Set(numbers.map(\.number)).isSuperset(of: [0, 1, 2]) else { return splits }
-    for (value, number) in numbers { splits[value] = zip([0, 1, 2], allCases).first { $0.0 == number }?.1 }
+    for (value, number) in numbers {
+      splits[value] = zip([0, 1, 2], allCases).first { $0.0 == number }?.1
+    }
     return splits
   }
 
@@ -41,12 +45,16 @@ extension DatasetManifest {
       return
     }
     guard missing.count == 1 else {
-      for index in entries.indices { entries[index].split = nil }
+      for index in entries.indices {
+        entries[index].split = nil
+      }
       randomSplits = DatasetSplit.allCases
       return
     }
     let divided: DatasetSplit = missing == [.test] ? .validation : .training
-    for index in entries.indices where entries[index].split == divided { entries[index].split = nil }
+    for index in entries.indices where entries[index].split == divided {
+      entries[index].split = nil
+    }
     randomSplits = [divided] + missing
     notes.append(
       "The dataset has no \(missing[0].rawValue) images: they are taken from the \(divided.rawValue) images.")
@@ -67,10 +75,14 @@ extension DatasetManifest {
         location, "no images of class \(quoted(name)) in \(split.rawValue); every split needs every class")
     }
     guard randomSplits.isEmpty, let name = missingClass(in: .validation) else { return }
-    for index in entries.indices where entries[index].split != .test { entries[index].split = nil }
+    for index in entries.indices where entries[index].split != .test {
+      entries[index].split = nil
+    }
     randomSplits = [.training, .validation]
     notes.append(
-      "The dataset's validation images lack the class \(quoted(name)): training and validation images are divided again."
+      """
+      The dataset's validation images lack the class \(quoted(name)): training and validation images are divided again.
+      """
     )
   }
 
@@ -90,7 +102,10 @@ extension DatasetManifest {
     let count = splits.values.count { $0.count > 1 }
     guard count > 0 else { return }
     notes.append(
-      "Augmented copies of \(count.counted("photograph")) are in several splits, as their names show: the splits are not independent."
+      """
+      Augmented copies of \(count.counted("photograph")) are in several splits, as their names show: the splits are \
+      not independent.
+      """
     )
   }
 }

@@ -35,7 +35,9 @@ struct FolderLayout {
     }
 
     /// The path of a file in the same folders.
-    func neighbor(_ name: Substring) -> String { (folders + [name]).joined(separator: "/") }
+    func neighbor(_ name: Substring) -> String {
+      (folders + [name]).joined(separator: "/")
+    }
 
     /// The folders that contain the first one with one of these names; `nil` if there is none.
     func parents(of names: Set<String>) -> ArraySlice<Substring>? {
@@ -125,7 +127,9 @@ struct FolderLayout {
   private func splitFolders(level: Int) -> [Substring: DatasetSplit] {
     let names = Set(images.compactMap { $0.folders.dropFirst(level).first })
     var splits: [Substring: DatasetSplit] = [:]
-    for name in names { splits[name] = DatasetSplit(name: String(name)) }
+    for name in names {
+      splits[name] = DatasetSplit(name: String(name))
+    }
     return splits.values.contains(.training) && (splits.count > 1 || names.count == 1) ? splits : [:]
   }
 
@@ -151,8 +155,10 @@ struct FolderLayout {
     else { return }
     throw DatasetError(
       path,
-      "the folders, such as \(quoted(name)), seem to be patients or series, not classes. Put them into a folder per class, or list the images in a "
-        + "`table`. If they are the classes, name them in `classes`")
+      """
+      the folders, such as \(quoted(name)), seem to be patients or series, not classes. Put them into a folder per \
+      class, or list the images in a `table`. If they are the classes, name them in `classes`
+      """)
   }
 
   private mutating func manifest() throws -> DatasetManifest {
@@ -168,7 +174,9 @@ struct FolderLayout {
       if !images.allSatisfy({ $0.folders.count > 1 && splits[$0.folders[1]] != nil }) { splits = [:] }
     }
     if splits.isEmpty || splitLevel == 0 {
-      while hasPatientFolders(level: classLevel) { classLevel += 1 }
+      while hasPatientFolders(level: classLevel) {
+        classLevel += 1
+      }
       splitLevel = splits.isEmpty ? classLevel + 1 : 0
     }
 
@@ -244,11 +252,15 @@ struct FolderLayout {
     guard !names.contains(where: { DatasetSplit(name: String($0)) != nil }) else {
       throw DatasetError(
         path,
-        "\(list(outer)) contain the same folders, \(list(inner)). If these are the classes, name the outer folders `train`, "
-          + "`val` and `test`, and move others elsewhere")
+        """
+        \(list(outer)) contain the same folders, \(list(inner)). If these are the classes, name the outer folders \
+        `train`, `val` and `test`, and move others elsewhere
+        """)
     }
     notes.append(
-      "The classes are the outer folders, such as \(list(outer)), although they contain the same folders, \(list(inner))."
+      """
+      The classes are the outer folders, such as \(list(outer)), although they contain the same folders, \(list(inner)).
+      """
     )
   }
 
@@ -270,7 +282,9 @@ struct FolderLayout {
       let found = annotated.objects.map(\.category).filter { category in
         settings.classes?.contains(category) ?? !otherCategories.contains(category)
       }
-      for entry in matcher.images[index].entryIndices { categories[entry].formUnion(found) }
+      for entry in matcher.images[index].entryIndices {
+        categories[entry].formUnion(found)
+      }
     }
 
     func names(where isIgnored: (Int) -> Bool) -> [String] {
@@ -328,7 +342,10 @@ struct FolderLayout {
       throw DatasetError(
         path, expected: expected,
         found: hasOtherImages
-          ? "images that are not in folders. Move them, list them in a `table`, or set `annotations` if they define the classes"
+          ? """
+          images that are not in folders. Move them, list them in a `table`, or set `annotations` if they define the \
+          classes
+          """
           : "no images")
     }
     // Unpacked archives often have an outer folder, which contains the class folders.

@@ -19,8 +19,10 @@ extension DatasetSettings {
     else { return }
     throw DatasetError(
       source.path,
-      "the labels are \(labels.count) different numbers, such as \(quoted(fraction)). Set `label_threshold` to divide them "
-        + "into two classes, or list the classes in `classes`")
+      """
+      the labels are \(labels.count) different numbers, such as \(quoted(fraction)). Set `label_threshold` to divide \
+      them into two classes, or list the classes in `classes`
+      """)
   }
 
   /// Leaves out images whose label stands for a missing value, unless the study file lists it as a class.
@@ -49,7 +51,10 @@ extension DatasetSettings {
       }
       throw DatasetError(
         source.path,
-        "\(quoted(other)) and \(quoted(label)) are probably the same class. Write it in one way, or list both in `classes`"
+        """
+        \(quoted(other)) and \(quoted(label)) are probably the same class. Write it in one way, or list both in \
+        `classes`
+        """
       )
     }
   }
@@ -70,8 +75,10 @@ extension DatasetSettings {
     let classes = ClassName.sorted(labels.filter { !isList($0) }).prefix(2).map(YAMLText.scalar)
     throw DatasetError(
       entry.location,
-      "the label \(quoted(entry.label)) lists several classes, but an image needs exactly one. Correct the label, or keep only "
-        + "images with a single one by listing the classes, such as `classes: [\(classes.joined(separator: ", "))]`")
+      """
+      the label \(quoted(entry.label)) lists several classes, but an image needs exactly one. Correct the label, or \
+      keep only images with a single one by listing the classes, such as `classes: [\(classes.joined(separator: ", "))]`
+      """)
   }
 }
 

@@ -42,7 +42,8 @@ package struct MaskShape: Hashable, Sendable {
 /// The outline of an object in an image as it is displayed. The first pixel covers 0 to 1 in both directions.
 package enum Outline: Hashable, Sendable {
   package struct Point: Hashable, Sendable {
-    package var x, y: Double
+    package var x: Double
+    package var y: Double
   }
 
   case box(left: Double, top: Double, right: Double, bottom: Double)
@@ -186,7 +187,11 @@ package struct RunLengths: Hashable, Sendable {
     var high = ends.count
     while run < high {
       let middle = (run + high) / 2
-      if ends[middle] > start { high = middle } else { run = middle + 1 }
+      if ends[middle] > start {
+        high = middle
+      } else {
+        run = middle + 1
+      }
     }
     var rows: [Range<Int>] = []
     var position = start

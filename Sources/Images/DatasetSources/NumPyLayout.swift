@@ -15,7 +15,9 @@ enum NumPyLayout {
       return try withErrorLocation("\(path): \(name)") { try archive.array(name) }
     }
 
-    func existing(_ name: String) -> String? { archive.names.contains(name) ? name : nil }
+    func existing(_ name: String) -> String? {
+      archive.names.contains(name) ? name : nil
+    }
 
     func manifest(prefix: String) throws -> DatasetManifest {
       var found = names
@@ -36,7 +38,9 @@ enum NumPyLayout {
     for (prefix, split) in zip(["train_", "val_", "test_"], DatasetSplit.allCases)
     where archive.names.contains(prefix + "images") {
       var entries = try manifest(prefix: prefix).entries
-      for index in entries.indices { entries[index].split = split }
+      for index in entries.indices {
+        entries[index].split = split
+      }
       combined.entries += entries
     }
     return combined
@@ -133,7 +137,8 @@ package final class ImageArray: Sendable, Hashable {
   /// The file, and the array in it, for errors.
   package let location: String
 
-  package let count, channels: Int
+  package let count: Int
+  package let channels: Int
   package let size: PixelSize
 
   package var isUInt8: Bool { array.isUInt8 }
@@ -170,7 +175,11 @@ package final class ImageArray: Sendable, Hashable {
     try withErrorLocation("\(location)[\(index)]") { try array.numbers(at: index) }
   }
 
-  package static func == (first: ImageArray, second: ImageArray) -> Bool { first === second }
+  package static func == (first: ImageArray, second: ImageArray) -> Bool {
+    first === second
+  }
 
-  package func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
+  package func hash(into hasher: inout Hasher) {
+    hasher.combine(ObjectIdentifier(self))
+  }
 }

@@ -1,7 +1,8 @@
 import Documents
 
 public struct PixelSize: Codable, Sendable, Equatable, Hashable, CustomStringConvertible {
-  public var rows, columns: Int
+  public var rows: Int
+  public var columns: Int
 
   public init(rows: Int, columns: Int) {
     self.rows = rows
@@ -40,7 +41,11 @@ public struct PixelSize: Codable, Sendable, Equatable, Hashable, CustomStringCon
   package func reduced(to maxSide: Int) -> PixelSize {
     let longerSide = max(rows, columns)
     guard longerSide > maxSide else { return self }
-    func scaled(_ side: Int) -> Int { max((2 * side * maxSide + longerSide) / (2 * longerSide), 1) }
+
+    func scaled(_ side: Int) -> Int {
+      max((2 * side * maxSide + longerSide) / (2 * longerSide), 1)
+    }
+
     return PixelSize(rows: scaled(rows), columns: scaled(columns))
   }
 
@@ -119,7 +124,10 @@ public enum IntensityScaling: Codable, Sendable, Equatable {
 
 /// A box in pixels of an image. It covers the columns `left..<right` and the rows `top..<bottom`.
 public struct PixelBox: Codable, Sendable, Equatable {
-  public var left, top, right, bottom: Int
+  public var left: Int
+  public var top: Int
+  public var right: Int
+  public var bottom: Int
 
   public init(left: Int, top: Int, right: Int, bottom: Int) {
     self.left = left

@@ -42,7 +42,9 @@ package struct TableColumns {
   package subscript(_ column: TableFormat.Column) -> Int? { indices[column] }
 
   /// The name in the table, or the default name if the table does not have the column.
-  package func name(of column: TableFormat.Column) -> String { indices[column].map { names[$0] } ?? column.rawValue }
+  package func name(of column: TableFormat.Column) -> String {
+    indices[column].map { names[$0] } ?? column.rawValue
+  }
 
   var unused: [String] {
     names.indices.filter { !indices.values.contains($0) }.map { names[$0] }.filter { !$0.isEmpty }
@@ -116,7 +118,9 @@ extension CSVTable {
   ]
 
   /// Removes rows of empty cells, which spreadsheet programs may write.
-  mutating func removeEmptyRows() { rows.removeAll { $0.cells.allSatisfy { $0.allSatisfy(\.isWhitespace) } } }
+  mutating func removeEmptyRows() {
+    rows.removeAll { $0.cells.allSatisfy { $0.allSatisfy(\.isWhitespace) } }
+  }
 
   /// Joins the sides of a box into a column `box`, and columns with 1 for the class of an image and 0 for all others
   /// into a column `label`, unless the table or its format has such columns. Boxes are not joined beside masks.
@@ -156,7 +160,9 @@ extension CSVTable {
 
   /// Adds a column for others, which lose their names.
   private mutating func join(_ indices: [Int], into column: TableFormat.Column, _ text: ([String]) -> String) {
-    for index in indices { columns[index] = "" }
+    for index in indices {
+      columns[index] = ""
+    }
     columns.append(column.rawValue)
     for row in rows.indices {
       let cells = indices.map { rows[row].cells[$0] }

@@ -20,7 +20,9 @@ package struct TableLayout {
 
   static func manifest(path: String, format: TableFormat) throws -> DatasetManifest {
     var layout = try TableLayout(path: path, format)
-    for row in layout.table.rows { try layout.add(row) }
+    for row in layout.table.rows {
+      try layout.add(row)
+    }
     return layout.manifest
   }
 
@@ -76,7 +78,9 @@ package struct TableLayout {
   /// The manifest, with the entries of each volume adjacent, so that each volume is read once.
   private var manifest: DatasetManifest {
     var order: [PixelSource: Int] = [:]
-    for entry in entries where order[entry.pixels] == nil { order[entry.pixels] = order.count }
+    for entry in entries where order[entry.pixels] == nil {
+      order[entry.pixels] = order.count
+    }
     let sorted = entries.enumerated().sorted { first, second in
       // Every file has a position in `order`.
       (order[first.element.pixels] ?? 0, first.offset) < (order[second.element.pixels] ?? 0, second.offset)
@@ -111,7 +115,9 @@ package struct TableLayout {
       return text
     }
 
-    func location(of column: TableFormat.Column) -> String { "\(location): column \(quoted(columns.name(of: column)))" }
+    func location(of column: TableFormat.Column) -> String {
+      "\(location): column \(quoted(columns.name(of: column)))"
+    }
 
     func error(_ column: TableFormat.Column, expected: String) -> DatasetError {
       DatasetError(location(of: column), expected: expected, found: self[column].map(quoted) ?? "an empty cell")
@@ -218,7 +224,9 @@ extension ManifestEntry {
 }
 
 /// Without surrounding spaces.
-func trimmed(_ cell: String) -> String { cell.trimmingCharacters(in: .whitespaces) }
+func trimmed(_ cell: String) -> String {
+  cell.trimmingCharacters(in: .whitespaces)
+}
 
 /// Finds the image files that a table names: at their path or, in the folder and its subfolders, at a path that ends
 /// with it, also without the extension or in another case or Unicode form.
@@ -228,7 +236,9 @@ struct TableFileFinder {
   /// The image files below the folder by name without extension, in any Unicode form; `nil` until they are needed.
   private var filesByName: [Substring: [String]]?
 
-  init(_ folder: DatasetFolder) { self.folder = folder }
+  init(_ folder: DatasetFolder) {
+    self.folder = folder
+  }
 
   /// Finds a file, and its path relative to the folder.
   mutating func file(_ path: String, location: String) throws -> (url: URL, path: String) {

@@ -9,8 +9,10 @@ public struct DatasetSummary: Codable, Sendable, Equatable {
   public struct Split: Codable, Sendable, Equatable {
     public var split: DatasetSplit
 
-    /// Images per class, after and before balancing.
-    public var imageCounts, imageCountsBeforeBalancing: [Int]
+    /// Images per class, after balancing.
+    public var imageCounts: [Int]
+
+    public var imageCountsBeforeBalancing: [Int]
 
     public var patientCount: Int
     public var withoutMaskCount: Int
@@ -21,18 +23,25 @@ public struct DatasetSummary: Codable, Sendable, Equatable {
 
   /// A size of images in the files, before preparation, and the number of images that have it.
   public struct SourceSize: Codable, Sendable, Equatable {
-    public var rows, columns, channels, imageCount: Int
+    public var rows: Int
+    public var columns: Int
+    public var channels: Int
+    public var imageCount: Int
   }
 
   /// The minimum, median and maximum of some numbers.
   public struct Spread: Codable, Sendable, Equatable {
-    public var minimum, median, maximum: Double
+    public var minimum: Double
+    public var median: Double
+    public var maximum: Double
   }
 
   /// Two images in different splits that are nearly equal, or of which one can be a changed copy of the other.
   public struct Duplicate: Codable, Sendable, Equatable {
-    public var first, second: String
-    public var firstSplit, secondSplit: DatasetSplit
+    public var first: String
+    public var second: String
+    public var firstSplit: DatasetSplit
+    public var secondSplit: DatasetSplit
   }
 
   /// How well a property that does not depend on what images show predicts their class (see `PropertyTest`).
@@ -61,11 +70,17 @@ public struct DatasetSummary: Codable, Sendable, Equatable {
   /// For each class, the fraction of an image, 0 to 1, that the relevant region covers; `nil` if no image has one.
   public var insideFractions: [Spread?]
 
-  /// In the files.
-  public var minIntensity, maxIntensity: Double
+  /// The lowest intensity in the files.
+  public var minIntensity: Double
 
-  /// Of the prepared images.
-  public var rows, columns, channels, bits: Int
+  /// The highest intensity in the files.
+  public var maxIntensity: Double
+
+  // The format of the prepared images.
+  public var rows: Int
+  public var columns: Int
+  public var channels: Int
+  public var bits: Int
 
   /// Images that also occur in another split, and the first of them.
   public var duplicateCount: Int
@@ -189,7 +204,11 @@ extension DatasetSummary {
     return (["Duplicates in two splits", table] + last).joined(separator: "\n")
   }
 
-  private func percent(_ fraction: Double) -> String { String(format: "%.1f %%", 100 * fraction) }
+  private func percent(_ fraction: Double) -> String {
+    String(format: "%.1f %%", 100 * fraction)
+  }
 
-  private func number(_ value: Double) -> String { String(format: "%.6g", value) }
+  private func number(_ value: Double) -> String {
+    String(format: "%.6g", value)
+  }
 }

@@ -68,7 +68,11 @@ public struct DatasetSurvey: Sendable {
     // All damaged files are reported together when the study reads the images.
     let sizes = results.compactMap { try? $0.get() }
     if sizes.isEmpty { _ = try results[0].get() }
-    func median(_ sides: [Int]) -> Int { sides.sorted()[sides.count / 2] }
+
+    func median(_ sides: [Int]) -> Int {
+      sides.sorted()[sides.count / 2]
+    }
+
     size = PixelSize(rows: median(sizes.map(\.1.rows)), columns: median(sizes.map(\.1.columns)))
     let medians = Dictionary(grouping: sizes, by: \.0).values.filter { $0.count >= Self.minClassSample }
       .map { median($0.map { max($0.1.rows, $0.1.columns) }) }

@@ -19,9 +19,21 @@ package func boxMean(_ pixels: [SIMD4<Float>], rows: Int, columns: Int, radius: 
   var result = pixels
   var sums = [SIMD4<Float>](repeating: .zero, count: columns)
   for row in -radius..<rows {
-    if row + radius < rows { for column in 0..<columns { sums[column] += means[(row + radius) * columns + column] } }
-    if row > radius { for column in 0..<columns { sums[column] -= means[(row - radius - 1) * columns + column] } }
-    if row >= 0 { for column in 0..<columns { result[row * columns + column] = sums[column] * rowScales[row] } }
+    if row + radius < rows {
+      for column in 0..<columns {
+        sums[column] += means[(row + radius) * columns + column]
+      }
+    }
+    if row > radius {
+      for column in 0..<columns {
+        sums[column] -= means[(row - radius - 1) * columns + column]
+      }
+    }
+    if row >= 0 {
+      for column in 0..<columns {
+        result[row * columns + column] = sums[column] * rowScales[row]
+      }
+    }
   }
   return result
 }

@@ -34,7 +34,9 @@ extension ImageDataset {
       }
     }
     masks.withUnsafeBytes { bytes in
-      for index in 0..<count { body(UnsafeRawBufferPointer(rebasing: bytes[pixelRange(of: index)])) }
+      for index in 0..<count {
+        body(UnsafeRawBufferPointer(rebasing: bytes[pixelRange(of: index)]))
+      }
     }
     // Only the digest needs more than 256 classes.
     let highBytes = format.classes.count > 256 ? classIndices.map { $0 >> 8 } : []

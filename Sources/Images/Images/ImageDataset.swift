@@ -2,7 +2,8 @@ import Foundation
 
 /// The properties that all images of a dataset share.
 public struct ImageFormat: Codable, Sendable, Equatable {
-  public var height, width: Int
+  public var height: Int
+  public var width: Int
 
   /// 1 (gray) or 3 (red, green, blue).
   public var channels: Int
@@ -55,16 +56,22 @@ public struct ImageFormat: Codable, Sendable, Equatable {
   public func membership(of region: Region) -> [Bool] {
     var isMember = [Bool](repeating: false, count: 256)
     if hasSoftMasks == true, region == .inside {
-      for value in Self.minSoftMaskValue...255 { isMember[Int(value)] = true }
+      for value in Self.minSoftMaskValue...255 {
+        isMember[Int(value)] = true
+      }
     }
-    for segment in segments { isMember[Int(segment.value)] = segment.region == region }
+    for segment in segments {
+      isMember[Int(segment.value)] = segment.region == region
+    }
     return isMember
   }
 
   /// For each of the 256 mask values, its weight in the relevant region, from 0 to 1.
   public var maskWeights: [Float] {
     var weights = (0...255).map { hasSoftMasks == true ? Float($0) / 255 : 0 }
-    for segment in segments { weights[Int(segment.value)] = segment.region == .inside ? 1 : 0 }
+    for segment in segments {
+      weights[Int(segment.value)] = segment.region == .inside ? 1 : 0
+    }
     return weights
   }
 }
@@ -177,7 +184,9 @@ public struct ImageDataset: Sendable {
   }
 
   /// In 8 bits, height x width x channels, for display.
-  public func bytes(of index: Int) -> [UInt8] { intensities.bytes(in: valueRange(of: index)) }
+  public func bytes(of index: Int) -> [UInt8] {
+    intensities.bytes(in: valueRange(of: index))
+  }
 
   /// height x width.
   public func mask(of index: Int) -> [UInt8] {
@@ -185,7 +194,9 @@ public struct ImageDataset: Sendable {
     return masks.withUnsafeBytes { Array(UnsafeRawBufferPointer(rebasing: $0[range])) }
   }
 
-  public func className(of index: Int) -> String { format.classes[classIndices[index]] }
+  public func className(of index: Int) -> String {
+    format.classes[classIndices[index]]
+  }
 
   /// Each image's group, or `with marker` or `without marker` if there are both kinds. Empty without subgroups.
   public var groupNames: [String] {

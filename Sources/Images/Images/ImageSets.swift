@@ -6,12 +6,16 @@ public enum DatasetSplit: String, Codable, Sendable, CaseIterable {
   case training, validation, test
 
   /// In a cross-validation that begins with this fold.
-  public init(fold number: Int) { self = number == 0 ? .test : number == 1 ? .validation : .training }
+  public init(fold number: Int) {
+    self = number == 0 ? .test : number == 1 ? .validation : .training
+  }
 }
 
 /// The training, validation and test images of an experiment, all in one format.
 public struct ImageSets: Sendable {
-  public let training, validation, test: ImageDataset
+  public let training: ImageDataset
+  public let validation: ImageDataset
+  public let test: ImageDataset
 
   /// `nil` unless these are the sets of a later fold of a cross-validation.
   public private(set) var origin: Origin?
@@ -54,7 +58,11 @@ public struct ImageSets: Sendable {
     let positions = Dictionary(grouping: all.foldIndices.indices) { index in
       DatasetSplit(fold: (all.foldIndices[index] - number + count) % count)
     }
-    func images(_ split: DatasetSplit) -> ImageDataset { all.subset(positions[split] ?? []) }
+
+    func images(_ split: DatasetSplit) -> ImageDataset {
+      all.subset(positions[split] ?? [])
+    }
+
     var sets = ImageSets(training: images(.training), validation: images(.validation), test: images(.test))
     sets.origin = Origin(self, fold: number, positions)
     return sets
@@ -109,7 +117,9 @@ public struct ImageSets: Sendable {
 
   public var encoded: Data {
     var bytes = training.encoded
-    for images in [validation, test] { bytes.append(images.encoded) }
+    for images in [validation, test] {
+      bytes.append(images.encoded)
+    }
     return bytes
   }
 

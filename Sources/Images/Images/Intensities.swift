@@ -52,7 +52,9 @@ public enum Intensities: Sendable {
     func normalized(_ values: Slice<UnsafeBufferPointer<some UnsignedInteger>>, middle: Float) -> [Float] {
       // Unlike `map`, a loop without checks of the capacity is vectorized. It initializes every element.
       [Float](unsafeUninitializedCapacity: values.count) { result, count in
-        for index in 0..<values.count { result[index] = Float(values.base[values.startIndex &+ index]) / middle - 1 }
+        for index in 0..<values.count {
+          result[index] = Float(values.base[values.startIndex &+ index]) / middle - 1
+        }
         count = values.count
       }
     }
@@ -67,7 +69,9 @@ public enum Intensities: Sendable {
     guard channels > 1 else { return values }
     return stride(from: 0, to: values.count, by: channels).map { pixel in
       var sum: Float = 0
-      for channel in pixel..<pixel + channels { sum += values[channel] }
+      for channel in pixel..<pixel + channels {
+        sum += values[channel]
+      }
       return sum / Float(channels)
     }
   }
@@ -127,7 +131,9 @@ public enum Intensities: Sendable {
         for (column, x) in rectangle.columns.enumerated() {
           let level = pattern.map { Value($0[row * rectangle.columns.count + column]) * (white / 255) } ?? white
           let pixel = start + (y * width + x) * channels
-          for channel in 0..<channels { values[pixel + channel] = level }
+          for channel in 0..<channels {
+            values[pixel + channel] = level
+          }
         }
       }
     }

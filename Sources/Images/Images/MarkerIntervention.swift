@@ -13,7 +13,8 @@ public enum MarkerIntervention: String, Codable, Sendable, CaseIterable, CodingK
 
 /// A rectangle of pixels.
 public struct PixelRectangle: Sendable, Equatable {
-  public var rows, columns: Range<Int>
+  public var rows: Range<Int>
+  public var columns: Range<Int>
 
   public init(rows: Range<Int>, columns: Range<Int>) {
     self.rows = rows

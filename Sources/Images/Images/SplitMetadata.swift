@@ -13,7 +13,8 @@ package struct SplitMetadata: Codable, Sendable {
   /// Empty if the dataset has no groups.
   package var groupIndices: [Int]
 
-  package var foldIndices, patientIndices: [Int]
+  package var foldIndices: [Int]
+  package var patientIndices: [Int]
 
   /// `nil` until it is computed.
   package var digest: String?
@@ -33,7 +34,10 @@ package struct SplitMetadata: Codable, Sendable {
   }
 
   func subset(_ indices: some Collection<Int>) -> SplitMetadata {
-    func selected<Value>(_ values: [Value]) -> [Value] { values.isEmpty ? [] : indices.map { values[$0] } }
+    func selected<Value>(_ values: [Value]) -> [Value] {
+      values.isEmpty ? [] : indices.map { values[$0] }
+    }
+
     return SplitMetadata(
       intensityPositions: selected(intensityPositions), maskPositions: selected(maskPositions),
       classIndices: selected(classIndices), hasMask: selected(hasMask), names: selected(names),

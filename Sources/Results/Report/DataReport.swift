@@ -78,7 +78,9 @@ extension ImageDataset {
   }
 
   /// Index, class and file.
-  func labels(of index: Int) -> [String] { ["\(index)", className(of: index), names.isEmpty ? "" : names[index]] }
+  func labels(of index: Int) -> [String] {
+    ["\(index)", className(of: index), names.isEmpty ? "" : names[index]]
+  }
 }
 
 struct DataSection {

@@ -99,9 +99,13 @@ public struct StudyReport: Sendable {
     return directory.appending(path: "report.html")
   }
 
-  package func summaryJSON() throws -> Data { try Summary(self).json() }
+  package func summaryJSON() throws -> Data {
+    try Summary(self).json()
+  }
 
-  package func html() throws -> String { try page(try document(pictures: .all)) }
+  package func html() throws -> String {
+    try page(try document(pictures: .all))
+  }
 
   /// The page, with fewer pictures if it would exceed `maxPageBytes`.
   /// - Parameter whole: the report with all pictures.

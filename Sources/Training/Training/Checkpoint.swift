@@ -25,7 +25,9 @@ package struct Checkpoint {
 
   package let url: URL
 
-  package init(url: URL) { self.url = url }
+  package init(url: URL) {
+    self.url = url
+  }
 
   package func save(_ state: TrainingState, of trial: Trial) throws {
     let metadata = Metadata(
@@ -91,7 +93,9 @@ package struct Checkpoint {
     return state
   }
 
-  private func error(_ reason: String) -> WeightsError { WeightsError("\(url.path): unusable checkpoint: \(reason)") }
+  private func error(_ reason: String) -> WeightsError {
+    WeightsError("\(url.path): unusable checkpoint: \(reason)")
+  }
 
   private static func digest(_ tensors: [(name: String, tensor: Tensor)], _ text: String) -> String {
     var hash = BLAKE2b()

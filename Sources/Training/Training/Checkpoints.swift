@@ -10,7 +10,9 @@ package struct Checkpoints {
 
   private let directory: URL
 
-  package init(directory: URL) { self.directory = directory }
+  package init(directory: URL) {
+    self.directory = directory
+  }
 
   /// Newest first.
   package var all: [Checkpoint] {
@@ -27,7 +29,9 @@ package struct Checkpoints {
     let name = Self.prefix + paddedSteps + (state.currentEpoch == nil ? "b" : "a") + Self.suffix
     let checkpoint = Checkpoint(url: directory.appendingPathComponent(name))
     try checkpoint.save(state, of: trial)
-    for outdated in all.dropFirst(Self.maxCount) { try? FileManager.default.removeItem(at: outdated.url) }
+    for outdated in all.dropFirst(Self.maxCount) {
+      try? FileManager.default.removeItem(at: outdated.url)
+    }
     return checkpoint.url.lastPathComponent
   }
 
@@ -73,7 +77,9 @@ struct CheckpointScheduler {
 
   private var saveTime: Duration = .zero
 
-  init(minInterval: Duration) { self.minInterval = minInterval }
+  init(minInterval: Duration) {
+    self.minInterval = minInterval
+  }
 
   var isDue: Bool {
     ContinuousClock.now - start - saveTime >= max(minInterval, saveTime * Self.intervalPerSaveTime)

@@ -24,9 +24,11 @@ package struct MitigationMasks {
 
   private let imagesWithMask: [Int]
 
-  /// By fold. An image is mixed only with those of its own fold, so that the result suits all models of a
-  /// cross-validation.
-  private let maskedImages, imagesWithIrrelevantRegion, allImages: [Int: [Int]]
+  // By fold. An image is mixed only with those of its own fold, so that the result suits all models of a
+  // cross-validation.
+  private let maskedImages: [Int: [Int]]
+  private let imagesWithIrrelevantRegion: [Int: [Int]]
+  private let allImages: [Int: [Int]]
 
   /// What is computed for each image, by everything else that it depends on. Shared by all trials of an experiment.
   final class Cache: Sendable {
@@ -53,7 +55,9 @@ package struct MitigationMasks {
     if let fraction {
       var random = RandomGenerator(seed: RandomGenerator.derive(seed, "known masks"))
       let order = random.permutation(of: isUsed.count).filter { images.training.hasMask[$0] }
-      for image in order.dropFirst(Int((fraction * Double(order.count)).rounded())) { isUsed[image] = false }
+      for image in order.dropFirst(Int((fraction * Double(order.count)).rounded())) {
+        isUsed[image] = false
+      }
     }
     self.isUsed = isUsed
     imagesWithMask = isUsed.indices.filter { isUsed[$0] }
@@ -71,14 +75,20 @@ package struct MitigationMasks {
     var generator = RandomGenerator(seed: seed)
     let cycle = generator.permutation(of: count)
     var sources = [Int](repeating: 0, count: count)
-    for (position, image) in cycle.enumerated() { sources[image] = cycle[(position + 1) % count] }
+    for (position, image) in cycle.enumerated() {
+      sources[image] = cycle[(position + 1) % count]
+    }
     return sources
   }
 
   /// The training images whose masks the images of a batch get: their own, unless masks are shuffled.
-  package func sources(of batch: [Int]) -> [Int] { batch.map(source) }
+  package func sources(of batch: [Int]) -> [Int] {
+    batch.map(source)
+  }
 
-  private func source(of image: Int) -> Int { kind == .shuffled ? shuffledSources[image] : image }
+  private func source(of image: Int) -> Int {
+    kind == .shuffled ? shuffledSources[image] : image
+  }
 
   /// - Parameter augmented: the images whose masks are used (see `sources`), augmented.
   package func masks(of batch: [Int], augmented: ImageDataset? = nil) -> BatchMasks {
@@ -190,7 +200,8 @@ package struct MitigationMasks {
     case .object: return zip(outside, dataset.mask(of: source)).map { $1 == 0 ? 1 : $0 }
     case .whole: return outside.map { _ in 0 }
     case .shifted:
-      let (height, width) = (dataset.format.height, dataset.format.width)
+      let height = dataset.format.height
+      let width = dataset.format.width
       return outside.indices.map { pixel in
         let row = (pixel / width + height - height / 2) % height
         let column = (pixel % width + width - width / 2) % width
@@ -198,7 +209,9 @@ package struct MitigationMasks {
       }
     case .half:
       let irrelevant = outside.indices.filter { outside[$0] > 0 }
-      for pixel in irrelevant.dropFirst(irrelevant.count / 2) { outside[pixel] = 0 }
+      for pixel in irrelevant.dropFirst(irrelevant.count / 2) {
+        outside[pixel] = 0
+      }
       return outside
     }
   }

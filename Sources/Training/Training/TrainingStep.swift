@@ -89,7 +89,9 @@ struct TrainingStep {
     state.optimizer.update(&state.parameters, gradients: consume gradients) { [learningRateFactors] name in
       rate * learningRateFactors[name, default: 1]
     }
-    for (name, statistic) in trainingBatch.outputs.runningStatistics { state.parameters[name] = statistic }
+    for (name, statistic) in trainingBatch.outputs.runningStatistics {
+      state.parameters[name] = statistic
+    }
     state.average?.add(state.parameters, step: step + 1)
     return Result(
       loss: loss.detached, logitIndices: trainingBatch.outputs.logits.indicesOfRowMaxima,

@@ -9,7 +9,9 @@ import Studies
 /// Trains and tests the model of one trial, resuming from its latest checkpoint.
 public struct TrialTrainer {
   /// Thrown after the latest state was saved in a checkpoint.
-  public struct Cancelled: Error { public init() {} }
+  public struct Cancelled: Error {
+    public init() {}
+  }
 
   private let trial: Trial
   private let images: TrialImages
@@ -58,7 +60,11 @@ public struct TrialTrainer {
     var result: TrialResult
     do {
       try train(&state)
-      if retrainsLastLayer { try retrainLastLayer(&state) } else if trial.refitsHead { try refitHead(&state) }
+      if retrainsLastLayer {
+        try retrainLastLayer(&state)
+      } else if trial.refitsHead {
+        try refitHead(&state)
+      }
       result = try test(&state)
     } catch let divergence as Divergence {
       result = TrialResult(divergence: divergence.reason, test: nil, testByClass: [:])
@@ -75,7 +81,9 @@ public struct TrialTrainer {
     let checkpoints = Checkpoints(directory: directory)
     let state = try checkpoints.load(trial, pretrained: weights, warn: warn)
     // The previous attempt may have ended before it could report its latest checkpoint.
-    for checkpoint in checkpoints.all.reversed() { try didSaveCheckpoint(checkpoint.url.lastPathComponent) }
+    for checkpoint in checkpoints.all.reversed() {
+      try didSaveCheckpoint(checkpoint.url.lastPathComponent)
+    }
     return state ?? TrainingState(of: trial, pretrained: weights)
   }
 
@@ -316,7 +324,9 @@ public struct TrialTrainer {
   }
 
   /// Throws if a device could not compute something, whose result would look like that of a diverged model.
-  private func throwDeviceError() throws { try DefaultDevice.current?.throwPendingError() }
+  private func throwDeviceError() throws {
+    try DefaultDevice.current?.throwPendingError()
+  }
 
   private func save(_ state: TrainingState) throws {
     guard savesCheckpoints else { return }

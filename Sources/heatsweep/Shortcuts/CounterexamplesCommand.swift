@@ -14,8 +14,9 @@ struct CounterexamplesCommand: ParsableCommand {
     commandName: "counterexamples",
     abstract: "Choose images in which a shortcut misleads the models, to retrain their last layer.",
     discussion: """
-      Serves a page with the images that the models of a study get wrong. Choose about ten per class, such as cats on grass. heatsweep \
-      copies them to a folder, and writes a study that compares models with and without a last layer trained on them.
+      Serves a page with the images that the models of a study get wrong. Choose about ten per class, such as cats on \
+      grass. heatsweep copies them to a folder, and writes a study that compares models with and without a last layer \
+      trained on them.
 
       Example: heatsweep counterexamples photos --web 8080
       """)
@@ -30,8 +31,10 @@ struct CounterexamplesCommand: ParsableCommand {
   @Option(help: .value("address", "Address of the page: PORT or ADDRESS:PORT; 0 selects a free port.")) var web = "8080"
 
   private struct Picture: Encodable, Sendable {
-    let label, source: String
-    let name, className: String
+    let label: String
+    let source: String
+    let name: String
+    let className: String
   }
 
   private struct PageData: Encodable {

@@ -25,8 +25,10 @@ struct CueDirectory: Sendable {
     let cues = try CueFile(contentsOf: file)
     guard cues.models == models else {
       throw HeatsweepError(
-        "\(file.relativePath): describes other models, \(cues.models.joined(separator: ", ")); delete the file to search again, or "
-          + "choose another directory with --output")
+        """
+        \(file.relativePath): describes other models, \(cues.models.joined(separator: ", ")); delete the file to \
+        search again, or choose another directory with --output
+        """)
     }
     return cues
   }

@@ -24,12 +24,17 @@ final class MaskEditor: Sendable {
 
   private struct PageData: Encodable {
     struct Picture: Encodable {
-      let label, source, outline: String
+      let label: String
+      let source: String
+      let outline: String
     }
 
-    let study, command: String
-    let width, height: Int
-    let isServed, marksObjects: Bool
+    let study: String
+    let command: String
+    let width: Int
+    let height: Int
+    let isServed: Bool
+    let marksObjects: Bool
     let clickCount: Int
     let pictures: [Picture]
   }
@@ -37,7 +42,8 @@ final class MaskEditor: Sendable {
   private let sets: ImageSets
   private let features: PatchFeatures
   private let marksObjects: Bool
-  private let directory, clicksFile: URL
+  private let directory: URL
+  private let clicksFile: URL
   private let command: String
   private let state: Mutex<State>
 

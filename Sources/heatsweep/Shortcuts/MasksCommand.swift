@@ -19,11 +19,12 @@ struct MasksCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "masks", abstract: "Make masks of the objects in photographs, without annotation.",
     discussion: """
-      Writes a mask for each image, as PNG and COCO, and a study that uses them: it measures whether models rely on the background, and \
-      trains models that do not.
+      Writes a mask for each image, as PNG and COCO, and a study that uses them: it measures whether models rely on \
+      the background, and trains models that do not.
 
-      The masks show what stands out in the images. If you mean something else, or if masks are wrong, correct some of them in the page \
-      of --web. Each click teaches heatsweep to distinguish the object from its surroundings in all images.
+      The masks show what stands out in the images. If you mean something else, or if masks are wrong, correct some of \
+      them in the page of --web. Each click teaches heatsweep to distinguish the object from its surroundings in all \
+      images.
 
       Examples: heatsweep masks photos
                 heatsweep masks photos --web 8080
@@ -37,7 +38,10 @@ struct MasksCommand: ParsableCommand {
   @Option(
     help: .value(
       "n",
-      "Size of the images in pixels, as the side of a square. Masks of small objects need 448, which takes five times as long."
+      """
+      Size of the images in pixels, as the side of a square. Masks of small objects need 448, which takes five times \
+      as long.
+      """
     ))
   var size = 224
 
@@ -51,7 +55,9 @@ struct MasksCommand: ParsableCommand {
 
   @OptionGroup var cache: CacheOptions
 
-  func validate() throws { try requireOption("--size", size, in: 112...504) }
+  func validate() throws {
+    try requireOption("--size", size, in: 112...504)
+  }
 
   func run() throws {
     let file = try study.studyFile()
@@ -94,7 +100,8 @@ struct MasksCommand: ParsableCommand {
       masks of \(imageCounts[0]) of \(sets.imageCount.counted("image")): \(url.appending(path: "masks").relativePath)
       Look at some of them: \(url.appending(path: "masks.html").path)
       If they are wrong, correct them with a few clicks: \(command) --web 8080
-      To find out whether models rely on \(irrelevant ? "it" : "the background"), run: heatsweep run \(studyFile.shellWord)
+      To find out whether models rely on \(irrelevant ? "it" : "the background"), run: heatsweep run \
+      \(studyFile.shellWord)
       """)
   }
 

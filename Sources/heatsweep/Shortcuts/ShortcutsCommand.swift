@@ -17,12 +17,12 @@ struct ShortcutsCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "shortcuts", abstract: "Find out what predictions depend on, without masks, and remove shortcuts.",
     discussion: """
-      Needs a folder of images, or a study. Finds the things that images have in common, such as grass, a hand or a timestamp, \
-      exchanges them between images of different classes, and counts the predictions that change. Shows a few cues: the things \
-      that predictions depend on.
+      Needs a folder of images, or a study. Finds the things that images have in common, such as grass, a hand or a \
+      timestamp, exchanges them between images of different classes, and counts the predictions that change. Shows a \
+      few cues: the things that predictions depend on.
 
-      You decide which of them are irrelevant: in the page of --web, or with --irrelevant. Then, heatsweep writes masks of them for \
-      all images, and a study that trains models which do not depend on them.
+      You decide which of them are irrelevant: in the page of --web, or with --irrelevant. Then, heatsweep writes \
+      masks of them for all images, and a study that trains models which do not depend on them.
 
       Examples: heatsweep shortcuts photos
                 heatsweep shortcuts photos --web 8080
@@ -37,7 +37,10 @@ struct ShortcutsCommand: ParsableCommand {
   @Option(
     help: .value(
       "directory",
-      "Output directory of a study with trained models (default: heatsweep-output-NAME; without trained models, some are trained)."
+      """
+      Output directory of a study with trained models (default: heatsweep-output-NAME; without trained models, some \
+      are trained).
+      """
     ), completion: .directory)
   var models: String?
 
@@ -138,7 +141,10 @@ struct ShortcutsCommand: ParsableCommand {
 
   /// Loads the models of a study, or trains some in the folder.
   private func examinedModels(of study: DerivedStudy, arm: String, training folder: URL) throws -> ExaminedModels {
-    func trainedModels(in directory: URL) throws -> [TrialRecord] { try records(of: study, arm: arm, in: directory) }
+    func trainedModels(in directory: URL) throws -> [TrialRecord] {
+      try records(of: study, arm: arm, in: directory)
+    }
+
     if let directory = models.map({ URL(filePath: $0) }) {
       return try ExaminedModels(try trainedModels(in: directory), from: directory)
     }
@@ -167,8 +173,8 @@ struct ShortcutsCommand: ParsableCommand {
         experiment.arms.map { "\(experiment.name), \($0.name)" }
       }
       throw HeatsweepError(
-        "\(directory.relativePath): has no trained model of the experiment \(study.experiment) and the arm \(arm); it has the arms "
-          + Set(arms).sorted().joined(separator: "; "))
+        "\(directory.relativePath): has no trained model of the experiment \(study.experiment) and the arm \(arm); "
+          + "it has the arms " + Set(arms).sorted().joined(separator: "; "))
     }
     return Array(records.filter { $0.trial.fold == first.trial.fold }.prefix(Self.modelCount))
   }

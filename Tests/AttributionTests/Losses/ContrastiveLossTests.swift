@@ -16,6 +16,7 @@ import Testing
 
     /// The magnitudes of the true class's map minus that of its strongest rival, and the loss of this contrast.
     let rivalMaps: GoldenTensor
+
     let rivalLoss: Double
     let rivalGradients: [String: GoldenTensor]
 

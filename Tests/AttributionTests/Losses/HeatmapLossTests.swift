@@ -52,7 +52,11 @@ import Testing
     #expect(relativeError(L1Loss().perSample(map: map, outside: outside).array, [0.125, (1.0 / 3 + 2.5) / 4]) < 1e-6)
     // 2 x 1 over 1.5 + 1; 2 x 0.5 over 4/3 + 2.5.
     #expect(relativeError(DiceLoss().perSample(map: map, outside: outside).array, [0.2, 1 - 6.0 / 23]) < 1e-6)
-    func softplus(_ x: Double) -> Double { log(1 + exp(x)) }
+
+    func softplus(_ x: Double) -> Double {
+      log(1 + exp(x))
+    }
+
     let mask = [(softplus(2) + softplus(-5) + softplus(0)) / 3, (softplus(1) + softplus(3) / 2) / 1.5]
     #expect(relativeError(MaskLoss().perSample(map: map, outside: outside).array, mask) < 1e-6)
   }

@@ -60,7 +60,9 @@ import Testing
     var weights: [Tensor] { network.weights.names.map { network.weights[$0] } }
   }
 
-  private func cases() throws -> [Case] { try Golden.load("objectives", from: .module) }
+  private func cases() throws -> [Case] {
+    try Golden.load("objectives", from: .module)
+  }
 
   @Test func `value and gradients agree with PyTorch`() throws {
     let cases = try cases()

@@ -23,7 +23,9 @@ import Testing
     var classes: [Int] { explained == "predicted" ? predicted : network.labels }
   }
 
-  private func cases() throws -> [Case] { try Golden.load("maps", from: .module) }
+  private func cases() throws -> [Case] {
+    try Golden.load("maps", from: .module)
+  }
 
   @Test func `maps agree with PyTorch`() throws {
     let cases = try cases()

@@ -47,7 +47,9 @@ import Testing
     }
   }
 
-  private func cases() throws -> [Case] { try Golden.load("methods", from: .module) }
+  private func cases() throws -> [Case] {
+    try Golden.load("methods", from: .module)
+  }
 
   @Test func `maps agree with the Python packages`() throws {
     let cases = try cases()

@@ -36,6 +36,7 @@ import Testing
     let network = try Network.sequential(
       "blur", inputShape: [Self.height, Self.width, 1], layers: layers + ["dense 2"])
     let pixels = try response(of: network, to: square(row: 36, column: column, side: 24)).pixels
+
     func center(_ coordinate: (Int) -> Int) -> Float {
       pixels.indices.reduce(0) { $0 + pixels[$1] * (Float(coordinate($1)) + 0.5) } / pixels.reduce(0, +)
     }
@@ -77,7 +78,9 @@ import Testing
     let mask = TensorRecipe([105, 135], seed: 1, scale: 0.5, shift: 0.5).values
     var sums = [Double](repeating: 0, count: 48)
     for y in 0..<630 {
-      for x in 0..<1080 { sums[y / 105 * 8 + x / 135] += Double(mask[y / 6 * 135 + x / 8]) }
+      for x in 0..<1080 {
+        sums[y / 105 * 8 + x / 135] += Double(mask[y / 6 * 135 + x / 8])
+      }
     }
     let cells = AreaDownsampling(MapGeometry(height: 105, width: 135).resized(rows: 6, columns: 8)).downsample(mask)
     #expect(relativeError(cells, sums.map { $0 / 14_175 }) < 1e-6)

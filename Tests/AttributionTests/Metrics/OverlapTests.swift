@@ -44,7 +44,9 @@ import Testing
     #expect(tuner.best == nil)
     let regions = [[true, false, true, false, false, true], [false, false, true, false, false, false]]
     let maps: [[Float]] = [[1, -2, 4, 0, 2, 3], [0, 0, 9, 0, 5, 0]]
-    for (map, region) in zip(maps, regions) { tuner.add(UpsampledMap(map, upsampling: same), region: region) }
+    for (map, region) in zip(maps, regions) {
+      tuner.add(UpsampledMap(map, upsampling: same), region: region)
+    }
     tuner.add(nil, region: regions[0])
     // (3/4 + 1/2) / 2, (2/4 + 1/2) / 2, (2/3 + 1) / 2, (1/3 + 1) / 2.
     #expect(tuner.best == 0.6)

@@ -53,7 +53,9 @@ import Testing
       #expect(deletion[0] == whole && insertion[steps] == whole)
       #expect(deletion[steps] == 0.25 && insertion[0] == 0.25)
       // The score is additive over pixels, so that one curve mirrors the other.
-      for (lost, won) in zip(deletion, insertion) { #expect(abs(lost + won - whole - 0.25) < 1e-6) }
+      for (lost, won) in zip(deletion, insertion) {
+        #expect(abs(lost + won - whole - 0.25) < 1e-6)
+      }
     }
   }
 

@@ -30,7 +30,9 @@ import Testing
     // At zero, where the largest term changes, the gradient of each logit is (1 - sigmoid) (fraction - label), over
     // three samples.
     let slope = gradient(of: value, wrt: [logits])[0].array[8..<12]
-    for (found, wanted) in zip(slope, [0.125, -0.375, 0.125, 0.125]) { #expect(abs(Double(found) - wanted / 3) < 1e-6) }
+    for (found, wanted) in zip(slope, [0.125, -0.375, 0.125, 0.125]) {
+      #expect(abs(Double(found) - wanted / 3) < 1e-6)
+    }
   }
 
   private static let weights: [Float] = [0.5, 2, 1, 4]

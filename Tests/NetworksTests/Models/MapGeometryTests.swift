@@ -41,7 +41,9 @@ import Testing
   @Test func `strides that would overflow are rejected`() {
     var network = Network(name: "hostile", inputShape: [8, 8, 1])
     #expect(throws: NetworkError.self) {
-      for index in 0..<130 { try network.add("pool\(index)", MaxPool(Window(1, stride: 256))) }
+      for index in 0..<130 {
+        try network.add("pool\(index)", MaxPool(Window(1, stride: 256)))
+      }
     }
   }
 

@@ -9,7 +9,9 @@ import Testing
     let json = Data(header.utf8)
     var data = withUnsafeBytes(of: UInt64(json.count).littleEndian) { Data($0) }
     data.append(json)
-    for pattern in patterns { data.append(contentsOf: [UInt8(pattern & 255), UInt8(pattern >> 8)]) }
+    for pattern in patterns {
+      data.append(contentsOf: [UInt8(pattern & 255), UInt8(pattern >> 8)])
+    }
     return data
   }
 

@@ -25,7 +25,9 @@ import Testing
 
   @Test func `truncated files are rejected`() throws {
     let data = try whole.encoded()
-    for count in 0..<data.count { expectRejected(data.prefix(count), "\(count) bytes of \(data.count)") }
+    for count in 0..<data.count {
+      expectRejected(data.prefix(count), "\(count) bytes of \(data.count)")
+    }
     expectRejected(data + [0], "a byte too many")
   }
 
@@ -84,17 +86,26 @@ import Testing
     ("no offsets", #"{"a": {"dtype": "F32", "shape": [1], "data_offsets": []}}"#, 4),
     (
       "tensors that overlap",
-      #"{"a": {"dtype": "F32", "shape": [2], "data_offsets": [0, 8]}, "b": {"dtype": "F32", "shape": [1], "data_offsets": [4, 8]}}"#,
+      #"""
+      {"a": {"dtype": "F32", "shape": [2], "data_offsets": [0, 8]}, "b": {"dtype": "F32", "shape": [1], \#
+      "data_offsets": [4, 8]}}
+      """#,
       8
     ),
     (
       "tensors with the same offsets",
-      #"{"a": {"dtype": "F32", "shape": [1], "data_offsets": [0, 4]}, "b": {"dtype": "F32", "shape": [1], "data_offsets": [0, 4]}}"#,
+      #"""
+      {"a": {"dtype": "F32", "shape": [1], "data_offsets": [0, 4]}, "b": {"dtype": "F32", "shape": [1], \#
+      "data_offsets": [0, 4]}}
+      """#,
       4
     ),
     (
       "a gap",
-      #"{"a": {"dtype": "F32", "shape": [1], "data_offsets": [0, 4]}, "b": {"dtype": "F32", "shape": [1], "data_offsets": [8, 12]}}"#,
+      #"""
+      {"a": {"dtype": "F32", "shape": [1], "data_offsets": [0, 4]}, "b": {"dtype": "F32", "shape": [1], \#
+      "data_offsets": [8, 12]}}
+      """#,
       12
     ),
     ("bytes that belong to no tensor", #"{"a": {"dtype": "F32", "shape": [1], "data_offsets": [0, 4]}}"#, 8),
@@ -120,7 +131,8 @@ import Testing
   /// Tensors are ordered by offset; an empty one precedes the one that starts at the same offset.
   @Test func `empty tensors are sorted by offset`() throws {
     let header = #"""
-      {"a": {"dtype": "F32", "shape": [1], "data_offsets": [0, 4]}, "b": {"dtype": "F32", "shape": [0], "data_offsets": [0, 0]}}
+      {"a": {"dtype": "F32", "shape": [1], "data_offsets": [0, 4]}, "b": {"dtype": "F32", "shape": [0], \#
+      "data_offsets": [0, 0]}}
       """#
     let read = try Safetensors(data: file(header: header, body: 4), name: "some.file")
     #expect(read.tensors.map(\.name) == ["b", "a"])

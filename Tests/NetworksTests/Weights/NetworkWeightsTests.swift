@@ -10,7 +10,9 @@ import Testing
     let data = try parameters.safetensors(metadata: ["network": "compact"]).encoded()
     let read = try Network.compact.parameters(from: Safetensors(data: data, name: "weights"), name: "weights")
     #expect(read.names == parameters.names)
-    for name in parameters.names { #expect(read[name].array == parameters[name].array) }
+    for name in parameters.names {
+      #expect(read[name].array == parameters[name].array)
+    }
   }
 
   @Test func `unrelated tensors are ignored`() throws {

@@ -66,7 +66,9 @@ import Testing
         var values: [Float] = []
         for filter in 0..<filters {
           for input in 0..<inputs {
-            for cell in 0..<9 { values.append(kernel.array[(cell * inputs + input) * filters + filter]) }
+            for cell in 0..<9 {
+              values.append(kernel.array[(cell * inputs + input) * filters + filter])
+            }
           }
         }
         return [
@@ -94,8 +96,10 @@ import Testing
     file.tensors = ["model.", "model_ema."].flatMap { prefix in features.tensors.map { (prefix + $0.name, $0.tensor) } }
     #expect(
       failure(file)
-        == "some.file: the file contains all tensors of narrow 2 times, under `model.` and `model_ema.`; to select one, run "
-        + "`heatsweep-pth-to-safetensors --prefix model_ema. weights.pth weights.safetensors`")
+        == """
+        some.file: the file contains all tensors of narrow 2 times, under `model.` and `model_ema.`; to select one, \
+        run `heatsweep-pth-to-safetensors --prefix model_ema. weights.pth weights.safetensors`
+        """)
   }
 
   @Test func `head and unrelated tensors are ignored`() throws {

@@ -12,7 +12,9 @@ extension EndToEndTests {
     private let sandbox: StudySandbox
     private let key = "size-heatmap-00"
 
-    init() throws { sandbox = try FinishedStudy.reference.get().sandbox() }
+    init() throws {
+      sandbox = try FinishedStudy.reference.get().sandbox()
+    }
 
     private func start(_ arguments: String...) throws -> ProgramRun {
       try sandbox.start(["model", "export", "output"] + arguments)

@@ -82,7 +82,9 @@ extension EndToEndTests {
         #expect(run.scalars["test/accuracy"]?.map { $0[0] } == [3])
         #expect(run.scalars["gradient_norm/heatmap"] != nil || !key.contains("heatmap"))
         #expect(run.images.keys.sorted() == ["ARV", "DCM", "HCM", "NOR"].map { "heatmap/\($0)" })
-        for events in run.images.values { #expect(events == [[3, 135, 105, 135, 105]]) }
+        for events in run.images.values {
+          #expect(events == [[3, 135, 105, 135, 105]])
+        }
         let settings = try #require(run.hparams["_hparams_/session_start_info"]?.sessionStartInfo?.hparams)
         #expect(settings["learning_rate"] == .number(try #require(Double(row["learning_rate"] ?? ""))))
         #expect(settings["arm"] == .text(try #require(row["arm"])))

@@ -37,9 +37,11 @@ public struct PaperLoss: HeatmapLoss {
   public static let title = "paper’s loss"
 
   public static let definition =
-    "the mean over all cells of the map’s positive part, divided by the map’s maximum, times the fraction of the "
-    + "cell outside the mask (proposed in “Integrating feature attribution methods into the loss function of deep learning "
-    + "classifiers”)"
+    """
+    the mean over all cells of the map’s positive part, divided by the map’s maximum, times the fraction of the cell \
+    outside the mask (proposed in “Integrating feature attribution methods into the loss function of deep learning \
+    classifiers”)
+    """
 
   public init() {}
 

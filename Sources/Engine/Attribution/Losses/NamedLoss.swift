@@ -38,12 +38,16 @@ extension NamedLoss {
   public static var reference: String? { nil }
 
   public static var usesGradCAM: Bool { false }
+
   public static var defaultWeight: Double { 1 }
+
   public static var needsUniformLastLayer: Bool { false }
 
   public static var weightScaleExponent: Int { 0 }
 
-  public static func unsupportedLayer(of network: Network) -> String? { nil }
+  public static func unsupportedLayer(of network: Network) -> String? {
+    nil
+  }
 }
 
 /// All losses against shortcuts, and methods without a loss, in the order in which they are listed.

@@ -127,7 +127,9 @@ public protocol ExplanationLoss: Sendable {
   func callAsFunction(_ batch: TrainingBatch, _ criterion: any ClassificationLoss, _ loss: Tensor) -> Tensor
 }
 
-extension ExplanationLoss { public var layers: [String] { [] } }
+extension ExplanationLoss {
+  public var layers: [String] { [] }
+}
 
 /// Returns the fraction of each cell of a map that is outside the mask: batch x rows x columns, a constant.
 public typealias FractionOutsideMask = (MapGeometry) -> Tensor

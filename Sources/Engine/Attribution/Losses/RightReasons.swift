@@ -41,8 +41,10 @@ public struct BetterReasonsLoss: ExplanationLoss, NamedLoss {
   public static let weightScaleExponent = 2
 
   public static let definition =
-    "the sum of the squares, over the pixels outside the mask, of the gradient of all log probabilities times the gradient of the "
-    + "summed weight gradients of the classification loss"
+    """
+    the sum of the squares, over the pixels outside the mask, of the gradient of all log probabilities times the \
+    gradient of the summed weight gradients of the classification loss
+    """
 
   public init() {}
 

@@ -18,9 +18,13 @@ public struct AttentionRollout: AttributionMethod {
 
   public init() {}
 
-  public static func isSupported(by network: Network) -> Bool { network.attention != nil }
+  public static func isSupported(by network: Network) -> Bool {
+    network.attention != nil
+  }
 
-  public func mapGeometry(in network: Network) -> MapGeometry { network.attention?.geometry ?? network.imageGeometry }
+  public func mapGeometry(in network: Network) -> MapGeometry {
+    network.attention?.geometry ?? network.imageGeometry
+  }
 
   public func map(of explainer: Explainer, _ images: Tensor, classes: [Int]) -> Tensor {
     guard let grid = explainer.network.attention?.grid else {

@@ -39,13 +39,18 @@ public protocol AttributionMethod: Sendable {
 
 extension AttributionMethod {
   public static var isSlow: Bool { false }
+
   public static var explainsTrueClass: Bool { false }
 
   public static var requirement: String? { nil }
 
-  public static func isSupported(by network: Network) -> Bool { true }
+  public static func isSupported(by network: Network) -> Bool {
+    true
+  }
 
-  public func mapGeometry(in network: Network) -> MapGeometry { network.imageGeometry }
+  public func mapGeometry(in network: Network) -> MapGeometry {
+    network.imageGeometry
+  }
 }
 
 /// All attribution methods, in the order in which they are listed.

@@ -12,7 +12,9 @@ public protocol ClassActivationMap: AttributionMethod {
 }
 
 extension ClassActivationMap {
-  public func score(logits: Tensor, classes: [Int]) -> Tensor { logits.gathered(columns: classes) }
+  public func score(logits: Tensor, classes: [Int]) -> Tensor {
+    logits.gathered(columns: classes)
+  }
 
   public func map(of explainer: Explainer, _ images: Tensor, classes: [Int]) -> Tensor {
     let outputs = explainer.outputs(images)
@@ -45,7 +47,9 @@ public struct HiResCAM: ClassActivationMap {
 
   public init() {}
 
-  public func map(activations: Tensor, gradient: Tensor) -> Tensor { (activations * gradient).sum(axes: [3]) }
+  public func map(activations: Tensor, gradient: Tensor) -> Tensor {
+    (activations * gradient).sum(axes: [3])
+  }
 }
 
 /// Without the final ReLU.

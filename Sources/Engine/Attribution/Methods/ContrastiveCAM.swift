@@ -28,7 +28,9 @@ public struct ContrastiveCAM: ClassActivationMap {
   public func score(logits: Tensor, classes: [Int]) -> Tensor {
     let classCount = logits.shape[1]
     var exclusions = [Float](repeating: 0, count: logits.shape.count)
-    for (row, classIndex) in classes.enumerated() { exclusions[row * classCount + classIndex] = -.infinity }
+    for (row, classIndex) in classes.enumerated() {
+      exclusions[row * classCount + classIndex] = -.infinity
+    }
     let rivals = (logits.detached + Tensor(logits.shape, exclusions)).indicesOfRowMaxima
     return logits.gathered(columns: classes) - logits.gathered(at: rivals, shape: [classes.count])
   }

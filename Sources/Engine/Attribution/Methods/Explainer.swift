@@ -20,7 +20,9 @@ public struct Explainer {
     self.parameters = parameters.requiringGradients(for: [])
   }
 
-  public func outputs(_ images: Tensor) -> Network.Outputs { network(images, parameters, layers: [layer]) }
+  public func outputs(_ images: Tensor) -> Network.Outputs {
+    network(images, parameters, layers: [layer])
+  }
 
   public func classLogits(_ images: Tensor, classes: [Int]) -> [Float] {
     network(images, parameters).logits.gathered(columns: classes).array

@@ -58,7 +58,9 @@ public struct Occlusion: AttributionMethod {
   private func hiding(_ pixelIndices: [Int], of images: Tensor) -> Tensor {
     let (height, width) = (images.shape[1], images.shape[2])
     var isVisible = [Float](repeating: 1, count: height * width)
-    for index in pixelIndices { isVisible[index] = 0 }
+    for index in pixelIndices {
+      isVisible[index] = 0
+    }
     return (images - baseline) * Tensor([height, width, 1], isVisible) + baseline
   }
 }

@@ -44,7 +44,9 @@ public struct BilinearUpsampling: Sendable {
     var result = [Float](repeating: 0, count: vertical.count * width)
     for (y, tap) in vertical.enumerated() {
       let (upper, lower) = (wideRows[tap.first], wideRows[tap.second])
-      for x in 0..<width { result[y * width + x] = (1 - tap.weight) * upper[x] + tap.weight * lower[x] }
+      for x in 0..<width {
+        result[y * width + x] = (1 - tap.weight) * upper[x] + tap.weight * lower[x]
+      }
     }
     return result
   }
@@ -89,7 +91,9 @@ public struct AreaDownsampling: Sendable {
       var line = [Double](repeating: 0, count: width)
       for (offset, weight) in rows.weights.enumerated() {
         let start = (rows.firstPixel + offset) * width
-        for x in 0..<width { line[x] += weight * Double(pixels[start + x]) }
+        for x in 0..<width {
+          line[x] += weight * Double(pixels[start + x])
+        }
       }
       return horizontal.map { columns in
         Float(zip(line[columns.firstPixel...], columns.weights).reduce(0) { $0 + $1.0 * $1.1 })

@@ -48,7 +48,11 @@ public struct MaskedHeatmap {
     self.masks = masks
     self.iouThreshold = iouThreshold
     self.meanValue = meanValue
-    func fraction(in region: [Bool]?) -> Double? { region.map { map?.fraction(in: $0) ?? 0 } }
+
+    func fraction(in region: [Bool]?) -> Double? {
+      region.map { map?.fraction(in: $0) ?? 0 }
+    }
+
     let inside = masks.weights.map { map?.fraction(weightedBy: $0) ?? 0 } ?? fraction(in: masks.inside)
     fractions = (inside, fraction(in: masks.fat), fraction(in: masks.marker))
   }

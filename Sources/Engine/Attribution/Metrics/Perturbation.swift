@@ -31,7 +31,9 @@ public struct PerturbationCurve {
       for step in batch {
         let count = step * order.count / steps
         for pixelIndex in order[changedCount..<count] {
-          for index in pixelIndex * channels..<(pixelIndex + 1) * channels { current[index] = target[index] }
+          for index in pixelIndex * channels..<(pixelIndex + 1) * channels {
+            current[index] = target[index]
+          }
         }
         changedCount = count
         images += current

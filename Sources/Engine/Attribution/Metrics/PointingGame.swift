@@ -9,7 +9,9 @@ extension Quantity {
     guard let inside = heatmap.masks.inside else { return nil }
     guard let pixels = heatmap.map?.pixels else { return 0 }
     var maximumIndex = 0
-    for index in pixels.indices where pixels[index] > pixels[maximumIndex] { maximumIndex = index }
+    for index in pixels.indices where pixels[index] > pixels[maximumIndex] {
+      maximumIndex = index
+    }
     return inside[maximumIndex] ? 1 : 0
   }
 }

@@ -51,9 +51,13 @@ public struct Quantity: Sendable, Hashable {
     self.value = value
   }
 
-  public static func == (first: Self, second: Self) -> Bool { first.rawValue == second.rawValue }
+  public static func == (first: Self, second: Self) -> Bool {
+    first.rawValue == second.rawValue
+  }
 
-  public func hash(into hasher: inout Hasher) { hasher.combine(rawValue) }
+  public func hash(into hasher: inout Hasher) {
+    hasher.combine(rawValue)
+  }
 
   /// All quantities of heatmaps, in the order of the columns of `results.csv`.
   public static let mapQuantities: [Quantity] = [

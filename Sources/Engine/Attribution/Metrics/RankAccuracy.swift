@@ -13,7 +13,9 @@ extension Quantity {
     let levelCount = 65_536
     let levels = (heatmap.map?.pixels ?? []).map { Int($0 * Float(levelCount)) }
     var counts = [Int](repeating: 0, count: levelCount + 1)
-    for level in levels { counts[level] += 1 }
+    for level in levels {
+      counts[level] += 1
+    }
     // Pixels without attribution, at level 0, are never among the highest ones.
     var threshold = counts.count
     var highestCount = 0

@@ -19,9 +19,13 @@ private struct InvertedResidualBuilder {
   private var lastIndex: Int { network.layers.count - 1 }
 
   /// `efficientnet` and `mobilenetV2` are torchvision's schemes for these networks, with the names of timm as aliases.
-  enum NamingScheme { case efficientnet, mobilenetV2, timm }
+  enum NamingScheme {
+    case efficientnet, mobilenetV2, timm
+  }
 
-  private func names(_ torchvision: String, _ timm: String) -> Names { naming == .timm ? [timm] : [torchvision, timm] }
+  private func names(_ torchvision: String, _ timm: String) -> Names {
+    naming == .timm ? [timm] : [torchvision, timm]
+  }
 
   private mutating func add(_ names: Names, _ operation: some LayerOperation) throws {
     try network.add(names[0], operation, aliases: Array(names.dropFirst()))

@@ -7,7 +7,11 @@ extension Network {
     var counts: [String: Int] = [:]
     for (index, specification) in specifications.enumerated() {
       var words = specification.lowercased().split(separator: " ").map(String.init)
-      func invalid() -> NetworkError { NetworkError("layer `\(specification)`: expected \(layerSyntax)") }
+
+      func invalid() -> NetworkError {
+        NetworkError("layer `\(specification)`: expected \(layerSyntax)")
+      }
+
       guard !words.isEmpty else { throw invalid() }
       let kind = words.removeFirst()
 

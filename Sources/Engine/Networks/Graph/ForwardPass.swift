@@ -152,7 +152,9 @@ extension Network {
         store(result, of: fusion.lastLayerIndex)
       }
       // Outputs without remaining consumers are released for reuse.
-      for input in layers[index].inputs where input >= 0 && consumers[input].last == index { results[input] = nil }
+      for input in layers[index].inputs where input >= 0 && consumers[input].last == index {
+        results[input] = nil
+      }
     }
     return returned
   }
@@ -215,7 +217,9 @@ private struct Fusion {
     return operation
   }
 
-  private mutating func fuseRelu() -> Bool { fuse(Activation.self) { relu, _ in relu == .relu } != nil }
+  private mutating func fuseRelu() -> Bool {
+    fuse(Activation.self) { relu, _ in relu == .relu } != nil
+  }
 
   /// Fuses the following layers as far as possible, and computes the output of the last one.
   mutating func compute(_ results: [Int: Tensor]) -> Tensor {

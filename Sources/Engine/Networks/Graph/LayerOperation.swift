@@ -20,8 +20,9 @@ public protocol LayerOperation: Codable, Hashable, Sendable {
   /// Returns the pixels that the output's positions belong to. Default: those of the input, if their number fits.
   func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid?
 
-  /// Returns where the cells of the output lie in the image, given those of an input and its shape. Default: at the same positions.
-  /// If their number then differs from that of `pixelGrid`, the output's cells divide the same area evenly.
+  /// Returns where the cells of the output lie in the image, given those of an input and its shape. Default: at the
+  /// same positions. If their number then differs from that of `pixelGrid`, the output's cells divide the same area
+  /// evenly.
   func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry
 
   /// A short description for tables and errors, such as `convolution 3 x 3, stride 2`.
@@ -35,13 +36,21 @@ public protocol LayerOperation: Codable, Hashable, Sendable {
 }
 
 extension LayerOperation {
-  public func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] { [] }
+  public func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] {
+    []
+  }
 
-  public func multiplyAccumulates(for inputs: [Shape]) -> Int { 0 }
+  public func multiplyAccumulates(for inputs: [Shape]) -> Int {
+    0
+  }
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? { .channelsFirst }
+  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+    .channelsFirst
+  }
 
-  public func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry { input }
+  public func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry {
+    input
+  }
 
   public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
     inputs.lazy.compactMap { $0.grid?.fitting(shape) }.first
@@ -56,14 +65,18 @@ public enum OperationRegistry {
     Interpolation.self, Padding.self,
   ]
 
-  static func name(of type: any LayerOperation.Type) -> String { String(describing: type) }
+  static func name(of type: any LayerOperation.Type) -> String {
+    String(describing: type)
+  }
 }
 
 /// An invalid network, or a model file that is invalid or not supported. The description is one line.
 public struct NetworkError: Error, Equatable, CustomStringConvertible {
   public let description: String
 
-  public init(_ description: String) { self.description = description }
+  public init(_ description: String) {
+    self.description = description
+  }
 }
 
 /// The settings of a forward pass during training.
@@ -93,7 +106,9 @@ public final class ForwardContext {
   /// See `Network.Outputs.batchStatistics`.
   private(set) var batchStatistics: [Tensor] = []
 
-  package init(_ training: TrainingMode? = nil) { self.training = training }
+  package init(_ training: TrainingMode? = nil) {
+    self.training = training
+  }
 
   func record(batchStatistics: [Tensor], runningStatistics: [(name: String, value: Tensor)]) {
     self.batchStatistics += batchStatistics

@@ -71,6 +71,7 @@ extension MapGeometry {
     let fitting = candidates.first { $0.rows.cellCount == grid.rows && $0.columns.cellCount == grid.columns }
     let geometry = (fitting ?? candidates.first ?? image).resized(rows: grid.rows, columns: grid.columns)
     let isGlobal = candidates.count < inputs.count
+
     func widened(_ path: KeyPath<MapGeometry, Axis>) -> Axis {
       var axis = geometry[keyPath: path]
       let fields = candidates.map { $0[keyPath: path].receptiveField }
@@ -87,7 +88,9 @@ extension MapGeometry.Axis {
     self.init(pixelCount: pixelCount, cellCount: pixelCount, firstCenter: 0.5, stride: 1, receptiveField: 1)
   }
 
-  public func center(ofCell index: Int) -> Double { firstCenter + Double(index) * stride }
+  public func center(ofCell index: Int) -> Double {
+    firstCenter + Double(index) * stride
+  }
 
   fileprivate func sliding(_ window: Window.Axis) -> Self {
     // In cells of the input, from the first element of the window to the last.

@@ -42,6 +42,7 @@ public struct Network: Sendable {
   public var imageChannels: Int { inputShape[2] }
 
   public var imageGeometry: MapGeometry { MapGeometry(height: imageHeight, width: imageWidth) }
+
   public var classCount: Int { layers.last?.shape.count ?? 0 }
 
   /// Maximum sizes, the last two per layer, since networks may come from untrusted files and peers.
@@ -99,7 +100,9 @@ public struct Network: Sendable {
     } catch let error as NetworkError {
       throw NetworkError("layer `\(name)` (\(operation.summary)) after \(sourceNames): \(error)")
     }
-    for input in inputs where input >= 0 { consumers[input].append(layers.count - 1) }
+    for input in inputs where input >= 0 {
+      consumers[input].append(layers.count - 1)
+    }
     consumers.append([])
     return layers.count - 1
   }
@@ -260,7 +263,9 @@ extension Network {
 
   /// Whether each pixel of a layer is normalized before it is used, so that the logits do not depend on its scale.
   /// HiResCAM, which is their derivative with respect to that scale, is then zero.
-  public func normalizesPixels(of layer: String) -> Bool { index(ofLayer: layer).map(normalizesPixels) ?? false }
+  public func normalizesPixels(of layer: String) -> Bool {
+    index(ofLayer: layer).map(normalizesPixels) ?? false
+  }
 
   private func normalizesPixels(ofLayerAt index: Int) -> Bool {
     !consumers[index].isEmpty && consumers[index].allSatisfy { layers[$0].operation is LayerNormalization }
@@ -349,8 +354,10 @@ extension Network {
     let (classifiers, following) = classifiersAndFollowing
     guard !classifiers.isEmpty else {
       throw NetworkError(
-        "\(name) ends in \(layers.last.map { "`\($0.name)` (\($0.operation.summary))" } ?? "no layer"), expected a dense layer "
-          + "or a convolution for \(count) classes")
+        """
+        \(name) ends in \(layers.last.map { "`\($0.name)` (\($0.operation.summary))" } ?? "no layer"), expected a \
+        dense layer or a convolution for \(count) classes
+        """)
     }
     return try replacingOperations { index, layer in
       switch layer.operation {
@@ -397,7 +404,9 @@ extension Network {
 
     public func network(for inputShape: Shape) throws -> Network {
       var network = Network(name: name, inputShape: inputShape)
-      for layer in layers { try network.add(layer.name, layer.operation, layer.inputs, aliases: layer.aliases) }
+      for layer in layers {
+        try network.add(layer.name, layer.operation, layer.inputs, aliases: layer.aliases)
+      }
       guard network.layers.last?.shape.rank == 1 else {
         throw NetworkError("\(name): the output is not a vector of logits")
       }
@@ -418,7 +427,9 @@ extension Network {
       inputs = layer.inputs
     }
 
-    private enum CodingKeys: String, CodingKey { case name, aliases, inputs, operation, settings }
+    private enum CodingKeys: String, CodingKey {
+      case name, aliases, inputs, operation, settings
+    }
 
     init(from decoder: any Decoder) throws {
       let fields = try decoder.container(keyedBy: CodingKeys.self)

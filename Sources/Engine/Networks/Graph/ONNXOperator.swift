@@ -73,5 +73,7 @@ extension Shape {
   public var channelsFirst: [Int] { rank < 2 ? sizes : [sizes[rank - 1]] + sizes.dropLast() }
 
   /// Creates a shape from sizes in the order of ONNX and PyTorch: channels first.
-  public init(channelsFirst sizes: [Int]) { self.init(sizes.count < 2 ? sizes : sizes.dropFirst() + [sizes[0]]) }
+  public init(channelsFirst sizes: [Int]) {
+    self.init(sizes.count < 2 ? sizes : sizes.dropFirst() + [sizes[0]])
+  }
 }

@@ -48,7 +48,9 @@ extension Network {
   /// For each layer, whether the logits depend on its pixels, and not only on the class token.
   var layersWhosePixelsAffectLogits: [Bool] {
     /// The positions of a layer's output that the logits depend on.
-    enum Positions: Int { case none, leadingTokens, all }
+    enum Positions: Int {
+      case none, leadingTokens, all
+    }
 
     var positions = [Positions](repeating: .none, count: layers.count)
     if let last = positions.indices.last { positions[last] = .all }

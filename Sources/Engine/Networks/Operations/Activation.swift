@@ -59,7 +59,9 @@ public struct Activation: LayerOperation {
 
   public var function: Function
 
-  public init(_ function: Function) { self.function = function }
+  public init(_ function: Function) {
+    self.function = function
+  }
 
   public static let relu = Activation(.relu)
   public static let relu6 = Activation(.clip(0, 6))
@@ -129,7 +131,9 @@ public struct Activation: LayerOperation {
     "Softsign": .softsign, "Abs": .absolute, "Neg": .negative, "Exp": .exponential, "Log": .logarithm, "Erf": .erf,
   ]
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? { nil }
+  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+    nil
+  }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     switch function {
@@ -157,7 +161,9 @@ public struct ParametricRelu: LayerOperation {
   /// The slopes: one for all elements, or one per channel.
   public var slope: ConstantParameter
 
-  public init(_ slope: ConstantParameter) { self.slope = slope }
+  public init(_ slope: ConstantParameter) {
+    self.slope = slope
+  }
 
   public func outputShape(for inputs: [Shape]) throws -> Shape {
     let slopes = try slope.checkedShape()
@@ -167,7 +173,9 @@ public struct ParametricRelu: LayerOperation {
     return inputs[0]
   }
 
-  public func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] { [slope.declaration] }
+  public func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] {
+    [slope.declaration]
+  }
 
   public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
     leakyRelu(inputs[0], slope: parameters[0])
@@ -175,7 +183,11 @@ public struct ParametricRelu: LayerOperation {
 
   public var summary: String { "parametric ReLU" }
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? { nil }
+  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+    nil
+  }
 
-  public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] { [ONNXOperator("PRelu")] }
+  public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
+    [ONNXOperator("PRelu")]
+  }
 }

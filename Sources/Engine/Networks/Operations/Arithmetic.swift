@@ -69,7 +69,9 @@ public struct Arithmetic: LayerOperation {
     }
   }
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? { nil }
+  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+    nil
+  }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     [ONNXOperator(function.rawValue, startsWithParameters: isConstantFirst)]

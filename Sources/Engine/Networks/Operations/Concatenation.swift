@@ -6,7 +6,9 @@ public struct Concatenation: LayerOperation {
   /// The axis within one image; `nil` for the last axis, the channels.
   public var axis: Int?
 
-  public init(axis: Int? = nil) { self.axis = axis }
+  public init(axis: Int? = nil) {
+    self.axis = axis
+  }
 
   public func outputShape(for inputs: [Shape]) throws -> Shape {
     guard let first = inputs.first, first.rank > 0, (0..<first.rank).contains(axis ?? 0) else {
@@ -47,7 +49,9 @@ public struct Concatenation: LayerOperation {
 
   public var summary: String { "concatenation" }
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? { nil }
+  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+    nil
+  }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     let last = inputs[0].rank - 1

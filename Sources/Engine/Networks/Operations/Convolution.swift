@@ -50,8 +50,13 @@ public struct Convolution: LayerOperation {
       * image[2] / groups * filters
   }
 
-  public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? { PixelGrid(shape) }
-  public func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry { input.sliding(window) }
+  public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
+    PixelGrid(shape)
+  }
+
+  public func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry {
+    input.sliding(window)
+  }
 
   public var summary: String { "convolution \(window.summary)" + (groups > 1 ? ", \(groups) groups" : "") }
 

@@ -33,11 +33,15 @@ public struct Dense: LayerOperation {
     return matrixProduct(rows, kernel, bias: bias).reshaped(Shape(x.shape.sizes.dropLast() + [kernel.shape[1]]))
   }
 
-  public func multiplyAccumulates(for inputs: [Shape]) -> Int { inputs[0].count * units }
+  public func multiplyAccumulates(for inputs: [Shape]) -> Int {
+    inputs[0].count * units
+  }
 
   public var summary: String { "dense" }
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? { .channelsLast }
+  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+    .channelsLast
+  }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     guard inputs[0].rank > 1 else { return [ONNXOperator("Gemm", ["transB": .integer(1)])] }

@@ -6,7 +6,9 @@ import Randomness
 public struct Dropout: LayerOperation {
   public var rate: Float
 
-  public init(_ rate: Float) { self.rate = rate }
+  public init(_ rate: Float) {
+    self.rate = rate
+  }
 
   public func outputShape(for inputs: [Shape]) throws -> Shape {
     guard inputs.count == 1, rate >= 0, rate < 1 else {
@@ -24,7 +26,9 @@ public struct Dropout: LayerOperation {
 
   public var summary: String { "dropout \(rate)" }
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? { nil }
+  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+    nil
+  }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     [ONNXOperator("Dropout", constants: [.float(rate)])]

@@ -32,7 +32,9 @@ public struct Interpolation: LayerOperation {
 
   public func outputShape(for inputs: [Shape]) throws -> Shape {
     let image = try imageShape(inputs)
-    for size in [rows, columns] { try require(size, in: 1...65_536, "rows and columns") }
+    for size in [rows, columns] {
+      try require(size, in: 1...65_536, "rows and columns")
+    }
     return [rows, columns, image[2]]
   }
 
@@ -41,7 +43,11 @@ public struct Interpolation: LayerOperation {
     let height = inputs[0].shape[1]
     let width = inputs[0].shape[2]
     let channels = inputs[0].shape[3]
-    func weights(_ matrix: Tensor, count: Int) -> Tensor { matrix.broadcast(to: Shape([count] + matrix.shape.sizes)) }
+
+    func weights(_ matrix: Tensor, count: Int) -> Tensor {
+      matrix.broadcast(to: Shape([count] + matrix.shape.sizes))
+    }
+
     let x = matrixProduct(
       weights(method.matrix(from: height, to: rows), count: batch),
       inputs[0].reshaped([batch, height, width * channels]))
@@ -58,7 +64,9 @@ public struct Interpolation: LayerOperation {
     return rows * (height + columns) * width * channels
   }
 
-  public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? { PixelGrid(shape) }
+  public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
+    PixelGrid(shape)
+  }
 
   public func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry {
     input.resized(rows: rows, columns: columns, aligningCorners: method == .linearAlignedCorners)

@@ -5,7 +5,9 @@ import Kernels
 public struct LearnedTensor: LayerOperation {
   public var parameter: ConstantParameter
 
-  public init(_ parameter: ConstantParameter) { self.parameter = parameter }
+  public init(_ parameter: ConstantParameter) {
+    self.parameter = parameter
+  }
 
   /// - Parameter inputs: one input of any shape, which only determines the number of images.
   public func outputShape(for inputs: [Shape]) throws -> Shape {
@@ -13,17 +15,23 @@ public struct LearnedTensor: LayerOperation {
     return try parameter.checkedShape()
   }
 
-  public func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] { [parameter.declaration] }
+  public func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] {
+    [parameter.declaration]
+  }
 
   public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
     parameters[0].broadcast(to: Shape([inputs[0].shape[0]] + parameters[0].shape.sizes))
   }
 
-  public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? { nil }
+  public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
+    nil
+  }
 
   public var summary: String { parameter.isTrainable ? "learned tensor" : "constant" }
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? { .channelsLast }
+  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+    .channelsLast
+  }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     [ONNXOperator("Expand", constants: [.sizesWithBatch(parameter.shape)], takesInputs: false)]

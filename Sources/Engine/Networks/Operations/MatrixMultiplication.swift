@@ -43,11 +43,15 @@ public struct MatrixMultiplication: LayerOperation {
     return a.count * b[b.rank - (transposesRight ? 2 : 1)]
   }
 
-  public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? { nil }
+  public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
+    nil
+  }
 
   public var summary: String { "matrix product" }
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? { .channelsLast }
+  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+    .channelsLast
+  }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     let scaling = scale.map { [ONNXOperator("Mul", constants: [.float($0)])] } ?? []
@@ -72,7 +76,9 @@ public struct Softmax: LayerOperation {
 
   public var summary: String { "softmax" }
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? { .channelsLast }
+  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+    .channelsLast
+  }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     [ONNXOperator("Softmax", ["axis": .integer(-1)])]

@@ -132,7 +132,9 @@ public struct GroupNormalization: LayerOperation {
 public struct LayerNormalization: LayerOperation {
   public var epsilon: Float
 
-  public init(epsilon: Float) { self.epsilon = epsilon }
+  public init(epsilon: Float) {
+    self.epsilon = epsilon
+  }
 
   public func outputShape(for inputs: [Shape]) throws -> Shape {
     guard inputs.count == 1, inputs[0].rank > 0, epsilon > 0, epsilon < 1 else {
@@ -151,7 +153,9 @@ public struct LayerNormalization: LayerOperation {
 
   public var summary: String { "layer normalization" }
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? { .channelsLast }
+  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+    .channelsLast
+  }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     [ONNXOperator("LayerNormalization", ["epsilon": .float(epsilon), "axis": .integer(-1)])]

@@ -19,7 +19,9 @@ public struct Padding: LayerOperation {
     guard inputs.count == 1, before.count == inputs[0].rank, after.count == inputs[0].rank else {
       throw NetworkError("expected one input with \(before.count) axes")
     }
-    for padding in before + after { try require(padding, in: 0...65_536, "padding") }
+    for padding in before + after {
+      try require(padding, in: 0...65_536, "padding")
+    }
     return Shape(inputs[0].sizes.indices.map { before[$0] + inputs[0][$0] + after[$0] })
   }
 
@@ -40,7 +42,9 @@ public struct Padding: LayerOperation {
 
   public var summary: String { "padding" }
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? { .channelsLast }
+  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+    .channelsLast
+  }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     [ONNXOperator("Pad", constants: [.integers([0] + before + [0] + after), .float(value)])]

@@ -6,7 +6,9 @@ public struct MaxPool: LayerOperation {
   public var window: Window
 
   /// The default halves the rows and columns. If their number is odd, the last one is ignored.
-  public init(_ window: Window = Window(2, stride: 2)) { self.window = window }
+  public init(_ window: Window = Window(2, stride: 2)) {
+    self.window = window
+  }
 
   public func outputShape(for inputs: [Shape]) throws -> Shape {
     let image = try imageShape(inputs)
@@ -18,8 +20,13 @@ public struct MaxPool: LayerOperation {
     maxPool(inputs[0], window: window)
   }
 
-  public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? { PixelGrid(shape) }
-  public func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry { input.sliding(window) }
+  public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
+    PixelGrid(shape)
+  }
+
+  public func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry {
+    input.sliding(window)
+  }
 
   public var summary: String { "max-pool \(window.summary)" }
 
@@ -60,8 +67,13 @@ public struct AveragePool: LayerOperation {
     return averagePool(inputs[0], window: window, countsPadding: countsPadding)
   }
 
-  public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? { PixelGrid(shape) }
-  public func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry { window.map(input.sliding) ?? input }
+  public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
+    PixelGrid(shape)
+  }
+
+  public func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry {
+    window.map(input.sliding) ?? input
+  }
 
   public var summary: String { window.map { "average-pool \($0.summary)" } ?? "global average-pool" }
 

@@ -24,11 +24,17 @@ public struct Rearrangement: LayerOperation {
   var view: StridedView { StridedView(offset: offset, sizes: sizes, strides: strides) }
 
   public func outputShape(for inputs: [Shape]) throws -> Shape {
-    for size in sizes + shape { try require(size, in: 1...1 << 28, "sizes") }
-    for stride in strides + [offset] { try require(stride, in: 0...1 << 28, "strides") }
+    for size in sizes + shape {
+      try require(size, in: 1...1 << 28, "sizes")
+    }
+    for stride in strides + [offset] {
+      try require(stride, in: 0...1 << 28, "strides")
+    }
 
     // As `Double`, since the products of numbers from an untrusted file can overflow an `Int`.
-    func product(_ sizes: [Int]) -> Double { sizes.reduce(1) { $0 * Double($1) } }
+    func product(_ sizes: [Int]) -> Double {
+      sizes.reduce(1) { $0 * Double($1) }
+    }
 
     let last = zip(sizes, strides).reduce(Double(offset)) { $0 + Double($1.0 - 1) * Double($1.1) }
     guard inputs.count == 1, sizes.count == strides.count, product(sizes) == product(shape),
@@ -78,6 +84,7 @@ public struct Rearrangement: LayerOperation {
   /// and one of columns; otherwise `nil`. Pixels that are left out at the borders are negative padding.
   private func cropWindow(in image: Shape) -> Window? {
     guard image.rank == 3, shape.count == 3, view.count < image.count else { return nil }
+
     /// The row and the column of the input from which a pixel of the output is read.
     func source(_ row: Int, _ column: Int) -> (row: Int, column: Int) {
       var remainder = (row * shape[1] + column) * shape[2]
@@ -109,7 +116,9 @@ public struct Rearrangement: LayerOperation {
     strides.contains(0) ? "repetition" : offset == 0 && view.count == view.requiredCount ? "transpose" : "slice"
   }
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? { .channelsLast }
+  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+    .channelsLast
+  }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     let result = ONNXOperator("Reshape", constants: [.integers([0] + shape)])

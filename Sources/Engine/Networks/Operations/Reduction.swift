@@ -48,7 +48,9 @@ public struct Reduction: LayerOperation {
     "\(function) over \(axes.count == 1 ? "axis" : "axes") \(axes.map { String($0 + 1) }.joined(separator: " and "))"
   }
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? { .channelsLast }
+  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+    .channelsLast
+  }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     [ONNXOperator(function.rawValue, constants: [.integers(axes.map { $0 + 1 })], opsetVersion: 18)]

@@ -15,7 +15,9 @@ public struct Reshaping: LayerOperation {
   }
 
   public func outputShape(for inputs: [Shape]) throws -> Shape {
-    for size in sizes { try require(size, in: 1...1 << 28, "sizes") }
+    for size in sizes {
+      try require(size, in: 1...1 << 28, "sizes")
+    }
     let (count, overflow) = sizes.reduce((1, false)) {
       let product = $0.0.multipliedReportingOverflow(by: $1)
       return (product.partialValue, $0.1 || product.overflow)
@@ -37,7 +39,9 @@ public struct Reshaping: LayerOperation {
     return resultRank > 2 ? result.permuted([0] + Array(2..<resultRank) + [1]) : result
   }
 
-  public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? { inputs[0].grid?.fitting(shape) }
+  public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
+    inputs[0].grid?.fitting(shape)
+  }
 
   public var summary: String { sizes.count == 1 ? "flatten" : "reshape" }
 

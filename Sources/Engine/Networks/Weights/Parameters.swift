@@ -29,7 +29,9 @@ public struct Parameters {
   /// Returns the same values, except for the given ones, by parameter name.
   public func replacing(_ values: [String: Tensor]) -> Parameters {
     var parameters = self
-    for (name, value) in values { parameters[name] = value }
+    for (name, value) in values {
+      parameters[name] = value
+    }
     return parameters
   }
 
@@ -90,7 +92,11 @@ public enum Initializer: Codable, Hashable, Sendable {
     let kernelPixels = Double(shape.sizes.dropLast(2).reduce(1, *))
     let fanIn = kernelPixels * Double(shape.rank >= 2 ? shape[shape.rank - 2] : 1)
     var random = RandomGenerator(seed: seed)
-    func uniform(_ bound: Double) -> Buffer { Buffer(random.uniforms(shape.count, in: -bound...bound)) }
+
+    func uniform(_ bound: Double) -> Buffer {
+      Buffer(random.uniforms(shape.count, in: -bound...bound))
+    }
+
     switch self {
     case .zeros: return Buffer(repeating: 0, count: shape.count)
     case .ones: return Buffer(repeating: 1, count: shape.count)

@@ -10,7 +10,9 @@ public struct PretrainedWeights: Sendable {
   fileprivate let values: [String: Value]
 
   /// - Parameter values: by parameter name. Parameters without a value are initialized randomly.
-  public init(_ values: [String: Tensor]) { self.values = values.mapValues(\.value) }
+  public init(_ values: [String: Tensor]) {
+    self.values = values.mapValues(\.value)
+  }
 
   /// Reads only the network's weights: names and layout of heatsweep, Keras, torchvision or timm, and any prefix.
   public init(of network: Network, data: Data, name: String) throws {
@@ -31,8 +33,10 @@ public struct PretrainedWeights: Sendable {
     // Other networks can be a part of the model that the file belongs to.
     if Architecture(named: network.name) != nil, let other = Self.otherParameter(in: storedNames, than: names) {
       throw WeightsError(
-        "\(name): these weights are for a different architecture: \(network.name) has no parameter \"\(other)\"; export that model with "
-          + "`heatsweep-export-model`")
+        """
+        \(name): these weights are for a different architecture: \(network.name) has no parameter "\(other)"; export \
+        that model with `heatsweep-export-model`
+        """)
     }
     let read = try Safetensors(data: data, name: name, isIncluded: names.contains).tensors
     let tensors = Dictionary(read.map { ($0.name, $0.tensor) }, uniquingKeysWith: { first, _ in first })

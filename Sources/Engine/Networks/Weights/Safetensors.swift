@@ -22,7 +22,9 @@ public struct Safetensors {
 public struct WeightsError: Error, CustomStringConvertible, Equatable {
   public let description: String
 
-  public init(_ description: String) { self.description = description }
+  public init(_ description: String) {
+    self.description = description
+  }
 }
 
 extension Safetensors {
@@ -60,7 +62,9 @@ extension Safetensors {
     }
   }
 
-  public init(contentsOf url: URL) throws { try self.init(data: Self.contents(of: url), name: url.path) }
+  public init(contentsOf url: URL) throws {
+    try self.init(data: Self.contents(of: url), name: url.path)
+  }
 
   /// Maps a file into memory.
   public static func contents(of url: URL) throws -> Data {
@@ -73,7 +77,10 @@ extension Safetensors {
 
   /// - Parameter isIncluded: whether to read a tensor. Those that are not included may have any type.
   public init(data: Data, name: String, isIncluded: (String) -> Bool = { _ in true }) throws {
-    func invalid(_ reason: String) -> WeightsError { WeightsError("\(name): invalid safetensors file: \(reason)") }
+    func invalid(_ reason: String) -> WeightsError {
+      WeightsError("\(name): invalid safetensors file: \(reason)")
+    }
+
     guard data.count >= 8 else { throw invalid("expected at least 8 bytes, found \(data.count)") }
     let length = data.prefix(8).reversed().reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
     guard length <= UInt64(min(Self.maxHeaderSize, data.count - 8)) else {
@@ -82,7 +89,9 @@ extension Safetensors {
     let header: [String: HeaderEntry]
     do {
       header = try JSONDecoder().decode([String: HeaderEntry].self, from: data.dropFirst(8).prefix(Int(length)))
-    } catch { throw invalid("the header is not a valid JSON object") }
+    } catch {
+      throw invalid("the header is not a valid JSON object")
+    }
     let body = data.dropFirst(8 + Int(length))
     var infos: [(name: String, info: TensorInfo)] = []
     metadata = [:]
@@ -150,13 +159,17 @@ extension Safetensors {
     var data = Data(capacity: 8 + json.count + offset)
     withUnsafeBytes(of: UInt64(json.count).littleEndian) { data.append(contentsOf: $0) }
     data.append(json)
-    for (_, tensor) in tensors { tensor.buffer.withBytes { data.append(contentsOf: $0) } }
+    for (_, tensor) in tensors {
+      tensor.buffer.withBytes { data.append(contentsOf: $0) }
+    }
     // The values of a device that has failed are undefined.
     try DefaultDevice.current?.throwPendingError()
     return data
   }
 
-  public func write(to url: URL) throws { try DurableFile.write(encoded(), to: url.path) }
+  public func write(to url: URL) throws {
+    try DurableFile.write(encoded(), to: url.path)
+  }
 }
 
 extension FloatFormat {

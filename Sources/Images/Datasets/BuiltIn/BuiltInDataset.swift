@@ -72,14 +72,18 @@ public struct BuiltInDataset: Sendable {
 
   /// Copies the files to the download folder after checking their digests.
   public func install(from folder: URL) throws {
-    for file in File.allCases { try install(file, from: try Self.path(of: file, in: folder)) }
+    for file in File.allCases {
+      try install(file, from: try Self.path(of: file, in: folder))
+    }
   }
 
   private func install(_ file: File, from path: URL) throws {
     let array = try withErrorLocation(path.path) { try IDXArray(contentsOf: path) }
     // The published digests include the IDX header: two zeros, 8 for bytes, the number of axes and their sizes.
     var header: [UInt8] = [0, 0, 8, UInt8(array.shape.count)]
-    for size in array.shape { withUnsafeBytes(of: UInt32(truncatingIfNeeded: size).bigEndian) { header += $0 } }
+    for size in array.shape {
+      withUnsafeBytes(of: UInt32(truncatingIfNeeded: size).bigEndian) { header += $0 }
+    }
     let digest = sha256([header, Array(array.bytes)])
     guard digest == digests[file] else {
       throw DatasetError(

@@ -141,13 +141,18 @@ private struct LabeledImages: Sendable {
       throw DatasetError(
         folder.path, expected: "images of 28 x 28 pixels and a label from 0 to 9 for each",
         found:
-          "arrays of the shapes \(ImageArray.description(of: pixels.shape)) and \(ImageArray.description(of: labels.shape))"
+          """
+          arrays of the shapes \(ImageArray.description(of: pixels.shape)) and \
+          \(ImageArray.description(of: labels.shape))
+          """
       )
     }
     self.pixels = Array(pixels.bytes)
     self.labels = Array(labels.bytes)
     var byClass = [[Int]](repeating: [], count: 10)
-    for (index, label) in self.labels.enumerated() { byClass[Int(label)].append(index) }
+    for (index, label) in self.labels.enumerated() {
+      byClass[Int(label)].append(index)
+    }
     order = ImageOrder.interleaved(byClass)
   }
 }
@@ -171,7 +176,11 @@ private struct DatasetFiles: Sendable {
 
   private init(_ dataset: String) throws {
     let location: URL? =
-      if let builtIn = BuiltInDataset(named: dataset) { builtIn.installedFolder } else { URL(filePath: dataset) }
+      if let builtIn = BuiltInDataset(named: dataset) {
+        builtIn.installedFolder
+      } else {
+        URL(filePath: dataset)
+      }
     guard let folder = location else {
       throw DatasetError(dataset, "the dataset is not installed; run `heatsweep data fetch \(dataset)`")
     }

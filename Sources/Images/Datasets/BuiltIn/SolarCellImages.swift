@@ -143,7 +143,11 @@ public struct SolarCellImages: Codable, Sendable, Equatable {
       guard let position else { continue }
       let start = index * Self.side * Self.side
       marked.paint(position, start: start, width: Self.side, pattern: patterns[index])
-      for row in position.rows { for column in position.columns { masks[start + row * Self.side + column] = 1 } }
+      for row in position.rows {
+        for column in position.columns {
+          masks[start + row * Self.side + column] = 1
+        }
+      }
     }
     return ImageDataset(format: format, intensities: marked, masks: masks, classIndices: classIndices, markers: markers)
   }
@@ -171,7 +175,9 @@ private struct Timestamp {
         // Each bit is 2 x 2 pixels, the margin 2 pixels, and the distance between characters 7 pixels.
         let row = 2 + 2 * (bit / 3)
         let column = 2 + 7 * position + 2 * (bit % 3)
-        for offset in [0, 1, Self.width, Self.width + 1] { pixels[row * Self.width + column + offset] = 255 }
+        for offset in [0, 1, Self.width, Self.width + 1] {
+          pixels[row * Self.width + column + offset] = 255
+        }
       }
     }
     self.pixels = pixels

@@ -35,7 +35,9 @@ final class DatasetChecks {
       checkPatients, checkProperties, checkMaskValues, checkMaskChanges, checkMaskEncoding, checkIgnoredBoxes,
       checkLabels,
     ]
-    for check in checks { check() }
+    for check in checks {
+      check()
+    }
     return warnings + related.warnings + manifest.notes.map { DatasetWarning($0) }
   }
 

@@ -126,7 +126,11 @@ extension DatasetSettings {
       let (field, missing) = explicitMaskValues.first(where: { $0.values.allSatisfy { masks.counts[Int($0)] == 0 } })
     else { return }
     let colors = masks.otherColorNames(maskValues)
-    func name(_ value: UInt8) -> String { maskValues.name(of: value) ?? "\(value)" }
+
+    func name(_ value: UInt8) -> String {
+      maskValues.name(of: value) ?? "\(value)"
+    }
+
     throw DatasetError(
       source.path,
       "no mask has \(maskValues.description(of: missing)); masks contain "
@@ -150,7 +154,10 @@ extension DatasetChecks {
 
   /// Looks for masks that were changed while they were read, or that may be the wrong ones.
   func checkMaskChanges() {
-    func count(_ remark: MaskRemark) -> Int { images.masks.remarkCounts[remark] ?? 0 }
+    func count(_ remark: MaskRemark) -> Int {
+      images.masks.remarkCounts[remark] ?? 0
+    }
+
     let advice = "Check in the pictures of the report that masks are at the right place."
     warn(
       count(.resized), "mask has", "masks have", "another size than the image: scaled to it by the nearest pixel.")

@@ -79,7 +79,9 @@ struct PropertyTest {
       // All images with nearly equal values are neighbors.
       let maxDistance = min(max(nearest[Self.neighborCount - 1], 1), .greatestFiniteMagnitude)
       var counts = [Double](repeating: 0, count: classCount)
-      for other in chosen.indices where distances[other] <= maxDistance { counts[classes[other]] += 1 }
+      for other in chosen.indices where distances[other] <= maxDistance {
+        counts[classes[other]] += 1
+      }
       let fractions = zip(counts, classSizes).map { $0 / max($1, 1) }
       // If classes are about equally likely, the choice must not favor any.
       let best = fractions.indices.filter { fractions[$0] >= (fractions.max() ?? 0) * 0.8 }
@@ -105,7 +107,11 @@ extension DatasetChecks {
         && (lower - chance) / (1 - chance) > (canBelongToObject ? 0.5 : 0.35)
     }
     guard let best = revealing.first else { return }
-    func percent(_ fraction: Double) -> String { String(format: "%.0f %%", 100 * fraction) }
+
+    func percent(_ fraction: Double) -> String {
+      String(format: "%.0f %%", 100 * fraction)
+    }
+
     let others = revealing.dropFirst().prefix(3).map { "\($0.property) \(percent($0.accuracy))" }
     let name = best.property.prefix(1).uppercased() + best.property.dropFirst()
     let advice =
@@ -228,7 +234,11 @@ struct ImageProperties {
       colors[0].append(red / count)
       colors[1].append(blue / count)
     }
-    func median(_ values: [Double]) -> Double { values.isEmpty ? 0 : values.sorted()[(values.count - 1) / 2] }
+
+    func median(_ values: [Double]) -> Double {
+      values.isEmpty ? 0 : values.sorted()[(values.count - 1) / 2]
+    }
+
     values[.brightness] = [median(means) / 4]
     values[.contrast] = [median(deviations) / 3]
     values[.sharpness] = [median(sharpness) / 0.15, log2(median(noise) + 0.5) / 0.12]
@@ -244,7 +254,9 @@ struct ImageProperties {
       for row in rows.clamped(to: 0..<max(size.rows - 2, 0)) {
         for column in columns.clamped(to: 0..<max(size.columns - 2, 0)) {
           let index = row * size.columns + column
-          for step in [1, size.columns] { sum += abs(gray[index + 2 * step] - 2 * gray[index + step] + gray[index]) }
+          for step in [1, size.columns] {
+            sum += abs(gray[index + 2 * step] - 2 * gray[index + step] + gray[index])
+          }
         }
       }
       return sum / Float(max(rows.count * columns.count, 1))

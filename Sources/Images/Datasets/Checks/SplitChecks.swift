@@ -33,7 +33,11 @@ extension DatasetChecks {
       original.map { (sample, samples[$0]) }
     }.filter { $0.classIndex != $1.classIndex }
     guard let (second, first) = pairs.first else { return }
-    func description(_ sample: Sample) -> String { "\(sample.name) (\(summary.classes[sample.classIndex]))" }
+
+    func description(_ sample: Sample) -> String {
+      "\(sample.name) (\(summary.classes[sample.classIndex]))"
+    }
+
     let examples = "\(description(second)) and \(description(first))"
     warn(pairs.count, "image is", "images are", "also in another class, such as \(examples).")
   }
@@ -71,7 +75,9 @@ extension DatasetChecks {
   /// For each class.
   private func patientCounts(_ samples: [Sample]) -> [Int] {
     var patients = [Set<Patient>](repeating: [], count: summary.classes.count)
-    for sample in samples { patients[sample.classIndex].insert(sample.patient) }
+    for sample in samples {
+      patients[sample.classIndex].insert(sample.patient)
+    }
     return patients.map(\.count)
   }
 

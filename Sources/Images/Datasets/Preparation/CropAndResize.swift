@@ -2,8 +2,11 @@ import DatasetSources
 
 /// A crop window, which may extend beyond the image.
 package struct CropWindow: Equatable {
-  /// The first row and column; may be negative.
-  package var row, column: Int
+  /// The first row; may be negative.
+  package var row: Int
+
+  /// The first column; may be negative.
+  package var column: Int
 
   package var size: PixelSize
 
@@ -83,7 +86,9 @@ package enum BilinearResize {
             let rowCount = min(Vector.scalarCount, from.rows - firstRow)
             for row in 0..<rowCount {
               let start = (firstRow + row) * inputLength
-              for position in 0..<inputLength { rows[position][row] = Double(source[start &+ position]) }
+              for position in 0..<inputLength {
+                rows[position][row] = Double(source[start &+ position])
+              }
             }
             var output = firstRow * outputLength
             for tap in filter.taps {
@@ -94,7 +99,9 @@ package enum BilinearResize {
                   sum += rows[input] * weight
                   input &+= channels
                 }
-                for row in 0..<rowCount { result[output &+ row &* outputLength] = Float(sum[row]) }
+                for row in 0..<rowCount {
+                  result[output &+ row &* outputLength] = Float(sum[row])
+                }
                 output &+= 1
               }
             }
@@ -116,9 +123,13 @@ package enum BilinearResize {
             sums.update(repeating: 0)
             for (offset, weight) in filter.weights[tap.weightIndices].enumerated() {
               let start = (tap.start + offset) * rowLength
-              for position in 0..<rowLength { sums[position] += Double(source[start &+ position]) * weight }
+              for position in 0..<rowLength {
+                sums[position] += Double(source[start &+ position]) * weight
+              }
             }
-            for position in 0..<rowLength { result[row &* rowLength &+ position] = Float(sums[position]) }
+            for position in 0..<rowLength {
+              result[row &* rowLength &+ position] = Float(sums[position])
+            }
           }
         }
       }

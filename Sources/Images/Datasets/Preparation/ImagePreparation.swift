@@ -11,8 +11,13 @@ struct ImagePreparation {
 
   private let isInside: [Bool]
 
-  /// After resampling to the requested spacing, after reducing to the requested resolution, and in the end.
-  private let resampledSize, reducedSize, preparedSize: PixelSize
+  /// After resampling to the requested spacing.
+  private let resampledSize: PixelSize
+
+  /// After reducing to the requested resolution.
+  private let reducedSize: PixelSize
+
+  private let preparedSize: PixelSize
 
   /// Resampled.
   private let masks: [[UInt8]]?

@@ -2,7 +2,8 @@ import DatasetSources
 
 /// The intensities that are mapped to black and to white.
 struct IntensityWindow: Equatable {
-  var black, white: Double
+  var black: Double
+  var white: Double
 
   /// - Parameter scaling: `nil` for the window that a DICOM file states, or else the default of the bit depth.
   init(_ scaling: IntensityScaling?, _ stack: PixelStack) {
@@ -88,7 +89,11 @@ package struct PercentileHistogram {
     self.slices = slices
     count = slices.reduce(0) { $0 + $1.count }
     var bins = [Int](repeating: 0, count: 1 << 16)
-    for slice in slices { for value in slice { bins[Int(Self.key(value) >> 16)] += 1 } }
+    for slice in slices {
+      for value in slice {
+        bins[Int(Self.key(value) >> 16)] += 1
+      }
+    }
     self.bins = bins
   }
 

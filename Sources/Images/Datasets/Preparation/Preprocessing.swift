@@ -145,7 +145,9 @@ public struct Preprocessing: Codable, Sendable {
       }
       if !stack.hasConsistentMaskPosition {
         warn(
-          "\(file.path): only the image or only the mask has a position in space; their voxels are matched in file order"
+          """
+          \(file.path): only the image or only the mask has a position in space; their voxels are matched in file order
+          """
         )
       }
       if stack.maskRemarks.contains(.resized) { warn("\(file.path): the mask has another size; scaled to the image") }
@@ -234,7 +236,13 @@ public struct Preprocessing: Codable, Sendable {
 
 extension DatasetSource {
   /// The names of arrays in an archive; empty for other sources.
-  fileprivate var arrayNames: ArrayNames { if case .archive(_, let names) = self { names } else { ArrayNames() } }
+  fileprivate var arrayNames: ArrayNames {
+    if case .archive(_, let names) = self {
+      names
+    } else {
+      ArrayNames()
+    }
+  }
 
   fileprivate var possibleBitDepths: [PixelStack.BitDepth] {
     switch self {
@@ -275,7 +283,11 @@ extension DatasetSettings {
     else { return nil }
     var values = MaskValues()
     values.marksIrrelevantRegion = marksIrrelevantRegion
-    if marksIrrelevantRegion { values.marker = [marked] } else { values.relevant = [marked] }
+    if marksIrrelevantRegion {
+      values.marker = [marked]
+    } else {
+      values.relevant = [marked]
+    }
     return (values, marked)
   }
 }

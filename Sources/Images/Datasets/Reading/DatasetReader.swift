@@ -194,5 +194,7 @@ extension DatasetReader {
 }
 
 extension PixelStack {
-  func name(of entry: ManifestEntry, slice: Int) -> String { isVolume ? "\(entry.name) slice \(slice)" : entry.name }
+  func name(of entry: ManifestEntry, slice: Int) -> String {
+    isVolume ? "\(entry.name) slice \(slice)" : entry.name
+  }
 }

@@ -4,7 +4,9 @@ import Images
 
 /// A color in RGB masks, or in the palette of a mask.
 struct MaskColor: Hashable, Sendable {
-  var red, green, blue: UInt8
+  var red: UInt8
+  var green: UInt8
+  var blue: UInt8
 
   static let black = MaskColor(gray: 0)
 
@@ -14,7 +16,9 @@ struct MaskColor: Hashable, Sendable {
     self.blue = blue
   }
 
-  init(gray: UInt8) { self.init(red: gray, green: gray, blue: gray) }
+  init(gray: UInt8) {
+    self.init(red: gray, green: gray, blue: gray)
+  }
 
   /// Parses a color such as `#ff0000`.
   init?(name: String) {
@@ -102,7 +106,9 @@ struct MaskColors {
 
   private static func colors(of mask: DecodedImage) -> [MaskColor] {
     // The floating-point numbers of some TIFF files can have any value, also NaN.
-    func byte(_ value: Float) -> UInt8 { value > 0 ? UInt8(min(value, 255)) : 0 }
+    func byte(_ value: Float) -> UInt8 {
+      value > 0 ? UInt8(min(value, 255)) : 0
+    }
 
     return stride(from: 0, to: mask.values.count, by: 3).map { pixel in
       MaskColor(red: byte(mask.values[pixel]), green: byte(mask.values[pixel + 1]), blue: byte(mask.values[pixel + 2]))

@@ -32,10 +32,16 @@ struct MaskHistogram {
         previousStep = step
       }
     }
-    for remark in stack.maskRemarks { remarkCounts[remark, default: 0] += 1 }
+    for remark in stack.maskRemarks {
+      remarkCounts[remark, default: 0] += 1
+    }
   }
 
-  mutating func add(prepared mask: [UInt8]) { for value in mask { isPrepared[Int(value)] = true } }
+  mutating func add(prepared mask: [UInt8]) {
+    for value in mask {
+      isPrepared[Int(value)] = true
+    }
+  }
 
   mutating func add(_ other: MaskHistogram) {
     for value in counts.indices {

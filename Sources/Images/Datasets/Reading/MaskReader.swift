@@ -71,7 +71,10 @@ extension PixelStack {
   private mutating func readMasks(
     _ pixels: PixelSource, _ colors: MaskColors, _ imageLocation: String
   ) throws -> [[UInt8]] {
-    func maskLocation(_ file: URL) -> String { "\(imageLocation): mask \(quoted(file.lastPathComponent))" }
+    func maskLocation(_ file: URL) -> String {
+      "\(imageLocation): mask \(quoted(file.lastPathComponent))"
+    }
+
     switch pixels {
     case .image(let url):
       let location = maskLocation(url)

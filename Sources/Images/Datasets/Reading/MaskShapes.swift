@@ -9,17 +9,21 @@ func draw(_ shapes: [MaskShape], on mask: inout [UInt8], _ size: PixelSize, imag
       height: size.rows, width: size.columns, yScale: Double(size.rows) / Double(units.rows),
       xScale: Double(size.columns) / Double(units.columns))
     canvas.fill(shape.outline) { row, columns in
-      for column in columns { mask[row * size.columns + column] = shape.value }
+      for column in columns {
+        mask[row * size.columns + column] = shape.value
+      }
     }
   }
 }
 
 /// An image on which outlines are filled.
 private struct Canvas {
-  let height, width: Int
+  let height: Int
+  let width: Int
 
-  /// Pixels per unit of the outline's coordinates.
-  let yScale, xScale: Double
+  // Pixels per unit of the outline's coordinates.
+  let yScale: Double
+  let xScale: Double
 
   /// Calls `body` with ranges of pixels in the outline: a row and its columns.
   func fill(_ outline: Outline, _ body: (_ row: Int, _ columns: Range<Int>) -> Void) {
@@ -30,7 +34,10 @@ private struct Canvas {
       for row in Self.pixels(from: min(top, bottom) * yScale, to: max(top, bottom) * yScale, count: height) {
         body(row, columns)
       }
-    case .polygons(let polygons): for polygon in polygons { fill(polygon, body) }
+    case .polygons(let polygons):
+      for polygon in polygons {
+        fill(polygon, body)
+      }
     case .runs(let runs):
       // Run lengths refer to an image of `runs.size`. Each mask column gets the runs of the image column at its center.
       let scale = Double(height) / Double(runs.size.rows)
@@ -38,7 +45,9 @@ private struct Canvas {
         for rows in runs.rows(inColumn: (2 * column + 1) * runs.size.columns / (2 * width)) {
           let start = Double(rows.lowerBound) * scale
           let end = Double(rows.upperBound) * scale
-          for row in Self.pixels(from: start, to: end, count: height) { body(row, column..<column + 1) }
+          for row in Self.pixels(from: start, to: end, count: height) {
+            body(row, column..<column + 1)
+          }
         }
       }
     }

@@ -96,7 +96,8 @@ final class SourceFile: Sendable {
   /// The size of the pixels.
   let pixelBytes: Int
 
-  let minIntensity, maxIntensity: Float
+  let minIntensity: Float
+  let maxIntensity: Float
 
   /// See `ImageProperties.noise`; empty for large images and for volumes.
   let noise: [Float]

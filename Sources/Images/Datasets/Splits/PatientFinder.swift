@@ -87,9 +87,15 @@ struct PatientFinder {
     where indices.count >= 2 * Self.minGroups {
       for count in 1..<max(names[indices[0]].numbers.count, 1) {
         var candidate = [String?](repeating: nil, count: samples.count)
-        for index in indices { candidate[index] = names[index].numbers.prefix(count).joined(separator: "-") }
+        for index in indices {
+          candidate[index] = names[index].numbers.prefix(count).joined(separator: "-")
+        }
         guard isGrouping(candidate, minGroups: Self.minGroups) else { continue }
-        if isSupportedByPixels(candidate) { for index in indices { keys[index] = candidate[index] } }
+        if isSupportedByPixels(candidate) {
+          for index in indices {
+            keys[index] = candidate[index]
+          }
+        }
         break
       }
     }
@@ -143,5 +149,11 @@ struct PatientFinder {
 
 extension Sample {
   /// The path of the image's file in the dataset; empty for images of named patients.
-  var path: String { if case .unknown(let file) = patient { file } else { "" } }
+  var path: String {
+    if case .unknown(let file) = patient {
+      file
+    } else {
+      ""
+    }
+  }
 }

@@ -23,7 +23,9 @@ struct RelatedImages {
     let similarPairs = Self.distinctive(
       SimilarImageFinder(pixels: pixels, samples: samples, descriptors: descriptors).pairs(), samples)
     var originals = DuplicateFinder(file: pixels.file, bytesPerImage: pixels.bytesPerImage).originals(of: samples)
-    for (first, second) in similarPairs where originals[second] == nil { originals[second] = first }
+    for (first, second) in similarPairs where originals[second] == nil {
+      originals[second] = first
+    }
     self.originals = originals
     let finder = PatientFinder(
       samples: samples, classes: classes, rule: rule, descriptors: descriptors, similarPairs: similarPairs)
@@ -31,17 +33,25 @@ struct RelatedImages {
     var sets = DisjointSets(count: samples.count)
     sets.unite(by: samples.map { Optional($0.patient) })
     sets.unite(by: naming?.keys ?? [])
-    for (index, original) in originals.enumerated() { sets.unite(index, original ?? index) }
-    for (first, second) in similarPairs { sets.unite(first, second) }
+    for (index, original) in originals.enumerated() {
+      sets.unite(index, original ?? index)
+    }
+    for (first, second) in similarPairs {
+      sets.unite(first, second)
+    }
     groups = samples.indices.map { sets.representative(of: $0) }
   }
 
   /// The pairs of similar images, unless they connect most images of a class: then similarity tells nothing.
   private static func distinctive(_ pairs: [(Int, Int)], _ samples: [Sample]) -> [(Int, Int)] {
     var sets = DisjointSets(count: samples.count)
-    for (first, second) in pairs { sets.unite(first, second) }
+    for (first, second) in pairs {
+      sets.unite(first, second)
+    }
     var counts: [Int: Int] = [:]
-    for index in samples.indices { counts[sets.representative(of: index), default: 0] += 1 }
+    for index in samples.indices {
+      counts[sets.representative(of: index), default: 0] += 1
+    }
     let classSizes = Dictionary(grouping: samples, by: \.classIndex).mapValues(\.count)
     let isCommon = counts.contains { representative, count in
       2 * count > classSizes[samples[representative].classIndex, default: 0]
@@ -68,11 +78,15 @@ struct RelatedImages {
       guard let naming else { return }
       warn(
         naming,
-        "By the \(naming.place), the images of \(name) show only \(count) \(naming.plural), too few to keep each in one "
-          + "split. Models are tested on \(naming.plural) that they were trained on: accuracy on new ones is unknown.")
+        """
+        By the \(naming.place), the images of \(name) show only \(count) \(naming.plural), too few to keep each in one \
+        split. Models are tested on \(naming.plural) that they were trained on: accuracy on new ones is unknown.
+        """)
       return
     }
-    for (index, patient) in patients.enumerated() { samples[index].patient = patient }
+    for (index, patient) in patients.enumerated() {
+      samples[index].patient = patient
+    }
   }
 
   /// Describes how images were grouped, after all of them were assigned to splits, at random if `isRandom` is set.
@@ -122,12 +136,16 @@ struct RelatedImages {
 private struct DisjointSets {
   private var parents: [Int]
 
-  init(count: Int) { parents = Array(0..<count) }
+  init(count: Int) {
+    parents = Array(0..<count)
+  }
 
   /// The smallest number in the set of a number.
   mutating func representative(of number: Int) -> Int {
     var root = number
-    while parents[root] != root { root = parents[root] }
+    while parents[root] != root {
+      root = parents[root]
+    }
     var next = number
     while parents[next] != root {
       let parent = parents[next]

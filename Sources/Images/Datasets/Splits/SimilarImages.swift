@@ -109,7 +109,8 @@ struct ImageDescriptors: Sendable {
 
   /// Images to compare with each other: all or, in large datasets, those that are nearest to the same chosen image.
   struct Buckets: Sendable {
-    fileprivate var members, bucketsByImage: [[Int]]
+    fileprivate var members: [[Int]]
+    fileprivate var bucketsByImage: [[Int]]
 
     /// The images in the buckets of an image. An image can occur more than once.
     func neighbors(of index: Int) -> [Int] {
@@ -130,7 +131,9 @@ struct ImageDescriptors: Sendable {
     }
     var buckets = Buckets(members: centers.map { _ in [] }, bucketsByImage: nearest)
     for (index, own) in buckets.bucketsByImage.enumerated() {
-      for bucket in own { buckets.members[bucket].append(index) }
+      for bucket in own {
+        buckets.members[bucket].append(index)
+      }
     }
     return buckets
   }
@@ -193,7 +196,9 @@ private struct Thumbnail: Sendable {
       for left in stride(from: 4, to: side - partSide, by: partSide) {
         func part(_ pixels: [Float]) -> ArraySlice<Float> {
           var part: [Float] = []
-          for row in top..<top + partSide { part += pixels[row * side + left..<row * side + left + partSide] }
+          for row in top..<top + partSide {
+            part += pixels[row * side + left..<row * side + left + partSide]
+          }
           return part[...]
         }
 
@@ -217,7 +222,9 @@ private struct Thumbnail: Sendable {
         let start = line * lineStep
         for position in 0..<side {
           var sum: Float = 0
-          for offset in -2...2 { sum += pixels[start + min(max(position + offset, 0), side - 1) * step] }
+          for offset in -2...2 {
+            sum += pixels[start + min(max(position + offset, 0), side - 1) * step]
+          }
           result[start + position * step] = sum / 5
         }
       }
@@ -289,12 +296,16 @@ private struct Thumbnail: Sendable {
             let gradientY = (moved[index + side] - moved[index - side]) / 2 / scale.y
             let derivatives = SIMD4(
               gradientX * (Float(x) - center), gradientY * (Float(y) - center), gradientX, gradientY)
-            for row in 0..<4 { matrix[row] += derivatives * derivatives[row] }
+            for row in 0..<4 {
+              matrix[row] += derivatives * derivatives[row]
+            }
             vector += derivatives * (target.pixels[index] - moved[index])
           }
         }
         // Keeps the solution stable in images without details.
-        for row in 0..<4 { matrix[row][row] += 0.001 * Float(side * side) }
+        for row in 0..<4 {
+          matrix[row][row] += 0.001 * Float(side * side)
+        }
         let change = solution(
           of: matrix.flatMap { row in row.indices.map { Double(row[$0]) } }, vector.indices.map { Double(vector[$0]) }
         ).map { Float($0) }

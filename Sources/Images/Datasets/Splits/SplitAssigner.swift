@@ -23,7 +23,9 @@ struct SplitAssigner {
       if !randomSplits.isEmpty {
         let names = randomSplits.map(\.rawValue)
         let assignment = try randomAssignment(samples, fractions, names: names, seed: seed)
-        for (index, split) in assignment { samples[index].split = randomSplits[split] }
+        for (index, split) in assignment {
+          samples[index].split = randomSplits[split]
+        }
       }
     }
     for split in DatasetSplit.allCases {
@@ -89,7 +91,9 @@ struct SplitAssigner {
     guard !indices.isEmpty else { return }
     let counterexamples = indices.map { samples[$0] }
     let assignment = try randomAssignment(counterexamples, [0.5, 0.5], names: ["training", "test"], seed: seed)
-    for (index, part) in assignment { samples[indices[index]].split = part == 0 ? .training : .test }
+    for (index, part) in assignment {
+      samples[indices[index]].split = part == 0 ? .training : .test
+    }
   }
 
   /// The index of the class or, for its counterexamples, another number. Each part of a dataset gets images of both.
@@ -109,16 +113,22 @@ struct SplitAssigner {
     }
     let patients = unassigned.map { patientIndices[samples[$0].patient] ?? 0 }
     var counts = [[Int: Int]](repeating: [:], count: patientIndices.count)
-    for (index, patient) in zip(unassigned, patients) { counts[patient][stratum(of: samples[index]), default: 0] += 1 }
+    for (index, patient) in zip(unassigned, patients) {
+      counts[patient][stratum(of: samples[index]), default: 0] += 1
+    }
     var patientCounts = [Int](repeating: 0, count: classes.count)
-    for stratum in counts.flatMap(\.keys) { patientCounts[stratum % classes.count] += 1 }
+    for stratum in counts.flatMap(\.keys) {
+      patientCounts[stratum % classes.count] += 1
+    }
     for (name, patientCount) in zip(classes, patientCounts) {
       guard patientCount >= names.count else {
         let noun = samples.contains { $0.patient.isNamed } ? "patients" : "images"
         throw DatasetError(
           location,
-          "class \(quoted(name)) has too few \(noun): \(patientCount). At least \(names.count) are needed, one each for "
-            + names.joined(separator: ", "))
+          """
+          class \(quoted(name)) has too few \(noun): \(patientCount). At least \(names.count) are needed, one each for \
+          \(names.joined(separator: ", "))
+          """)
       }
     }
     guard let assignment = StratifiedPatientSplit.splits(counts: counts, fractions: fractions, seed: seed) else {

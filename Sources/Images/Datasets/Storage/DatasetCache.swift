@@ -14,7 +14,9 @@ public struct DatasetCache: Sendable {
     self.build = build
   }
 
-  func dataset(digest: String) -> PreparedDataset? { try? load(directory.path(digest), digest: digest) }
+  func dataset(digest: String) -> PreparedDataset? {
+    try? load(directory.path(digest), digest: digest)
+  }
 
   /// The dataset with this key. If the cache does not contain it, `write` creates it.
   func dataset(
@@ -41,11 +43,17 @@ public struct DatasetCache: Sendable {
       try makeRoom(for: remote.size - end, key: digest)
       var failure: (any Error)?
       // Keeps the file of an interrupted transfer, so that the next transfer continues it.
-      defer { if end < remote.size, failure == nil { file.keep() } }
+      defer {
+        if end < remote.size, failure == nil { file.keep() }
+      }
       try remote.transfer(received) { part in
         // A transfer that has begun cannot be stopped: after an error, the remaining bytes are ignored.
         guard failure == nil else { return }
-        do { try part.withUnsafeBytes { try file.write($0, at: end) } } catch { failure = error }
+        do {
+          try part.withUnsafeBytes { try file.write($0, at: end) }
+        } catch {
+          failure = error
+        }
         end += part.count
       }
       if let failure { throw failure }

@@ -26,7 +26,9 @@ public struct DatasetEnvironment: Sendable {
     self.warn = warn
   }
 
-  public func dataset(digest: String) -> PreparedDataset? { cache?.dataset(digest: digest) }
+  public func dataset(digest: String) -> PreparedDataset? {
+    cache?.dataset(digest: digest)
+  }
 
   /// The dataset with a key, from the cache if possible. Errors of `progress` stop the preparation.
   func dataset(
@@ -60,7 +62,10 @@ public struct DatasetEnvironment: Sendable {
       return try body(cache)
     } catch let error as FileError {
       warn(
-        "\(error.path): cannot \(error.action) the file: \(error.reason); keeping the images in memory instead, where each process needs its own copy"
+        """
+        \(error.path): cannot \(error.action) the file: \(error.reason); keeping the images in memory instead, where \
+        each process needs its own copy
+        """
       )
       return nil
     }
@@ -71,10 +76,16 @@ public struct DatasetEnvironment: Sendable {
   private static func checkMemory(for size: Int, location: String) throws {
     let memory = Double(ProcessInfo.processInfo.physicalMemory)
     guard Double(size) > maxMemoryFraction * memory else { return }
-    func gigabytes(_ bytes: Double) -> String { String(format: "%.1f GB", bytes / 1e9) }
+
+    func gigabytes(_ bytes: Double) -> String {
+      String(format: "%.1f GB", bytes / 1e9)
+    }
+
     throw DatasetError(
       location,
-      "the prepared images take \(gigabytes(Double(size))), and the memory has \(gigabytes(memory)). Free disk space for "
-        + "the cache, or set a smaller `size`")
+      """
+      the prepared images take \(gigabytes(Double(size))), and the memory has \(gigabytes(memory)). Free disk space \
+      for the cache, or set a smaller `size`
+      """)
   }
 }

@@ -128,7 +128,9 @@ final class DatasetDraft: Sendable {
     let digests = concurrentMap(metadata.splits.count, threads: AvailableCores.count) { [metadata] split in
       ImageDataset(format: metadata.format, file: pixels, metadata: metadata.splits[split]).digest
     }
-    for (split, digest) in digests.enumerated() { metadata.splits[split].digest = digest }
+    for (split, digest) in digests.enumerated() {
+      metadata.splits[split].digest = digest
+    }
     let json = try JSONEncoder().encode(metadata)
     let end = state.withLock { $0.end }
     let header = DatasetFile.header(metadataPosition: end)
@@ -143,5 +145,7 @@ final class DatasetDraft: Sendable {
     }
   }
 
-  func data() throws -> Data { try file?.contents() ?? state.withLock { $0.memory } }
+  func data() throws -> Data {
+    try file?.contents() ?? state.withLock { $0.memory }
+  }
 }

@@ -14,7 +14,9 @@ extension DatasetSettings {
     hash.add("\(manifestWithoutEntries)")
     // The arrays in an archive are not files of their own, so the archive itself is added.
     if case .archive(let path, _) = source { hash.add(file: path) }
-    for entry in manifest.entries { hash.add(entry) }
+    for entry in manifest.entries {
+      hash.add(entry)
+    }
     return hash.digest
   }
 }
@@ -29,7 +31,11 @@ private struct DatasetKeyHash {
   var digest: String { hash.hexDigest }
 
   /// Adds texts with their lengths, so that `ab`, `c` differs from `a`, `bc`.
-  mutating func add(_ texts: String...) { for text in texts { hash.update("\(text.utf8.count) \(text)") } }
+  mutating func add(_ texts: String...) {
+    for text in texts {
+      hash.update("\(text.utf8.count) \(text)")
+    }
+  }
 
   mutating func add(file path: String) {
     if let known = files[path] { return add(known) }
@@ -46,8 +52,14 @@ private struct DatasetKeyHash {
     switch entry.mask {
     case nil: add("no mask")
     case .pixels(let pixels): add(pixels)
-    case .files(let files): for file in files { add(file) }
-    case .shapes(let shapes): for shape in shapes { add(shape) }
+    case .files(let files):
+      for file in files {
+        add(file)
+      }
+    case .shapes(let shapes):
+      for shape in shapes {
+        add(shape)
+      }
     }
     add(
       entry.slice.map { "slice \($0)" } ?? "", entry.label, entry.patient.description, entry.split?.rawValue ?? "",
@@ -67,7 +79,10 @@ private struct DatasetKeyHash {
     add("shape \(shape.value) in \(shape.imageSize.map { "\($0)" } ?? "pixels")")
     switch shape.outline {
     case .box(let left, let top, let right, let bottom): add("box \(left) \(top) \(right) \(bottom)")
-    case .polygons(let polygons): for polygon in polygons { add(polygon) }
+    case .polygons(let polygons):
+      for polygon in polygons {
+        add(polygon)
+      }
     case .runs(let runs):
       add("\(runs.size)")
       add(runs.ends)

@@ -45,7 +45,9 @@ struct StorageAssumptions: Error {
   /// Whether `maskEncoding` is based on all masks.
   private var hasSeenAllMasks = false
 
-  init(_ maskValues: MaskValues) { maskEncoding = MaskEncoding(maskValues, MaskHistogram()) }
+  init(_ maskValues: MaskValues) {
+    maskEncoding = MaskEncoding(maskValues, MaskHistogram())
+  }
 
   /// - Throws: the revised assumptions if an image does not fit into the format.
   func check(channels: Int, bits: Int, _ format: StoredFormat) throws {
@@ -98,5 +100,7 @@ struct StoredPixels: Sendable {
   }
 
   /// The mean of the channels of each pixel, 0 to 255.
-  func gray(of image: Sample) -> [Float] { Intensities.gray(values(of: image), channels: format.channels) }
+  func gray(of image: Sample) -> [Float] {
+    Intensities.gray(values(of: image), channels: format.channels)
+  }
 }

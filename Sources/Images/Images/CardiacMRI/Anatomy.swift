@@ -27,9 +27,13 @@ public enum Diagnosis: Int, CaseIterable, Codable, Sendable {
   }
 
   /// Classes alternate.
-  static func forImage(_ index: Int) -> Diagnosis { allCases[index % allCases.count] }
+  static func forImage(_ index: Int) -> Diagnosis {
+    allCases[index % allCases.count]
+  }
 
-  static func classIndices(count: Int) -> [Int] { (0..<count).map { forImage($0).rawValue } }
+  static func classIndices(count: Int) -> [Int] {
+    (0..<count).map { forImage($0).rawValue }
+  }
 }
 
 /// A person's sex, heart and body fat as the images show them, in pixels. Distributions are the same as in the
@@ -38,7 +42,8 @@ package struct Anatomy {
   /// Influences size and fat in the `size` dataset. In the `marker` dataset, males have the marker by default.
   package var isMale: Bool
 
-  package var right, left: Ventricle
+  package var right: Ventricle
+  package var left: Ventricle
 
   /// The maximum fat content of the muscle, from 0 (plain muscle) to 1 (plain fat); `nil` for no fat.
   package var rightFatLevel: Double?
@@ -90,7 +95,8 @@ package struct Anatomy {
 
 /// A chamber of the heart: a round cavity in a wall of muscle.
 package struct Ventricle {
-  package var radius, wallThickness: Double
+  package var radius: Double
+  package var wallThickness: Double
 
   package var outerRadius: Double { radius + wallThickness }
 
@@ -108,7 +114,8 @@ package struct Ventricle {
 struct Phenotype {
   var right = Ventricle.normalRight
   var left = Ventricle.normalLeft
-  var rightFatLevel, leftFatLevel: Double?
+  var rightFatLevel: Double?
+  var leftFatLevel: Double?
 
   /// Samples a form of the disease by its frequency among patients.
   init(of diagnosis: Diagnosis, using generator: inout RandomGenerator) {

@@ -91,7 +91,9 @@ package struct Segmentation {
     }
   }
 
-  private static func round(_ length: Double) -> Int { Int(length.rounded(.toNearestOrEven)) }
+  private static func round(_ length: Double) -> Int {
+    Int(length.rounded(.toNearestOrEven))
+  }
 
   private static let fatIntensity = 0.9 * 255
   private static let cavityIntensity = 0.8 * 255

@@ -1,6 +1,7 @@
 /// An image of a study with its mask, shown as an example of its class.
 public struct ExampleImage: Sendable, Equatable {
-  public var experiment, className: String
+  public var experiment: String
+  public var className: String
   public var format: ImageFormat
 
   /// In 8 bits, height x width x channels.
@@ -17,7 +18,10 @@ public struct ExampleMap: Sendable, Equatable {
     case best, median, worst
   }
 
-  public var experiment, arm, trialID, className: String
+  public var experiment: String
+  public var arm: String
+  public var trialID: String
+  public var className: String
   public var format: ImageFormat
 
   /// In 8 bits, height x width x channels.

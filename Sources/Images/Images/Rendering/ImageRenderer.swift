@@ -29,7 +29,9 @@ package enum ImageRenderer {
     return blended
   }
 
-  private static func dataURI(_ png: Data) -> String { "data:image/png;base64," + png.base64EncodedString() }
+  private static func dataURI(_ png: Data) -> String {
+    "data:image/png;base64," + png.base64EncodedString()
+  }
 }
 
 /// Draws the outlines of masks.
@@ -61,7 +63,9 @@ package enum MaskOutline {
 
 /// An 8-bit RGB color.
 package struct RGB: Sendable, Equatable {
-  package var red, green, blue: UInt8
+  package var red: UInt8
+  package var green: UInt8
+  package var blue: UInt8
 
   package init(_ red: UInt8, _ green: UInt8, _ blue: UInt8) {
     self.red = red

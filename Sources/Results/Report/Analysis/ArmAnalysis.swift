@@ -23,7 +23,9 @@ struct ArmAnalysis: Sendable {
     self.records = records
     included = records.filter(\.isIncluded)
     counts = TrialCounts(records, planned: plannedTrials)
-    for metric in metrics { medians[metric] = Estimate(medianOf: values(of: metric), resampling) }
+    for metric in metrics {
+      medians[metric] = Estimate(medianOf: values(of: metric), resampling)
+    }
   }
 
   var name: String { settings.name }
@@ -34,7 +36,9 @@ struct ArmAnalysis: Sendable {
   }
 
   /// Number of included models without a value.
-  func undefinedCount(of metric: Metric) -> Int { included.count - values(of: metric).count }
+  func undefinedCount(of metric: Metric) -> Int {
+    included.count - values(of: metric).count
+  }
 
   /// The doubt about most models, which were tested on the same masks: that about a single one does not matter.
   var mainDoubt: Robustness.Doubt? {
@@ -51,7 +55,9 @@ struct ArmAnalysis: Sendable {
   }
 
   /// Median over the included models with its bootstrap interval; `nil` for metrics that aren't reported.
-  func median(of metric: Metric) -> Estimate? { medians[metric] }
+  func median(of metric: Metric) -> Estimate? {
+    medians[metric]
+  }
 
   /// Values by replicate number, which matching trials share. `nil` for excluded trials and undefined values;
   /// unfinished and unreadable trials are left out.

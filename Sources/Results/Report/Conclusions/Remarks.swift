@@ -25,7 +25,9 @@ extension StudyReport {
 
   public var warnings: [String] { texts(.warning) }
 
-  func texts(_ kinds: Remark.Kind...) -> [String] { remarks.filter { kinds.contains($0.kind) }.map(\.text) }
+  func texts(_ kinds: Remark.Kind...) -> [String] {
+    remarks.filter { kinds.contains($0.kind) }.map(\.text)
+  }
 
   func makeRemarks() -> [Remark] {
     func list(_ kind: Remark.Kind, _ texts: [String?]) -> [Remark] {
@@ -194,7 +196,10 @@ extension StudyReport {
       guard let earlier = analysisPlan?.earlierCriteria(of: experiment.name, in: study) else { return nil }
 
       func change<Value: Equatable>(_ field: String, _ old: Value?, _ new: Value?) -> String? {
-        func text(_ value: Value?) -> String { value.map { "\($0)" } ?? "none" }
+        func text(_ value: Value?) -> String {
+          value.map { "\($0)" } ?? "none"
+        }
+
         return old == new ? nil : "\(field) (was \(text(old)), now \(text(new)))"
       }
 

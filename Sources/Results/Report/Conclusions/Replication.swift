@@ -30,7 +30,8 @@ private struct Replication {
 
   /// By ranks or medians if possible, since an outlier can reverse the means.
   private var isPublishedTreatmentHigher: Bool {
-    let (reference, treatment) = (published.reference, published.treatment)
+    let reference = published.reference
+    let treatment = published.treatment
     if let u = published.u { return 2 * u < Double(reference.modelCount * treatment.modelCount) }
     guard let first = reference.median, let second = treatment.median else { return treatment.mean > reference.mean }
     return second > first
@@ -39,8 +40,10 @@ private struct Replication {
   var title: String { "\(published.metric.title(in: experiment.source)), experiment \(experiment.name)" }
 
   var table: Table {
-    let (reference, treatment) = (published.reference, published.treatment)
+    let reference = published.reference
+    let treatment = published.treatment
     let unit = published.metric.quantity.unit
+
     func row(_ title: String, _ published: [String], _ own: [String]) -> [RichText] {
       [title, published.joined(separator: " → "), own.joined(separator: " → ")].map { RichText($0) }
     }

@@ -110,7 +110,9 @@ struct Summary: Encodable {
     versions = report.versions
   }
 
-  func json() throws -> Data { try JSONEncoder.pretty.encode(self) + Data("\n".utf8) }
+  func json() throws -> Data {
+    try JSONEncoder.pretty.encode(self) + Data("\n".utf8)
+  }
 }
 
 /// A planned comparison: the fields that `heatsweep compare` also writes, and those that only studies have. `a` is the
@@ -123,9 +125,13 @@ struct ComparisonSummary: Encodable {
 
     var intValue: Int? { nil }
 
-    init(stringValue: String) { self.stringValue = stringValue }
+    init(stringValue: String) {
+      self.stringValue = stringValue
+    }
 
-    init?(intValue: Int) { nil }
+    init?(intValue: Int) {
+      nil
+    }
   }
 
   func encode(to encoder: any Encoder) throws {

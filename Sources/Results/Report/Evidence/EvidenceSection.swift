@@ -45,7 +45,11 @@ extension StudyReport {
         }
         let unit = comparison.metric.quantity.unit
         let difference = comparison.difference
-        func emphasized(_ text: String) -> RichText { comparison.isSignificant ? .strong(text) : RichText(text) }
+
+        func emphasized(_ text: String) -> RichText {
+          comparison.isSignificant ? .strong(text) : RichText(text)
+        }
+
         return [
           rowHeader(comparison), RichText("\(unit.text(statistics.medianA)), \(unit.text(statistics.medianB))"),
           emphasized(difference.value).noting(difference.interval ?? "too few for an interval"),

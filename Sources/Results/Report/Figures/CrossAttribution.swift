@@ -65,7 +65,9 @@ extension ExperimentAnalysis {
         let method = row[0].arm.settings.text(of: .attributionMethod) ?? "no heatmap"
         plot.rowLabel(row[0].arm, y: y + height / 2 - 7)
         Plot.text("optimizes \(method)", x: 18, y: y + height / 2 + 12, anchor: "start", style: "tick small")
-        for (column, cell) in row.enumerated() { cell.markup(x: plot.left + width * Double(column), y: y, in: source) }
+        for (column, cell) in row.enumerated() {
+          cell.markup(x: plot.left + width * Double(column), y: y, in: source)
+        }
       }
     }
   }

@@ -169,7 +169,9 @@ extension ImageRenderer {
         let neighbors = [(row - 1, column), (row + 1, column), (row, column - 1), (row, column + 1)]
         guard !neighbors.allSatisfy(isInsideMask) else { continue }
         let start = (row * format.width + column) * 3
-        for index in start..<start + 3 { pixels[index] = 255 }
+        for index in start..<start + 3 {
+          pixels[index] = 255
+        }
       }
     }
     return try PNGWriter.encode(pixels, width: format.width, height: format.height, as: .rgb)

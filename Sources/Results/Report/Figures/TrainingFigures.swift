@@ -103,9 +103,13 @@ extension ExperimentAnalysis {
       plot.xAxis(xScale, title: "epoch")
       plot.horizontalLine(yScale.position(1))
       for arm in arms {
-        for record in arm.records { line(record.result?.gradientRatios ?? [], arm, record.trial.id, "curve") }
+        for record in arm.records {
+          line(record.result?.gradientRatios ?? [], arm, record.trial.id, "curve")
+        }
       }
-      for (arm, medians) in zip(arms, medians) { line(medians, arm, "\(arm.label.title), median", "curve main") }
+      for (arm, medians) in zip(arms, medians) {
+        line(medians, arm, "\(arm.label.title), median", "curve main")
+      }
     }
   }
 }

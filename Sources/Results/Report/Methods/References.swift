@@ -24,19 +24,27 @@ package struct Reference: Sendable {
   ).sorted().map { Reference($0) }
 
   /// In parentheses, after a space; empty without a reference.
-  static func citation(_ text: String?) -> String { text.map { " (\(Reference($0).citation))" } ?? "" }
+  static func citation(_ text: String?) -> String {
+    text.map { " (\(Reference($0).citation))" } ?? ""
+  }
 
   /// Those of architectures, losses, attribution methods and metrics of heatmaps stand beside their code.
   private static let texts = """
-    Efron, B. (1987). Better bootstrap confidence intervals. Journal of the American Statistical Association 82, 171–185.
+    Efron, B. (1987). Better bootstrap confidence intervals. Journal of the American Statistical Association 82, \
+    171–185.
     Guo, C., Pleiss, G., Sun, Y., Weinberger, K. Q. (2017). On calibration of modern neural networks. ICML, 1321–1330.
-    Hodges, J. L., Lehmann, E. L. (1963). Estimates of location based on rank tests. Annals of Mathematical Statistics 34, 598–611.
-    Holm, S. (1979). A simple sequentially rejective multiple test procedure. Scandinavian Journal of Statistics 6, 65–70.
+    Hodges, J. L., Lehmann, E. L. (1963). Estimates of location based on rank tests. Annals of Mathematical Statistics \
+    34, 598–611.
+    Holm, S. (1979). A simple sequentially rejective multiple test procedure. Scandinavian Journal of Statistics 6, \
+    65–70.
     Kingma, D. P., Ba, J. (2015). Adam: A method for stochastic optimization. ICLR.
-    Lachin, J. M. (1999). Worst-rank score analysis with informatively missing observations in clinical trials. Controlled Clinical Trials 20, 408–422.
+    Lachin, J. M. (1999). Worst-rank score analysis with informatively missing observations in clinical trials. \
+    Controlled Clinical Trials 20, 408–422.
     Loshchilov, I., Hutter, F. (2019). Decoupled weight decay regularization. ICLR.
-    Mann, H. B., Whitney, D. R. (1947). On a test of whether one of two random variables is stochastically larger than the other. Annals of Mathematical Statistics 18, 50–60.
-    Szegedy, C., Vanhoucke, V., Ioffe, S., Shlens, J., Wojna, Z. (2016). Rethinking the Inception architecture for computer vision. CVPR, 2818–2826.
+    Mann, H. B., Whitney, D. R. (1947). On a test of whether one of two random variables is stochastically larger than \
+    the other. Annals of Mathematical Statistics 18, 50–60.
+    Szegedy, C., Vanhoucke, V., Ioffe, S., Shlens, J., Wojna, Z. (2016). Rethinking the Inception architecture for \
+    computer vision. CVPR, 2818–2826.
     Wilcoxon, F. (1945). Individual comparisons by ranking methods. Biometrics Bulletin 1, 80–83.
     """.components(separatedBy: "\n")
 }

@@ -28,7 +28,9 @@ package struct Beeswarm {
     var placed: [Int] = []
     // Candidates 0, +1, -1, +2, -2, ... thirds of a diameter; each point gets the free one closest to the center.
     var candidates = [0.0]
-    for offset in stride(from: diameter / 3, through: maxOffset, by: diameter / 3) { candidates += [offset, -offset] }
+    for offset in stride(from: diameter / 3, through: maxOffset, by: diameter / 3) {
+      candidates += [offset, -offset]
+    }
     let order = positions.indices.sorted { (positions[$0], $0) < (positions[$1], $1) }
     for index in order {
       let near = placed.filter { abs(positions[$0] - positions[index]) < diameter }

@@ -66,13 +66,21 @@ struct RichText {
 }
 
 extension RichText: ExpressibleByStringInterpolation {
-  init(_ text: String) { self.init(plain: text, markup: .text(text)) }
+  init(_ text: String) {
+    self.init(plain: text, markup: .text(text))
+  }
 
-  init(stringLiteral text: String) { self.init(text) }
+  init(stringLiteral text: String) {
+    self.init(text)
+  }
 
-  static func strong(_ text: String) -> RichText { RichText(plain: text, markup: element("strong") { text }) }
+  static func strong(_ text: String) -> RichText {
+    RichText(plain: text, markup: element("strong") { text })
+  }
 
-  static func code(_ text: String) -> RichText { RichText(plain: text, markup: element("code") { text }) }
+  static func code(_ text: String) -> RichText {
+    RichText(plain: text, markup: element("code") { text })
+  }
 
   static func highlighted(_ text: String) -> RichText {
     RichText(plain: text, markup: element("mark", ["class": "highlighted"]) { text })
@@ -207,7 +215,9 @@ package struct DataTable: Sendable {
   }
 
   /// Shortest decimal that parses to the same number; empty for `nil`.
-  static func number(_ value: Double?) -> String { value.map { "\($0)" } ?? "" }
+  static func number(_ value: Double?) -> String {
+    value.map { "\($0)" } ?? ""
+  }
 
   static func numbers(_ estimate: Estimate?) -> [String] {
     [estimate?.value, estimate?.interval?.lower, estimate?.interval?.upper].map(number)

@@ -7,7 +7,9 @@ package struct Markup: Sendable, Equatable {
 
   static let empty = Markup(source: "")
 
-  package static func text(_ text: String) -> Markup { Markup(source: escape(text)) }
+  package static func text(_ text: String) -> Markup {
+    Markup(source: escape(text))
+  }
 
   /// First UTF-8 bytes of all characters that `escape` replaces, null-terminated for `strcspn`.
   private static let bytesToEscape: [CChar] = {
@@ -50,7 +52,9 @@ func element(
   _ name: String, attributes: [(String, String)], @MarkupBuilder content: () -> Markup = { .empty }
 ) -> Markup {
   var opening = "<" + name
-  for (name, value) in attributes { opening += " " + name + "=\"" + Markup.escape(value) + "\"" }
+  for (name, value) in attributes {
+    opening += " " + name + "=\"" + Markup.escape(value) + "\""
+  }
   let inner = content().source
   // HTML requires an end tag for these elements, even if they are empty. SVG and void elements use the short form.
   if inner.isEmpty && !["a", "div", "span", "td", "th", "p", "li", "pre", "style"].contains(name) {
@@ -72,26 +76,46 @@ func svgShape(
 /// Concatenates text, which is escaped, and markup, with conditions and loops.
 @resultBuilder
 package enum MarkupBuilder {
-  package static func buildExpression(_ text: String) -> [String] { [Markup.escape(text)] }
+  package static func buildExpression(_ text: String) -> [String] {
+    [Markup.escape(text)]
+  }
 
-  package static func buildExpression(_ markup: Markup) -> [String] { [markup.source] }
+  package static func buildExpression(_ markup: Markup) -> [String] {
+    [markup.source]
+  }
 
-  package static func buildExpression(_ list: [Markup]) -> [String] { list.map(\.source) }
+  package static func buildExpression(_ list: [Markup]) -> [String] {
+    list.map(\.source)
+  }
 
-  package static func buildBlock(_ parts: [String]...) -> [String] { parts.flatMap { $0 } }
+  package static func buildBlock(_ parts: [String]...) -> [String] {
+    parts.flatMap { $0 }
+  }
 
-  package static func buildOptional(_ part: [String]?) -> [String] { part ?? [] }
+  package static func buildOptional(_ part: [String]?) -> [String] {
+    part ?? []
+  }
 
-  package static func buildEither(first part: [String]) -> [String] { part }
+  package static func buildEither(first part: [String]) -> [String] {
+    part
+  }
 
-  package static func buildEither(second part: [String]) -> [String] { part }
+  package static func buildEither(second part: [String]) -> [String] {
+    part
+  }
 
-  package static func buildArray(_ parts: [[String]]) -> [String] { parts.flatMap { $0 } }
+  package static func buildArray(_ parts: [[String]]) -> [String] {
+    parts.flatMap { $0 }
+  }
 
-  package static func buildFinalResult(_ parts: [String]) -> Markup { Markup(source: parts.joined()) }
+  package static func buildFinalResult(_ parts: [String]) -> Markup {
+    Markup(source: parts.joined())
+  }
 }
 
-package func group(@MarkupBuilder content: () -> Markup) -> Markup { content() }
+package func group(@MarkupBuilder content: () -> Markup) -> Markup {
+  content()
+}
 
 /// Writes a document as a self-contained HTML page without scripts, and numbers its figures and tables.
 struct HTMLWriter {
@@ -176,7 +200,11 @@ struct HTMLWriter {
             table.caption.markup
           }
           element("thead") {
-            element("tr") { for column in table.columns { cell("th", column, scope: "col") { column.title } } }
+            element("tr") {
+              for column in table.columns {
+                cell("th", column, scope: "col") { column.title }
+              }
+            }
           }
           element("tbody") {
             for row in table.rows {

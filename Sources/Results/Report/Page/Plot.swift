@@ -24,7 +24,9 @@ struct Plot {
   /// Ends of the y-axis, from bottom to top.
   var yRange: (start: Double, end: Double) { (height - bottom, top) }
 
-  func xRange(margin: Double) -> (start: Double, end: Double) { (left + margin, width - right - margin) }
+  func xRange(margin: Double) -> (start: Double, end: Double) {
+    (left + margin, width - right - margin)
+  }
 
   /// `description` is the text alternative. Screen readers also read a title in full that is truncated.
   func panel(title: String, description: String, @MarkupBuilder content: () -> Markup) -> Panel {
@@ -137,7 +139,9 @@ struct Plot {
   }
 
   /// Upper estimate of a text's width in pixels, in browsers' default fonts.
-  static func textWidth(_ text: String, size: Double) -> Double { Double(text.count) * size * 0.6 }
+  static func textWidth(_ text: String, size: Double) -> Double {
+    Double(text.count) * size * 0.6
+  }
 
   private static func truncated(_ text: String, toWidth width: Double, size: Double) -> String {
     let length = Int(min(width / (size * 0.6), 1e6))

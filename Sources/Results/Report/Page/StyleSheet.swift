@@ -50,7 +50,8 @@ enum StyleSheet {
 
   private static func variables(_ palette: Palette) -> String {
     """
-    :root { color-scheme: light dark; --background: \(palette.background.css); --text: \(palette.text.css); --muted: \(palette.secondaryText.css);
+    :root { color-scheme: light dark; --background: \(palette.background.css); --text: \(palette.text.css);
+      --muted: \(palette.secondaryText.css);
       --border: \(palette.border.css); --surface: \(palette.surface.css); --link: \(palette.link.css);
       --warning: \(palette.warning.css); --highlight: \(palette.highlight.css); }
 
@@ -59,7 +60,8 @@ enum StyleSheet {
 
   private static let layout = """
     * { box-sizing: border-box; }
-    html { font: 16px/1.5 system-ui, -apple-system, "Segoe UI", Roboto, "Helvetica Neue", "Liberation Sans", Arial, sans-serif;
+    html { font: 16px/1.5 system-ui, -apple-system, "Segoe UI", Roboto, "Helvetica Neue", "Liberation Sans",
+      Arial, sans-serif;
       color: var(--text); background: var(--background); -webkit-text-size-adjust: 100%; }
     body { max-width: 1160px; margin: 0 auto; padding: 26px 24px 80px; }
     .overline { margin: 0; color: var(--muted); font-size: 0.9rem; }
@@ -70,19 +72,24 @@ enum StyleSheet {
     p, li { max-width: 88ch; overflow-wrap: anywhere; }
     li { margin: 6px 0; }
     ul { padding-left: 22px; }
-    code, pre { font-family: ui-monospace, SFMono-Regular, Menlo, Consolas, "Liberation Mono", monospace; font-size: 0.85em; }
-    pre.file { background: var(--surface); border: 1px solid var(--border); border-radius: 6px; padding: 14px 18px; line-height: 1.45;
+    code, pre { font-family: ui-monospace, SFMono-Regular, Menlo, Consolas, "Liberation Mono", monospace;
+      font-size: 0.85em; }
+    pre.file { background: var(--surface); border: 1px solid var(--border); border-radius: 6px; padding: 14px 18px;
+      line-height: 1.45;
       white-space: pre-wrap; overflow-wrap: anywhere; }
-    .warning { margin-top: 30px; padding: 2px 20px 6px; border-left: 5px solid #b87a00; border-radius: 4px; background: var(--warning); }
+    .warning { margin-top: 30px; padding: 2px 20px 6px; border-left: 5px solid #b87a00; border-radius: 4px;
+      background: var(--warning); }
     #caveats { margin-top: 12px; }
     .warning h2 { margin: 10px 0 2px; font-size: 1.1rem; }
     .warning li { max-width: 110ch; }
     .note { color: var(--muted); font-size: 0.9rem; max-width: 110ch; }
     .muted { color: var(--muted); font-size: 0.88em; }
     .placeholder { color: var(--muted); font-style: italic; }
-    .highlighted { color: var(--text); background: var(--highlight); padding: 0 4px; border-radius: 3px; font-weight: 600; }
+    .highlighted { color: var(--text); background: var(--highlight); padding: 0 4px; border-radius: 3px;
+      font-weight: 600; }
     a { color: var(--link); }
-    a:focus-visible, summary:focus-visible, .table:focus-visible, .panels:focus-visible { outline: 3px solid var(--link);
+    a:focus-visible, summary:focus-visible, .table:focus-visible, .panels:focus-visible {
+      outline: 3px solid var(--link);
       outline-offset: 2px; }
     summary { cursor: pointer; padding: 10px 0; font-weight: 600; }
     details.section { border-top: 1px solid var(--border); }
@@ -106,7 +113,8 @@ enum StyleSheet {
     th:last-child, td:last-child { padding-right: 2px; }
     figure { margin: 18px 0 30px; }
     figcaption { color: var(--muted); font-size: 0.9rem; max-width: 130ch; margin-top: 8px; }
-    .legend { list-style: none; display: flex; flex-wrap: wrap; gap: 2px 18px; margin: 0 0 8px; padding: 0; font-size: 0.9rem; }
+    .legend { list-style: none; display: flex; flex-wrap: wrap; gap: 2px 18px; margin: 0 0 8px; padding: 0;
+      font-size: 0.9rem; }
     .legend li { margin: 0; }
     .key svg { vertical-align: -2px; margin-right: 6px; }
     td .key .muted, th .key .muted { display: inline; }

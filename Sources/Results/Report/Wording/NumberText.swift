@@ -32,7 +32,9 @@ package enum NumberText {
   }
 
   /// Percentage with at most two decimals, without trailing zeros, for settings: "95 %".
-  static func shortPercent(_ fraction: Double) -> String { "\(short(fraction * 100))\u{A0}%" }
+  static func shortPercent(_ fraction: Double) -> String {
+    "\(short(fraction * 100))\u{A0}%"
+  }
 
   /// p-value with two significant digits.
   package static func probability(_ value: Double) -> String {
@@ -87,7 +89,9 @@ package enum NumberText {
     return trimmed == "-0" ? "0" : trimmed
   }
 
-  private static func nonFinite(_ value: Double) -> String { value.isNaN ? "undefined" : value < 0 ? "−∞" : "∞" }
+  private static func nonFinite(_ value: Double) -> String {
+    value.isNaN ? "undefined" : value < 0 ? "−∞" : "∞"
+  }
 }
 
 /// Unit of a metric.

@@ -80,7 +80,10 @@ extension Arm {
   var invalidCombination: String? {
     if labelSmoothing != nil, classificationLoss != .crossEntropy {
       return
-        "`label_smoothing` applies to `classification_loss: cross_entropy`, found `\(classificationLoss.rawValue)`; set it to 0"
+        """
+        `label_smoothing` applies to `classification_loss: cross_entropy`, found `\(classificationLoss.rawValue)`; set \
+        it to 0
+        """
     }
     if weightDecay != nil, optimizer == .adam {
       return "`weight_decay` does not apply to `optimizer: adam`; set `optimizer: adamw`"

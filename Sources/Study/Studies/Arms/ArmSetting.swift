@@ -5,6 +5,7 @@ public enum ArmSetting: CaseIterable, Sendable {
 
   case startEpoch, mitigationWeight, initialWeights, lastLayerInit, trainableLayers, batchNorm, optimizer, weightDecay,
     learningRate
+
   case learningRateMultipliers, learningRateSchedule, maxGradientNorm, averageDecay, epochs, patience, keep, batchSize
 
   /// Whether the setting configures the mitigation, and is undefined for arms without one.

@@ -15,7 +15,9 @@ public enum ClassWeights: Codable, Sendable, Equatable {
     case .values(let values): return values
     case .balanced:
       var counts = [Int](repeating: 0, count: classCount)
-      for index in classIndices { counts[index] += 1 }
+      for index in classIndices {
+        counts[index] += 1
+      }
       // The weight of a class without training images is never used.
       return counts.map { Double(classIndices.count) / Double(classCount * max($0, 1)) }
     }
@@ -45,7 +47,10 @@ extension ClassWeights {
     }
     guard batchSize > 1 else {
       throw field.error(
-        "class weights have no effect with `batch_size: 1`, since they weight the images of a batch; set a larger `batch_size`"
+        """
+        class weights have no effect with `batch_size: 1`, since they weight the images of a batch; set a larger \
+        `batch_size`
+        """
       )
     }
   }

@@ -64,7 +64,11 @@ public enum LearningRateSampler: Codable, Sendable, Equatable {
       var bits = generator.next()
       for _ in 0..<32 {
         let center = (low * high).squareRoot()
-        if bits & 1 == 0 { high = center } else { low = center }
+        if bits & 1 == 0 {
+          high = center
+        } else {
+          low = center
+        }
         bits >>= 1
       }
       // Rounding may move the geometric mean of two almost equal bounds out of their interval.

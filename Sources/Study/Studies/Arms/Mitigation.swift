@@ -74,7 +74,9 @@ public struct MitigationKind: RawRepresentable, Codable, Sendable, Hashable, Cas
     self.rawValue = rawValue
   }
 
-  public init(_ loss: any NamedLoss.Type) { rawValue = loss.name }
+  public init(_ loss: any NamedLoss.Type) {
+    rawValue = loss.name
+  }
 
   /// Exists, since the initializers accept no other names.
   public var loss: any NamedLoss.Type { namedLosses.first { $0.name == rawValue }! }
@@ -90,6 +92,7 @@ public struct MitigationKind: RawRepresentable, Codable, Sendable, Hashable, Cas
   public var usesActivationMaps: Bool { loss is any HeatmapLoss.Type }
 
   public var explainsContrast: Bool { (loss as? any HeatmapLoss.Type)?.explainsContrast ?? false }
+
   public var defaultMethod: AttributionMethodKind { loss.usesGradCAM ? .gradcam : .hirescam }
 
   /// The exponent of `MitigationMasks.meanSquaredRegionDistance` in the factor of the weight; 0 if it is never scaled.

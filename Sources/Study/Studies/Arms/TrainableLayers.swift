@@ -82,7 +82,9 @@ extension [LearningRateMultiplier] {
     let ranges = map { (names: $0.layers.parameterNames(of: network), factor: $0.factor) }
     var factors: [String: Double] = [:]
     for range in ranges.sorted(by: { $0.names.count > $1.names.count }) {
-      for name in range.names { factors[name] = range.factor }
+      for name in range.names {
+        factors[name] = range.factor
+      }
     }
     return factors
   }

@@ -63,7 +63,9 @@ public struct AttributionMethodKind: RawRepresentable, Codable, Sendable, Hashab
     self.rawValue = rawValue
   }
 
-  public init(_ method: any AttributionMethod.Type) { rawValue = method.name }
+  public init(_ method: any AttributionMethod.Type) {
+    rawValue = method.name
+  }
 
   /// Exists, since the initializers accept no other names.
   public var type: any AttributionMethod.Type { attributionMethods.first { $0.name == rawValue }! }

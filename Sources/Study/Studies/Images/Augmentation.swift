@@ -66,7 +66,11 @@ public struct Augmentation: Codable, Sendable, Equatable {
       for value in transform.transformedIntensities(values, channels: format.channels) {
         let noisy = noise > 0 ? value + Float(noise * generator.normal()) : value
         let level = (min(max(noisy, 0), 1) * maxLevel).rounded()
-        if format.bits == 8 { uint8.append(UInt8(level)) } else { uint16.append(UInt16(level)) }
+        if format.bits == 8 {
+          uint8.append(UInt8(level))
+        } else {
+          uint16.append(UInt16(level))
+        }
       }
     }
     return ImageDataset(

@@ -65,8 +65,10 @@ public struct CustomDataset: Codable, Sendable, Equatable {
     let newDigest = dataset.digest
     guard digest.isEmpty || newDigest == digest else {
       throw ImageError(
-        "the images have changed since the study began; restore their files and the version of heatsweep, or start a new study "
-          + "(expected SHA-256 \(digest), found \(newDigest))")
+        """
+        the images have changed since the study began; restore their files and the version of heatsweep, or start a \
+        new study (expected SHA-256 \(digest), found \(newDigest))
+        """)
     }
     return dataset
   }
@@ -80,7 +82,9 @@ public struct CustomDataset: Codable, Sendable, Equatable {
     return dataset
   }
 
-  public func summary() throws -> DatasetSummary { try load().summary }
+  public func summary() throws -> DatasetSummary {
+    try load().summary
+  }
 
   static func prepare(
     _ settings: DatasetSettings, seed: UInt64, progress: (String) throws -> Void = CustomDataset.environment.report
@@ -121,5 +125,7 @@ public struct CustomDataset: Codable, Sendable, Equatable {
 public struct ImageError: Error, CustomStringConvertible {
   public let description: String
 
-  package init(_ description: String) { self.description = description }
+  package init(_ description: String) {
+    self.description = description
+  }
 }

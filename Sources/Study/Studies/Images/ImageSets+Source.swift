@@ -25,9 +25,14 @@ extension ImageSets {
       case .synthetic(let dataset, let strength):
         "\(dataset.rawValue) \(numbers) \(seed)" + (strength.map { " shortcut \($0)" } ?? "")
       case .decoys(let decoys):
-        "\(decoys.hasDecoys ? "decoys" : "clean") \(numbers) \(seed) strength \(decoys.shortcutStrength) \(decoys.digest)"
+        """
+        \(decoys.hasDecoys ? "decoys" : "clean") \(numbers) \(seed) strength \(decoys.shortcutStrength) \(decoys.digest)
+        """
       case .solarCells(let cells):
-        "\(cells.timestampPosition?.rawValue ?? "clean") \(numbers) \(seed) strength \(cells.shortcutStrength) \(cells.digest)"
+        """
+        \(cells.timestampPosition?.rawValue ?? "clean") \(numbers) \(seed) strength \(cells.shortcutStrength) \
+        \(cells.digest)
+        """
       case .custom(let dataset): "files \(numbers) \(dataset.digest)"
       }
     }
@@ -108,5 +113,7 @@ extension ImageSets {
 
 extension ImageDataset {
   /// The first `count` images, or all if there are fewer.
-  fileprivate func prefix(_ count: Int) -> ImageDataset { count >= self.count ? self : subset(0..<count) }
+  fileprivate func prefix(_ count: Int) -> ImageDataset {
+    count >= self.count ? self : subset(0..<count)
+  }
 }

@@ -29,7 +29,13 @@ public enum ImageSource: Codable, Sendable, Equatable {
   }
 
   /// The number of images in each fold of a cross-validation; `nil` without folds.
-  package var foldCounts: [ImageCounts]? { if case .custom(let dataset) = self { dataset.foldCounts } else { nil } }
+  package var foldCounts: [ImageCounts]? {
+    if case .custom(let dataset) = self {
+      dataset.foldCounts
+    } else {
+      nil
+    }
+  }
 
   package var foldCount: Int? { foldCounts?.count }
 
@@ -58,7 +64,13 @@ public enum ImageSource: Codable, Sendable, Equatable {
   }
 
   /// The number that the size of each split must be a multiple of, for balanced classes; 1 for the user's own files.
-  var imageCountDivisor: Int { if case .custom = self { 1 } else { format.classes.count } }
+  var imageCountDivisor: Int {
+    if case .custom = self {
+      1
+    } else {
+      format.classes.count
+    }
+  }
 
   /// Whether markers can be removed, added or swapped without any other change.
   public var supportsMarkerInterventions: Bool {
@@ -70,10 +82,22 @@ public enum ImageSource: Codable, Sendable, Equatable {
     }
   }
 
-  public var syntheticDataset: SyntheticDataset? { if case .synthetic(let dataset, _) = self { dataset } else { nil } }
+  public var syntheticDataset: SyntheticDataset? {
+    if case .synthetic(let dataset, _) = self {
+      dataset
+    } else {
+      nil
+    }
+  }
 
   /// The field `shortcut_strength` of a synthetic dataset, if it is set.
-  public var shortcutStrength: Double? { if case .synthetic(_, let strength) = self { strength } else { nil } }
+  public var shortcutStrength: Double? {
+    if case .synthetic(_, let strength) = self {
+      strength
+    } else {
+      nil
+    }
+  }
 
   /// The steps that turn an image file into the input of a model.
   public var preprocessing: Preprocessing {
@@ -89,7 +113,9 @@ extension ImageSource {
   func requireMasks(for name: String, at field: StudyField) throws {
     guard !mayHaveMasks else { return }
     throw field.error(
-      "`\(name)` needs masks, and no image has one. Add `masks`, `annotations` or `ignore` to `data`, or remove `\(name)`"
+      """
+      `\(name)` needs masks, and no image has one. Add `masks`, `annotations` or `ignore` to `data`, or remove `\(name)`
+      """
     )
   }
 

@@ -38,7 +38,11 @@ public struct HubWeights: Sendable {
     defer { try? FileManager.default.removeItem(at: draft) }
     // The small file first, to find wrong names early.
     let weights = draft.appending(path: Self.weightsFileName)
-    func downloadToDraft(_ file: String) throws { try download(file, draft.appending(path: file)) }
+
+    func downloadToDraft(_ file: String) throws {
+      try download(file, draft.appending(path: file))
+    }
+
     try downloadToDraft("config.json")
     // Repositories of the library transformers state the preprocessing in a file of its own.
     if TimmConfiguration.read(besides: weights) == nil { try? downloadToDraft(ImageProcessorConfiguration.fileName) }
@@ -58,7 +62,9 @@ struct ImageProcessorConfiguration: Decodable {
   private let imageMean: [Double]
   private let imageStd: [Double]
 
-  static func read(besides weights: URL) -> Self? { configuration(fileName, besides: weights) }
+  static func read(besides weights: URL) -> Self? {
+    configuration(fileName, besides: weights)
+  }
 
   var normalization: InputNormalization { InputNormalization(mean: imageMean, standardDeviation: imageStd) }
 }
@@ -75,7 +81,9 @@ struct TimmConfiguration: Decodable {
 
   private let pretrainedCfg: Pretraining
 
-  static func read(besides weights: URL) -> Self? { configuration("config.json", besides: weights) }
+  static func read(besides weights: URL) -> Self? {
+    configuration("config.json", besides: weights)
+  }
 
   var normalization: InputNormalization {
     InputNormalization(mean: pretrainedCfg.mean, standardDeviation: pretrainedCfg.std)

@@ -30,7 +30,11 @@ public enum ModelKind: Codable, Sendable, Equatable {
   }
 
   public var title: String {
-    if case .named(let name) = self { Architecture(named: name)?.summary ?? name } else { "the network \(name)" }
+    if case .named(let name) = self {
+      Architecture(named: name)?.summary ?? name
+    } else {
+      "the network \(name)"
+    }
   }
 
   /// The network for images of a format, with one logit per class.
@@ -95,9 +99,16 @@ extension Experiment {
   /// The means and standard deviations that normalize the images; `nil` if images range from -1 to 1.
   public var preprocessingTitle: String? {
     guard let normalization = inputNormalization, normalization != .inception else { return nil }
-    func list(_ numbers: [Double]) -> String { numbers.map { "\($0)" }.joined(separator: ", ") }
+
+    func list(_ numbers: [Double]) -> String {
+      numbers.map { "\($0)" }.joined(separator: ", ")
+    }
+
     return
-      "images normalized by the means \(list(normalization.mean)) and the standard deviations \(list(normalization.standardDeviation))"
+      """
+      images normalized by the means \(list(normalization.mean)) and the standard deviations \
+      \(list(normalization.standardDeviation))
+      """
   }
 
   /// Whether HiResCAM and Grad-CAM give the same map.

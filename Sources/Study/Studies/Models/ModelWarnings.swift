@@ -20,7 +20,10 @@ extension Study {
       guard let file = experiment.weights(of: arm) else {
         if arm.batchNorm == .frozen {
           add(
-            "arm \(arm.name): `batch_norm: frozen` without pretrained weights switches the normalization off; set `batch_norm: batch`"
+            """
+            arm \(arm.name): `batch_norm: frozen` without pretrained weights switches the normalization off; set \
+            `batch_norm: batch`
+            """
           )
         }
         if arm.initialWeights != nil, arm.trainableLayers != .all {
@@ -32,8 +35,11 @@ extension Study {
       let name = file.title
       add(
         experiment.inputNormalization(of: arm) == nil
-          ? "\(name) does not state the preprocessing of its images, which range from -1 to 1; set `preprocessing: imagenet` for weights of "
-            + "torchvision and most of timm, `none` for pixels from 0 to 255, or `inception` to keep this range" : nil)
+          ? """
+          \(name) does not state the preprocessing of its images, which range from -1 to 1; set `preprocessing: \
+          imagenet` for weights of torchvision and most of timm, `none` for pixels from 0 to 255, or `inception` to \
+          keep this range
+          """ : nil)
       add(arm.trainableLayers == .head ? nil : file.foldedNormalizationWarning(name: name))
     }
     return warnings
@@ -46,8 +52,10 @@ extension WeightsFile {
     let count = ONNXMetadata(data).foldedNormalizationCount
     guard count > 0 else { return nil }
     return
-      "\(name): the exporter has merged \(count) batch normalizations into other layers, so that training runs without them, and may fail; export the "
-      + "model with `heatsweep-export-model`, or with `torch.onnx.export(model, (images,), file, dynamo=False, "
-      + "training=torch.onnx.TrainingMode.PRESERVE)`"
+      """
+      \(name): the exporter has merged \(count) batch normalizations into other layers, so that training runs without \
+      them, and may fail; export the model with `heatsweep-export-model`, or with `torch.onnx.export(model, (images,), \
+      file, dynamo=False, training=torch.onnx.TrainingMode.PRESERVE)`
+      """
   }
 }

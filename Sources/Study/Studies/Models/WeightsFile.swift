@@ -54,8 +54,10 @@ public struct WeightsFile: Codable, Sendable, Hashable {
     let found = sha256(data)
     guard found == digest else {
       throw WeightsError(
-        "\(path): the weights have changed since the study began; restore the file or start a new study (expected SHA-256 \(digest), "
-          + "found \(found))")
+        """
+        \(path): the weights have changed since the study began; restore the file or start a new study (expected \
+        SHA-256 \(digest), found \(found))
+        """)
     }
     return try Self.weights(of: network, data: data, path: path)
   }
@@ -73,7 +75,9 @@ public struct WeightsFile: Codable, Sendable, Hashable {
 
   var isONNX: Bool { Self.isONNX(path) }
 
-  private static func isONNX(_ path: String) -> Bool { path.lowercased().hasSuffix(".onnx") }
+  private static func isONNX(_ path: String) -> Bool {
+    path.lowercased().hasSuffix(".onnx")
+  }
 
   package static func metadata(of data: Data, path: String) throws -> [String: String] {
     if isONNX(path) { return ONNXMetadata(data).properties }

@@ -52,7 +52,9 @@ public struct MapMetrics: Codable, Sendable, Equatable {
     emptyCount = isEmpty ? 1 : 0
   }
 
-  public func value(of quantity: Metric.Quantity) -> Double? { means[quantity] }
+  public func value(of quantity: Metric.Quantity) -> Double? {
+    means[quantity]
+  }
 
   /// The mean fraction of the maps inside the mask.
   public var inside: Double? {
@@ -75,8 +77,12 @@ public struct MapMetrics: Codable, Sendable, Equatable {
 
   public func encode(to encoder: any Encoder) throws {
     var container = encoder.container(keyedBy: ResultKey.self)
-    for (quantity, mean) in means { try container.encode(mean, forKey: ResultKey(quantity)) }
-    for (quantity, mean) in meansExcludingEmpty { try container.encode(mean, forKey: .excludingEmpty(quantity)) }
+    for (quantity, mean) in means {
+      try container.encode(mean, forKey: ResultKey(quantity))
+    }
+    for (quantity, mean) in meansExcludingEmpty {
+      try container.encode(mean, forKey: .excludingEmpty(quantity))
+    }
     try container.encode(imageCount, forKey: .imageCount)
     try container.encode(emptyCount, forKey: .emptyCount)
   }
@@ -90,7 +96,9 @@ public struct ImageMetrics: Codable, Sendable, Equatable {
   /// For each quantity, a value per image. Those of `Quantity.isBoolean` are 0 or 1, and encoded as Booleans.
   private var values: [Metric.Quantity: [Float?]]
 
-  public init(_ values: [Metric.Quantity: [Float?]] = [:]) { self.values = values }
+  public init(_ values: [Metric.Quantity: [Float?]] = [:]) {
+    self.values = values
+  }
 
   public subscript(quantity: Metric.Quantity) -> [Float?] { values[quantity] ?? [] }
 
@@ -146,9 +154,13 @@ private struct ResultKey: CodingKey {
 
   var intValue: Int? { nil }
 
-  init(stringValue: String) { self.stringValue = stringValue }
+  init(stringValue: String) {
+    self.stringValue = stringValue
+  }
 
-  init?(intValue: Int) { nil }
+  init?(intValue: Int) {
+    nil
+  }
 
   init(_ quantity: Metric.Quantity) {
     let words = quantity.rawValue.split(separator: "_").map(String.init)

@@ -53,7 +53,9 @@ public struct ImageTable: Sendable {
   /// Calls `body` with the header, and then with the rows of each trial, since the whole table can take gigabytes.
   public func forEachPart(_ body: (String) throws -> Void) rethrows {
     try body(CSVWriter.line(header))
-    for record in records { try body(rows(record)) }
+    for record in records {
+      try body(rows(record))
+    }
   }
 
   private func rows(_ record: TrialRecord) -> String {

@@ -43,7 +43,9 @@ public struct Metric: Sendable, Hashable {
   private static let byName = Dictionary(uniqueKeysWithValues: all.map { ($0.name, $0) })
 
   /// `nil` if the model was not tested or the metric is undefined for all test images.
-  public func value(of record: TrialRecord) -> Double? { record.result.flatMap(value) }
+  public func value(of record: TrialRecord) -> Double? {
+    record.result.flatMap(value)
+  }
 
   public func value(of result: TrialResult) -> Double? {
     guard let test = result.test else { return nil }
@@ -90,5 +92,7 @@ extension Metric: Codable {
     self = metric
   }
 
-  public func encode(to encoder: any Encoder) throws { try name.encode(to: encoder) }
+  public func encode(to encoder: any Encoder) throws {
+    try name.encode(to: encoder)
+  }
 }

@@ -81,5 +81,7 @@ public struct MarkerInterventionResult: Codable, Sendable, Equatable {
 
   public var outcomes: [MarkerIntervention: Outcome]
 
-  public init(outcomes: [MarkerIntervention: Outcome]) { self.outcomes = outcomes }
+  public init(outcomes: [MarkerIntervention: Outcome]) {
+    self.outcomes = outcomes
+  }
 }

@@ -113,12 +113,20 @@ public struct Experiment: Codable, Sendable, Equatable {
 
   /// The pretrained weights of an arm; `nil` for random initialization.
   public func weights(of arm: Arm) -> WeightsFile? {
-    if let initialWeights = arm.initialWeights { initialWeights.file } else { weights }
+    if let initialWeights = arm.initialWeights {
+      initialWeights.file
+    } else {
+      weights
+    }
   }
 
   /// The normalization that the weights of an arm were trained with; `nil` if it is unknown.
   package func inputNormalization(of arm: Arm) -> InputNormalization? {
-    if let initialWeights = arm.initialWeights { initialWeights.inputNormalization } else { inputNormalization }
+    if let initialWeights = arm.initialWeights {
+      initialWeights.inputNormalization
+    } else {
+      inputNormalization
+    }
   }
 }
 
@@ -168,5 +176,7 @@ public struct ImageCounts: Codable, Sendable, Equatable {
     self.init(training: try count("training"), validation: try count("validation"), test: try count("test"))
   }
 
-  static func multiple(of divisor: Int) -> String { "a multiple of \(divisor), for balanced classes" }
+  static func multiple(of divisor: Int) -> String {
+    "a multiple of \(divisor), for balanced classes"
+  }
 }

@@ -38,7 +38,8 @@ public struct StudyDraft: Sendable {
 
   public let name: String
   private let survey: DatasetSurvey
-  private let folder, directory: URL
+  private let folder: URL
+  private let directory: URL
   private let options: Options
   private let architecture: Architecture
 
@@ -94,29 +95,50 @@ extension StudyDraft {
   public var text: String {
     let images = "\(survey.imageCount) images of \(survey.classes.count) classes"
     let epochs = options.epochs.map { "epochs: \($0)\n" } ?? ""
-    let counterexamples = options.counterexamples.map { path($0) }
+    let trials = "trials_per_arm: \(folds ?? 3)\(folds == 10 ? "" : " ")"
+    let comparison = "{reference: baseline, arms: [retrained], metrics: [worst_group_accuracy, test_accuracy]}"
+    let comparisons = options.counterexamples == nil ? "" : "comparisons:\n  - \(comparison)\n"
     return """
       \(Self.heading(of: folder, directory, options)) for \(images).
-      # For the next study, change the name and other settings, and run the command again. cluster/studies/README.md describes all fields.
+      # For the next study, change the name and other settings, and run the command again. cluster/studies/README.md \
+      describes all fields.
       name: \(name)                               # the results are in heatsweep-output-\(name)
       seed: 1                                    # determines all randomness
-      \(model)\(epochs)trials_per_arm: \(folds ?? 3)\(folds == 10 ? "" : " ")                         # models per arm; at least 7 are needed for a significant difference
+      \(model)\(epochs)\
+      \(trials)                         # models per arm; at least 7 are needed for a significant difference
 
       experiments:
         - name: \(name)
           data:
-      \(source.map { "      \($0)\n" }.joined())\
-      \(counterexamples.map { "      counterexamples: \($0)          # images in which the shortcut misleads\n" } ?? "")\
-            size: [\(size.rows), \(size.columns)]                     # rows and columns to which images are resized
-      \(resolution.map { "      resolution: \($0)                         # one class has smaller images: missing detail would reveal it\n" } ?? "")\
-      \(folds.map { "      split: {folds: \($0)}                     # cross-validation: each model is tested on other images\n" } ?? "")\
-      \(masks.map { "      \($0)\n" }.joined())\
+      \(dataLines.map { "      \($0)" }.joined(separator: "\n"))
           arms:
-            - {name: baseline}
-      \(counterexamples == nil ? "" : "      - {name: retrained, mitigation: last_layer_retraining}\n")\
-            \(survey.hasMasks ? "" : "# ")- {name: mitigated, mitigation: recommended}
-      \(counterexamples == nil ? "" : "comparisons:\n  - {reference: baseline, arms: [retrained], metrics: [worst_group_accuracy, test_accuracy]}\n")
+      \(armLines.map { "      \($0)" }.joined(separator: "\n"))
+      \(comparisons)
       """
+  }
+
+  private var dataLines: [String] {
+    var lines = source
+    if let folder = options.counterexamples {
+      lines.append("counterexamples: \(path(folder))          # images in which the shortcut misleads")
+    }
+    lines.append(
+      "size: [\(size.rows), \(size.columns)]                     # rows and columns to which images are resized")
+    if let resolution {
+      let reason = "one class has smaller images: missing detail would reveal it"
+      lines.append("resolution: \(resolution)                         # \(reason)")
+    }
+    if let folds {
+      let reason = "cross-validation: each model is tested on other images"
+      lines.append("split: {folds: \(folds)}                     # \(reason)")
+    }
+    return lines + masks
+  }
+
+  private var armLines: [String] {
+    let retrained = options.counterexamples == nil ? [] : ["- {name: retrained, mitigation: last_layer_retraining}"]
+    let mitigated = "\(survey.hasMasks ? "" : "# ")- {name: mitigated, mitigation: recommended}"
+    return ["- {name: baseline}"] + retrained + [mitigated]
   }
 
   /// The number of folds. Last layers are trained so fast that all images can be tested by models not trained on them.
@@ -134,13 +156,16 @@ extension StudyDraft {
     return """
       model: \(architecture.name)
       weights: \(weights)             # pretrained
-      trainable_layers: head                     # the last layer; `all` trains the whole network, which takes much longer
+      trainable_layers: head                     # the last layer; `all` trains the whole network, which takes much \
+      longer
       evaluation: {methods: [hirescam]}
 
       """
   }
 
-  private func path(_ path: String) -> String { YAMLText.scalar(Self.path(path, from: directory)) }
+  private func path(_ path: String) -> String {
+    YAMLText.scalar(Self.path(path, from: directory))
+  }
 
   /// As many pixels as pretrained networks need, or else the median size, reduced to at most 128 or 64 pixels per side.
   private var size: PixelSize {
@@ -148,7 +173,11 @@ extension StudyDraft {
       let unit = Double(architecture.sizeUnit)
       let side = survey.imageCount > Self.manyPretrainedImages ? 140.0 : 224
       let ratio = min(max(Double(survey.size.rows) / Double(survey.size.columns), 0.5), 2)
-      func rounded(_ length: Double) -> Int { Int((length / unit).rounded() * unit) }
+
+      func rounded(_ length: Double) -> Int {
+        Int((length / unit).rounded() * unit)
+      }
+
       return PixelSize(rows: rounded(side * ratio.squareRoot()), columns: rounded(side / ratio.squareRoot()))
     }
     let maxSide = survey.imageCount > Self.manyImages ? 64 : 128
@@ -190,14 +219,21 @@ extension StudyDraft {
       .compactMap(\.self)
     guard !survey.hasMasks else {
       return fields + [
-        "# If masks mark what models should ignore, such as a ruler, set `irrelevant` to their values: irrelevant: [255]"
+        """
+        # If masks mark what models should ignore, such as a ruler, set `irrelevant` to their values: irrelevant: [255]
+        """
       ]
     }
     return [
-      "# Without masks, the study cannot measure whether models rely on a shortcut, such as the background. To measure it, and to train",
+      """
+      # Without masks, the study cannot measure whether models rely on a shortcut, such as the background. To measure \
+      it, and to train
+      """,
       "# against it, remove the `#` before the arm `mitigated` and before one of these lines:",
       "# ignore: {box: [0, 0, 60, 20]}          # irrelevant in every image: left, top, right and bottom in pixels",
-      "# masks: masks                           # a folder with a mask per image, such as masks/cat/1.png for cat/1.jpg",
+      """
+      # masks: masks                           # a folder with a mask per image, such as masks/cat/1.png for cat/1.jpg
+      """,
       "# annotations: annotations.json          # objects in a file or folder of \(AnnotationFiles.formats)",
     ]
   }

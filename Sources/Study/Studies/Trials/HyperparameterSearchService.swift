@@ -33,7 +33,9 @@ public final class HyperparameterSearchService: Sendable {
   }
 
   /// A worker's query for the hyperparameters of a trial. Equal queries get equal answers, so that it can be resumed.
-  public static func query(trialID: String) -> String { "search hyperparameters \(trialID)" }
+  public static func query(trialID: String) -> String {
+    "search hyperparameters \(trialID)"
+  }
 
   /// The encoded answer to a query of the worker that runs a trial; `nil` if it is not a valid query about this trial.
   public func answer(to query: String, for trialID: String) throws -> Data? {

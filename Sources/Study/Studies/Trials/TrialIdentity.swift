@@ -12,7 +12,9 @@ extension Trial {
     return sha256((try? encoder.encode(training)) ?? Data())
   }
 
-  package func hasSameTraining(as other: Trial) -> Bool { training == other.training }
+  package func hasSameTraining(as other: Trial) -> Bool {
+    training == other.training
+  }
 
   /// Fixed values for all properties that do not affect training. New properties are part of the identity by default.
   private var training: Trial {
@@ -69,9 +71,13 @@ extension Trial {
 
     func add(_ value: Any, _ path: [String]) {
       if let object = value as? [String: Any] {
-        for (key, value) in object { add(value, path + [key]) }
+        for (key, value) in object {
+          add(value, path + [key])
+        }
       } else if let list = value as? [Any] {
-        for (index, value) in list.enumerated() { add(value, path + ["\(index)"]) }
+        for (index, value) in list.enumerated() {
+          add(value, path + ["\(index)"])
+        }
       } else {
         settings[path] = "\(value)"
       }

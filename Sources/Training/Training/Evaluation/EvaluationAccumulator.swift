@@ -34,8 +34,12 @@ private struct MapMetricsAccumulator {
   private var emptyCount = 0
 
   mutating func add(_ metrics: MapMetrics) {
-    for (quantity, value) in metrics.means { means[quantity, default: Mean()].add(value) }
-    for (quantity, value) in metrics.meansExcludingEmpty { meansExcludingEmpty[quantity, default: Mean()].add(value) }
+    for (quantity, value) in metrics.means {
+      means[quantity, default: Mean()].add(value)
+    }
+    for (quantity, value) in metrics.meansExcludingEmpty {
+      meansExcludingEmpty[quantity, default: Mean()].add(value)
+    }
     imageCount += metrics.imageCount
     emptyCount += metrics.emptyCount
   }
@@ -68,7 +72,9 @@ extension TrialResult {
       accumulator.mean.map { (name, $0) }
     }
     var overall = EvaluationAccumulator()
-    for (_, evaluation) in evaluations { overall.add(evaluation) }
+    for (_, evaluation) in evaluations {
+      overall.add(evaluation)
+    }
     self.init(test: overall.mean, testByClass: Dictionary(uniqueKeysWithValues: evaluations))
   }
 

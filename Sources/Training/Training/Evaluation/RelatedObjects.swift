@@ -25,7 +25,9 @@ package struct RelatedObjects {
 
   private let images: ImageDataset
 
-  package init(_ images: ImageDataset) { self.images = images }
+  package init(_ images: ImageDataset) {
+    self.images = images
+  }
 
   /// The results for the datasets of this process. They are the same for all models.
   private static let results = Mutex<[String: Bool]>([:])

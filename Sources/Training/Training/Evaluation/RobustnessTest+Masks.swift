@@ -178,7 +178,9 @@ extension [Bool] {
       for start in starts {
         // The number of set pixels before each one of the line.
         var counts = [0]
-        for index in 0..<length { counts.append(counts[index] + (pixels[start + index * step] ? 1 : 0)) }
+        for index in 0..<length {
+          counts.append(counts[index] + (pixels[start + index * step] ? 1 : 0))
+        }
         for index in 0..<length {
           let first = Swift.max(0, index - margin)
           let end = Swift.min(length, index + margin + 1)

@@ -87,7 +87,11 @@ package struct RobustnessTest {
       // `sourceClasses[0]` is for classes without images, and therefore has no effect.
       return accuracies.min { ($0.value.value, $0.key) < ($1.value.value, $1.key) }?.key ?? sourceClasses[0]
     }
-    func balancedAccuracy(_ margins: [Float]) -> Double { self.balancedAccuracy(margins.map { $0 > 0 }) }
+
+    func balancedAccuracy(_ margins: [Float]) -> Double {
+      self.balancedAccuracy(margins.map { $0 > 0 })
+    }
+
     // With two classes, there is only one other class.
     guard sourceClasses.count > 2 else { return (balancedAccuracy(margins), margins, misleadingClasses) }
     let worstMargins = try marginsAfterExchange(imagesWithKnownRegion, "worst") { image, _ in
@@ -138,7 +142,9 @@ package struct RobustnessTest {
     Studies.balancedAccuracy(isCorrect, classes: imagesWithKnownRegion.map { images.classIndices[$0] })
   }
 
-  func accuracy(_ margins: [Float]) -> Double { Double(margins.count { $0 > 0 }) / Double(max(margins.count, 1)) }
+  func accuracy(_ margins: [Float]) -> Double {
+    Double(margins.count { $0 > 0 }) / Double(max(margins.count, 1))
+  }
 
   /// The margin of each image after its pixels were changed.
   func margins(_ indices: [Int], changing change: (Int, inout [Float]) -> Void) throws -> [Float] {

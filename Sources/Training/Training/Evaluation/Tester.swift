@@ -77,7 +77,9 @@ package struct Tester {
   }
 
   /// Slow methods and metrics are computed only for the first images, which are balanced between the classes.
-  private func isSlowMethodImage(_ image: Int) -> Bool { image < plan.slowMethodImages * network.classCount }
+  private func isSlowMethodImage(_ image: Int) -> Bool {
+    image < plan.slowMethodImages * network.classCount
+  }
 
   /// For each method, the maps of the batch, or of its first images if the method is slow.
   private func maps(
@@ -184,7 +186,9 @@ private struct Stopwatch {
 
   mutating func measure<Value>(if isMeasured: Bool = true, _ operation: () throws -> Value) rethrows -> Value {
     let start = ContinuousClock.now
-    defer { if isMeasured { seconds += (ContinuousClock.now - start) / .seconds(1) } }
+    defer {
+      if isMeasured { seconds += (ContinuousClock.now - start) / .seconds(1) }
+    }
     return try operation()
   }
 }

@@ -112,7 +112,9 @@ public final class FeatureCache: Sendable {
       }
       set = try stored ?? computedFeatures(extractor, progress)
     }
-    state.withLock { if $0.source == dataset { $0.sets[name] = set } }
+    state.withLock {
+      if $0.source == dataset { $0.sets[name] = set }
+    }
     return set
   }
 
@@ -300,7 +302,9 @@ package final class FeatureSet: Sendable {
     case .selection(let sets, let origins):
       for (set, rows) in Dictionary(grouping: indices.enumerated(), by: { origins[$0.element].set }) {
         let features = try sets[set].tensor(rows.map { origins[$0.element].index }).buffer
-        for (position, row) in rows.enumerated() { copy(features, position, to: row.offset) }
+        for (position, row) in rows.enumerated() {
+          copy(features, position, to: row.offset)
+        }
       }
     }
     return Tensor(Shape([indices.count] + shape.sizes), target)

@@ -14,7 +14,9 @@ final class FeatureFile: Sendable {
     self.path = path
   }
 
-  deinit { close(descriptor) }
+  deinit {
+    close(descriptor)
+  }
 
   /// The finished file of a key, marked as recently used; `nil` if there is none. Removes a damaged file.
   static func stored(in directory: CacheDirectory, key: String, size: Int) -> FeatureFile? {

@@ -40,7 +40,11 @@ public final class ImageCache: Sendable {
     }
     // If this machine cannot create the images, those of the coordinator are used, and the error has no effect.
     let localSets = Result {
-      do { return try ImageSets(source) } catch { throw ImageError("\(error)") }
+      do {
+        return try ImageSets(source)
+      } catch {
+        throw ImageError("\(error)")
+      }
     }
     // Images that were created on different machines can differ by rounding.
     guard let remoteSets = try remoteData(),

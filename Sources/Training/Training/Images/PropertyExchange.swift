@@ -2,7 +2,9 @@ import Images
 
 /// Gives objects the color, contrast and sharpness of others, so that these properties do not reveal the class.
 package struct PropertyExchange {
-  let height, width, channels: Int
+  let height: Int
+  let width: Int
+  let channels: Int
 
   package init(height: Int, width: Int, channels: Int) {
     self.height = height
@@ -21,11 +23,15 @@ package struct PropertyExchange {
     for (size, details) in details.enumerated() {
       let gain = (properties[size] / (own[size] + 1e-6))
         .clamped(lowerBound: SIMD4(repeating: Self.gains.min), upperBound: SIMD4(repeating: Self.gains.max))
-      for pixel in colors.indices { colors[pixel] += gain * details[pixel] }
+      for pixel in colors.indices {
+        colors[pixel] += gain * details[pixel]
+      }
     }
     let changesAll = !region.contains(false)
     for pixel in region.indices where changesAll || !region[pixel] {
-      for channel in 0..<channels { pixels[pixel * channels + channel] = min(max(colors[pixel][channel], -1), 1) }
+      for channel in 0..<channels {
+        pixels[pixel * channels + channel] = min(max(colors[pixel][channel], -1), 1)
+      }
     }
   }
 
@@ -39,7 +45,9 @@ package struct PropertyExchange {
     var rest = image.region.indices.map { pixel in
       var color = SIMD4<Float>.zero
       guard countsAll || !image.region[pixel] else { return color }
-      for channel in 0..<channels { color[channel] = image.pixels[pixel * channels + channel] }
+      for channel in 0..<channels {
+        color[channel] = image.pixels[pixel * channels + channel]
+      }
       color.w = 1
       return color
     }

@@ -44,13 +44,17 @@ package struct RegionEditor {
   /// Replaces an irrelevant region by uniform noise.
   package func fillWithNoise(_ pixels: inout [Float], region: [Bool], _ random: inout RandomGenerator) {
     for pixel in region.indices where region[pixel] {
-      for channel in 0..<channels { pixels[pixel * channels + channel] = Float(random.uniform()) * 2 - 1 }
+      for channel in 0..<channels {
+        pixels[pixel * channels + channel] = Float(random.uniform()) * 2 - 1
+      }
     }
   }
 
   private func copy(_ source: [Float], to pixels: inout [Float], where region: [Bool]) {
     for pixel in region.indices where region[pixel] {
-      for value in pixel * channels..<(pixel + 1) * channels { pixels[value] = source[value] }
+      for value in pixel * channels..<(pixel + 1) * channels {
+        pixels[value] = source[value]
+      }
     }
   }
 
@@ -58,9 +62,15 @@ package struct RegionEditor {
   /// coarser grids and interpolated back. The result is gray if no pixel is known.
   private func inpainted(_ pixels: [Float], known: [Bool]) -> [Float] {
     var levels = [Level(height: height, width: width, values: pixels, weights: known.map { $0 ? 1 : 0 })]
-    for value in levels[0].values.indices where !known[value / channels] { levels[0].values[value] = 0 }
-    while let last = levels.last, last.height * last.width > 1 { levels.append(last.reduced(channels)) }
-    for index in levels.indices.dropLast().reversed() { levels[index].fill(from: levels[index + 1], channels) }
+    for value in levels[0].values.indices where !known[value / channels] {
+      levels[0].values[value] = 0
+    }
+    while let last = levels.last, last.height * last.width > 1 {
+      levels.append(last.reduced(channels))
+    }
+    for index in levels.indices.dropLast().reversed() {
+      levels[index].fill(from: levels[index + 1], channels)
+    }
     return levels[0].values
   }
 
@@ -91,7 +101,9 @@ package struct RegionEditor {
         }
       }
       for cell in weightSums.indices where weightSums[cell] > 0 {
-        for channel in 0..<channels { sums[cell * channels + channel] /= weightSums[cell] }
+        for channel in 0..<channels {
+          sums[cell * channels + channel] /= weightSums[cell]
+        }
       }
       return Level(height: rows, width: columns, values: sums, weights: weightSums.map { min(1, $0) })
     }

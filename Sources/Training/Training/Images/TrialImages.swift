@@ -57,16 +57,22 @@ extension ImageDataset {
   }
 
   /// 0 without a cross-validation.
-  func fold(of image: Int) -> Int { foldIndices.isEmpty ? 0 : foldIndices[image] }
+  func fold(of image: Int) -> Int {
+    foldIndices.isEmpty ? 0 : foldIndices[image]
+  }
 
-  func classIndices(_ indices: some Collection<Int>) -> [Int] { indices.map { classIndices[$0] } }
+  func classIndices(_ indices: some Collection<Int>) -> [Int] {
+    indices.map { classIndices[$0] }
+  }
 }
 
 extension [Float] {
   fileprivate func repeatingEach(_ copies: Int) -> [Float] {
     var result = [Float](repeating: 0, count: count * copies)
     for copy in 0..<copies {
-      for index in indices { result[index * copies + copy] = self[index] }
+      for index in indices {
+        result[index * copies + copy] = self[index]
+      }
     }
     return result
   }

@@ -74,8 +74,10 @@ public struct Classifier: Sendable {
     var network = imported.network
     guard classes.count == network.classCount else {
       throw NetworkError(
-        "\(file.relativePath): the network distinguishes \(network.classCount) classes, and the images have \(classes.count): "
-          + classes.prefix(20).joined(separator: ", "))
+        """
+        \(file.relativePath): the network distinguishes \(network.classCount) classes, and the images have \
+        \(classes.count): \(classes.prefix(20).joined(separator: ", "))
+        """)
     }
     let normalization = InputNormalization(metadata: properties) ?? imported.inputNormalization
     if preprocessing == nil, (normalization ?? .imagenet).isValid(channels: network.imageChannels) {
@@ -98,7 +100,10 @@ public struct Classifier: Sendable {
     let images = try preprocessing.labeledImages(at: path, warn: warn)
     if !statesNormalization {
       warn(
-        "the file does not state how images are normalized; unless as for ImageNet, export the network with a first layer that does it"
+        """
+        the file does not state how images are normalized; unless as for ImageNet, export the network with a first \
+        layer that does it
+        """
       )
     }
     let predictions = classify((0..<images.count).map { (images, $0) }, withHeatmaps: false)

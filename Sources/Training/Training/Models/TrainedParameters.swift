@@ -67,5 +67,7 @@ extension Parameters {
 
   var areFinite: Bool { areFinite(names) }
 
-  func areFinite(_ names: [String]) -> Bool { names.allSatisfy { self[$0].buffer.isFinite } }
+  func areFinite(_ names: [String]) -> Bool {
+    names.allSatisfy { self[$0].buffer.isFinite }
+  }
 }

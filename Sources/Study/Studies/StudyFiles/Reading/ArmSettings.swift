@@ -55,7 +55,10 @@ extension Arm {
     setDefaults(except: fields, isPretrained: isPretrained, imageCount: experiment.images.training)
     guard batchSize <= experiment.images.training else {
       throw field.error(
-        "batch_size \(batchSize) is larger than the \(experiment.images.training) training images of experiment `\(experiment.name)`"
+        """
+        batch_size \(batchSize) is larger than the \(experiment.images.training) training images of experiment \
+        `\(experiment.name)`
+        """
       )
     }
     if let network, let mitigation {

@@ -74,7 +74,10 @@ extension Experiment {
       !inputNormalization.isValid(channels: network.imageChannels)
     {
       throw field.error(
-        "expected one mean and one standard deviation, or one for each of the \(network.imageChannels) channels of \(network.name)"
+        """
+        expected one mean and one standard deviation, or one for each of the \(network.imageChannels) channels of \
+        \(network.name)
+        """
       )
     }
     try readWeights(fields, armFields, network, modelWeights: modelWeights, directory: directory)

@@ -22,8 +22,10 @@ enum ModelSetting {
         let architecture = Architecture.all.first { $0.timmName == weights.architecture }
         throw field.error(
           architecture.map { "write `model: \($0.name)` and `weights: \(weights.repository)` for pretrained weights" }
-            ?? "\(weights.architecture) is not built in; for a model of timm, run `heatsweep-export-model timm:NAME FILE.onnx` and set "
-            + "`model: {onnx: FILE.onnx}`")
+            ?? """
+            \(weights.architecture) is not built in; for a model of timm, run `heatsweep-export-model timm:NAME \
+            FILE.onnx` and set `model: {onnx: FILE.onnx}`
+            """)
       }
       self = .builtIn(.named(try field.choice(among: Architecture.all.map(\.name))))
       return

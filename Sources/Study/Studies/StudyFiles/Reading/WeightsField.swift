@@ -25,7 +25,10 @@ extension WeightsFile {
     guard name != "random" else {
       if let constant = network?.parameterDeclarations.first(where: { $0.role == .constant }) {
         throw field.error(
-          "\(model.name) has constants in its ONNX file, such as \(constant.name); instead of `random`, name the ONNX file of a model with random weights"
+          """
+          \(model.name) has constants in its ONNX file, such as \(constant.name); instead of `random`, name the ONNX \
+          file of a model with random weights
+          """
         )
       }
       return nil
@@ -40,7 +43,10 @@ extension WeightsFile {
       throw field.error(
         "these are weights of \(found), and the model is \(modelName); "
           + (other.map { "set `model: \($0.name)`" }
-            ?? "to train \(found), run `heatsweep-export-model timm:\(found) \(found).onnx` and set `model: {onnx: \(found).onnx}`")
+            ?? """
+            to train \(found), run `heatsweep-export-model timm:\(found) \(found).onnx` and set `model: {onnx: \
+            \(found).onnx}`
+            """)
       )
     }
     do {
@@ -75,7 +81,10 @@ extension WeightsFile {
     }
     guard weights.isDownloaded else {
       throw field.error(
-        "no file at \(url.path); if this is a name on the Hugging Face Hub, run 'heatsweep model fetch \(weights.repository)'"
+        """
+        no file at \(url.path); if this is a name on the Hugging Face Hub, run 'heatsweep model fetch \
+        \(weights.repository)'
+        """
       )
     }
     return weights.file
