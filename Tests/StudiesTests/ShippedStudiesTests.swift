@@ -151,7 +151,13 @@ import Testing
   @Test func `README describes all mitigations and settings of arms`() throws {
     let readme = try String(contentsOf: root.appendingPathComponent("cluster/studies/README.md"), encoding: .utf8)
     for kind in MitigationKind.allCases {
-      #expect(readme.contains("\n| `\(kind.rawValue)` | \(kind.definition)"), "\(kind.rawValue)")
+      let start = "| `\(kind.rawValue)` | \(kind.definition)"
+      let row = try #require(readme.split(separator: "\n").first { $0.hasPrefix(start) }, "\(kind.rawValue)")
+      guard kind.addsLossTerm else { continue }
+      #expect(Double(row.components(separatedBy: " | ")[2]) == kind.loss.defaultWeight, "\(kind.rawValue)")
+      let text = StudySamples.valid(replacing: "type: energy, weight: 0.5", by: "type: \(kind.rawValue)")
+      let arm = try StudyFile.parse(text: text, name: "study.yaml").experiments[0].arms[1]
+      #expect(arm.mitigation?.weight == kind.loss.defaultWeight)
     }
     let study = StudySamples.valid(replacing: "- name: b", by: "- name: b\n        trials_per_arm: 2")
     let names = try #require(StudySamples.failure(study)?.components(separatedBy: "; known are ").last)

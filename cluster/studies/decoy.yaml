@@ -17,7 +17,7 @@ trials_per_arm: 5
 evaluation: {methods: [hirescam]}
 
 experiments:
-  # Each weight had the best robust accuracy of three, with one model each.
+  # All losses have their default weights.
   - name: methods
     scenario: decoy
     arms:
@@ -26,12 +26,12 @@ experiments:
       - {name: contrastive, mitigation: {type: contrastive}}
       - {name: noise, mitigation: {type: counterexamples, fill: noise}}
       - {name: rrr, mitigation: {type: right_reasons}}
-      - {name: rrr-map, mitigation: {type: right_reasons_map, weight: 3}}
+      - {name: rrr-map, mitigation: {type: right_reasons_map}}
       - {name: rbr, mitigation: {type: better_reasons}}
-      - {name: cdep, mitigation: {type: cdep, weight: 10}}
-      - {name: hint, mitigation: {type: hint, weight: 0.1, mask: object}}
+      - {name: cdep, mitigation: {type: cdep}}
+      - {name: hint, mitigation: {type: hint, mask: object}}
       - {name: worst-case, mitigation: {type: worst_case}}
-      - {name: energy, mitigation: {type: energy, weight: 10}}
+      - {name: energy, mitigation: {type: energy}}
   # The same images without decoys: the upper bound.
   - {name: ceiling, scenario: clean, arms: [{name: cce}]}
   # Wrong, random and incomplete masks; masks for few images; a loss that starts after the model has learned the shortcut.
@@ -47,4 +47,4 @@ experiments:
       - {name: fooled-first, mitigation: {type: counterexamples, start_epoch: 4}}
 
 comparisons:
-  - {experiment: methods, reference: cce, arms: [recommended, rrr, energy], metrics: [test_accuracy]}
+  - {experiment: methods, reference: cce, arms: [recommended, contrastive, rrr, energy], metrics: [test_accuracy]}

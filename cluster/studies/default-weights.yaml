@@ -1,5 +1,5 @@
-# Chooses the default weight of each loss: the one with the highest `robust_validation_accuracy` in results.csv, as the
-# mean over five seeds and three kinds of shortcuts. Test images play no part, so there are only a few.
+# Chooses the default weight of each loss by `robust_validation_accuracy` in results.csv, as the mean over five seeds and
+# three kinds of shortcuts. Test images play no part, so there are only a few. For the result, see ../evidence.md.
 name: default-weights
 question: Which weight of each loss gives the highest accuracy if the shortcut misleads?
 seed: 55

@@ -1,4 +1,4 @@
-# The paper's two experiments and a strong shortcut, with the paper's heatmap loss and the contrastive loss. 120 models,
+# The paper's two experiments and a strong shortcut, with the paper's heatmap loss and the contrastive loss. 140 models,
 # each trained from scratch.
 name: default
 question: Do models use a shortcut, and does a loss on their heatmaps make them use the heart instead?
@@ -6,14 +6,14 @@ seed: 1
 
 # Settings for all experiments and arms, which may override them.
 model: compact
-images: {training: 2000, validation: 100, test: 300}
+images: {training: 1200, validation: 100, test: 300}
 # One epoch with small batches suffices with a high learning rate that decays to zero.
 epochs: 1
 batch_size: 4
 optimizer: adam
 learning_rate: {sampler: random, low: 7e-4, high: 1.4e-3}
 lr_schedule: {warmup_ratio: 0.1, decay: linear}
-trials_per_arm: 12
+trials_per_arm: 14
 min_validation_accuracy: 0.95
 
 # Equal replicates have the same random numbers for initial weights, images, order of images and learning rate in
@@ -26,8 +26,9 @@ arms:
   - &contrastive {name: contrastive, mitigation: {type: contrastive}}
 
 experiments:
-  # A white box in a different corner for each class: models can ignore the heart.
-  - {name: shortcut, scenario: corner}
+  # A white box in a different corner for each class: models can ignore the heart. The cells of conv4 are 8 pixels
+  # apart. Those of the paper's layer, conv5, are 16 apart: too coarse for these small hearts, even for a perfect map.
+  - {name: shortcut, scenario: corner, target_layers: conv4}
   # The paper's experiment 1: male bodies are larger and have less fat. `mse` is `heatmap` without the heatmap loss.
   - name: size
     scenario: size

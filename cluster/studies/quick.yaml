@@ -4,7 +4,7 @@ question: Do models use a shortcut, and does a loss on their heatmaps make them 
 seed: 1
 
 model: compact
-images: {training: 2000, validation: 100, test: 100}
+images: {training: 1200, validation: 100, test: 100}
 epochs: 1
 batch_size: 4
 optimizer: adam
@@ -18,7 +18,7 @@ arms:
   - {name: contrastive, mitigation: {type: contrastive}}
 
 experiments:
-  - {name: shortcut, scenario: corner}
+  - {name: shortcut, scenario: corner, target_layers: conv4}
 
 # Six pairs are the minimum for one significant difference.
 comparisons:

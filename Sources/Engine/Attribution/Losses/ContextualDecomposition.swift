@@ -94,6 +94,7 @@ public struct ContextualDecomposition {
 /// of the irrelevant region to a logit, and b that of the rest.
 public struct CDEPLoss: ExplanationLoss, NamedLoss {
   public static let name = "cdep"
+  public static let defaultWeight = 100.0
   public static let title = "CDEP loss"
 
   public static let reference: String? =

@@ -57,6 +57,7 @@ public struct PaperLoss: HeatmapLoss {
 /// (Rao et al., 2023).
 public struct EnergyLoss: HeatmapLoss {
   public static let name = "energy"
+  public static let defaultWeight = 10.0
   public static let needsUniformLastLayer = true
   public static let title = "energy loss"
 
@@ -81,6 +82,7 @@ public struct EnergyLoss: HeatmapLoss {
 /// mask (the L1 loss of Rao et al., 2023, who divide by max |R|).
 public struct L1Loss: HeatmapLoss {
   public static let name = "l1"
+  public static let defaultWeight = 10.0
   public static let needsUniformLastLayer = true
   public static let title = "L1 loss"
   public static let reference = EnergyLoss.reference
@@ -135,6 +137,7 @@ public struct DiceLoss: HeatmapLoss {
 /// value includes the amount by which the mean inside the mask is below zero.
 public struct MaskLoss: HeatmapLoss {
   public static let name = "mask"
+  public static let defaultWeight = 10.0
   public static let title = "mask loss"
   public static let reference: String? = HiResCAM.reference
   public static let definition = "the mean of softplus(map) over the area outside the mask"
@@ -163,6 +166,7 @@ public struct MaskLoss: HeatmapLoss {
 /// for the right reasons with Grad-CAM (Schramowski et al., 2020), as implemented by Friedrich et al. (2023).
 public struct RightReasonsMapLoss: HeatmapLoss {
   public static let name = "right_reasons_map"
+  public static let defaultWeight = 0.1
   public static let title = "right-reasons heatmap loss"
 
   public static let reference: String? =
@@ -188,6 +192,7 @@ public struct RightReasonsMapLoss: HeatmapLoss {
 /// (Selvaraju et al., 2019), as simplified by Friedrich et al. (2023).
 public struct HINTLoss: HeatmapLoss {
   public static let name = "hint"
+  public static let defaultWeight = 0.1
   public static let title = "HINT loss"
 
   public static let reference: String? =

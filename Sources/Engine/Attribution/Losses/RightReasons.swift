@@ -32,6 +32,7 @@ public struct RightReasonsLoss: ExplanationLoss, NamedLoss {
 /// image of the sum of the classification loss's weight gradients. Training needs third-order gradients.
 public struct BetterReasonsLoss: ExplanationLoss, NamedLoss {
   public static let name = "better_reasons"
+  public static let defaultWeight = 10.0
   public static let title = "better-reasons loss"
 
   public static let reference: String? =
