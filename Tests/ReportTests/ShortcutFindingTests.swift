@@ -89,6 +89,17 @@ import Testing
     )
   }
 
+  /// Five of 14 models improve, which is significant only without the correction for multiple comparisons.
+  @Test func `unchanged median is not called a change`() {
+    var study = Self.study(
+      .synthetic(.corner, shortcutStrength: nil), [("plain", Models(robust: 0)), ("guided", Models(robust: 0))],
+      trials: 14)
+    for index in study.records.indices {
+      study.records[index].result?.robustness?.robustAccuracy = index < 23 ? 0 : 0.25
+    }
+    #expect(title(study).hasSuffix("makes no significant difference (0 %)."), "\(title(study))")
+  }
+
   @Test func `synthetic markers are a shortcut`() {
     let study = Self.study(
       .synthetic(.corner, shortcutStrength: nil), [("plain", Models(robust: 0.02)), ("cured", Models(robust: 0.97))])

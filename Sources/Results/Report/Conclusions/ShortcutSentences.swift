@@ -108,7 +108,12 @@ extension Headline {
   }
 
   private func arms(_ verdict: ArmComparison.Verdict) -> [ArmComparison] {
-    comparisons.filter { $0.verdict == verdict }
+    comparisons.filter { comparison in
+      // A sentence about a change would contradict its own numbers.
+      let isUnchanged =
+        comparison.verdict == .nominallySignificant && comparison.medianTexts.arm == comparison.medianTexts.reference
+      return verdict == (isUnchanged ? .notSignificant : comparison.verdict)
+    }
   }
 
   /// "Training with counterexamples raises accuracy in that case to 100 %, with the mask loss to 77 %"; `nil` for no
