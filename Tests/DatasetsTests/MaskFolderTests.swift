@@ -168,11 +168,11 @@ import Testing
     try inTemporaryDirectory { url in
       let folder = try AnnotatedFolder(url)
       try folder.writeMask(object, to: "masks/image2.npy")
-      // The value of the box in a file has the meaning of other values.
+      // The value of the box in a file becomes the nearest one with the same meaning.
       try folder.writeMask(object, to: "masks/image4.npy", value: 254)
       let prepared = try folder.prepare("masks: masks\nignore: {box: [0, 0, 10, 6]}")
-      for name in ["image2", "image4"] {
-        #expect(prepared.mask(name) == AnnotatedFolder.mask([(object, 1), (ignored, 254)]), "\(name)")
+      for (name, value) in [("image2", UInt8(1)), ("image4", 253)] {
+        #expect(prepared.mask(name) == AnnotatedFolder.mask([(object, value), (ignored, 254)]), "\(name)")
       }
       #expect(!prepared.training.format.masksMarkIrrelevantRegion)
       // The rest of the image is unknown.

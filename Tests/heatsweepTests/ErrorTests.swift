@@ -1,6 +1,7 @@
 import Cluster
 import Coordination
 import Foundation
+import Images
 import Studies
 import TestKit
 import Testing
@@ -193,15 +194,27 @@ extension EndToEndTests {
       for command in commands {
         try expectSingleLineError(try sandbox.start(command), ["cannot be mixed with new ones", "--output"])
       }
-      let report = try sandbox.run("report", "output")
-      #expect(report.output.contains("warning: These results are from a version"), "\(report.output)")
+      _ = try sandbox.run("report", "output")
+      let page = try String(contentsOf: sandbox.file("report.html"), encoding: .utf8)
+      #expect(page.contains("These results are from a version of heatsweep that stretched heatmaps"))
       #expect(try sandbox.results().count == 8)
     }
 
     @Test func `target layer after the last attention of a transformer is refused`() throws {
       let sandbox = try StudySandbox()
       let file = repositoryRoot.appending(path: "Tests/ModelExchangeTests/Golden/vit.onnx").path
-      try sandbox.write("model: {onnx: \(file)}\ntarget_layers: norm\n" + TinyStudy.text, to: "tiny.yaml")
+      // The network takes only images of this size.
+      let images = TensorRecipe([20, 32, 32], seed: 1)
+      try NumPyWriter.npy(shape: images.shape, floats: images.values).write(to: sandbox.root.appending(path: "x.npy"))
+      let labels = (0..<20).map { Float($0 % 2) }
+      try NumPyWriter.npy(shape: [20], floats: labels).write(to: sandbox.root.appending(path: "y.npy"))
+      let study = """
+        name: vit
+        model: {onnx: \(file)}
+        target_layers: norm
+        experiments: [{name: vit, data: {npy: {images: x.npy, labels: y.npy}}, arms: [{name: plain}]}]
+        """
+      try sandbox.write(study, to: "tiny.yaml")
       try expectSingleLineError(
         try sandbox.start(["check", "tiny.yaml"]), ["target_layers: all maps of layer `norm` would be empty"])
     }
