@@ -26,7 +26,7 @@ def step_table(rows):
     lines = ["Training step, milliseconds per image: median of the runs' medians, and minimum of all steps", ""]
     lines.append(
         f"{'network':9}{'batch':>5}{'threads':>9}  {'loss':13}{'engine':22}{'median':>9}{'min':>9}{'MiB':>7}"
-        f"{'vs. PyTorch':>14}{'heatmap/cce':>13}"
+        f"{'vs. PyTorch':>14}{'vs. cce':>13}"
     )
     settings = list(dict.fromkeys((r["model"], r["batch_size"], r["threads"], r["loss"]) for r in rows))
     for model, batch_size, threads, loss in settings:
