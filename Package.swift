@@ -60,7 +60,7 @@ let images = group(
   [
     .target(name: "Images", dependencies: ["CImageFormats", "CNIfTI", "CZlib", "Files", "Processes", "Randomness"]),
     .target(
-      name: "DatasetSources", dependencies: ["CExpat", "Documents", "Images"], swiftSettings: unoptimized),
+      name: "DatasetSources", dependencies: ["CExpat", "Documents", "Files", "Images"], swiftSettings: unoptimized),
     .target(
       name: "Datasets",
       dependencies: [

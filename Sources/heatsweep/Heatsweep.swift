@@ -19,16 +19,26 @@ import Studies
         1    error, or failed trials
         64   invalid command line
         75   a worker lost contact with its coordinator; restart the worker
-        130  interrupted by Ctrl-C; run the same command to resume
+        130  stopped by Ctrl-C or 'heatsweep stop'; run the same command to resume
       """,
-    subcommands: [
-      CheckCommand.self, RunCommand.self, MasksCommand.self, ShortcutsCommand.self, CounterexamplesCommand.self,
-      ResumeCommand.self,
-      RetryCommand.self,
-      TestCommand.self, PredictCommand.self, StatusCommand.self, ReportCommand.self, ExplainCommand.self,
-      CompareCommand.self, ExportCommand.self, DataCommand.self, ModelCommand.self, LaunchCommand.self,
-      CoordinatorCommand.self, WorkerCommand.self, KeysCommand.self, DoctorCommand.self, BenchCommand.self,
-      HostAgentCommand.self, BundleCommand.self,
+    subcommands: [HostAgentCommand.self, BundleCommand.self],
+    groupedSubcommands: [
+      CommandGroup(
+        name: "Training",
+        subcommands: [CheckCommand.self, RunCommand.self, ResumeCommand.self, RetryCommand.self, DataCommand.self]),
+      CommandGroup(
+        name: "Running study",
+        subcommands: [ListCommand.self, StatusCommand.self, LogsCommand.self, CancelCommand.self, StopCommand.self]),
+      CommandGroup(
+        name: "Result", subcommands: [ReportCommand.self, CompareCommand.self, MergeCommand.self, ExportCommand.self]),
+      CommandGroup(
+        name: "Model", subcommands: [PredictCommand.self, TestCommand.self, ExplainCommand.self, ModelCommand.self]),
+      CommandGroup(
+        name: "Shortcut", subcommands: [MasksCommand.self, ShortcutsCommand.self, CounterexamplesCommand.self]),
+      CommandGroup(
+        name: "Cluster",
+        subcommands: [LaunchCommand.self, CoordinatorCommand.self, WorkerCommand.self, KeysCommand.self]),
+      CommandGroup(name: "Diagnostic", subcommands: [DoctorCommand.self, BenchCommand.self]),
     ])
 
   @Flag(name: .customLong("version"), help: "Print version and build ID.") var showsVersion = false

@@ -33,7 +33,7 @@ struct StudyArgument: ParsableArguments {
     try WeightsDownload.fetchMissing(for: path)
     let (study, text) = try StudyFile.load(path: path, trials: subset?.trials, images: subset?.images)
     let directory = output.map { URL(filePath: $0) } ?? StudyDirectory.defaultURL(study: study.name)
-    var run = try StudyRun(study, text: text, directory: directory)
+    var run = try StudyRun(study, text: text, directory: directory, shard: subset?.shard)
     run.file = path
     return run
   }
@@ -141,6 +141,14 @@ struct SubsetOptions: ParsableArguments {
   @Option(parsing: .unconditional, help: .value("n", "Use only the first n trials per arm.")) var trials: Int?
 
   @Option(parsing: .unconditional, help: .value("n", "Use at most n images per split.")) var images: Int?
+
+  @Option(
+    help: .value("k/n", "Train only every n-th replicate, from the k-th. 'heatsweep merge' combines the results."),
+    transform: { text in
+      guard let shard = Shard(text) else { throw ValidationError("expected k/n with k from 1 to n, such as 1/2") }
+      return shard
+    })
+  var shard: Shard?
 
   func validate() throws {
     if let trials { try requireOption("--trials", trials, in: 1...100_000) }

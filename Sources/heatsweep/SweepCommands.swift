@@ -12,7 +12,7 @@ struct RunCommand: ParsableCommand {
     commandName: "run", abstract: "Run a study on this machine.",
     discussion: """
       Trains and evaluates all trials in local worker processes, and writes the report. Ctrl-C stops the study; run \
-      the same command to resume it.
+      the same command to resume it. Closing the terminal does not stop it.
 
       If you add trials, arms or experiments to the study file and run the command again, only the new trials are \
       trained.
@@ -37,9 +37,13 @@ struct RunCommand: ParsableCommand {
 
   @OptionGroup var options: SweepOptions
 
+  @OptionGroup var unattended: UnattendedOptions
+
   func run() throws {
+    try unattended.begin()
     var session = SweepSession(
-      studyRun: try study.load(subset, draft: draft.options, output: output), workers: workers.count, options: options)
+      studyRun: try study.load(subset, draft: draft.options, output: output), workers: workers.count, options: options,
+      unattended: unattended)
     // Folders of photographs grow.
     session.movesOldResults = study.isFolder
     try session.run()
@@ -57,8 +61,13 @@ struct ResumeCommand: ParsableCommand {
 
   @OptionGroup var options: SweepOptions
 
+  @OptionGroup var unattended: UnattendedOptions
+
   func run() throws {
-    try SweepSession(studyRun: StudyRun(resuming: results.url), workers: workers.count, options: options).run()
+    try unattended.begin()
+    try SweepSession(
+      studyRun: StudyRun(resuming: results.url), workers: workers.count, options: options, unattended: unattended
+    ).run()
   }
 }
 
@@ -86,11 +95,14 @@ struct CoordinatorCommand: ParsableCommand {
 
   @OptionGroup var options: SweepOptions
 
+  @OptionGroup var unattended: UnattendedOptions
+
   func validate() throws {
     try requireOption("--workers", workers, in: 0...1024)
   }
 
   func run() throws {
+    try unattended.begin()
     let endpoint = try Endpoint(bind)
     if endpoint.usesNetwork, workers == 0, try options.keys.directory.list().isEmpty {
       throw HeatsweepError(
@@ -100,7 +112,8 @@ struct CoordinatorCommand: ParsableCommand {
         """)
     }
     try SweepSession(
-      studyRun: study.load(subset, output: output), endpoint: endpoint, workers: workers, options: options
+      studyRun: study.load(subset, output: output), endpoint: endpoint, workers: workers, options: options,
+      unattended: unattended
     ).run()
   }
 }
@@ -133,11 +146,14 @@ struct LaunchCommand: ParsableCommand {
 
   @OptionGroup var options: SweepOptions
 
+  @OptionGroup var unattended: UnattendedOptions
+
   func validate() throws {
     try requireOption("--workers", workers, in: 0...1024)
   }
 
   func run() throws {
+    try unattended.begin()
     let hostFile = try HostFile(path: hosts)
     let endpoint = try bind.map { try Endpoint($0) }
     if let endpoint, !endpoint.usesNetwork {
@@ -145,7 +161,7 @@ struct LaunchCommand: ParsableCommand {
     }
     try SweepSession(
       studyRun: study.load(subset, output: output), endpoint: endpoint, workers: workers, options: options,
-      hostFile: hostFile
+      hostFile: hostFile, unattended: unattended
     ).run()
   }
 }
@@ -174,13 +190,16 @@ struct RetryCommand: ParsableCommand {
 
   @OptionGroup var options: SweepOptions
 
+  @OptionGroup var unattended: UnattendedOptions
+
   func validate() throws {
     guard trial.isEmpty == failed else { throw ValidationError("expected either --trial or --failed") }
   }
 
   func run() throws {
+    try unattended.begin()
     let session = SweepSession(
-      studyRun: try StudyRun(resuming: results.url), workers: workers.count, options: options)
+      studyRun: try StudyRun(resuming: results.url), workers: workers.count, options: options, unattended: unattended)
     try requeueTrials()
     if !queueOnly { try session.run() }
   }

@@ -41,6 +41,11 @@ struct SweepOptions: ParsableArguments {
     help: "Write TensorBoard event files during the study. To view them, run: tensorboard --logdir OUTPUT/tensorboard")
   var writesTensorBoard = false
 
+  @Flag(
+    name: .customLong("no-shared-features"),
+    help: "Let each host compute all features of frozen layers itself. Faster if the network is slow.")
+  var computesFeaturesPerHost = false
+
   func validate() throws {
     try requireOption("--threads", threads, in: 1...1024)
     try requireOption("--workers-per-gpu", workersPerGPU, in: 1...32)
@@ -51,6 +56,8 @@ struct SweepOptions: ParsableArguments {
   /// - Throws: `HeatsweepError` if a GPU is required and there is none.
   func localWorkers(_ count: Int?, on requested: DeviceSetting) throws -> LocalWorkers {
     var defaultCount = max(1, AvailableCores.count / threads)
+    var share = MachineShare(
+      of: .cores, capacity: AvailableCores.count, unitsPerWorker: threads, isRequired: count == nil)
     var setting = requested
     var description = "training on the CPU" + (requested == .torchCPU ? " with PyTorch" : "")
     // Without local workers, this machine's GPUs do not matter.
@@ -58,6 +65,7 @@ struct SweepOptions: ParsableArguments {
       do throws(GPUSearch.Failure) {
         let installation = try GPUSearch.run(python: device.python)
         defaultCount = installation.gpus.count * workersPerGPU
+        share = MachineShare(of: .gpus, capacity: defaultCount, unitsPerWorker: 1, isRequired: count == nil)
         setting = .gpu
         description =
           "training on \(installation.gpus.count.counted("GPU")) with PyTorch \(installation.version): "
@@ -72,7 +80,8 @@ struct SweepOptions: ParsableArguments {
     return LocalWorkers(
       count: count ?? defaultCount,
       command: [CurrentExecutable.path, "worker", "--threads", "\(threads)"]
-        + device.workerArguments(setting) + cache.workerArguments, deviceDescription: count == 0 ? nil : description)
+        + device.workerArguments(setting) + cache.workerArguments, share: share,
+      deviceDescription: count == 0 ? nil : description)
   }
 }
 
@@ -82,6 +91,8 @@ struct LocalWorkers {
 
   /// The path of the program and its first arguments.
   let command: [String]
+
+  let share: MachineShare
 
   /// A line for the user; `nil` without workers.
   let deviceDescription: String?
@@ -130,6 +141,8 @@ struct CacheOptions: ParsableArguments {
     CustomDataset.environment = .standard(cache: cacheLimit > 0 ? directory : nil)
   }
 
+  var maxFeatureBytes: Int { Int(cacheLimit * 1e9) }
+
   /// Options that give a worker process the same cache.
   var workerArguments: [String] {
     (cache.map { ["--cache", URL(filePath: $0).path] } ?? []) + ["--cache-limit", "\(cacheLimit)"]
@@ -138,7 +151,7 @@ struct CacheOptions: ParsableArguments {
   /// - Parameter warn: called at most once, with one line, if features cannot be stored.
   func makeFeatureCache(warn: @escaping @Sendable (String) -> Void) -> FeatureCache {
     FeatureCache(
-      directory: cacheLimit > 0 ? directory?.appending(path: "features") : nil, maxBytes: Int(cacheLimit * 1e9),
+      directory: cacheLimit > 0 ? directory?.appending(path: "features") : nil, maxBytes: maxFeatureBytes,
       warn: warn)
   }
 

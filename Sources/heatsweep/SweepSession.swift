@@ -26,6 +26,9 @@ struct SweepSession {
   var hostFile: HostFile?
   var printsConclusion = true
 
+  /// `nil` if the study is a step of another command.
+  var unattended: UnattendedOptions?
+
   /// Whether results of other images or settings are moved to another directory instead of causing an error.
   var movesOldResults = false
 
@@ -33,9 +36,21 @@ struct SweepSession {
 
   private var directory: URL { studyRun.directory }
 
+  private var logs: StudyLogs { StudyLogs(of: directory) }
+
+  private var isDetached: Bool { unattended?.detach == true }
+
   /// Runs the study and writes the report.
-  /// - Throws: `ExitCode` 1 if some trials failed, and 130 after Ctrl-C.
+  /// - Throws: `ExitCode` 1 if some trials failed, and 130 if the study was stopped.
   func run() throws {
+    let (ending, trials) = try runToReport()
+    // The directory is no longer locked, so that the user's command can run the study again.
+    announce(ending)
+    try requireSuccess(of: trials)
+  }
+
+  private func runToReport() throws -> (ending: StudyEnding, trials: [StoredTrial]) {
+    let build = try CurrentExecutable.buildID()
     let webAddress = try options.web.map { try WebAddress($0) }
     let isFirstRun = try prepareDirectory()
     let device = try options.device.setting(for: study.device)
@@ -45,16 +60,50 @@ struct SweepSession {
     }
     let dashboard = try webAddress.map { try DashboardObserver(at: $0, directory: directory) }
     defer { dashboard?.close() }
-    let coordinator = try makeCoordinator(localWorkers, launcher, dashboard)
+    let coordinator = try makeCoordinator(localWorkers, launcher, dashboard, build: build)
+    // Keeps the directory locked until the report is written.
+    defer { withExtendedLifetime(coordinator) {} }
     if endpoint != nil { Logger.console.info("listening on \(coordinator.endpoint)") }
     if let url = try dashboard?.open() { Logger.console.info("dashboard: \(url)") }
     logSubset(workers: localWorkers.count)
     if isFirstRun { logDeviceAndWarnings(localWorkers) }
+    if !isFirstRun, let line = studyRun.noticeOfOtherBuilds(than: build) { Logger.console.notice("\(line)") }
+    StudyRegistry().add(directory)
+    if isDetached { try leaveTerminal() }
     let start = ContinuousClock.now
-    let trials = try waitForTrials(coordinator, launcher, dashboard)
-    try writeReport(dashboard)
+    let trials: [StoredTrial]
+    let report: StudyReport
+    do {
+      trials = try waitForTrials(coordinator, launcher, dashboard)
+      report = try writeReport(dashboard)
+    } catch let error where !(error is ExitCode) {
+      announce(StudyEnding(error))
+      throw error
+    }
     logSubset(workers: localWorkers.count, seconds: (ContinuousClock.now - start) / .seconds(1))
-    try requireSuccess(of: trials)
+    if trials.contains(where: { $0.state == .otherShard }) {
+      let command = "heatsweep merge \(directory.relativePath.shellWord) OTHER... --output DIRECTORY"
+      Logger.console.info("this shard is finished; to combine it with the others, run: \(command)")
+    }
+    let ending = StudyEnding(report, hasFailedTrials: trials.contains { $0.state == .failed })
+    return (ending, trials)
+  }
+
+  private func leaveTerminal() throws {
+    let path = directory.relativePath.shellWord
+    Logger.console.info(
+      """
+      running in the background as process \(getpid())
+        progress: heatsweep status \(path) --watch
+        messages: heatsweep logs \(path)
+        to stop:  heatsweep stop \(path)
+      """)
+    try BackgroundProcess.leaveTerminal(log: logs.studyPath)
+  }
+
+  private func announce(_ ending: StudyEnding) {
+    logs.appendToStudy(ending.logLine)
+    if let command = unattended?.onFinish { ending.run(command, study: study.name, directory: directory) }
   }
 
   /// Adapts the output directory if the study file was edited since the last run. Returns whether this is the first
@@ -89,13 +138,21 @@ struct SweepSession {
   }
 
   private func makeCoordinator(
-    _ workers: LocalWorkers, _ launcher: SSHLauncher?, _ dashboard: DashboardObserver?
+    _ workers: LocalWorkers, _ launcher: SSHLauncher?, _ dashboard: DashboardObserver?, build: String
   ) throws -> Coordinator {
     var coordinatorOptions = CoordinatorOptions(
-      localWorkers: workers.count, workerCommand: workers.command, build: try CurrentExecutable.buildID())
+      localWorkers: workers.count, workerCommand: workers.command, build: build)
+    coordinatorOptions.machineShare = workers.share
     coordinatorOptions.keyDirectory = options.keys.directory
     try studyRun.configure(&coordinatorOptions)
-    var observers: [any StudyObserver] = [makeDisplay()]
+    if !options.computesFeaturesPerHost {
+      coordinatorOptions.fileSharing = studyRun.featureSharing(maxBytes: options.cache.maxFeatureBytes)
+    }
+    var observers: [any StudyObserver] = [
+      PlainDisplay(write: logs.appendToStudy), TrialLogWriter(directory: directory),
+    ]
+    if !isDetached { observers.append(makeDisplay()) }
+    if printsConclusion { observers.append(InterimReportWriter(studyRun)) }
     if let dashboard { observers.append(dashboard) }
     if options.writesTensorBoard { observers.append(TensorBoardObserver(directory: directory)) }
 
@@ -145,7 +202,7 @@ struct SweepSession {
     }
   }
 
-  /// Returns the trials when all are finished. Throws an `ExitCode` if a signal stopped the study.
+  /// Returns the trials when all are finished. Throws an `ExitCode` if the study was stopped.
   private func waitForTrials(
     _ coordinator: Coordinator, _ launcher: SSHLauncher?, _ dashboard: DashboardObserver?
   ) throws -> [StoredTrial] {
@@ -165,14 +222,14 @@ struct SweepSession {
     throw ExitCode(130)
   }
 
-  private func writeReport(_ dashboard: DashboardObserver?) throws {
-    let conclusion = Result { try writeReport() }
-    dashboard?.finish(.complete, try? conclusion.get())
+  private func writeReport(_ dashboard: DashboardObserver?) throws -> StudyReport {
+    let written = Result { try writeReport() }
+    dashboard?.finish(.complete, try? written.get().conclusion)
     // Throws the error of `writeReport`, if any, now that the dashboard is complete.
-    _ = try conclusion.get()
+    return try written.get().report
   }
 
-  private func writeReport() throws -> DashboardConclusion {
+  private func writeReport() throws -> (report: StudyReport, conclusion: DashboardConclusion) {
     let results = try StudyDirectory(directory)
     for path in study.external {
       // The study is complete without these tests, which can be repeated.
@@ -192,8 +249,9 @@ struct SweepSession {
       }
       Logger.console.info("report: \(file.path)")
     }
-    return DashboardConclusion(
+    let conclusion = DashboardConclusion(
       finding: report.finding, caveats: report.caveats, report: (try? String(contentsOf: file, encoding: .utf8)) ?? "")
+    return (report, conclusion)
   }
 
   /// Logs the failed trials, and throws `ExitCode.failure` if there are any.

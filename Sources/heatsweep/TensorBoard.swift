@@ -44,7 +44,7 @@ struct TensorBoardDirectory {
     switch record.state {
     case .pending: try writeEpochs(of: record.trial, at: time)
     // A failed trial can be retried, but TensorBoard cannot reopen a finished run.
-    case .failed, .unreadable: break
+    case .failed, .cancelled, .unreadable: break
     case .done, .diverged: return try writeResult(record, at: time)
     }
     return []

@@ -12,7 +12,7 @@ struct WorkerCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "worker", abstract: "Run trials assigned by a coordinator.",
     discussion: """
-      Exits when the study is finished. On SIGTERM or Ctrl-C, saves a checkpoint and returns the trial to the \
+      Waits up to ten minutes for the coordinator and its output directory. Exits when the study is finished. On SIGTERM or Ctrl-C, saves a checkpoint and returns the trial to the \
       coordinator.
 
       Exit codes: 0 study finished, or stopped by a signal; 1 error; 75 no contact with the coordinator for ten minutes.
@@ -57,8 +57,7 @@ struct WorkerCommand: ParsableCommand {
   }
 
   func run() throws {
-    // A coordinator starts its workers from a path in /proc, which would give them another name in lists of processes.
-    try? Data("heatsweep".utf8).write(to: URL(filePath: "/proc/self/comm"))
+    CurrentExecutable.restoreProcessName()
     var options = WorkerOptions(endpoint: connect, build: try CurrentExecutable.buildID())
     options.keyFile = key.map { URL(filePath: $0) }
     options.directory = directory.map { URL(filePath: $0) }
@@ -74,7 +73,7 @@ struct WorkerCommand: ParsableCommand {
     let device = try TrainingDevice(device.device, python: device.python) { remark = $0 }
     options.gpu = device.gpu
     options.instructionSet = InstructionSet.widest.name
-    let runner = StudyTrialRunner(features: cache.makeFeatureCache(warn: warn), device: device, warn: warn)
+    let runner = StudyTrialRunner(features: cache.makeFeatureCache(warn: warn), device: device, build: options.build)
     let worker = try Worker(options: options, runner: runner, log: log)
     // Not before the options have been checked, so that errors remain a single line.
     if let remark { log.info("\(remark)") }

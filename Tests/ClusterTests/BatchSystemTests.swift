@@ -46,12 +46,12 @@ import ZeroMQ
     #expect(worker.errors.contains("\(endpointFile(sweep).path): endpoint '"))
   }
 
-  @Test func `missing directory gives a single-line error`() throws {
+  @Test func `address without a transport gives a single-line error`() throws {
     let sweep = try FixtureSweep(["plain"])
-    let worker = try sweep.startWorker("missing")
+    let worker = try sweep.startWorker("lab1:5555")
     #expect(try worker.exitCode() == 1)
     #expect(
-      worker.errors == "sweep-fixture: 'missing': expected tcp://HOST:PORT, ipc://PATH or the directory of a study\n")
+      worker.errors == "sweep-fixture: 'lab1:5555': expected tcp://HOST:PORT, ipc://PATH or the directory of a study\n")
   }
 
   @Test func `network endpoint in the endpoint file requires a key`() throws {

@@ -91,6 +91,23 @@ struct DisplayTests {
     #expect(status.trials.finished == 1)
   }
 
+  @Test func `remaining time of a long trial and its replicates follows from its progress`() {
+    let ids = ["short-0", "short-1", "long-0", "long-1"]
+    let trials = ids.enumerated().map { StoredTrial(PlannedTrial(number: $0, id: $1, payload: Data())) }
+    let attempts = ids.enumerated().map { Event.Attempt(trialID: $1, trialNumber: $0, number: 1) }
+    var status = StudyStatus(study: "s", generation: 1, trials: trials, time: 0)
+    status.apply(.joined(worker(0)), at: 0)
+    status.apply(.assigned(attempts[0], worker(0), backupReason: nil), at: 0)
+    status.apply(.finished(attempts[0], worker(0), seconds: 2, isDiverged: false), at: 2)
+    status.apply(.assigned(attempts[2], worker(0), backupReason: nil), at: 2)
+    // The time for reading the images does not count.
+    for (time, fraction) in [(3.0, 0.0), (50, 0), (51, 0.001)] {
+      status.apply(.progressed(attempts[2], worker(0), fraction: fraction, description: ""), at: time)
+    }
+    status.advance(to: 51)
+    #expect(status.secondsLeft == 2001)
+  }
+
   @Test func `trial counts follow the events`() {
     var status = sweep()
     status.apply(.failed(attempt(1), worker(0), reason: "r", willRetry: true), at: 11)
@@ -130,8 +147,8 @@ struct DisplayTests {
     var status = sweep(workers: 8)
     status.apply(finished(1, 10), at: 10)
     status.apply(finished(2, 10), at: 10)
-    // Half a trial is left for one worker.
-    #expect(status.secondsLeft == 5)
+    // Half a trial is left for one worker, which needed ten seconds for the first half.
+    #expect(status.secondsLeft == 10)
     for number in 0..<8 {
       status.apply(.left(worker(number)), at: 0)
     }

@@ -232,7 +232,7 @@ import ZeroMQ
       let json =
         #"""
         {"attempt":{"trial":0,"number":1,"token":""},"request":\#(request),\#
-        "trialID":"\#(id)","checkpoints":[],"isIsolated":false}
+        "trialID":"\#(id)","checkpoints":[],"isIsolated":false,"sharesFiles":false}
         """#
       try send([header, Data(json.utf8), Data("plain".utf8)])
     }

@@ -11,7 +11,8 @@ struct CoordinatorLab {
   /// - Parameter isRestarted: whether all trials are leased to workers of a previous coordinator.
   init(
     trials: Int, backoff: Duration = .zero, isRestarted: Bool = false, verification: ResultVerification? = nil,
-    deviceMatching: DeviceMatching = DeviceMatching()
+    deviceMatching: DeviceMatching = DeviceMatching(),
+    configure: (inout CoordinatorStateMachine.Configuration) -> Void = { _ in }
   ) {
     let welcome = Welcome(generation: 1, study: "s", fingerprint: "f", host: "h", directory: "/")
     var timing = Timing()
@@ -20,6 +21,7 @@ struct CoordinatorLab {
     configuration.token = { "secret \($0) \($1) \($2)" }
     configuration.verification = verification
     configuration.deviceMatching = deviceMatching
+    configure(&configuration)
     machine = CoordinatorStateMachine(
       trials: (0..<trials).map { number in
         StoredTrial(

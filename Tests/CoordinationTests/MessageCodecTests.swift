@@ -6,6 +6,8 @@ import Testing
 struct MessageCodecTests {
   private static let attempt = TrialAttempt(trialNumber: 3, number: 2)
 
+  private static let key = String(repeating: "a", count: 64)
+
   private static let hello = Hello(
     build: "b", threads: 2, name: "n", host: "h", pid: 7,
     status: WorkerStatus(requestNumber: 4, attempt: attempt))
@@ -17,7 +19,7 @@ struct MessageCodecTests {
     .result(
       ResultReport(attempt: attempt, requestNumber: 4, digest: "d", isDiverged: true, payload: Data([0, 255, 10]))),
     .failure(FailureReport(attempt: attempt, requestNumber: 4, cause: .worker, reason: "r")),
-    .bye(Reason("r")),
+    .bye(Reason("r")), .log(LogLine(attempt: attempt, text: "t")), .sharedFileQuery(SharedFileQuery(keys: [key])),
   ]
 
   private static let coordinatorMessages: [CoordinatorMessage] = [
@@ -25,7 +27,8 @@ struct MessageCodecTests {
     .reject(Reason("r")), .resync,
     .assign(Assignment(attempt: attempt, requestNumber: 4, trialID: "size-cce-07", payload: Data())),
     .acknowledge(Acknowledgement(attempt: attempt, status: .mismatch)), .cancel(Cancellation(attempt: attempt)),
-    .heartbeat, .drain(Reason("r")), .notice(Notice(text: "t")),
+    .heartbeat, .drain(Reason("r")), .notice(Notice(text: "t")), .sharedFileAdvice(.wait),
+    .sharedFileAdvice(.compute(key: key)), .sharedFileAdvice(.download(TrialFile(name: key, digest: key, size: 1))),
   ]
 
   @Test func `messages can be encoded and decoded`() throws {
@@ -89,7 +92,8 @@ struct MessageCodecTests {
     func decode(_ id: String) throws -> CoordinatorMessage {
       let json =
         #"""
-        {"attempt":{"trial":1,"number":1,"token":""},"request":1,"trialID":"\#(id)","checkpoints":[],"isIsolated":false}
+        {"attempt":{"trial":1,"number":1,"token":""},"request":1,"trialID":"\#(id)","checkpoints":[],
+        "isIsolated":false,"sharesFiles":false}
         """#
       let header = Data("heatsweep \(MessageCodec.protocolVersion) assign".utf8)
       return try MessageCodec.decodeCoordinatorMessage([header, Data(json.utf8), Data()])

@@ -133,6 +133,7 @@ struct SimulationTests {
 private struct EventCounts {
   var faults = [
     "killed coordinators": 0, "killed workers": 0, "pauses": 0, "lost leases": 0, "crashes": 0, "failures": 0,
+    "cancellations": 0, "shared files": 0,
   ]
 
   var mismatches = 0
@@ -166,6 +167,8 @@ private struct EventCounts {
         faults["failures", default: 0] += 1
         if isFinal, !scenario.trials[attempt.trialNumber].mustFail { mistakes += 1 }
       case .compared(_, let hosts, _, _) where hosts.count > 1: verifications += 1
+      case .cancelled: faults["cancellations", default: 0] += 1
+      case .sharedFileStored: faults["shared files", default: 0] += 1
       case .mismatched: mismatches += 1
       default: break
       }

@@ -28,11 +28,18 @@ extension EndToEndTests {
 
     private func commands() throws -> [String] {
       let help = try sandbox.run("--help").output
-      return help.split(separator: "\n").drop { !$0.hasPrefix("SUBCOMMANDS:") }.dropFirst()
+      return help.split(separator: "\n").drop { !$0.hasSuffix("SUBCOMMANDS:") }.dropFirst()
         .compactMap {
           $0.hasPrefix("  ") && !$0.hasPrefix("   ") ? $0.split(separator: " ").first.map(String.init) : nil
         }
         .filter { $0 != "See" }
+    }
+
+    @Test func `help groups the commands by task`() throws {
+      let sections = try sandbox.run("--help").output.components(separatedBy: "\n\n")
+      let running = try #require(sections.first { $0.hasPrefix("RUNNING STUDY SUBCOMMANDS:") })
+      #expect(running.matches(of: /\n  (\w+)/).map(\.1) == ["list", "status", "logs", "cancel", "stop"])
+      #expect(!sections.contains { $0.hasPrefix("SUBCOMMANDS:") })
     }
 
     @Test func `version includes the build ID`() throws {

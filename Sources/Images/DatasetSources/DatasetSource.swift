@@ -1,4 +1,5 @@
 import Documents
+import Files
 import Foundation
 import Images
 
@@ -150,8 +151,7 @@ extension DocumentField {
   package func path(_ directory: URL?, expected: String, isDirectory: Bool? = false) throws -> String {
     let path = try text(expected: "the path of \(expected)", where: isPath)
     guard let directory else { return path }
-    // Like a shell, takes `~/` for the home directory.
-    let expanded = path.hasPrefix("~/") ? NSHomeDirectory() + path.dropFirst() : path
+    let expanded = UserDirectory.expandingTilde(in: path)
     let url = (expanded.hasPrefix("/") ? URL(fileURLWithPath: expanded) : directory.appendingPathComponent(path))
       .standardizedFileURL
     var foundDirectory: ObjCBool = false

@@ -24,6 +24,7 @@ extension StudyReport {
       list("dataset-notes", "Dataset notes", texts(.datasetNote)),
     ]
     let figures: [Section?] = try maps.enumerated().map { try figureSection(id: "experiment-\($0 + 1)", $1) }
+    if isInterim { return interimDocument(overline: overline, figures: figures.compactMap(\.self)) }
     let methods: [Section?] = [designSection, analysis.exclusionSection, methodsSection, reproducibilitySection]
     return Document(
       title: finding, overline: overline, subtitle: subtitle ?? "",

@@ -48,13 +48,16 @@ public struct StudyReport: Sendable {
 
   private(set) var remarks: [Remark] = []
 
+  /// Whether pending trials are still being trained, so that there is no verdict yet.
+  let isInterim: Bool
+
   /// - Parameter records: one per trial, in any order; trials without a record count as pending.
   public init(
     study: Study, studyText: String, analysisPlan: AnalysisPlan? = nil, records: [TrialRecord],
     images: [ExampleImage], examples: [ExampleMap], dataWarnings: [DataWarning] = [],
     externalTests: [ExternalTest] = [],
     imageDescriptions: [String: [ImageTable.ImageDescriptions]] = [:],
-    versions: SoftwareVersions, resamples: Int = 10_000
+    versions: SoftwareVersions, resamples: Int = 10_000, isContinuing: Bool = false
   ) {
     self.study = study
     self.studyText = studyText
@@ -66,7 +69,8 @@ public struct StudyReport: Sendable {
     self.dataWarnings = dataWarnings
     self.externalTests = externalTests
     self.versions = versions
-    finding = makeFinding()
+    isInterim = isContinuing && analysis.counts.pending > 0
+    finding = isInterim ? interimFinding : makeFinding()
     remarks = makeRemarks()
   }
 

@@ -2,6 +2,17 @@ import Foundation
 
 /// The user's directories for files of heatsweep (XDG Base Directory Specification).
 package enum UserDirectory {
+  /// `$HOME`, which Foundation ignores, or else the user's directory in the system's database.
+  package static var home: URL {
+    let path = ProcessInfo.processInfo.environment["HOME"] ?? ""
+    return path.hasPrefix("/") ? URL(filePath: path) : FileManager.default.homeDirectoryForCurrentUser
+  }
+
+  /// Like a shell, takes `~/` at the start of a path for the home directory.
+  package static func expandingTilde(in path: String) -> String {
+    path.hasPrefix("~/") ? home.path + path.dropFirst() : path
+  }
+
   /// For downloaded datasets and weights.
   package static var data: URL { directory("XDG_DATA_HOME", default: ".local/share") }
 
@@ -14,6 +25,6 @@ package enum UserDirectory {
   private static func directory(_ variable: String, default path: String) -> URL {
     // The specification requires relative paths to be ignored.
     let base = ProcessInfo.processInfo.environment[variable].flatMap { $0.hasPrefix("/") ? URL(filePath: $0) : nil }
-    return (base ?? FileManager.default.homeDirectoryForCurrentUser.appending(path: path)).appending(path: "heatsweep")
+    return (base ?? home.appending(path: path)).appending(path: "heatsweep")
   }
 }

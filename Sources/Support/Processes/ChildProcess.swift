@@ -9,6 +9,11 @@ package enum ExitStatus: Equatable {
   /// Caused by errors in the program itself.
   package static let crashSignals = [SIGSEGV, SIGBUS, SIGILL, SIGTRAP, SIGFPE, SIGABRT, SIGSYS]
 
+  fileprivate init(waitStatus status: Int32) {
+    let signal = status & 0x7F
+    self = signal == 0 ? .exited((status >> 8) & 0xFF) : .signalled(signal)
+  }
+
   package var isCrash: Bool {
     if case .signalled(let signal) = self {
       Self.crashSignals.contains(signal)
@@ -104,8 +109,14 @@ package enum ChildProcess {
   package static func exitStatus(of process: pid_t) -> ExitStatus? {
     var status: Int32 = 0
     guard waitpid(process, &status, WNOHANG) == process else { return nil }
-    let signal = status & 0x7F
-    return signal == 0 ? .exited((status >> 8) & 0xFF) : .signalled(signal)
+    return ExitStatus(waitStatus: status)
+  }
+
+  /// Waits until a child process has exited.
+  package static func wait(for process: pid_t) -> ExitStatus {
+    var status: Int32 = 0
+    while waitpid(process, &status, 0) < 0, errno == EINTR {}
+    return ExitStatus(waitStatus: status)
   }
 }
 

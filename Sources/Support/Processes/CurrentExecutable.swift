@@ -24,6 +24,11 @@ public enum CurrentExecutable {
     URL(filePath: path).deletingLastPathComponent().appending(path: name).path
   }
 
+  /// Copies of this program are started from a path in /proc, which gives them another name in lists of processes.
+  package static func restoreProcessName() {
+    try? Data("heatsweep".utf8).write(to: URL(filePath: "/proc/self/comm"))
+  }
+
   /// For a shell.
   public static var commandLine: String { CommandLine.arguments.map(\.shellWord).joined(separator: " ") }
 }

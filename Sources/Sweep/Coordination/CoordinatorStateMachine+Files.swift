@@ -42,6 +42,7 @@ public struct Upload: Sendable, Equatable {
 extension CoordinatorStateMachine {
   mutating func handle(_ offer: FileOffer, from identity: PeerIdentity) {
     let isValid = hasValidToken(offer.attempt, from: identity) && offer.hasValidName
+    if isValid, offer.kind == .shared { return handle(shared: offer, from: identity) }
     guard isValid, let trial = trials.find(offer.attempt.trialNumber), trial.needs(offer.kind, of: offer.attempt) else {
       cancelUpload(from: identity)
       // Workers remove their checkpoints from a shared directory themselves, but not their artifacts.
@@ -60,6 +61,14 @@ extension CoordinatorStateMachine {
       return sendReceipt(for: offer.attempt, offer.file, .notNeeded, to: identity)
     }
     begin(Upload(offer: offer), from: identity)
+  }
+
+  private mutating func handle(shared offer: FileOffer, from identity: PeerIdentity) {
+    guard let worker = workers[identity] else { return }
+    if needsUpload(ofShared: offer, from: worker) { return begin(Upload(offer: offer), from: identity) }
+    releaseClaim(on: offer.file.name, of: identity)
+    if uploads[identity]?.offer == offer { cancelUpload(from: identity) }
+    sendReceipt(for: offer.attempt, offer.file, .notNeeded, to: identity)
   }
 
   /// If the payload is too large for one message, requests it first. `step` then receives the complete result.
@@ -118,6 +127,12 @@ extension CoordinatorStateMachine {
     let isCurrent = uploads[identity]?.offer == upload.offer
     if isCurrent { uploads[identity] = nil }
     guard isIntact, let trial = trials.find(offer.attempt.trialNumber) else { return }
+    guard offer.kind != .shared else {
+      let status: Receipt.Status = recordShared(offer, from: identity) ? .stored : .notNeeded
+      releaseClaim(on: offer.file.name, of: identity)
+      if isCurrent { sendReceipt(for: offer.attempt, offer.file, status, to: identity) }
+      return
+    }
     guard trial.needs(offer.kind, of: offer.attempt) else {
       // The trial has ended or has another attempt. Removes the file, unless the trial uses one with the same name.
       let isInUse =
@@ -152,7 +167,7 @@ extension CoordinatorStateMachine {
   }
 
   /// Counts as progress of the worker's trial, which would otherwise appear stalled on a slow connection.
-  private mutating func recordTransfer(from identity: PeerIdentity) {
+  mutating func recordTransfer(from identity: PeerIdentity) {
     guard let number = workers[identity]?.trialNumber else { return }
     trials[number].updateLease(of: identity) { [now] in
       if $0.lastProgress != nil { $0.lastProgress = now }

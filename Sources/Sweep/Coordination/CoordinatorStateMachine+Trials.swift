@@ -63,34 +63,44 @@ extension CoordinatorStateMachine {
         named(report.attempt), Event.Worker(worker), fraction: report.fraction, description: report.description))
   }
 
+  mutating func handle(_ line: LogLine, from identity: PeerIdentity) {
+    guard let worker = workers[identity], hasValidToken(line.attempt, from: identity) else { return }
+    emit(.logged(named(line.attempt), Event.Worker(worker), text: line.text))
+  }
+
   // MARK: Assignment
 
   mutating func assignTrials() {
     guard drainReason == nil else { return }
+    if let reason = deferredDrainReason {
+      if !trials.contains(where: { $0.state == .leased || $0.state == .running }) { drain(reason) }
+      return
+    }
     while let (number, worker) = nextAssignment() {
       assign(number, to: worker)
     }
     assignBackups()
   }
 
-  /// Trials that must run on another host come first. All others are assigned by number.
+  /// Trials that must run on another host come first. All others are assigned in their `order`.
   private func nextAssignment() -> (trialNumber: Int, worker: WorkerEntry)? {
     guard workers.isAnyWaiting else { return nil }
     for number in trials.indices where trials[number].isWaitingForOtherDomain {
       if let worker = workers.firstWaiting(where: trials[number].isNew) { return (number, worker) }
     }
     // If a worker with and one without a GPU could get the same trial, the first one does.
-    let candidates = [true, false].compactMap { usesGPU -> (trialNumber: Int, worker: WorkerEntry)? in
-      guard let number = nextPendingTrial(usingGPU: usesGPU) else { return nil }
-      return workers.firstWaiting { $0.usesGPU == usesGPU }.map { (number, $0) }
+    let candidates = [true, false].compactMap { usesGPU -> (index: Int, worker: WorkerEntry)? in
+      guard let index = nextPendingIndex(usingGPU: usesGPU) else { return nil }
+      return workers.firstWaiting { $0.usesGPU == usesGPU }.map { (index, $0) }
     }
-    return candidates.min { $0.trialNumber < $1.trialNumber }
+    return candidates.min { $0.index < $1.index }.map { (order[$0.index], $0.worker) }
   }
 
-  private func nextPendingTrial(usingGPU usesGPU: Bool) -> Int? {
+  /// Returns an index of `order`.
+  private func nextPendingIndex(usingGPU usesGPU: Bool) -> Int? {
     // Trials do not wait forever for a kind of device that is gone.
     let takesAll = workers.areGone(usingGPU: !usesGPU, for: timing.coordinatorTimeout)
-    return trials.indices.first {
+    return order[finishedPrefixLength...].firstIndex {
       trials[$0].state == .pending && (takesAll || (trials[$0].usesGPU ?? usesGPU) == usesGPU)
         && !(trials[$0].isWaitingForOtherDomain && workers.isExpected(where: trials[$0].isNew))
     }
@@ -164,11 +174,12 @@ extension CoordinatorStateMachine {
     trials[lease.attempt.trialNumber].updateLease(of: lease.owner) { [now] in $0.lastSent = now }
     let trial = trials[lease.attempt.trialNumber]
     // Files of a faulty host may be left in a shared directory, or on hosts that have resumed its training.
-    let hasFaultyFiles = trial.stored.comparedResults.contains(where: \.isVoid)
+    let hasFaultyFiles = trial.stored.comparedResults.contains(where: \.isVoid) || isSharingDisputed
     let assignment = Assignment(
       attempt: lease.attempt, requestNumber: lease.requestNumber, trialID: trial.id,
       checkpoints: trial.stored.checkpoints,
-      isIsolated: trial.needsVerification || hasFaultyFiles, payload: trial.stored.plan.payload)
+      isIsolated: trial.needsVerification || hasFaultyFiles, sharesFiles: sharesFiles(trial.number),
+      payload: trial.stored.plan.payload)
     send(.assign(assignment), to: lease.owner)
   }
 
@@ -284,13 +295,21 @@ extension CoordinatorStateMachine {
       }
       // Verifications do not contribute to the accepted result.
       let isAffected = results.contains { $0.summary.isEmpty || $0.attempt == trial.stored.acceptedAttempt }
-      guard isAffected, trial.state != .failed else { continue }
-      cancelLeases(of: trial.number)
-      trials[trial.number].restart()
-      removeUnreferenced(trial.stored.checkpoints, of: trial.number)
-      actions.changes.append(.restarted(trial: trial.number))
-      emit(.requeued(named(trial.stored.latestAttempt), nil, reason: nil))
+      if isAffected { restart(trial.number) }
     }
+    disputeSharedFiles(of: domain)
+  }
+
+  /// Voids the attempts at a trial, with their results and files.
+  mutating func restart(_ number: Int) {
+    let trial = trials[number]
+    guard trial.state != .failed, trial.state != .otherShard else { return }
+    cancelLeases(of: number)
+    trials[number].restart()
+    finishedPrefixLength = 0
+    removeUnreferenced(trial.stored.checkpoints, of: number)
+    actions.changes.append(.restarted(trial: number))
+    if trial.state != .cancelled { emit(.requeued(named(trial.stored.latestAttempt), nil, reason: nil)) }
   }
 
   private func rejectionReason(of report: ResultReport, for trial: ScheduledTrial) -> String? {
@@ -461,6 +480,10 @@ extension CoordinatorStateMachine {
     let state = failed.state == .running ? .leased : failed.state
     actions.changes.append(.failed(attempt, failures: failures, reason: reason, domains: domains, state: state))
     emit(.failed(named(attempt), Event.Worker(worker), reason: reason.firstLine, willRetry: !isFinal))
+    // Such as the backtrace of a crash.
+    for line in reason.split(whereSeparator: \.isNewline).dropFirst() {
+      emit(.logged(named(attempt), Event.Worker(worker), text: String(line).firstLine))
+    }
   }
 
   private mutating func quarantine(_ domain: FailureDomain, lastFailure: String) {

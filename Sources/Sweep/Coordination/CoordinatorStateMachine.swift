@@ -5,6 +5,7 @@
 /// - If the trial itself fails, crashes its worker or makes no progress, it is retried after a backoff, if possible on
 ///   another host (see `FailureDomain`). It fails for good after three failures, one of them on a host that finishes
 ///   other trials, or after nine. If only workers of this machine can connect, three are enough.
+/// - A trial is cancelled on request or at a time limit (see `TimeLimits`). Its tokens become invalid.
 ///
 /// If a trial makes no progress while another worker is idle, the idle worker also runs it, as a backup. The first
 /// valid result counts. Some finished trials are trained again on another host (see `ResultVerification`).
@@ -16,7 +17,9 @@
 /// 1. A trial is held by at most two workers, a worker holds at most one trial, and both agree.
 /// 2. Only trials that are leased, running or being verified are held, and the tokens of their workers are valid.
 /// 3. A worker that holds a trial does not wait for another trial.
-/// 4. A trial is done if and only if it has a result, and finished trials are requeued only if their host was faulty.
+/// 4. A trial is done if and only if it has a result, and finished trials are requeued only if a host was faulty.
+/// 5. A cancelled trial has no valid token, and stays cancelled.
+/// 6. A shared file is claimed by at most one worker, which holds a trial.
 public struct CoordinatorStateMachine: Sendable {
   public enum Input: Sendable {
     case start
@@ -40,6 +43,11 @@ public struct CoordinatorStateMachine: Sendable {
 
     /// No more trials are assigned, and workers save their checkpoints and exit.
     case drain(reason: String)
+
+    /// No more trials are assigned. Workers exit once the running trials are finished.
+    case drainWhenIdle(reason: String)
+
+    case cancel(trial: Int)
   }
 
   public struct Configuration: Sendable {
@@ -51,6 +59,11 @@ public struct CoordinatorStateMachine: Sendable {
 
     public var verification: ResultVerification?
     public var deviceMatching = DeviceMatching()
+    public var timeLimits = TimeLimits()
+    public var fileSharing: FileSharing?
+
+    /// The numbers of all trials, in the order in which they are assigned; `nil` for ascending numbers.
+    public var order: [Int]?
 
     /// In bytes. Larger files are not received.
     public var maxFileSize: @Sendable (_ trialNumber: Int, _ kind: FileOffer.Kind) -> Int = { _, _ in .max }
@@ -70,8 +83,29 @@ public struct CoordinatorStateMachine: Sendable {
   public internal(set) var trials: [ScheduledTrial]
   public internal(set) var workers = WorkerTable()
   var uploads: [PeerIdentity: Upload] = [:]
-  private(set) var drainReason: String?
+
+  /// By key.
+  var sharedFiles: [String: SharedFile]
+
+  /// The numbers of the trials, in the order in which they are assigned.
+  let order: [Int]
+
+  /// The number of finished trials at the start of `order`, which need not be searched.
+  var finishedPrefixLength = 0
+
+  /// `nil` unless workers are told to exit.
+  public private(set) var drainReason: String?
+
+  /// Becomes the `drainReason` once no trial is running.
+  private(set) var deferredDrainReason: String?
+
   private var hasAnnouncedCompletion = false
+
+  /// `nil` until a trial is leased.
+  private(set) var firstLeaseTime: Duration?
+
+  /// When `ScheduledTrial.heldTime` was updated.
+  var lastTimeCheck: Duration = .zero
 
   /// Of this process, such as a suspension of the machine.
   private(set) var lastPauseEnd: Duration = .zero
@@ -85,18 +119,24 @@ public struct CoordinatorStateMachine: Sendable {
   var actions = CoordinatorActions()
 
   /// `reattachmentTimeout` is zero if only workers of this machine can connect.
-  public init(trials: [StoredTrial], configuration: Configuration, timing: Timing, reattachmentTimeout: Duration) {
+  public init(
+    trials: [StoredTrial], sharedFiles: [SharedFile] = [], configuration: Configuration, timing: Timing,
+    reattachmentTimeout: Duration
+  ) {
     precondition(trials.indices.allSatisfy { trials[$0].number == $0 }, "trials are numbered 0, 1, 2, ...")
+    order = configuration.order ?? Array(trials.indices)
+    precondition(order.sorted() == Array(trials.indices), "the order contains each trial once")
     self.trials = trials.map(ScheduledTrial.init)
+    self.sharedFiles = Dictionary(uniqueKeysWithValues: sharedFiles.map { ($0.file.name, $0) })
     self.configuration = configuration
     self.timing = timing
     self.reattachmentTimeout = reattachmentTimeout
   }
 
-  /// Whether every trial is done or has failed, and no result remains to be verified.
+  /// Whether every trial is finished, and no result remains to be verified.
   public var isComplete: Bool {
     // By index, since iterating would copy every trial.
-    hasAnnouncedCompletion || trials.indices.allSatisfy { trials[$0].state.isFinal } && !canVerify
+    hasAnnouncedCompletion || order[finishedPrefixLength...].allSatisfy { trials[$0].state.isFinal } && !canVerify
   }
 
   /// - Parameter now: a monotonic time; only differences matter.
@@ -105,9 +145,11 @@ public struct CoordinatorStateMachine: Sendable {
     if now - self.now >= timing.suspectTimeout { lastPauseEnd = now }
     self.now = now
     workers.now = now
+    checkStudyTime()
     switch input {
     case .start: recover()
     case .tick:
+      checkTrialTimes()
       checkWorkers()
       checkTrials()
       checkUploads()
@@ -126,6 +168,13 @@ public struct CoordinatorStateMachine: Sendable {
       deregister(lost: worker, reason: reason)
       workers.recordDeparture(from: worker.domain)
     case .drain(let reason): drain(reason)
+    case .drainWhenIdle(let reason): deferredDrainReason = reason
+    case .cancel(let number): cancel(number, because: .request)
+    }
+    // Again, since the input may have made a finished trial start over.
+    checkStudyTime()
+    while finishedPrefixLength < order.count, trials[order[finishedPrefixLength]].state.isFinal {
+      finishedPrefixLength += 1
     }
     assignTrials()
     if isComplete, !hasAnnouncedCompletion {
@@ -147,7 +196,7 @@ public struct CoordinatorStateMachine: Sendable {
     }
     for entry in trials {
       switch entry.state {
-      case .pending, .failed: break
+      case .pending, .failed, .cancelled, .otherShard: break
       case .done:
         // The previous coordinator may have been killed before this.
         if !entry.stored.artifacts.isEmpty {
@@ -168,7 +217,7 @@ public struct CoordinatorStateMachine: Sendable {
     }
   }
 
-  private mutating func drain(_ reason: String) {
+  mutating func drain(_ reason: String) {
     drainReason = reason
     for worker in workers {
       send(.drain(Reason(reason)), to: worker.identity)
@@ -202,6 +251,7 @@ public struct CoordinatorStateMachine: Sendable {
     let lease = Lease(
       attempt: attempt, owner: worker.identity, requestNumber: worker.requestNumber, startTime: now, lastSent: now)
     trials[attempt.trialNumber].leases.append(lease)
+    firstLeaseTime = firstLeaseTime ?? now
     workers.update(worker.identity) {
       $0.trialNumber = attempt.trialNumber
       $0.isWaiting = false
@@ -216,6 +266,7 @@ public struct CoordinatorStateMachine: Sendable {
     let isAccepted = trials[number].stored.acceptedAttempt == lease.attempt.number
     workers.update(lease.owner) { worker in
       worker.trialNumber = nil
+      worker.claim = nil
       if !isAccepted { worker.formerAttempts.append(lease.attempt) }
     }
   }
@@ -255,8 +306,14 @@ public enum DurableChange: Sendable, Equatable {
 
   case requeued(trial: Int)
 
-  /// All attempts at the trial are void, with their results and files.
+  /// All attempts at the trial are void, with their results and files. A cancelled trial stays cancelled.
   case restarted(trial: Int)
+
+  /// No attempt at the trial can deliver a result any more.
+  case cancelled(trial: Int, reason: String)
+
+  /// Replaces the file with the same key.
+  case sharedFileStored(SharedFile)
 
   case givenUp(TrialAttempt)
 
@@ -271,4 +328,7 @@ public enum DurableChange: Sendable, Equatable {
 
   /// Also stored when an attempt begins, without a result. `difference` names the hosts whose results differ.
   case compared(trial: Int, ComparedResult, difference: String?)
+
+  /// See `StoredTrial.removeComparisons`.
+  case comparisonsRemoved(trial: Int)
 }

@@ -5,7 +5,7 @@ public enum Event: Sendable, Equatable {
   /// The coordinator started.
   case began
 
-  /// Every trial is done or has failed.
+  /// Every trial is finished.
   case complete
 
   /// The coordinator stopped after `seconds`, because of `error` if there is one. This is the last event.
@@ -53,6 +53,12 @@ public enum Event: Sendable, Equatable {
   case stopped(Attempt, Worker)
 
   case failed(Attempt, Worker, reason: String, willRetry: Bool)
+
+  /// A trial ended without a result. The attempt is its latest one, or has the number 0.
+  case cancelled(Attempt, reason: String)
+
+  /// A line for the log of a trial.
+  case logged(Attempt, Worker, text: String)
 
   // MARK: Results
 

@@ -28,9 +28,15 @@ public struct TrialFile: Codable, Sendable, Hashable {
 
 /// Offers a file to the coordinator. Repeated until there is a receipt.
 public struct FileOffer: MessageBody, Equatable {
-  /// A checkpoint allows any worker to resume the trial. The result is reported once all its artifacts are stored.
   public enum Kind: String, Codable, Sendable {
-    case checkpoint, artifact
+    /// Allows any worker to resume the trial.
+    case checkpoint
+
+    /// The result is reported once all its artifacts are stored.
+    case artifact
+
+    /// Needed by other trials, too; see `FileSharing`.
+    case shared
   }
 
   public var attempt: TrialAttempt
@@ -47,8 +53,11 @@ public struct FileOffer: MessageBody, Equatable {
     self.isInSharedDirectory = isInSharedDirectory
   }
 
-  /// Names of artifacts end in the digest, names of checkpoints do not.
-  var hasValidName: Bool { (file.publishedName != file.name) == (kind == .artifact) }
+  /// Names of artifacts end in the digest, names of checkpoints do not. Shared files are named by their keys.
+  var hasValidName: Bool {
+    guard kind != .shared else { return file.name.isDigest && !isInSharedDirectory }
+    return (file.publishedName != file.name) == (kind == .artifact)
+  }
 
   var isValid: Bool { attempt.isValid && file.isValid }
 }

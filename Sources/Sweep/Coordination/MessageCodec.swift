@@ -4,7 +4,7 @@ import Foundation
 /// payload. In Python: `header, body, *payload = socket.recv_multipart(); json.loads(body)`.
 public enum MessageCodec {
   /// Incremented whenever the meaning of a message changes.
-  public static let protocolVersion = 7
+  public static let protocolVersion = 8
 
   fileprivate static let magic = "heatsweep"
 

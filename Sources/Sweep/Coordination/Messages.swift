@@ -8,6 +8,7 @@ public enum WorkerMessage: Sendable, Equatable {
   case heartbeat(WorkerStatus)
 
   case progress(ProgressReport)
+  case log(LogLine)
   case result(ResultReport)
   case failure(FailureReport)
   case fileOffer(FileOffer)
@@ -15,6 +16,7 @@ public enum WorkerMessage: Sendable, Equatable {
   case chunkRequest(ChunkRequest)
   case dataQuery(DataQuery)
   case query(Query)
+  case sharedFileQuery(SharedFileQuery)
   case bye(Reason)
 }
 
@@ -36,6 +38,7 @@ public enum CoordinatorMessage: Sendable, Equatable {
   case fileNotFound(FileNotFound)
   case dataInfo(DataInfo)
   case queryResult(QueryResult)
+  case sharedFileAdvice(SharedFileAdvice)
   case drain(Reason)
   case notice(Notice)
 }
@@ -46,6 +49,7 @@ extension WorkerMessage: Message {
     case .hello(let body): ("hello", body, nil)
     case .heartbeat(let body): ("heartbeat", body, nil)
     case .progress(let body): ("progress", body, nil)
+    case .log(let body): ("log", body, nil)
     case .result(let body): ("result", body, body.payload)
     case .failure(let body): ("failure", body, nil)
     case .fileOffer(let body): ("file-offer", body, nil)
@@ -53,6 +57,7 @@ extension WorkerMessage: Message {
     case .chunkRequest(let body): ("chunk-request", body, nil)
     case .dataQuery(let body): ("data-query", body, nil)
     case .query(let body): ("query", body, nil)
+    case .sharedFileQuery(let body): ("shared-file-query", body, nil)
     case .bye(let body): ("bye", body, nil)
     }
   }
@@ -65,6 +70,7 @@ extension WorkerMessage: Message {
     "failure": { .failure(try $0.body()) }, "file-offer": { .fileOffer(try $0.body()) },
     "chunk": { .chunk(try $0.bodyWithPayload()) }, "chunk-request": { .chunkRequest(try $0.body()) },
     "data-query": { .dataQuery(try $0.body()) }, "query": { .query(try $0.body()) }, "bye": { .bye(try $0.body()) },
+    "log": { .log(try $0.body()) }, "shared-file-query": { .sharedFileQuery(try $0.body()) },
   ]
 }
 
@@ -84,6 +90,7 @@ extension CoordinatorMessage: Message {
     case .fileNotFound(let body): ("file-not-found", body, nil)
     case .dataInfo(let body): ("data-info", body, nil)
     case .queryResult(let body): ("query-result", body, body.payload)
+    case .sharedFileAdvice(let body): ("shared-file-advice", body, nil)
     case .drain(let body): ("drain", body, nil)
     case .notice(let body): ("notice", body, nil)
     }
@@ -99,6 +106,7 @@ extension CoordinatorMessage: Message {
     "receipt": { .receipt(try $0.body()) }, "chunk": { .chunk(try $0.bodyWithPayload()) },
     "file-not-found": { .fileNotFound(try $0.body()) }, "data-info": { .dataInfo(try $0.body()) },
     "query-result": { .queryResult(try $0.bodyWithPayload()) },
+    "shared-file-advice": { .sharedFileAdvice(try $0.body()) },
     "drain": { .drain(try $0.body()) }, "notice": { .notice(try $0.body()) },
   ]
 }

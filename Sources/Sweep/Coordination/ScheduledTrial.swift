@@ -37,6 +37,9 @@ public struct ScheduledTrial: Sendable, Equatable {
   /// The end of the backoff or of the time in which the worker has to reconnect.
   var requeueTime: Duration?
 
+  /// The time during which workers have held the trial; counted only if it is limited.
+  var heldTime: Duration = .zero
+
   init(_ stored: StoredTrial) {
     self.stored = stored
   }
@@ -96,7 +99,8 @@ public struct ScheduledTrial: Sendable, Equatable {
   func needs(_ kind: FileOffer.Kind, of attempt: TrialAttempt) -> Bool {
     switch kind {
     case .checkpoint: !state.isFinal && (leases.last?.attempt.number ?? stored.attempts) == attempt.number
-    case .artifact: stored.resultDigest == nil
+    case .artifact: stored.resultDigest == nil && state != .cancelled
+    case .shared: false
     }
   }
 
@@ -110,10 +114,16 @@ public struct ScheduledTrial: Sendable, Equatable {
     requeueTime = nil
   }
 
+  mutating func cancel(reason: String) {
+    stored.cancel(reason: reason)
+    requeueTime = nil
+  }
+
   /// Voids all attempts with their results and files.
   mutating func restart() {
     stored.restart()
     needsVerification = false
+    heldTime = .zero
   }
 }
 

@@ -16,7 +16,18 @@ public enum TrialState: String, Sendable, Codable, CaseIterable {
 
   case failed
 
-  public var isFinal: Bool { self == .done || self == .failed }
+  /// Ended without a result; see `CancellationCause`.
+  case cancelled
+
+  /// Trained in another output directory, whose results can be merged with this one.
+  case otherShard = "other_shard"
+
+  public var isFinal: Bool {
+    switch self {
+    case .pending, .leased, .running, .backoff: false
+    case .done, .failed, .cancelled, .otherShard: true
+    }
+  }
 }
 
 /// A planned trial and what has become of it: all that survives a restart of the coordinator. Only reports decode
@@ -42,7 +53,9 @@ public struct StoredTrial: Sendable, Equatable {
   /// The latest attempt that was counted as a failure, so that repeated reports count once.
   public var lastFailedAttempt = 0
 
+  /// Of the latest failure, or of the cancellation.
   public var failureReason: String?
+
   public var domainsWithFailures: [FailureDomain] = []
 
   /// Latest first.
@@ -93,6 +106,7 @@ public struct StoredTrial: Sendable, Equatable {
     switch kind {
     case .checkpoint: checkpoints = Array(([file] + checkpoints).prefix(Self.maxCheckpoints))
     case .artifact: artifacts = Array(([file] + artifacts).prefix(Self.maxArtifacts))
+    case .shared: break  // Belongs to the study.
     }
   }
 
@@ -107,11 +121,24 @@ public struct StoredTrial: Sendable, Equatable {
     artifacts = report.artifacts
   }
 
-  /// Voids all attempts with their results and files.
+  /// Keeps the records of hosts that have returned a wrong result.
+  package mutating func removeComparisons() {
+    comparedResults.removeAll { !$0.isVoid }
+    difference = nil
+  }
+
+  /// No attempt can deliver a result afterwards.
+  package mutating func cancel(reason: String) {
+    state = .cancelled
+    failureReason = reason
+    openAttempts = []
+  }
+
+  /// Voids all attempts with their results and files. A cancelled trial stays cancelled.
   package mutating func restart() {
     // A checkpoint that is still being received belongs to an earlier attempt then.
     attempts += 1
-    state = .pending
+    if state != .cancelled { state = .pending }
     resultDigest = nil
     acceptedAttempt = nil
     openAttempts = []

@@ -33,23 +33,27 @@ public struct Assignment: PayloadBody, Equatable {
   /// Whether no files of other attempts may be used except `checkpoints`, because another host may be faulty.
   public var isIsolated: Bool
 
+  /// Whether the worker asks for shared files before it computes them; see `FileSharing`.
+  public var sharesFiles: Bool
+
   public var payload = Data()
 
   private enum CodingKeys: String, CodingKey {
     case attempt
     case requestNumber = "request"
-    case trialID, checkpoints, isIsolated
+    case trialID, checkpoints, isIsolated, sharesFiles
   }
 
   public init(
     attempt: TrialAttempt, requestNumber: Int, trialID: String, checkpoints: [TrialFile] = [],
-    isIsolated: Bool = false, payload: Data
+    isIsolated: Bool = false, sharesFiles: Bool = false, payload: Data
   ) {
     self.attempt = attempt
     self.requestNumber = requestNumber
     self.trialID = trialID
     self.checkpoints = checkpoints
     self.isIsolated = isIsolated
+    self.sharesFiles = sharesFiles
     self.payload = payload
   }
 
@@ -76,6 +80,19 @@ public struct ProgressReport: MessageBody, Equatable {
   }
 
   var isValid: Bool { attempt.isValid && (0...1).contains(fraction) && description.isPrintable() }
+}
+
+/// A line for the log of a trial. Not repeated if lost.
+public struct LogLine: MessageBody, Equatable {
+  public var attempt: TrialAttempt
+  public var text: String
+
+  public init(attempt: TrialAttempt, text: String) {
+    self.attempt = attempt
+    self.text = text
+  }
+
+  var isValid: Bool { attempt.isValid && text.isPrintable(maxLength: MessageLimits.longTextLength) }
 }
 
 /// Repeated until acknowledged. A large payload would delay other messages, so it is requested in chunks.

@@ -2,17 +2,22 @@ import Randomness
 
 /// Uploads of checkpoints and artifacts, and requests of the trainer (the thread that trains).
 extension WorkerStateMachine {
+  /// The trainer waits for `sharedFileDelivered`.
+  public mutating func didComputeSharedFile(_ offer: FileOffer, at now: Duration) -> [WorkerAction] {
+    didSaveCheckpoint(offer, at: now)
+  }
+
   public mutating func didSaveCheckpoint(_ offer: FileOffer, at now: Duration) -> [WorkerAction] {
     guard attempt == offer.attempt else { return [] }
     uploads.add(offer)
     return isRegistered ? sendDueTransfers(at: now) : []
   }
 
-  /// The offered checkpoint was replaced by newer ones before it was sent.
+  /// The offered checkpoint was replaced by newer ones before it was sent, or the shared file was removed.
   public mutating func withdraw(_ offer: FileOffer, at now: Duration) -> [WorkerAction] {
-    guard uploads.current == offer, offer.kind == .checkpoint else { return [] }
+    guard uploads.current == offer, offer.kind != .artifact else { return [] }
     uploads.advance()
-    return isRegistered ? sendDueTransfers(at: now) : []
+    return (offer.kind == .shared ? [.sharedFileDelivered] : []) + (isRegistered ? sendDueTransfers(at: now) : [])
   }
 
   /// `offset` is the size of the part that an interrupted download has received, less than the size of the file.
@@ -49,7 +54,12 @@ extension WorkerStateMachine {
       if let next = remaining.first { uploads.add(next) }
       return deliver(at: now)
     }
-    return sendDueTransfers(at: now)
+    return (offer.kind == .shared ? [.sharedFileDelivered] : []) + sendDueTransfers(at: now)
+  }
+
+  mutating func handle(_ advice: SharedFileAdvice) -> [WorkerAction] {
+    guard case .sharedFileQuery(let query) = pendingRequest?.kind, advice.answers(query) else { return [] }
+    return completeRequest(.sharedFileQuery(query), with: .sharedFileAdvice(advice))
   }
 
   mutating func handle(_ chunk: FileChunk, at now: Duration) -> [WorkerAction] {
@@ -80,6 +90,7 @@ public enum TrainerRequest: Sendable, Equatable {
   case file(digest: String, size: Int)
   case dataQuery(DataQuery)
   case query(Query)
+  case sharedFileQuery(SharedFileQuery)
 }
 
 /// The request whose response the trainer is waiting for.
@@ -105,6 +116,7 @@ struct PendingRequest: Sendable {
     case .file: nil
     case .dataQuery(let query): .dataQuery(query)
     case .query(let query): .query(query)
+    case .sharedFileQuery(let query): .sharedFileQuery(query)
     }
   }
 

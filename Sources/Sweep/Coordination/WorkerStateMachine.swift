@@ -91,6 +91,7 @@ public struct WorkerStateMachine: Sendable {
     case .fileNotFound(let reply): return handle(reply)
     case .dataInfo(let info): return completeRequest(.dataQuery(DataQuery(name: info.name)), with: .dataInfo(info))
     case .queryResult(let result): return completeRequest(.query(Query(text: result.query)), with: .queryResult(result))
+    case .sharedFileAdvice(let advice): return handle(advice)
     }
   }
 
@@ -121,6 +122,11 @@ public struct WorkerStateMachine: Sendable {
     let fraction = fraction.isFinite ? min(max(fraction, 0), 1) : 0
     pendingProgress = ProgressReport(attempt: attempt, fraction: fraction, description: description.sanitized())
     return sendDueProgress(at: now)
+  }
+
+  public mutating func didLog(_ attempt: TrialAttempt, text: String) -> [WorkerAction] {
+    guard isRegistered, self.attempt == attempt else { return [] }
+    return [.send(.log(LogLine(attempt: attempt, text: text.sanitized(maxLength: 2048))))]
   }
 
   /// As often as heartbeats: a hundred reports per second would fill a slow connection.
@@ -276,6 +282,10 @@ public enum WorkerAction: Sendable, Equatable {
   case fileNotFound(digest: String)
   case dataInfo(DataInfo)
   case queryResult(QueryResult)
+  case sharedFileAdvice(SharedFileAdvice)
+
+  /// The coordinator has the shared file that the trainer has computed, or does not need it.
+  case sharedFileDelivered
 
   /// The coordinator has stored the result.
   case deleteResult(TrialAttempt)

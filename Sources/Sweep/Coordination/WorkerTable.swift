@@ -44,6 +44,9 @@ public struct WorkerEntry: Sendable {
   /// Their leases ended because the worker was silent or made no progress. It may still be training.
   var formerAttempts: [TrialAttempt] = []
 
+  /// `nil` unless the worker computes a shared file.
+  package internal(set) var claim: SharedFileClaim?
+
   /// To recognize repeated requests.
   var lastDownload: ChunkRequest?
 

@@ -76,6 +76,11 @@ package struct DashboardTrial: Codable, Sendable, Equatable {
 
     /// Failed too often to be run again.
     case failed
+
+    case cancelled
+
+    /// Belongs to another shard.
+    case elsewhere
   }
 
   /// From 0.

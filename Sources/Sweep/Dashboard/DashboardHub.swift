@@ -1,3 +1,4 @@
+import Cluster
 import DashboardPage
 import Files
 import Foundation
@@ -38,6 +39,12 @@ final class DashboardHub {
   /// out.
   private static let maxPendingConnections = 128
 
+  /// Followed by the ID of a trial.
+  private static let logPath = "/api/logs/"
+
+  /// Small enough to be read on the event loop.
+  private static let maxLogBytes = 64 << 10
+
   private let eventLoop: any EventLoop
   private let onViewerCountChange: (Int) -> Void
 
@@ -46,6 +53,7 @@ final class DashboardHub {
 
   var rules: AccessRules?
   var reportStyle = ""
+  var logs: StudyLogs?
   var page: EditablePage?
   private var connections: [ClientConnection] = []
 
@@ -146,6 +154,12 @@ final class DashboardHub {
     case "/api/state":
       guard let json = try? state.json() else { return .plainText(500, "cannot encode the state as JSON") }
       return HTTPResponse(status: 200, contentType: "application/json", body: json)
+    case _ where path.hasPrefix(Self.logPath):
+      let id = String(path.dropFirst(Self.logPath.count))
+      guard let text = logs?.tail(ofTrial: id, maxBytes: Self.maxLogBytes) else {
+        return .plainText(404, "this trial has no log yet")
+      }
+      return .plainText(200, text)
     default: return .plainText(404, "not found")
     }
   }

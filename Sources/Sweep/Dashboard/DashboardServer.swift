@@ -1,3 +1,4 @@
+import Cluster
 import Files
 import Foundation
 import NIOCore
@@ -37,12 +38,13 @@ package final class DashboardServer: Sendable {
 
   /// - Parameter token: required from clients; `nil` if no token is needed, which is allowed for loopback addresses
   ///   only.
-  package func open(_ study: DashboardStudy, token: AccessToken?, reportStyle: String = "") {
+  package func open(_ study: DashboardStudy, token: AccessToken?, reportStyle: String = "", logs: StudyLogs? = nil) {
     let rules = AccessRules(token: token, port: port)
     post {
       $0.state = DashboardState(study: study)
       $0.rules = rules
       $0.reportStyle = reportStyle
+      $0.logs = logs
     }
   }
 

@@ -33,7 +33,7 @@ package final class DashboardObserver: StudyObserver {
     let token = address.isLoopback ? nil : try AccessToken.loadOrCreate(in: directory)
     let results = try StudyDirectory(directory)
     let study = DashboardStudy(results.study)
-    server.open(study, token: token, reportStyle: StudyReport.style)
+    server.open(study, token: token, reportStyle: StudyReport.style, logs: StudyLogs(of: directory))
     trialWatcher = StudyWatcher(directory) { [server] in
       { changes, _ in server.publish(.trials(changes.map { DashboardTrial(results.record(of: $0), $0, in: study) })) }
     }
@@ -202,10 +202,12 @@ extension DashboardTrial.State {
       case .done: record.isIncluded ? .done : .excluded
       case .diverged: .diverged
       case .failed, .unreadable: .failed
+      case .cancelled: .cancelled
       case .pending:
         switch stored.state {
         case .leased, .running: .running
         case .backoff: .retrying
+        case .otherShard: .elsewhere
         default: .waiting
         }
       }

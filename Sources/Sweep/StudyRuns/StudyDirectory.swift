@@ -97,6 +97,13 @@ package struct StudyDirectory: Sendable {
     Self.removeTensorBoardFiles(ofTrials: trials.map(\.id), in: url)
   }
 
+  /// Cancels trials while no coordinator is running.
+  package func cancel(_ trials: [StoredTrial]) throws {
+    let lock = try StudyStore.lock(url)
+    defer { withExtendedLifetime(lock) {} }
+    try StudyStore(directory: url, sweep: stored.sweep).cancel(trials.map(\.number))
+  }
+
   /// TensorBoard cannot reopen a finished run, so the files of trials that change are written again.
   static func removeTensorBoardFiles(ofTrials ids: some Sequence<String>, in directory: URL) {
     for id in ids {
@@ -126,7 +133,8 @@ package struct StudyDirectory: Sendable {
       study: study, studyText: stored.sweep.studyText,
       analysisPlan: try? JSONDecoder().decode(AnalysisPlan.self, from: stored.sweep.analysisPlan), records: records,
       images: examples?.images ?? [], examples: examples?.maps ?? [], dataWarnings: study.dataWarnings,
-      externalTests: externalTests, imageDescriptions: study.testImageDescriptions(records), versions: .current)
+      externalTests: externalTests, imageDescriptions: study.testImageDescriptions(records), versions: .current,
+      isContinuing: stored.isRunning || stored.trials.contains { $0.state == .otherShard })
     return (report, try report.write(to: url, format: format), report.warnings + (examples?.warnings ?? []))
   }
 
@@ -235,7 +243,7 @@ package struct StudyDirectory: Sendable {
       temperature: temperatures.reduce(0, +) / Double(records.count), count: records.count)
   }
 
-  private static let externalFileName = "external.json"
+  static let externalFileName = "external.json"
 
   /// The results of `test(on:warn:)`, oldest first; empty if there are none.
   package var externalTests: [ExternalTest] {
@@ -279,6 +287,7 @@ extension TrialRecord {
         switch stored.state {
         case .done: .unreadable
         case .failed: .failed
+        case .cancelled: .cancelled
         default: .pending
         }
       }

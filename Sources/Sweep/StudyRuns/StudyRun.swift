@@ -1,5 +1,6 @@
 import Cluster
 import Coordination
+import Documents
 import Files
 import Foundation
 import Images
@@ -21,11 +22,15 @@ package struct StudyRun: Sendable {
   /// The study file, for commands in messages.
   package var file = "STUDY"
 
+  /// The numbers of the trials that other shards train; `nil` for the same ones as in the previous run.
+  private let otherShards: Set<Int>?
+
   /// - Parameter text: the contents of the study file.
-  package init(_ study: Study, text: String, directory: URL) throws {
+  package init(_ study: Study, text: String, directory: URL, shard: Shard? = nil) throws {
     self.study = study
     self.directory = directory
     trials = study.trials()
+    otherShards = try shard?.otherTrials(among: trials) ?? []
     sweep = try Sweep(
       name: study.name, studyText: text, analysisPlan: try JSONEncoder.stable.encode(AnalysisPlan(study)),
       trials: trials.map { PlannedTrial(id: $0.id, payload: try JSONEncoder.stable.encode($0), identity: $0.identity) })
@@ -44,6 +49,7 @@ package struct StudyRun: Sendable {
     study.external = []
     self.study = study
     self.directory = directory
+    otherShards = nil
     sweep = results.stored.sweep
     do {
       trials = try sweep.trials.map { try Trial(payload: $0.payload) }
@@ -67,6 +73,34 @@ package struct StudyRun: Sendable {
     options.rejectionReason = { _, report, files in rejectionReason(of: report, files: files, search) }
     options.verification = verification
     options.deviceMatching = deviceMatching
+    options.timeLimits = TimeLimits(
+      trial: study.maxTime?.trial.map { .seconds($0) }, study: study.maxTime?.study.map { .seconds($0) })
+    options.order = TrialOrder(of: trials).numbers
+    options.otherShards = otherShards
+  }
+
+  /// Lets hosts share the features of frozen pretrained layers, of which they verify the same fraction as of trials.
+  package func featureSharing(maxBytes: Int) -> FileSharing {
+    let sharingTrials = Set(TrialOrder.featureKeys(of: trials).keys)
+    let fraction = study.verifiedFraction
+    // Not derived from the study's seed, which workers know.
+    let isVerified: @Sendable (String) -> Bool = { _ in Double.random(in: 0..<1) < fraction }
+    return FileSharing(
+      isUsed: { sharingTrials.contains($0) }, maxBytes: maxBytes, isVerified: fraction > 0 ? isVerified : nil)
+  }
+
+  /// A line for the user if trials remain, and the stored results are from another build than this one.
+  package func noticeOfOtherBuilds(than build: String) -> String? {
+    guard let results = try? StudyDirectory(directory), results.storedTrials.contains(where: { $0.state != .done })
+    else { return nil }
+    let current = MachineInfo.shortened(build: build)
+    let others = results.records.compactMap(\.result).map { $0.machine?.build ?? "unknown" }.filter { $0 != current }
+    guard !others.isEmpty else { return nil }
+    return """
+      another build of heatsweep (\(others.uniqued().joined(separator: ", "))) has trained \
+      \(others.count.counted("trial")); this one is \(current), and its results may differ. See the column \
+      worker_build of results.csv
+      """
   }
 
   /// Returns the images and pretrained weights that trials need, by the names under which workers on other machines
@@ -117,6 +151,8 @@ package struct StudyRun: Sendable {
     return switch kind {
     case .checkpoint: trial.maxCheckpointSize
     case .artifact: trial.maxWeightsFileSize
+    // Limited by `FileSharing.maxBytes` instead.
+    case .shared: 0
     }
   }
 

@@ -12,13 +12,13 @@ package struct StudyTrialRunner: TrialRunner {
   private let weightsCache = WeightsCache()
   private let features: FeatureCache
   private let device: TrainingDevice
-  private let warn: @Sendable (String) -> Void
+  private let build: String
 
-  /// - Parameter warn: called with one line about problems in a trial's files that do not prevent training.
-  package init(features: FeatureCache, device: TrainingDevice = .cpu, warn: @escaping @Sendable (String) -> Void) {
+  /// - Parameter build: see `CurrentExecutable.buildID`.
+  package init(features: FeatureCache, device: TrainingDevice = .cpu, build: String) {
     self.features = features
     self.device = device
-    self.warn = warn
+    self.build = build
   }
 
   package func run(_ session: TrialSession) throws -> TrialOutcome {
@@ -50,7 +50,8 @@ package struct StudyTrialRunner: TrialRunner {
       trial: trial, images: images, pretrained: pretrainedWeights, directory: session.directory)
     trainer.artifactDirectory = session.artifactDirectory
     trainer.featureCache = features
-    trainer.warn = warn
+    features.share(through: session.fileExchange)
+    trainer.warn = { session.log("warning: \($0)") }
     trainer.reportProgress = { session.report(fraction: $0, description: $1) }
     trainer.isCancelled = { session.isCancelled }
     trainer.didSaveCheckpoint = { try session.didSaveCheckpoint($0) }
@@ -65,6 +66,7 @@ package struct StudyTrialRunner: TrialRunner {
     result.imageSeconds = imageSeconds
     result.machine = .current
     result.machine?.gpu = device.gpu
+    result.machine?.build = MachineInfo.shortened(build: build)
     result.hyperparameters = hyperparameters
     // A result without a test evaluation is from training that was not completed, which saves no weights.
     let artifacts = result.test == nil ? [] : [TrialResult.weightsFileName]
@@ -72,5 +74,11 @@ package struct StudyTrialRunner: TrialRunner {
       payload: try JSONEncoder.stable.encode(result),
       reproducible: try JSONEncoder.stable.encode(result.reproduciblePart),
       isDiverged: result.divergence != nil, artifacts: artifacts)
+  }
+}
+
+extension MachineInfo {
+  static func shortened(build: String) -> String {
+    String(build.prefix(12))
   }
 }

@@ -64,7 +64,7 @@ extension Trial {
   }
 
   /// Whether the outputs of frozen layers can be computed before the training, and are all that the loss needs.
-  var hasConstantFeatures: Bool {
+  package var hasConstantFeatures: Bool {
     arm.trainableLayers != .all && experiment.augmentation == nil
       && (arm.mitigation?.needsAllLayers != true || hasStoredCounterexamples)
       && network.featureLayerIndex != Network.imagesIndex

@@ -39,6 +39,11 @@ public enum HistoryEvent: Sendable, Equatable {
   /// All attempts at a trial were voided, since a host that returned a wrong result has worked on it.
   case restarted(trial: Int)
 
+  /// A trial was leased to a malicious worker, which has no process.
+  case leasedToAttacker(trial: Int)
+
+  case cancelled(trial: Int, reason: String)
+  case sharedFileStored(key: String, SharedFile.State)
   case failed(TrialAttempt, failures: Int, isFinal: Bool)
   case accepted(TrialAttempt, digest: String)
   case mismatched(TrialAttempt, digest: String)
@@ -62,6 +67,11 @@ public enum HistoryEvent: Sendable, Equatable {
   /// The coordinator confirmed that a file is stored.
   case receiptSent(trial: Int, digest: String, WorkerProcess)
 
+  /// The coordinator told a worker to compute a shared file.
+  case claimGranted(key: String, WorkerProcess)
+
+  case cancellationRequested(trial: Int)
+  case sharedFileComputed(key: String, WorkerProcess)
   case workerStarted(WorkerProcess)
   case workerKilled(WorkerProcess)
 
@@ -139,6 +149,12 @@ extension HistoryEvent {
     case .stopped(let attempt, let worker): ("coordinator", "ended the lease of \(worker) on \(attempt.text)")
     case .requeued(let trial): ("coordinator", "stored: trial \(trial) requeued")
     case .restarted(let trial): ("coordinator", "stored: trial \(trial) restarted")
+    case .leasedToAttacker(let trial): ("coordinator", "stored: trial \(trial) leased to a malicious worker")
+    case .cancelled(let trial, let reason): ("coordinator", "stored: trial \(trial) \(reason)")
+    case .sharedFileStored(let key, let state): ("coordinator", "stored: shared file \(key.prefix(8)) is \(state)")
+    case .claimGranted(let key, let worker): ("coordinator", "tells \(worker) to compute shared file \(key.prefix(8))")
+    case .cancellationRequested(let trial): ("user", "cancels trial \(trial)")
+    case .sharedFileComputed(let key, let worker): ("worker \(worker)", "computed shared file \(key.prefix(8))")
     case .failed(let attempt, let failures, let isFinal):
       ("coordinator", "stored: \(attempt.text) failed, failure \(failures)" + (isFinal ? "; not retried" : ""))
     case .accepted(let attempt, let digest): ("coordinator", "stored: result '\(digest)' of \(attempt.text)")

@@ -49,6 +49,13 @@ public struct HistoryViolation: Error, Equatable, CustomStringConvertible {
 
     /// Verified results are from different hosts, and a host is reported if and only if its result differs.
     case verificationIsRight
+
+    /// Trials are cancelled if and only if a user requests it or they reach a time limit.
+    case cancellationsHaveCauses
+
+    /// A worker is told to compute a shared file only if it is not stored and nobody else is working on it, or to verify
+    /// it.
+    case sharedFilesAreComputedOnce
   }
 
   public let invariant: Invariant
@@ -62,21 +69,24 @@ public struct HistoryChecker {
   private let trials: [SimulatedTrial]
   private let hosts: Int
   private let timing: Timing
+  private let timeLimits: TimeLimits
 
   /// - Parameter hosts: the number of hosts; workers are assigned to them in turn.
-  public init(trials: [SimulatedTrial], hosts: Int = 1, timing: Timing) {
+  public init(trials: [SimulatedTrial], hosts: Int = 1, timing: Timing, timeLimits: TimeLimits = TimeLimits()) {
     self.trials = trials
     self.hosts = hosts
     self.timing = timing
+    self.timeLimits = timeLimits
   }
 
   public func violations(in history: History) -> [HistoryViolation] {
-    check(history, EveryTrialEndsOnce(trials, timing))
-      + check(history, NoResultIsLost()) + check(history, LeasesAreExclusive(timing))
-      + check(history, LeasesExpire(timing)) + check(history, NoFileIsLost())
-      + check(history, WeightsMatchResult(trials))
-      + check(history, FailuresHaveCauses(timing, hosts: hosts))
-      + check(history, VerificationIsRight()) + check(history, InvariantsHold())
+    [
+      check(history, EveryTrialEndsOnce(trials, timing)), check(history, NoResultIsLost()),
+      check(history, LeasesAreExclusive(timing)), check(history, LeasesExpire(timing)), check(history, NoFileIsLost()),
+      check(history, WeightsMatchResult(trials)), check(history, FailuresHaveCauses(timing, hosts: hosts)),
+      check(history, VerificationIsRight()), check(history, InvariantsHold()),
+      check(history, CancellationsHaveCauses(timeLimits)), check(history, SharedFilesAreComputedOnce(timing)),
+    ].flatMap(\.self)
   }
 
   private func check<Invariant: HistoryInvariant>(_ history: History, _ invariant: Invariant) -> [HistoryViolation] {

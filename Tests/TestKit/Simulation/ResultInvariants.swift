@@ -15,7 +15,10 @@ struct NoResultIsLost: HistoryInvariant {
   private var accepted: [Int: TrialAttempt] = [:]
 
   private var mismatched: Set<Int> = []
-  private var restarted: Set<Int> = []
+
+  /// Trials whose attempts were voided.
+  private var voided: Set<Int> = []
+
   private var acknowledged: Set<Delivery> = []
 
   /// Undelivered results of running processes.
@@ -25,7 +28,7 @@ struct NoResultIsLost: HistoryInvariant {
     switch event {
     case .accepted(let attempt, _): accepted[attempt.trialNumber] = attempt
     case .mismatched(let attempt, _): mismatched.insert(attempt.trialNumber)
-    case .restarted(let trial): restarted.insert(trial)
+    case .restarted(let trial), .cancelled(let trial, _): voided.insert(trial)
     case .acknowledged(let attempt, let status, let worker):
       let delivery = Delivery(attempt: attempt, worker: worker)
       let wasAcknowledged = !acknowledged.insert(delivery).inserted
@@ -43,7 +46,7 @@ struct NoResultIsLost: HistoryInvariant {
       case .unknownTrial where wasAcknowledged || !pending.contains(delivery): break
       // Another result of the trial counts, so that this one is not needed.
       case .unknownTrial where accepted[attempt.trialNumber].map { $0 != attempt } ?? false: break
-      case .unknownTrial where restarted.contains(attempt.trialNumber): break
+      case .unknownTrial where voided.contains(attempt.trialNumber): break
       case .unknownTrial: violations.append("\(attempt.text) was reported as unknown")
       case .attemptFailed: break
       }
@@ -117,7 +120,7 @@ struct NoFileIsLost: HistoryInvariant {
       }
     case .restarted(let trial): trials[trial] = nil
     // The worker has lost its lease, and its further actions do not matter.
-    case .requeued(let trial): trials[trial]?.firstSteps = [:]
+    case .requeued(let trial), .cancelled(let trial, _): trials[trial]?.firstSteps = [:]
     case .failed(let attempt, _, _), .stopped(let attempt, _):
       trials[attempt.trialNumber]?.firstSteps[attempt.number] = nil
     case .trainingStarted(let attempt, let worker, let step):

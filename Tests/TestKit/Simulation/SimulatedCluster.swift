@@ -13,6 +13,7 @@ public struct SimulatedCluster {
     indirect case opensUpload(Upload, PeerIdentity, offset: Int, generation: Int)
     indirect case finishesUpload(Upload, PeerIdentity, generation: Int)
     indirect case exitNoticed(PeerIdentity, crash: String?)
+    case cancels(trial: Int)
     case forges
     case deceives
     case hostDisappears(Int)
@@ -24,6 +25,7 @@ public struct SimulatedCluster {
     /// Looks for a checkpoint to resume from.
     case preparesTraining(TrialAttempt, WorkerProcess)
 
+    case computesPart(key: String, TrialAttempt, WorkerProcess)
     case trains(TrialAttempt, WorkerProcess)
     case stopped(TrialAttempt, WorkerProcess)
   }
@@ -47,6 +49,10 @@ public struct SimulatedCluster {
 
   /// Whether the coordinator accepts attempts without a valid token.
   public var acceptsAnyToken = false
+
+  var timeLimits = TimeLimits()
+  var order: [Int]?
+  var verifiesSharedFiles = false
 
   /// Whether messages are encoded and decoded. Slower.
   public var usesCodec = false
@@ -131,7 +137,7 @@ public struct SimulatedCluster {
   private mutating func handle(_ event: SimulatedEvent) throws {
     switch event {
     case .coordinatorStarts: try startCoordinator()
-    case .coordinatorTick, .toCoordinator, .opensUpload, .finishesUpload, .exitNoticed:
+    case .coordinatorTick, .toCoordinator, .opensUpload, .finishesUpload, .exitNoticed, .cancels:
       guard coordinator != nil else { return }
       if now < coordinatorPausedUntil {
         schedule.add(event, at: coordinatorPausedUntil)
@@ -145,7 +151,7 @@ public struct SimulatedCluster {
     case .hostDisappears(let host): removeHost(host)
     case .workerStarts(let slot): startWorker(slot)
     case .workerTick(let process), .toWorker(_, let process), .preparesTraining(_, let process),
-      .trains(_, let process), .stopped(_, let process):
+      .trains(_, let process), .stopped(_, let process), .computesPart(_, _, let process):
       guard isRunning(process) else { return }
       if now < workers[process.slot].pausedUntil {
         schedule.add(event, at: workers[process.slot].pausedUntil)

@@ -18,8 +18,15 @@ extension SimulatedCluster {
     var configuration = CoordinatorStateMachine.Configuration(welcome: welcome, build: "b")
     configuration.token = token
     configuration.verification = verifiedTrials.isEmpty ? nil : verification
+    configuration.timeLimits = timeLimits
+    configuration.order = order
+    let isVerified: @Sendable (String) -> Bool = { _ in true }
+    configuration.fileSharing = FileSharing(
+      isUsed: { [trials] in trials[$0].sharedFileCount > 0 }, maxBytes: .max,
+      isVerified: verifiesSharedFiles ? isVerified : nil)
     coordinator = CoordinatorStateMachine(
-      trials: store.trials, configuration: configuration, timing: timing, reattachmentTimeout: timing.leaseDuration)
+      trials: store.trials, sharedFiles: Array(store.sharedFiles.values), configuration: configuration, timing: timing,
+      reattachmentTimeout: timing.leaseDuration)
     record(.coordinatorStarted(generation: store.generation))
     schedule.add(.coordinatorTick(generation: store.generation), at: now)
     try step(.start)
@@ -64,6 +71,9 @@ extension SimulatedCluster {
     case .finishesUpload(let upload, let identity, let generation):
       if generation == store.generation { try finishUpload(upload, identity) }
     case .exitNoticed(let identity, let crash): try step(.workerExited(identity, crash: crash))
+    case .cancels(let trial):
+      record(.cancellationRequested(trial: trial))
+      try step(.cancel(trial: trial))
     default: break
     }
   }
@@ -157,7 +167,9 @@ extension SimulatedCluster {
       report.payloadFile = nil
       return try step(.message(.result(report), from: identity))
     }
-    if isIntact {
+    if isIntact, upload.offer.kind == .shared {
+      store.sharedData[file.digest] = bytes
+    } else if isIntact {
       store.write(bytes, file.name, of: trial)
       record(.fileWritten(trial: trial, file.name, digest: file.digest))
     }
@@ -168,10 +180,10 @@ extension SimulatedCluster {
     if store.remove(name, of: trial) { record(.fileRemoved(trial: trial, name)) }
   }
 
-  /// A chunk of a recorded checkpoint, or `fileNotFound`.
+  /// A chunk of a recorded checkpoint or of a shared file, or `fileNotFound`.
   private func answer(_ request: ChunkRequest, _ trial: Int) -> CoordinatorMessage {
     let file = store.trials[trial].checkpoints.first { $0.digest == request.digest }
-    guard let bytes = file.flatMap({ store.files[trial][$0.name] }) else {
+    guard let bytes = file.flatMap({ store.files[trial][$0.name] }) ?? store.sharedData[request.digest] else {
       return .fileNotFound(FileNotFound(digest: request.digest))
     }
     return .chunk(FileChunk(request, of: bytes))
@@ -191,7 +203,8 @@ extension SimulatedCluster {
     switch message {
     case .assign(let assignment): record(.assigned(assignment.attempt, process))
     case .acknowledge(let answer): record(.acknowledged(answer.attempt, answer.status, process))
-    case .receipt(let receipt) where receipt.status == .stored:
+    case .sharedFileAdvice(.compute(let key)): record(.claimGranted(key: key, process))
+    case .receipt(let receipt) where receipt.status == .stored && store.sharedData[receipt.digest] == nil:
       record(.receiptSent(trial: receipt.attempt.trialNumber, digest: receipt.digest, process))
     default: break
     }
@@ -208,7 +221,11 @@ extension SimulatedCluster {
     switch change {
     case .leased(let attempt, _):
       recordLease(of: attempt, events)
-    case .givenUp: break
+    case .givenUp, .comparisonsRemoved: break
+    case .cancelled(let trial, let reason): record(.cancelled(trial: trial, reason: reason))
+    case .sharedFileStored(let shared):
+      if store.sharedData[shared.file.digest] == nil { record(.invariantViolated("a recorded shared file is missing")) }
+      record(.sharedFileStored(key: shared.file.name, shared.state))
     case .requeued(let trial): record(.requeued(trial: trial))
     case .restarted(let trial): record(.restarted(trial: trial))
     case .failed(let attempt, let failures, _, _, let state):
@@ -236,10 +253,10 @@ extension SimulatedCluster {
       switch event {
       case .assigned(let other, let worker, _) where isLeased(other),
         .reattached(let other, let worker) where isLeased(other):
-        if let process = process(of: worker) { record(.leased(attempt, process)) }
+        record(process(of: worker).map { .leased(attempt, $0) } ?? .leasedToAttacker(trial: attempt.trialNumber))
         return
       case .verifying(let other, let worker) where isLeased(other):
-        if let process = process(of: worker) { record(.verifying(attempt, process)) }
+        record(process(of: worker).map { .verifying(attempt, $0) } ?? .leasedToAttacker(trial: attempt.trialNumber))
         return
       default:
         continue
@@ -270,11 +287,16 @@ extension CoordinatorStateMachine {
         return "\(trial.id) is held although it is neither leased, running nor verified"
       }
       if trial.needsVerification, trial.state != .done { return "\(trial.id) is verified without a result" }
+      if trial.state == .cancelled, !trial.stored.openAttempts.isEmpty { return "cancelled \(trial.id) has a token" }
       if (trial.state == .done) != (trial.stored.resultDigest != nil) {
         return "\(trial.id) is done without a result, or has a result and is not done"
       }
     }
+    var claimedKeys: Set<String> = []
     for worker in workers {
+      if let key = worker.claim?.key, worker.trialNumber == nil || !claimedKeys.insert(key).inserted {
+        return "\(worker.identity) claims a shared file without a trial, or one that another worker claims"
+      }
       guard let trialNumber = worker.trialNumber else { continue }
       if !trials[trialNumber].leases.contains(where: { $0.owner == worker.identity }) {
         return "\(worker.identity) holds a trial with another owner"

@@ -14,6 +14,12 @@ struct SimulatedStore: Sendable {
   /// For each trial, the received parts of interrupted uploads, by the digest of the complete file.
   private var partialFiles: [[String: Data]]
 
+  /// By key.
+  private(set) var sharedFiles: [String: SharedFile] = [:]
+
+  /// The contents of shared files, by digest.
+  var sharedData: [String: Data] = [:]
+
   var generation = 0
   var fullUntil: Duration = .zero
 
@@ -51,6 +57,10 @@ struct SimulatedStore: Sendable {
     case .fileStored(let attempt, let file, .checkpoint):
       trials[attempt.trialNumber].checkpoints = Array(([file] + trials[attempt.trialNumber].checkpoints).prefix(2))
     case .fileStored(let attempt, let file, .artifact): trials[attempt.trialNumber].artifacts.insert(file, at: 0)
+    case .fileStored(_, _, .shared): break
+    case .sharedFileStored(let shared): sharedFiles[shared.file.name] = shared
+    case .cancelled(let trial, let reason): trials[trial].cancel(reason: reason)
+    case .comparisonsRemoved(let trial): trials[trial].removeComparisons()
     case .mismatched(let report, _): trials[report.attempt.trialNumber].hasResultMismatch = true
     case .compared(let trial, let result, _):
       trials[trial].comparedResults.removeAll { $0.attempt == result.attempt }

@@ -17,6 +17,16 @@ public struct SimulatedScenario: Sendable, CustomStringConvertible {
   public var verifiedTrials: Set<Int> = []
 
   public var timing: Timing
+  public var timeLimits = TimeLimits()
+
+  /// By trial, the second at which a user cancels it.
+  public var cancellations: [Int: Double] = [:]
+
+  /// See `CoordinatorStateMachine.Configuration.order`.
+  public var order: [Int]?
+
+  /// Whether a second host computes each shared file again.
+  public var verifiesSharedFiles = false
 
   /// Up to 8 trials on up to 4 workers, with all kinds of faults.
   public init(seed: UInt64) {
@@ -28,6 +38,16 @@ public struct SimulatedScenario: Sendable, CustomStringConvertible {
     faults = SimulatedFaults.random(using: &random)
     if Bool.random(using: &random) { verifiedTrials = Set(trials.indices.filter { _ in Bool.random(using: &random) }) }
     timing = Self.timing
+    if random.happens(0.5) { order = trials.indices.shuffled(using: &random) }
+    if random.happens(0.2) { timeLimits.trial = .seconds(random.integer(in: 5...60)) }
+    if random.happens(0.1) { timeLimits.study = .seconds(random.integer(in: 10...200)) }
+    let hasCancellations = random.happens(0.3)
+    let sharedFileCount = random.happens(0.4) ? random.integer(in: 1...6) : 0
+    verifiesSharedFiles = random.happens(0.5)
+    for number in trials.indices {
+      if hasCancellations, random.happens(0.4) { cancellations[number] = Double(random.integer(in: 0...60)) }
+      if random.happens(0.8) { trials[number].sharedFileCount = sharedFileCount }
+    }
   }
 
   public init(
@@ -53,16 +73,25 @@ public struct SimulatedScenario: Sendable, CustomStringConvertible {
 
   /// A description in several lines.
   public var description: String {
-    let behaviors = trials.enumerated().map { "  trial \($0): \($1.behavior), \($1.seconds) s" }
+    let behaviors = trials.enumerated().map {
+      "  trial \($0): \($1.behavior), \($1.seconds) s, \($1.sharedFileCount) shared files"
+    }
     let title = "seed \(seed): \(workers) workers on \(hosts) hosts, verifies \(verifiedTrials.sorted()), \(faults)"
-    return ([title] + behaviors).joined(separator: "\n")
+    return ([title, "  \(timeLimits)"] + behaviors).joined(separator: "\n")
   }
 
   /// The cluster in its initial state.
   public var cluster: SimulatedCluster {
-    SimulatedCluster(
+    var cluster = SimulatedCluster(
       seed: seed, trials: trials, workers: workers, hosts: hosts, faults: faults, verifiedTrials: verifiedTrials,
       timing: timing)
+    cluster.timeLimits = timeLimits
+    cluster.order = order
+    cluster.verifiesSharedFiles = verifiesSharedFiles
+    for (trial, seconds) in cancellations.sorted(by: { $0.key < $1.key }) {
+      cluster.schedule.add(.cancels(trial: trial), at: .seconds(seconds))
+    }
+    return cluster
   }
 
   /// Runs the simulation.
@@ -74,7 +103,7 @@ public struct SimulatedScenario: Sendable, CustomStringConvertible {
 
   /// The invariants that a history of this scenario violates.
   public func violations(in history: History) -> [HistoryViolation] {
-    HistoryChecker(trials: trials, hosts: hosts, timing: timing).violations(in: history)
+    HistoryChecker(trials: trials, hosts: hosts, timing: timing, timeLimits: timeLimits).violations(in: history)
   }
 }
 
@@ -124,7 +153,11 @@ public struct SimulatedTrial: Sendable {
   /// The minimum size in bytes of its checkpoints, its weights and the payload of its result.
   public var fileSize: Int
 
-  public init(seconds: Double, behavior: Behavior, fileSize: Int = 0) {
+  /// The number of files that it needs before training. They are the same for all trials.
+  public var sharedFileCount: Int
+
+  public init(seconds: Double, behavior: Behavior, fileSize: Int = 0, sharedFileCount: Int = 0) {
+    self.sharedFileCount = sharedFileCount
     self.seconds = seconds
     self.behavior = behavior
     self.fileSize = fileSize
@@ -192,6 +225,9 @@ public enum HostFault: Sendable, Equatable {
 
   /// Every checkpoint and result is wrong, as with faulty memory.
   case returnsWrongResults
+
+  /// The shared files that it computes are wrong, and with them the results of all trials that use them.
+  case computesWrongSharedFiles
 
   /// Its workers start after this many seconds, as if the program were still being copied.
   case isLate(seconds: Double)

@@ -25,6 +25,11 @@ struct SimulatedWorker {
   /// Files by directory and name.
   var files: [Int: [String: Data]] = [:]
 
+  /// Shared files by key.
+  var ownParts: [String: Data] = [:]
+
+  var receivedParts: [String: Data] = [:]
+
   /// Attempts that use none of the other files of their trials.
   var isolatedAttempts: Set<TrialAttempt> = []
 
@@ -76,7 +81,14 @@ struct SimulatedTraining {
   /// Checkpoints of the coordinator that were not tried yet, latest first.
   var candidates: ArraySlice<TrialFile>
 
-  /// The received bytes of the first candidate.
+  let sharesFiles: Bool
+
+  /// Whether the coordinator has declined to share files.
+  var computesAlone = false
+
+  var downloadedPart: TrialFile?
+
+  /// The received bytes of `downloadedPart`, or else of the first candidate.
   var fetched = Data()
 
   /// `nil` until training has started.
@@ -143,6 +155,8 @@ extension SimulatedCluster {
     case .toWorker(let message, _): try perform(workers[slot].machine?.receive(message, at: time) ?? [], slot)
     case .preparesTraining(let attempt, _):
       if workers[slot].training?.attempt == attempt { try prepare(attempt, slot) }
+    case .computesPart(let key, let attempt, _):
+      if workers[slot].training?.attempt == attempt { try finishComputing(key, attempt, slot) }
     case .trains(let attempt, _):
       if workers[slot].training?.attempt == attempt { try step(attempt, slot) }
     case .stopped(let attempt, _): try perform(workers[slot].machine?.didStop(attempt, at: time) ?? [], slot)
@@ -159,7 +173,8 @@ extension SimulatedCluster {
       case .send(let message): try send(message, slot)
       case .start(let assignment):
         if assignment.isIsolated { workers[slot].isolatedAttempts.insert(assignment.attempt) }
-        workers[slot].training = SimulatedTraining(attempt: assignment.attempt, candidates: assignment.checkpoints[...])
+        workers[slot].training = SimulatedTraining(
+          attempt: assignment.attempt, candidates: assignment.checkpoints[...], sharesFiles: assignment.sharesFiles)
         schedule.add(.preparesTraining(assignment.attempt, process), at: now)
       case .cancel(let attempt):
         guard workers[slot].training?.attempt == attempt, !hangs(attempt) else { continue }
@@ -182,6 +197,8 @@ extension SimulatedCluster {
       case .receivedChunk(let chunk): workers[slot].training?.fetched.append(chunk.payload)
       case .downloaded: finishFetching(slot, exists: true)
       case .fileNotFound: finishFetching(slot, exists: false)
+      case .sharedFileAdvice(let advice): try follow(advice, slot)
+      case .sharedFileDelivered: continuePreparation(slot)
       case .dataInfo, .queryResult: break
       case .exit(let reason):
         workers[slot].machine = nil
@@ -249,6 +266,7 @@ extension SimulatedCluster {
       try perform(workers[slot].machine?.request(.file(digest: file.digest, size: file.size), at: time) ?? [], slot)
       return
     }
+    if try getNextPart(attempt, slot) { return }
     let state = worker.latestState(directory) ?? SimulatedState(trial: attempt.trialNumber)
     workers[slot].training?.state = state
     record(.trainingStarted(attempt, worker.process, step: state.step))
@@ -258,6 +276,7 @@ extension SimulatedCluster {
 
   /// Saves a downloaded checkpoint, or tries the next one.
   mutating func finishFetching(_ slot: Int, exists: Bool) {
+    if let part = workers[slot].training?.downloadedPart { return finishDownload(of: part, slot) }
     guard var training = workers[slot].training, let file = training.candidates.popFirst() else { return }
     if exists, TrialFile.digest(training.fetched) == file.digest {
       workers[slot].saveCheckpoint(file, training.fetched, in: workers[slot].directory(of: training.attempt))
@@ -274,7 +293,7 @@ extension SimulatedCluster {
     let process = workers[slot].process
     let trial = trials[attempt.trialNumber]
     state.advance()
-    if hostFault(slot) == .returnsWrongResults { state.damage() }
+    if hostFault(slot) == .returnsWrongResults || usesWrongPart(attempt, slot) { state.damage() }
     workers[slot].training?.state = state
     guard state.step < trial.steps else {
       try finish(attempt, state, slot)
@@ -354,8 +373,9 @@ extension SimulatedCluster {
   /// Sends a chunk of a local file.
   mutating func answer(_ request: ChunkRequest, _ offer: FileOffer, _ slot: Int) throws {
     if workers[slot].uploadedFile?.offer != offer {
-      workers[slot].uploadedFile = workers[slot].files[workers[slot].directory(of: offer.attempt)]?[offer.file.name]
-        .map { (offer, $0) }
+      let worker = workers[slot]
+      let files = offer.kind == .shared ? worker.ownParts : worker.files[worker.directory(of: offer.attempt)]
+      workers[slot].uploadedFile = files?[offer.file.name].map { (offer, $0) }
     }
     guard let bytes = workers[slot].uploadedFile?.bytes else {
       let time = workers[slot].clock(now)

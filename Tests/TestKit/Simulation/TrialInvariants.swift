@@ -7,6 +7,7 @@ struct EveryTrialEndsOnce: HistoryInvariant {
   private let trials: [SimulatedTrial]
   private var digests: [Int: String] = [:]
   private var failed: Set<Int> = []
+  private var cancelled: Set<Int> = []
 
   /// Trials that may fail although they need not, because their workers were killed again and again.
   private(set) var unlucky: Set<Int> = []
@@ -25,6 +26,9 @@ struct EveryTrialEndsOnce: HistoryInvariant {
     case .leased(let attempt, _): checkUnfinished(attempt.trialNumber, "assigned")
     case .requeued(let trial): checkUnfinished(trial, "requeued")
     case .restarted(let trial): digests[trial] = nil
+    case .cancelled(let trial, _):
+      checkUnfinished(trial, "cancelled")
+      cancelled.insert(trial)
     case .failed(let attempt, _, let isFinal):
       checkUnfinished(attempt.trialNumber, "counted as failed")
       if isFinal { failed.insert(attempt.trialNumber) }
@@ -32,6 +36,7 @@ struct EveryTrialEndsOnce: HistoryInvariant {
         unlucky.insert(attempt.trialNumber)
       }
     case .accepted(let attempt, let digest):
+      if cancelled.contains(attempt.trialNumber) { violations.append("\(attempt.text) was accepted when cancelled") }
       // Results also count after the trial has failed.
       if digests.updateValue(digest, forKey: attempt.trialNumber) != nil {
         violations.append("trial \(attempt.trialNumber) was accepted twice")
@@ -49,6 +54,7 @@ struct EveryTrialEndsOnce: HistoryInvariant {
   mutating func finish(at time: Duration) {
     if !hasEnded { violations.append("not finished after \(time / .seconds(1)) s") }
     for (number, trial) in trials.enumerated() where digests[number] != nil || !unlucky.contains(number) {
+      guard !cancelled.contains(number) else { continue }
       let digest = digests[number]
       if let expected = trial.digest(of: number) {
         if digest != expected {
@@ -63,7 +69,7 @@ struct EveryTrialEndsOnce: HistoryInvariant {
   }
 
   private mutating func checkUnfinished(_ trial: Int, _ action: String) {
-    if digests[trial] != nil || failed.contains(trial) {
+    if digests[trial] != nil || failed.contains(trial) || cancelled.contains(trial) {
       violations.append("trial \(trial) was \(action) after it was finished")
     }
   }
@@ -115,7 +121,7 @@ struct LeaseRecord {
         isFinal || $0.attempt == attempt || !$0.isConfirmed && $0.attempt.number < attempt.number
       }
     case .accepted(let attempt, _): return end(attempt.trialNumber) { _ in true }
-    case .requeued(let trial), .restarted(let trial): return end(trial) { _ in true }
+    case .requeued(let trial), .restarted(let trial), .cancelled(let trial, _): return end(trial) { _ in true }
     case .compared(let trial, let hosts, _, _): return hosts.count > 1 ? end(trial) { _ in true } : []
     default: return []
     }

@@ -104,7 +104,10 @@ extension TrialCounts {
   var outcomeSummary: String { Self.list(exclusions + [(pending, "pending"), (unreadable ?? 0, "unreadable")]) }
 
   private var exclusions: [(count: Int, reason: String)] {
-    [(belowThreshold, "below the accuracy threshold"), (diverged, "diverged"), (failed, "failed")]
+    [
+      (belowThreshold, "below the accuracy threshold"), (diverged, "diverged"), (failed, "failed"),
+      (cancelled ?? 0, "cancelled"),
+    ]
   }
 
   private static func list(_ outcomes: [(count: Int, reason: String)]) -> String {

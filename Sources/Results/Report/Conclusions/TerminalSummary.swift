@@ -4,6 +4,7 @@ import Studies
 extension StudyReport {
   /// Findings, caveats and medians per arm, as lines for a terminal.
   public var summary: [String] {
+    if isInterim { return [finding] }
     // The report has the findings of all experiments.
     let others = otherFindings.prefix(3).map { "\($0.experiment): \($0.text)" }
     let lines = [finding] + caveats.map { "warning: \($0)" } + others + [replicationSummary].compactMap(\.self)

@@ -61,10 +61,11 @@ extension StudyReport {
   }
 
   private var outcomes: Table {
-    let columns: [(title: String, count: KeyPath<TrialCounts, Int>)] = [
+    var columns: [(title: String, count: KeyPath<TrialCounts, Int>)] = [
       ("planned", \.planned), ("included", \.included), ("below accuracy threshold", \.belowThreshold),
       ("diverged", \.diverged), ("failed", \.failed), ("pending", \.pending),
     ]
+    if analysis.counts.cancelled != nil { columns.append(("cancelled", \.cancelledCount)) }
     return Table(
       caption: "Outcomes of the trials. Only included models are compared.",
       columns: [.text("experiment and arm")] + columns.map { .number($0.title) },
@@ -74,6 +75,10 @@ extension StudyReport {
         }
       })
   }
+}
+
+extension TrialCounts {
+  fileprivate var cancelledCount: Int { cancelled ?? 0 }
 }
 
 extension ExperimentAnalysis {

@@ -189,6 +189,7 @@ extension ResultsColumn {
     ResultsColumn("worker_device") { $0.result?.machine.map { $0.gpu ?? "CPU" } },
     ResultsColumn("worker_cpu") { $0.result?.machine?.cpu },
     ResultsColumn("worker_instruction_set") { $0.result?.machine?.instructionSet },
+    ResultsColumn("worker_build") { $0.result?.machine?.build },
     ResultsColumn("worker_threads") { $0.result?.machine.map { "\($0.threads)" } },
   ]
 }

@@ -7,6 +7,10 @@ public struct TrialRecord: Codable, Sendable, Equatable {
     case diverged
 
     case failed
+
+    /// Ended by the user or by a time limit. Says nothing about the arm, unlike a failure.
+    case cancelled
+
     case pending
 
     /// Finished with a stored result that this version cannot decode.
@@ -16,7 +20,7 @@ public struct TrialRecord: Codable, Sendable, Equatable {
   public var trial: Trial
   public var state: State
 
-  /// `nil` for pending, failed and unreadable trials.
+  /// `nil` for pending, failed, cancelled and unreadable trials.
   public var result: TrialResult?
 
   public var failure: String?
@@ -39,7 +43,7 @@ public struct TrialRecord: Codable, Sendable, Equatable {
     self.difference = difference
   }
 
-  public var hasKnownOutcome: Bool { state != .pending && state != .unreadable }
+  public var hasKnownOutcome: Bool { state == .done || state == .diverged || state == .failed }
 
   /// Whether the model is included in comparisons: it reaches the experiment's minimum accuracies.
   public var isIncluded: Bool { state == .done && accuracyShortfall == nil }
@@ -63,6 +67,7 @@ public struct TrialRecord: Codable, Sendable, Equatable {
     case .pending: return nil
     case .diverged: return result?.divergence ?? "diverged"
     case .failed: return failure ?? "failed repeatedly"
+    case .cancelled: return failure ?? "cancelled"
     case .unreadable: return "this version of heatsweep cannot read the stored result"
     case .done: return accuracyShortfall
     }
@@ -93,6 +98,9 @@ public struct TrialCounts: Codable, Sendable, Equatable {
   /// `nil` if there are none.
   public var unreadable: Int?
 
+  /// `nil` if there are none.
+  public var cancelled: Int?
+
   public var included = 0
 
   public init(_ records: some Sequence<TrialRecord>) {
@@ -102,6 +110,7 @@ public struct TrialCounts: Codable, Sendable, Equatable {
       case .done: done += 1
       case .diverged: diverged += 1
       case .failed: failed += 1
+      case .cancelled: cancelled = (cancelled ?? 0) + 1
       case .pending: pending += 1
       case .unreadable: unreadable = (unreadable ?? 0) + 1
       }

@@ -105,6 +105,9 @@ public struct MachineInfo: Codable, Sendable, Equatable {
   /// `nil` if the trial was trained on the CPU.
   public var gpu: String?
 
+  /// The first digits of the program's digest, as `heatsweep --version` prints them; `nil` in older results.
+  public var build: String?
+
   public init(cpu: String, instructionSet: String, threads: Int) {
     self.cpu = cpu
     self.instructionSet = instructionSet

@@ -33,6 +33,8 @@ public struct Study: Codable, Sendable, Equatable {
   /// The fraction of the trials that are trained a second time on another host, to compare the results.
   public var verifiedFraction = 0.0
 
+  public var maxTime: MaxTime?
+
   /// Does not validate the values, unlike `StudyFile`. Neither do the initializers of its parts.
   public init(name: String, seed: UInt64, experiments: [Experiment]) {
     self.name = name

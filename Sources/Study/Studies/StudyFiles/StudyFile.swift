@@ -58,7 +58,7 @@ extension Study {
       known: [
         "name", "question", "seed", "experiments", "comparisons", "published", "external", "subset", "instruction_set",
         "device",
-        "verify",
+        "verify", "max_time",
       ] + Experiment.fieldNames + Experiment.sourceFieldNames)
     for name in Experiment.sourceFieldNames {
       guard let field = fields[name] else { continue }
@@ -76,6 +76,7 @@ extension Study {
     }
     device = try fields["device"]?.choice(StudyDevice.self) ?? .auto
     verifiedFraction = try fields["verify"]?.number(in: StudyLimits.fraction) ?? 0
+    maxTime = try fields["max_time"].map { try MaxTime($0) }
     question = try fields["question"]?.text(expected: "a line of at most 400 characters") { text in
       (1...400).contains(text.count) && text.unicodeScalars.allSatisfy { $0.properties.generalCategory != .control }
     }

@@ -34,6 +34,19 @@ public struct CoordinatorOptions: Sendable {
   public var verification: ResultVerification?
   public var deviceMatching = DeviceMatching()
   public var timing = Timing()
+  public var timeLimits = TimeLimits()
+
+  /// Has no effect unless workers can connect through a network.
+  public var fileSharing: FileSharing?
+
+  /// The numbers of all trials, in the order in which they are assigned; `nil` for ascending numbers.
+  public var order: [Int]?
+
+  /// The numbers of the trials that are trained elsewhere; `nil` for the same ones as in the previous run.
+  public var otherShards: Set<Int>?
+
+  /// The part of this machine that each local worker occupies; `nil` to disregard other studies.
+  public var machineShare: MachineShare?
 
   /// For tests of full disks.
   public var maxStorePages: Int?
@@ -49,6 +62,8 @@ public struct CoordinatorOptions: Sendable {
 public final class Coordinator {
   /// Per iteration of the event loop, so that heartbeats are not delayed.
   private static let maxBytesPerRound = 4 << 20
+
+  private static let stopReason = "the study was stopped"
 
   private let directory: URL
   private let outputDirectory: OutputDirectory
@@ -82,6 +97,10 @@ public final class Coordinator {
   /// Whether workers that were started by other processes wait for the next coordinator.
   private var keepsExternalWorkers = false
 
+  /// The files of control requests whose effects are in `pendingActions`.
+  private var pendingRequestFiles: [String] = []
+
+  private var nextControlCheck: Duration = .zero
   private var drainDeadline: Duration?
   private var nextRefresh: Duration = .zero
   private var nextStatus: Duration = .zero
@@ -111,7 +130,9 @@ public final class Coordinator {
     lock = try StudyStore.lock(directory)
     FaultPoint.directoryLocked.hit()
     store = try StudyStore(directory: directory, sweep: sweep, maxPages: options.maxStorePages)
+    if let otherShards = options.otherShards { try store.leaveToOtherShards(otherShards) }
     try store.requeueFailedTrials()
+    try store.requeueCancelledTrials(for: options.timeLimits)
     files = try FileTransfers(directory: directory, options: options)
 
     let usesNetwork = options.endpoint?.usesNetwork ?? false
@@ -124,7 +145,7 @@ public final class Coordinator {
     let configuration = try Self.configuration(for: sweep, in: directory, store, options)
     let trials = try store.trials()
     stateMachine = CoordinatorStateMachine(
-      trials: trials, configuration: configuration, timing: options.timing,
+      trials: trials, sharedFiles: try store.sharedFiles(), configuration: configuration, timing: options.timing,
       // Workers cannot reconnect to a private socket, because each coordinator creates its own.
       reattachmentTimeout: options.endpoint == nil ? .zero : options.timing.leaseDuration)
     status = StudyStatus(
@@ -133,7 +154,7 @@ public final class Coordinator {
     localLauncher = try LocalLauncher(
       command: options.workerCommand + (workerKeyFile.map { ["--key", $0.path] } ?? []),
       count: min(options.localWorkers, stateMachine.trials.count { !$0.state.isFinal }),
-      logs: directory.appending(path: "logs"))
+      logs: directory.appending(path: "logs"), share: options.machineShare)
     self.launchers = [localLauncher] + launchers
     for launcher in self.launchers {
       try launcher.start(endpoint: socket.lastEndpoint)
@@ -167,10 +188,14 @@ public final class Coordinator {
     configuration.maxFileSize = { [trials = sweep.trials] in options.maxFileSize(trials[$0], $1) }
     configuration.verification = options.verification
     configuration.deviceMatching = options.deviceMatching
+    configuration.timeLimits = options.timeLimits
+    configuration.order = options.order
+    // The workers of one machine share their files without the coordinator.
+    if options.endpoint?.usesNetwork == true { configuration.fileSharing = options.fileSharing }
     return configuration
   }
 
-  /// Returns the trials without their results, or `nil` if a signal stopped the process. Throws `HeatsweepError`.
+  /// Returns the trials without their results, or `nil` if the study was stopped. Throws `HeatsweepError`.
   public func run() throws -> [StoredTrial]? {
     let signals = try SignalPipe([SIGINT, SIGTERM, SIGCHLD])
     // A closed pipe on standard error must not end the study.
@@ -191,12 +216,14 @@ public final class Coordinator {
       let error = outputDirectory.moveError ?? failure
       // After an action has failed, no other action may be executed.
       pendingActions = CoordinatorActions()
+      pendingRequestFiles = []
       try publishEnd(error)
       try drainLocalWorkers(error)
       throw error
     }
     try publishEnd()
     guard isComplete else { return nil }
+    files.remove(try store.removeSharedFiles())
     if options.endpoint != nil { try EndpointFile(directory: directory).write(.complete) }
     return stateMachine.trials.map(\.stored)
   }
@@ -231,9 +258,12 @@ public final class Coordinator {
       warn(line)
     }
     handle(signals)
+    handleControlRequests()
     if hasMessages { try receiveMessages() }
     try handleFileEvents()
     step(.tick)
+    // The last running trial has finished after a request to stop.
+    if stateMachine.drainReason != nil, !stateMachine.isComplete { isInterrupted = true }
     try applyActions()
     try refreshDisplays()
   }
@@ -336,7 +366,7 @@ public final class Coordinator {
       // A second Ctrl-C exits immediately. A second SIGTERM does not, because Slurm may send several.
       signals.restore(SIGINT)
       notice("stopping; workers are saving checkpoints (press Ctrl-C again to exit immediately)")
-      let reason = "the study was stopped"
+      let reason = Self.stopReason
       if number == SIGTERM, options.endpoint != nil, launchers.count == 1 {
         // A system such as Slurm may restart this process elsewhere, so other workers keep running.
         keepsExternalWorkers = true
@@ -345,6 +375,29 @@ public final class Coordinator {
         }
       } else {
         step(.drain(reason: reason))
+      }
+    }
+  }
+
+  private func handleControlRequests() {
+    guard now >= nextControlCheck, pendingRequestFiles.isEmpty else { return }
+    nextControlCheck = now + .milliseconds(200)
+    for (path, request) in StudyControl(directory: directory).receive() {
+      pendingRequestFiles.append(path)
+      switch request {
+      case .stop:
+        notice("stopping on request; workers are saving checkpoints")
+        step(.drain(reason: Self.stopReason))
+      case .stopAfterRunningTrials:
+        notice("stopping on request, once the running trials are finished")
+        step(.drainWhenIdle(reason: Self.stopReason))
+      case .cancel(let trialIDs):
+        let ids = Set(trialIDs)
+        // Those that are not running first, which would otherwise be assigned to the workers that become idle.
+        let trials = stateMachine.trials.filter { ids.contains($0.id) }.sorted { $0.leases.count < $1.leases.count }
+        for trial in trials {
+          step(.cancel(trial: trial.number))
+        }
       }
     }
   }
@@ -360,6 +413,10 @@ public final class Coordinator {
       return
     }
     pendingActions = CoordinatorActions()
+    for path in pendingRequestFiles {
+      unlink(path)
+    }
+    pendingRequestFiles = []
     for task in actions.fileTasks {
       files.perform(task, stateMachine.trials)
     }

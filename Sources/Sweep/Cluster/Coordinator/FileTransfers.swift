@@ -64,12 +64,22 @@ final class FileTransfers: Sendable {
     modelsDirectory.appending(path: "\(trial.id)/\(name)").path
   }
 
+  /// Shared files are stored like other data that workers request by digest.
+  private func path(of offer: FileOffer, of trial: StoredTrial) -> String {
+    offer.kind == .shared ? dataDirectory.appending(path: offer.file.digest).path : path(offer.file.name, of: trial)
+  }
+
+  func remove(_ files: [SharedFile]) {
+    for shared in files {
+      unlink(dataDirectory.appending(path: shared.file.digest).path)
+    }
+  }
+
   /// Results and errors are reported as events.
   func perform(_ task: FileTask, _ trials: [ScheduledTrial]) {
     switch task {
     case .beginUpload(let upload, let identity):
-      begin(
-        upload, from: identity, to: path(upload.offer.file.name, of: trials[upload.offer.attempt.trialNumber].stored))
+      begin(upload, from: identity, to: path(of: upload.offer, of: trials[upload.offer.attempt.trialNumber].stored))
     case .write(let chunk, let identity):
       run { state in
         // Removed first, since the file is incomplete if this fails.
@@ -113,7 +123,7 @@ final class FileTransfers: Sendable {
   }
 
   private func finish(_ upload: Upload, from identity: PeerIdentity, of trial: StoredTrial) {
-    let path = path(upload.offer.file.name, of: trial)
+    let path = path(of: upload.offer, of: trial)
     run(upload, from: identity) { [self, events] state in
       // The payload stays on disk: if this process exits before storing the result, the worker sends the result again.
       if var report = upload.result, let payload = try state.uploads.removeValue(forKey: identity)?.contents() {

@@ -116,11 +116,27 @@ public final class HostAgent {
     } else if configuration.isIdleOnly, let user = userActivity.activeUser(at: now) {
       restriction = "\(user) is using it"
     }
+    updateShares()
     if restriction != old { report(.restriction(reason: restriction)) }
+  }
+
+  /// Acquires the parts of the host that have become free, or leaves them to other studies while no workers may run.
+  private func updateShares() {
+    guard restriction.isEmpty else {
+      for worker in workers {
+        worker.slot.releaseShare()
+      }
+      return
+    }
+    let readyCount = workers.count { $0.slot.acquire(configuration.share) || $0.isRunning }
+    if readyCount == 0 {
+      restriction = "waiting, since \(configuration.share?.otherUse ?? "another study is using it")"
+    }
   }
 
   private func startDueWorkers(_ keyFile: String) throws {
     for (worker, settings) in zip(workers, configuration.workers) where worker.slot.isStartDue(at: now) {
+      guard worker.slot.acquire(configuration.share) else { continue }
       try worker.start(settings, configuration, key: keyFile, at: now)
       report(.started(worker: worker.number))
     }
@@ -225,10 +241,11 @@ struct AgentConfiguration: Codable, Equatable {
 
   var isIdleOnly = false
   var nice = 0
+  var share: MachineShare?
 
   private enum CodingKeys: String, CodingKey {
     case studyDirectoryName = "sweepID"
-    case host, endpoint, key, workers, threads, device, python, environment, hours, isIdleOnly, nice
+    case host, endpoint, key, workers, threads, device, python, environment, hours, isIdleOnly, nice, share
   }
 
   /// Remains valid if another host with the same home directory replaces the file, unlike the path in `/proc/self/exe`.
@@ -251,6 +268,7 @@ struct AgentConfiguration: Codable, Equatable {
     // The agent applies these settings while workers are running.
     configuration.hours = nil
     configuration.isIdleOnly = false
+    configuration.share = nil
     let encoder = JSONEncoder()
     encoder.outputFormatting = .sortedKeys
     return sha256(try encoder.encode(configuration) + Data(Self.programPath.utf8))

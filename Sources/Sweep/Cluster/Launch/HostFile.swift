@@ -1,5 +1,6 @@
 import Coordination
 import Documents
+import Files
 import Foundation
 
 /// A YAML file with a list `hosts` and default settings for all hosts. It is read again when it changes during a study.
@@ -224,7 +225,7 @@ extension LaunchHost {
   private static func keyFile(_ field: DocumentField) throws -> String {
     let expected = "a readable private ssh key"
     let text = try field.text(expected: "\(expected): \(Pattern.pathDescription)") { $0.fullyMatches(Pattern.path) }
-    let path = NSString(string: text).expandingTildeInPath
+    let path = UserDirectory.expandingTilde(in: text)
     guard FileManager.default.isReadableFile(atPath: path) else {
       throw field.error(expected: expected, found: "none at \(DocumentField.quoted(path))")
     }

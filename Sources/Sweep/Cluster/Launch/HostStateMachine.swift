@@ -123,6 +123,9 @@ package struct HostStateMachine {
     return Event.Host(name: host.name, state: state, isRunning: isRunning, secondsUntilRetry: seconds)
   }
 
+  /// The part of the host that each worker occupies; `nil` before the host was checked.
+  var share: MachineShare? { facts?.share(host) }
+
   private var isEnding: Bool { if case .end = goal { true } else { false } }
 
   /// Whether the agent still has to stop workers or remove files, although the host should run no workers.

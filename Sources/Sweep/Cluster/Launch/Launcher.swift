@@ -1,4 +1,5 @@
 import Coordination
+import Documents
 import Files
 import Foundation
 import Processes
@@ -70,6 +71,9 @@ final class WorkerSlot {
   /// `OutOfMemoryKiller.killCount` at the start of the process.
   private var earlierKills = 0
 
+  /// The worker's part of the machine, which it keeps between its processes; `nil` until it has one.
+  private var shareLocks: [FileLock]?
+
   init(name: String, in logs: URL) {
     self.name = name
     logPath = logs.appending(path: "\(name).log").path
@@ -77,6 +81,19 @@ final class WorkerSlot {
 
   func isStartDue(at now: Duration) -> Bool {
     nextStart.map { now >= $0 } ?? false
+  }
+
+  /// Tries to acquire the worker's part of the machine. Returns whether the worker may start.
+  func acquire(_ share: MachineShare?) -> Bool {
+    guard let share else { return true }
+    shareLocks = shareLocks ?? share.acquire()
+    return shareLocks != nil || !share.isRequired
+  }
+
+  var hasShare: Bool { shareLocks != nil }
+
+  func releaseShare() {
+    shareLocks = nil
   }
 
   /// Other processes cannot guess it.
@@ -133,13 +150,20 @@ public final class LocalLauncher: Launcher {
   /// even after a crash.
   private let lifeline: (readEnd: Int32, writeEnd: Int32)
 
+  private let share: MachineShare?
+  private var nextShareCheck: Duration = .zero
+
+  /// The state that was shown last; `nil` if no other study is in the way.
+  private var sharingState: String?
+
   private var mayStart = true
   private var lastExit = ""
 
   /// - Parameter command: the worker's program and arguments; `--connect`, `--name`, `--identity` and `--supervised`
   ///   are appended.
-  public init(command: [String], count: Int, logs: URL) throws {
+  public init(command: [String], count: Int, logs: URL, share: MachineShare? = nil) throws {
     self.command = command
+    self.share = share
     logDirectory = logs
     lifeline = try makePipe()
     if count > 0 { try logs.makeDirectory() }
@@ -156,14 +180,14 @@ public final class LocalLauncher: Launcher {
   }
 
   public func poll(at now: Duration) throws -> [LauncherEvent] {
-    var events: [LauncherEvent] = []
+    var events = updateShares(at: now)
     for slot in slots {
       if let process = slot.processID, let status = ChildProcess.exitStatus(of: process) {
         let report = slot.recordExit(status, at: now)
         lastExit = report.description
         events.append(.workerExited(report.identity, description: report.description, crash: report.crash))
       }
-      guard mayStart, slot.isStartDue(at: now) else { continue }
+      guard mayStart, slot.isStartDue(at: now), slot.hasShare || share?.isRequired != true else { continue }
       let identity = slot.makeIdentity()
       let arguments = ["--connect", endpoint, "--name", slot.name, "--identity", identity.description, "--supervised"]
       let process = try ChildProcess.spawn(
@@ -173,8 +197,31 @@ public final class LocalLauncher: Launcher {
     return events
   }
 
+  /// Acquires the parts of the machine that have become free, and tells the user about other studies.
+  private func updateShares(at now: Duration) -> [LauncherEvent] {
+    guard let share, mayStart, now >= nextShareCheck else { return [] }
+    nextShareCheck = now + .seconds(1)
+    let waitingCount = slots.count { !$0.acquire(share) }
+    let state =
+      slots.allSatisfy(\.hasShare)
+      ? nil
+      : share.otherUse.map { use in
+        waitingCount > 0
+          ? "\(use); waiting to start \(waitingCount.counted("worker")) (--workers N starts them at once)"
+          : "\(use), so that both are slower"
+      }
+    guard state != sharingState else { return [] }
+    sharingState = state
+    let name = "this machine"
+    guard let state else { return [.notification(.hostRemoved(name: name))] }
+    return [.notification(.hostChanged(Event.Host(name: name, state: state, isRunning: false, secondsUntilRetry: nil)))]
+  }
+
   public func stop(isComplete: Bool, at now: Duration) {
     mayStart = false
+    for slot in slots {
+      slot.releaseShare()
+    }
   }
 
   public func kill() {

@@ -120,6 +120,13 @@ package struct HostFacts: Equatable {
     host.mayUseGPU && gpus > 0 ? gpus * host.workersPerGPU : max(1, cores / host.threads)
   }
 
+  func share(_ host: LaunchHost) -> MachineShare {
+    let isRequired = host.workers == nil
+    return host.mayUseGPU && gpus > 0
+      ? MachineShare(of: .gpus, capacity: defaultWorkers(host), unitsPerWorker: 1, isRequired: isRequired)
+      : MachineShare(of: .cores, capacity: max(1, cores), unitsPerWorker: host.threads, isRequired: isRequired)
+  }
+
   /// The address of this machine as seen by the host; `nil` if it is unknown or a link-local IPv6 address.
   package var clientAddress: String? {
     // Excludes link-local addresses by the `%` of their zone, as in `fe80::1%eth0`.

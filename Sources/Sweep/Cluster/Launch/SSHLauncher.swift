@@ -265,7 +265,7 @@ public final class SSHLauncher: Launcher {
         let size = try? FileManager.default.attributesOfItem(atPath: logPath(of: name))[.size] as? UInt64
         return .init(number: index + 1, name: name, logOffset: size ?? 0)
       }, threads: settings.threads, device: settings.device, python: settings.python, environment: settings.environment,
-      hours: settings.hours, isIdleOnly: settings.isIdleOnly, nice: settings.nice)
+      hours: settings.hours, isIdleOnly: settings.isIdleOnly, nice: settings.nice, share: host.state.share)
     try startSSH(host, RemoteShell.runAgent, forward: route.forwardedPort.map { ($0, route.forwardTarget) })
     host.process?.write(try JSONEncoder().encode(configuration) + Data("\n".utf8))
   }

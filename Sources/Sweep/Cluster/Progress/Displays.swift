@@ -40,6 +40,7 @@ extension StudyStatus {
       var line = "\(count) trials finished"
       if trials.diverged > 0 { line += ", \(trials.diverged) diverged" }
       if trials.failed > 0 { line += ", \(trials.failed) failed" }
+      if let cancelled = trials.cancelled { line += ", \(cancelled) cancelled" }
       return line + ", in \(seconds.formattedDuration)"
     case .ended:
       // The error is printed last, by the command.
@@ -60,6 +61,9 @@ extension StudyStatus {
     case .failed(let attempt, let worker, let reason, let willRetry):
       let consequence = willRetry ? "retrying" : "not retried (\(count))"
       return "\(attempt.trialID) failed on \(worker.name): \(reason); \(consequence)"
+    case .cancelled(let attempt, let reason):
+      // The time limit of a study may cancel thousands that have not started.
+      return attempt.number > 0 ? "\(attempt.trialID): \(reason) (\(count))" : nil
     case .finished(let attempt, let worker, let seconds, let isDiverged):
       let outcome = isDiverged ? "diverged" : "done"
       var progress = count
@@ -79,7 +83,7 @@ extension StudyStatus {
     case .hostChanged(let host):
       return hosts?.first { $0.name == host.name }?.line(at: time)
     case .complete, .joined, .suspect, .recovered, .left, .progressed, .requeued, .stopped, .duplicate, .verifying,
-      .verified, .hostRemoved:
+      .verified, .hostRemoved, .logged:
       return nil
     }
   }
@@ -91,8 +95,13 @@ public final class PlainDisplay: StudyObserver {
   private let write: (String) -> Void
   private var latestOutput = 0.0
 
-  package init(write: @escaping (String) -> Void = { writeToStandardError($0 + "\n") }) {
+  public init(write: @escaping (String) -> Void) {
     self.write = write
+  }
+
+  /// Writes to standard error.
+  public convenience init() {
+    self.init { writeToStandardError($0 + "\n") }
   }
 
   public func handle(_ event: Event, status: StudyStatus) {

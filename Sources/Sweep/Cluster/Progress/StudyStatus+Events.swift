@@ -19,7 +19,7 @@ extension StudyStatus {
     for number in trials.indices {
       // Results may be large.
       storedTrials[number].result = nil
-      self.trials.adjustCount(of: trials[number], by: 1)
+      adjustCounts(of: trials[number], by: 1)
     }
     listProblems()
   }
@@ -31,9 +31,9 @@ extension StudyStatus {
     for index in workers.indices {
       workers[index].advance(to: time)
     }
-    let throughput = throughput
-    trialsPerHour = throughput.map { ($0.trialsPerSecond * 3600).rounded(places: 1) }
-    secondsLeft = throughput.map { ($0.remainingTrials / $0.trialsPerSecond).rounded(places: 1) }
+    let estimate = estimate
+    trialsPerHour = estimate.map { ($0.trialsPerSecond * 3600).rounded(places: 1) }
+    secondsLeft = estimate?.secondsLeft.rounded(places: 1)
   }
 
   /// Called when the coordinator stops: trials that were running are pending again.
@@ -78,8 +78,11 @@ extension StudyStatus {
     case .hostsDisagree(let attempt, let worker, let difference, _):
       update(worker) { $0.end(attempt) }
       recordDifference(difference, in: attempt)
-    case .progressed(_, let worker, let fraction, let description):
-      update(worker) { $0.recordProgress(fraction.rounded(places: 3), description: description) }
+    case .progressed(let attempt, let worker, let fraction, let description):
+      update(worker) {
+        $0.recordProgress(fraction.rounded(places: 3), description: description)
+        $0.pace.record(fraction, at: time, isResumed: attempt.number > 1)
+      }
       // Too frequent to update everything else.
       return
     case .requeued(let attempt, _, _):
@@ -90,6 +93,10 @@ extension StudyStatus {
     case .failed(let attempt, let worker, let reason, let willRetry):
       update(worker) { $0.end(attempt) }
       updateTrial(of: attempt, to: willRetry ? stateBeforeRetry(of: attempt) : .failed) { $0.failureReason = reason }
+    case .cancelled(let attempt, _):
+      updateTrial(of: attempt, to: .cancelled)
+    case .logged:
+      return
     case .hostChanged(let host):
       update(host, at: time)
     case .hostRemoved(let name):
@@ -127,6 +134,7 @@ extension StudyStatus {
     // The worker that delivers the result need not hold the trial.
     let completedFraction = 1 - (workers.first { $0.trial == attempt.trialID }?.startFraction ?? 0)
     completed.add(trials: completedFraction, seconds: seconds)
+    groups[Self.group(of: attempt.trialID)]?.completed.add(trials: completedFraction, seconds: seconds)
     update(worker) { worker in
       worker.completed.add(trials: completedFraction, seconds: seconds)
       worker.finished += 1
@@ -149,11 +157,11 @@ extension StudyStatus {
   ) {
     let number = attempt.trialNumber
     guard storedTrials.indices.contains(number) else { return }
-    trials.adjustCount(of: storedTrials[number], by: -1)
+    adjustCounts(of: storedTrials[number], by: -1)
     storedTrials[number].state = state
     storedTrials[number].attempts = attempt.number
     change(&storedTrials[number])
-    trials.adjustCount(of: storedTrials[number], by: 1)
+    adjustCounts(of: storedTrials[number], by: 1)
     if storedTrials[number].failureReason != nil { listProblems() }
     guard state != .leased else { return }
     for index in workers.indices {
@@ -161,8 +169,13 @@ extension StudyStatus {
     }
   }
 
+  private mutating func adjustCounts(of trial: StoredTrial, by change: Int) {
+    trials.adjustCount(of: trial, by: change)
+    groups[Self.group(of: trial.id), default: TrialGroup()].unfinishedCount += trial.state.isFinal ? 0 : change
+  }
+
   private mutating func listProblems() {
-    let failed = storedTrials.filter { $0.failureReason != nil && $0.state != .done }
+    let failed = storedTrials.filter { $0.failureReason != nil && (!$0.state.isFinal || $0.state == .failed) }
     failures = failed.prefix(Self.maxFailures).map { trial in
       Failure(
         trial: trial.id, isFinal: trial.state == .failed, attempts: trial.attempts,
@@ -186,25 +199,6 @@ extension StudyStatus {
     }
     self.hosts = hosts
   }
-
-  /// Estimated from finished trials or, if there are none, from running trials; `nil` if unknown.
-  private var throughput: (trialsPerSecond: Double, remainingTrials: Double)? {
-    let running = workers.filter { $0.trial != nil }
-    var known = completed
-    if known.trials == 0 {
-      for worker in running {
-        let progress = (worker.fraction ?? 0) - worker.startFraction
-        // Less progress would give an unreliable estimate.
-        if progress > 0.02 { known.add(trials: progress, seconds: time - worker.assignedAt) }
-      }
-    }
-    guard !workers.isEmpty, known.trials > 0 else { return nil }
-    let unstarted = max(0, trials.planned - trials.finished - running.count)
-    // At the end there are fewer trials than workers.
-    let activeWorkers = min(workers.count, max(1, unstarted + running.count))
-    let remainingTrials = running.reduce(Double(unstarted)) { $0 + 1 - ($1.fraction ?? 0) }
-    return (known.trials / known.seconds * Double(activeWorkers), remainingTrials)
-  }
 }
 
 extension StudyStatus.Worker {
@@ -213,6 +207,7 @@ extension StudyStatus.Worker {
     fraction = nil
     description = nil
     assignedAt = time
+    pace = TrialPace()
     self.startFraction = startFraction
   }
 
@@ -246,6 +241,9 @@ extension StudyStatus.Worker {
 struct Throughput: Sendable, Equatable {
   private(set) var trials = 0.0
   private(set) var seconds = 0.0
+
+  /// `nil` without trials.
+  var secondsPerTrial: Double? { trials > 0 ? seconds / trials : nil }
 
   mutating func add(trials newTrials: Double, seconds newSeconds: Double) {
     // If a result was finished before the coordinator started, its duration is unknown and 0 here.

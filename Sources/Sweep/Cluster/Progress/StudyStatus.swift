@@ -19,7 +19,13 @@ public struct StudyStatus: JSONRepresentable, Sendable, Equatable {
 
     public var retrying = 0
 
-    public var finished: Int { done + diverged + failed }
+    /// `nil` if there are none.
+    public var cancelled: Int?
+
+    /// Not included in `planned`; `nil` if there are none.
+    public var otherShards: Int?
+
+    public var finished: Int { done + diverged + failed + (cancelled ?? 0) }
 
     mutating func adjustCount(of trial: StoredTrial, by change: Int) {
       switch trial.state {
@@ -35,6 +41,10 @@ public struct StudyStatus: JSONRepresentable, Sendable, Equatable {
           done += change
         }
       case .failed: failed += change
+      case .cancelled: cancelled = (cancelled ?? 0) + change
+      case .otherShard:
+        otherShards = (otherShards ?? 0) + change
+        planned -= change
       }
     }
   }
@@ -73,6 +83,7 @@ public struct StudyStatus: JSONRepresentable, Sendable, Equatable {
 
     var startFraction = 0.0
     var completed = Throughput()
+    var pace = TrialPace()
 
     private enum CodingKeys: CodingKey {
       case name, host, pid, threads, gpu, trial, fraction, description, finished, trialsPerHour, secondsSinceLastSeen
@@ -162,6 +173,9 @@ public struct StudyStatus: JSONRepresentable, Sendable, Equatable {
 
   var completed = Throughput()
 
+  /// By `StudyStatus.group(of:)`.
+  var groups: [Substring: TrialGroup] = [:]
+
   /// Without their results.
   var storedTrials: [StoredTrial] = []
 
@@ -207,6 +221,7 @@ extension StudyStatus {
   public var lines: [String] {
     var lines = [headline, "  \(trialCounts)"]
     if let subset { lines.append("  subset: \(subset)") }
+    if let count = trials.otherShards { lines.append("  in other shards: \(count.counted("trial"))") }
     if isRunning {
       lines.append("workers: \(workers.isEmpty ? "none" : "\(workers.count + omittedWorkers)")")
       lines += workerLines
@@ -235,13 +250,13 @@ extension StudyStatus {
     return line.sanitized(maxLength: 1000)
   }
 
+  /// `running`, `complete` or `not running`.
+  public var state: String {
+    if isRunning { return "running" }
+    return isComplete ? "complete" : "not running"
+  }
+
   private var headline: String {
-    let state =
-      if isRunning {
-        "running"
-      } else {
-        isComplete ? "complete" : "not running"
-      }
     var line = "\(study): \(state), \(trials.finished)/\(trials.planned) trials finished"
     if let elapsedSeconds { line += " after \(elapsedSeconds.formattedDuration)" }
     if let trialsPerHour { line += ", \(trialsPerHour.formattedRate) trials/h" }
@@ -252,6 +267,7 @@ extension StudyStatus {
   private var trialCounts: String {
     "done \(trials.done), diverged \(trials.diverged), failed \(trials.failed), running \(trials.running), "
       + "pending \(trials.pending)" + (trials.retrying > 0 ? " (\(trials.retrying) retrying)" : "")
+      + (trials.cancelled.map { ", cancelled \($0)" } ?? "")
   }
 
   private var workerLines: [String] {
@@ -292,6 +308,8 @@ extension Double {
 
 /// Published as a JSON object, with snake-case names and sorted keys. Infinity and NaN are encoded as strings.
 public protocol JSONRepresentable: Codable {}
+
+extension Array: JSONRepresentable where Element: JSONRepresentable {}
 
 extension JSONRepresentable {
   public func json(isPretty: Bool = false) throws -> Data {

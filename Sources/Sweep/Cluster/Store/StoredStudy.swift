@@ -16,7 +16,9 @@ public struct StoredStudy: Sendable {
 
   fileprivate let incidents: IncidentCounts
   fileprivate let lastStatus: Data?
-  fileprivate let isRunning: Bool
+
+  /// Whether a coordinator is using the directory.
+  public let isRunning: Bool
 
   /// Throws `HeatsweepError` if the directory contains no study, or the study is damaged.
   public init(directory: URL) throws {

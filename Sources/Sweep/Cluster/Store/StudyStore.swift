@@ -25,6 +25,7 @@ public final class StudyStore {
       let database = try Database(path: path)
       // With these settings, a commit is durable once it returns.
       try database.execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL")
+      try database.execute(StoreSchema.sharedFileTable)
       if let maxPages { try database.execute("PRAGMA max_page_count = \(maxPages)") }
       return database
     }
@@ -75,7 +76,12 @@ public final class StudyStore {
   }
 
   public static func isLocked(_ directory: URL) -> Bool {
-    FileLock.holder(lockFile(directory)) != nil
+    lockHolder(directory) != nil
+  }
+
+  /// The ID of the process that is using the directory; `nil` if there is none.
+  static func lockHolder(_ directory: URL) -> pid_t? {
+    FileLock.holder(lockFile(directory))
   }
 
   /// Returns the number of coordinators that were started for this study.
@@ -95,15 +101,59 @@ public final class StudyStore {
     }
   }
 
-  /// If all other trials are done: running a finished study again retries its failed trials.
+  /// If all other trials are finished: running a finished study again retries its failed trials.
   public func requeueFailedTrials() throws {
     try writeTransaction {
       try database.requeueTrials(
         where: """
           state = ?1 AND number < (SELECT trials FROM study) AND NOT EXISTS (
-            SELECT 1 FROM trial WHERE state NOT IN ('done', ?1) AND number < (SELECT trials FROM study))
+            SELECT 1 FROM trial WHERE state NOT IN ('done', 'cancelled', 'other_shard', ?1)
+              AND number < (SELECT trials FROM study))
           """, [TrialState.failed.rawValue])
     }
+  }
+
+  /// Requeues the trials that time limits have cancelled, unless the same limit would cancel them again.
+  func requeueCancelledTrials(for limits: TimeLimits) throws {
+    let reasons = limits.lastingCauses.map(\.description)
+    let placeholders = reasons.map { _ in "?" }.joined(separator: ", ")
+    try writeTransaction {
+      try database.requeueTrials(where: "state = 'cancelled' AND failure NOT IN (\(placeholders))", reasons)
+    }
+  }
+
+  /// Leaves these trials to other shards, unless they are finished, and takes back all others.
+  func leaveToOtherShards(_ numbers: Set<Int>) throws {
+    try writeTransaction {
+      try database.requeueTrials(where: "state = 'other_shard'", [])
+      for number in numbers {
+        try database.writeRows(
+          of: "trial",
+          "UPDATE trial SET state = 'other_shard', open_attempts = '' WHERE number = ? AND state != 'done'", [number])
+      }
+    }
+  }
+
+  /// Damaged rows are skipped: workers compute such files again.
+  func sharedFiles() throws -> [SharedFile] {
+    try withReadableErrors(path: path) {
+      try database.rows("SELECT * FROM shared_file").compactMap { row in
+        let key: String = try row["key"]
+        return SharedFile(json: try row["json"]).flatMap { $0.file.name == key ? $0 : nil }
+      }
+    }
+  }
+
+  /// Forgets the shared files of a complete study, except for a dispute, and returns them.
+  func removeSharedFiles() throws -> [SharedFile] {
+    let files = try sharedFiles()
+    guard !files.isEmpty else { return [] }
+    try writeTransaction {
+      for file in files where file.state != .disputed {
+        try database.execute("DELETE FROM shared_file WHERE key = ?", [file.file.name])
+      }
+    }
+    return files
   }
 
   /// With their files and compared results. The coordinator does not need their results, which may be large.
@@ -226,7 +276,18 @@ extension DurableChange {
         try database.execute("DELETE FROM \(table) WHERE trial = ?", [trialNumber])
       }
       try database.writeRows(
-        of: "trial", "UPDATE trial SET state = 'pending', open_attempts = '' WHERE number = ?", [trialNumber])
+        of: "trial",
+        "UPDATE trial SET state = iif(state = 'cancelled', state, 'pending'), open_attempts = '' WHERE number = ?",
+        [trialNumber])
+    case .cancelled(let trialNumber, let reason):
+      try database.writeRows(
+        of: "trial", "UPDATE trial SET state = 'cancelled', failure = ?, open_attempts = '' WHERE number = ?",
+        [reason, trialNumber])
+    case .comparisonsRemoved(let trialNumber):
+      try database.execute(
+        "DELETE FROM compared_result WHERE trial = ? AND summary != ?", [trialNumber, ComparedResult.void])
+    case .sharedFileStored(let file):
+      try database.execute("INSERT OR REPLACE INTO shared_file VALUES (?, ?)", [file.file.name, file.json])
     case .failed(let attempt, let failures, let reason, let domains, let state):
       try database.writeRows(
         of: "trial",

@@ -98,6 +98,17 @@ extension StudyStore {
     }
   }
 
+  /// Cancels trials that are not finished. No coordinator may be running.
+  public func cancel(_ numbers: [Int]) throws {
+    let unfinished = try trials().filter { numbers.contains($0.number) && !$0.state.isFinal }
+    try apply(unfinished.map { .cancelled(trial: $0.number, reason: CancellationCause.request.description) })
+  }
+
+  /// Stores the outcomes of finished trials from other output directories of the same study.
+  public func adopt(_ trials: [StoredTrial]) throws {
+    try apply(trials.flatMap(\.outcomeChanges))
+  }
+
   /// Changes the secret of the tokens, so that no earlier attempt can deliver a result.
   private func invalidateAttempts() throws {
     try database.writeRows(of: "study", "UPDATE study SET secret = lower(hex(randomblob(32)))")
@@ -183,6 +194,29 @@ extension StudyStore {
   }
 }
 
+extension StoredTrial {
+  /// The changes that give a new trial the outcome of this one; empty if it has none.
+  fileprivate var outcomeChanges: [DurableChange] {
+    let latest = TrialAttempt(trialNumber: number, number: attempts)
+    let start: [DurableChange] = [.leased(latest, worker: worker ?? ""), .givenUp(latest)]
+    let reason = failureReason ?? ""
+    switch state {
+    case .done:
+      let report = ResultReport(
+        attempt: TrialAttempt(trialNumber: number, number: acceptedAttempt ?? attempts), requestNumber: 0,
+        digest: resultDigest ?? "", isDiverged: isDiverged, payload: result ?? Data())
+      // Keeps the warning about hosts whose results differ.
+      let comparison = ComparedResult(attempt: attempts, domain: FailureDomain(host: ""))
+      let warning = difference.map { DurableChange.compared(trial: number, comparison, difference: $0) }
+      return start + [.accepted(report, worker: worker ?? "")] + (warning.map { [$0] } ?? [])
+    case .failed:
+      return start + [.failed(latest, failures: failures, reason: reason, domains: domainsWithFailures, state: .failed)]
+    case .cancelled: return start + [.cancelled(trial: number, reason: reason)]
+    case .pending, .leased, .running, .backoff, .otherShard: return []
+    }
+  }
+}
+
 extension Database {
   func insert(_ trial: PlannedTrial) throws {
     try writeRows(
@@ -194,7 +228,11 @@ extension Database {
   }
 
   func requeueTrials(where condition: String, _ values: [(any Storable)?]) throws {
-    let update = "UPDATE trial SET state = 'pending', failures = 0, failure_domains = NULL"
+    // The reason for a cancellation would be shown as that of a failure.
+    let update = """
+      UPDATE trial SET state = 'pending', failures = 0, failure_domains = NULL,
+        failure = iif(state = 'cancelled', NULL, failure)
+      """
     try writeRows(of: "trial", "\(update) WHERE \(condition)", values)
   }
 }

@@ -19,6 +19,9 @@ public final class TrialSession: Sendable {
     var resultPayload: Data?
 
     var isCancelled = false
+
+    /// Of the latest shared file that the trainer has computed.
+    var sharedFilePath = ""
   }
 
   /// Exists, and contains the checkpoints.
@@ -34,7 +37,7 @@ public final class TrialSession: Sendable {
   private let usesSharedDirectory: Bool
 
   private let stateMachineCalls: Mailbox<StateMachineCall>
-  private let log: Logger
+  private let logger: Logger
   private let state = Mutex(State())
 
   /// Signaled for each response, and once for a cancellation.
@@ -46,7 +49,7 @@ public final class TrialSession: Sendable {
   ) {
     self.assignment = assignment
     fingerprint = study.fingerprint
-    self.log = log
+    logger = log
     self.stateMachineCalls = stateMachineCalls
     usesSharedDirectory =
       options.directory == nil && !assignment.isIsolated
@@ -81,6 +84,16 @@ public final class TrialSession: Sendable {
       stateMachine.didProgress(attempt, fraction: fraction, description: description, at: now)
     }
   }
+
+  /// Adds a line to the trial's log, which the coordinator keeps, and to the worker's own one.
+  public func log(_ line: String) {
+    logger.info("\(line)")
+    stateMachineCalls.post { [attempt = assignment.attempt] stateMachine, _ in stateMachine.didLog(attempt, text: line)
+    }
+  }
+
+  /// `nil` if this host computes all files for itself.
+  public var fileExchange: (any FileExchange)? { assignment.sharesFiles ? self : nil }
 
   /// The file must not change afterwards. The last two must be kept, because other machines may resume from them.
   public func didSaveCheckpoint(_ name: String) throws {
@@ -130,6 +143,10 @@ public final class TrialSession: Sendable {
 
   var resultPayload: Data? { state.withLock { $0.resultPayload } }
 
+  func path(of offer: FileOffer) -> String {
+    offer.kind == .shared ? state.withLock(\.sharedFilePath) : directory.appending(path: offer.file.name).path
+  }
+
   func cancel() {
     state.withLock { $0.isCancelled = true }
     responseSemaphore.signal()
@@ -177,20 +194,20 @@ public final class TrialSession: Sendable {
     do {
       let result = try loadOrComputeResult(with: runner)
       unusedFiles = artifactDirectory
-      log.info("finished trial \(trialNumber)")
+      logger.info("finished trial \(trialNumber)")
       let artifacts = result.artifacts.map { offer($0, .artifact) }
       let report = result.report(for: attempt)
       state.withLock { $0.resultPayload = report.payload }
       let message = report.replacingLargePayload(digest: blake2b)
       return { $0.didFinish(message, artifacts: artifacts, at: $1) }
     } catch is CancellationError {
-      log.info("stopped trial \(trialNumber)")
+      logger.info("stopped trial \(trialNumber)")
       return { $0.didStop(attempt, at: $1) }
     } catch {
       let isFull = error.isDiskFull
       let reason = isFull ? "\(directory.path): \(HeatsweepError.diskFullMessage)" : "\(error)"
       let cause: FailureReport.Cause = isFull || error is WorkerFault ? .worker : .trial
-      log.error("trial \(trialNumber) failed: \(reason)")
+      logger.error("trial \(trialNumber) failed: \(reason)")
       return { $0.didFail(attempt, cause: cause, reason: reason, at: $1) }
     }
   }
@@ -266,6 +283,39 @@ public final class TrialSession: Sendable {
       guard !state.isCancelled else { throw CancellationError() }
       return state.responses.removeFirst()
     }
+  }
+}
+
+extension TrialSession: FileExchange {
+  public func nextStep(toGet keys: [String]) throws -> FileExchangeStep {
+    let query = SharedFileQuery(keys: Array(keys.prefix(SharedFileQuery.maxKeys)))
+    stateMachineCalls.post { $0.request(.sharedFileQuery(query), at: $1) }
+    guard case .sharedFileAdvice(let advice) = try nextResponse() else { return .computeAlone }
+    return switch advice {
+    case .compute(let key): .compute(key: key)
+    case .download(let file): .download(key: file.name, digest: file.digest, size: file.size)
+    case .wait: .wait
+    case .computeAlone: .computeAlone
+    }
+  }
+
+  public func publish(fileAt path: String, key: String) throws {
+    // If the file was removed from its cache, another worker computes it.
+    guard let bytes = try? Data(contentsOf: URL(filePath: path), options: .mappedIfSafe) else { return }
+    state.withLock { $0.sharedFilePath = path }
+    let file = TrialFile(name: key, digest: blake2b(bytes), size: bytes.count)
+    let offer = FileOffer(attempt: assignment.attempt, file: file, kind: .shared, isInSharedDirectory: false)
+    stateMachineCalls.post { $0.didComputeSharedFile(offer, at: $1) }
+    _ = try nextResponse()
+  }
+
+  public func download(digest: String, size: Int, _ receive: (Data) throws -> Void) throws -> Bool {
+    var hash = BLAKE2b()
+    try fetch(digest, size: size, from: 0) { chunk in
+      hash.update(chunk)
+      try receive(chunk)
+    }
+    return hash.hexDigest == digest
   }
 }
 

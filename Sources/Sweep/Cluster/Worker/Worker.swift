@@ -84,8 +84,10 @@ public final class Worker {
     let endpoint = options.endpoint.contains("://") ? try Endpoint(options.endpoint) : nil
     studyDirectory = endpoint == nil ? URL(filePath: options.endpoint) : nil
     var isDirectory: ObjCBool = false
-    _ = FileManager.default.fileExists(atPath: options.endpoint, isDirectory: &isDirectory)
-    guard endpoint != nil || isDirectory.boolValue else {
+    let exists = FileManager.default.fileExists(atPath: options.endpoint, isDirectory: &isDirectory)
+    // The coordinator may create the directory later. `HOST:PORT` is an endpoint without its transport.
+    let mayBeDirectory = exists ? isDirectory.boolValue : options.endpoint.wholeMatch(of: /(?:[^\/]*:\d+)?/) == nil
+    guard endpoint != nil || mayBeDirectory else {
       throw HeatsweepError("'\(options.endpoint)': expected tcp://HOST:PORT, ipc://PATH or the directory of a study")
     }
     var socketOptions = Socket.Options()
@@ -251,7 +253,8 @@ public final class Worker {
       case .sendChunk(let request, let offer): try sendChunk(for: request, of: offer)
       case .sendPayloadChunk(let request):
         if let payload = session?.resultPayload { try send(.chunk(ChunkReader.read(request, from: payload))) }
-      case .receivedChunk, .downloaded, .fileNotFound, .dataInfo, .queryResult: session?.deliver(action)
+      case .receivedChunk, .downloaded, .fileNotFound, .dataInfo, .queryResult, .sharedFileAdvice, .sharedFileDelivered:
+        session?.deliver(action)
       case .clearCrashReport: crashLog?.storeReport(nil)
       case .log(let line): log.info("\(line)")
       case .exit(let reason): exit = reason
@@ -276,8 +279,8 @@ public final class Worker {
   }
 
   private func sendChunk(for request: ChunkRequest, of offer: FileOffer) throws {
-    guard let file = session?.directory.appending(path: offer.file.name) else { return }
-    if uploadedFile?.offer != offer { uploadedFile = FileHandle(forReadingAtPath: file.path).map { (offer, $0) } }
+    guard let path = session?.path(of: offer) else { return }
+    if uploadedFile?.offer != offer { uploadedFile = FileHandle(forReadingAtPath: path).map { (offer, $0) } }
     if let chunk = uploadedFile.flatMap({ ChunkReader.read(request, from: $0.handle) }) {
       try send(.chunk(chunk))
     } else {

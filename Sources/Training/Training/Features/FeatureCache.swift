@@ -27,6 +27,7 @@ public final class FeatureCache: Sendable {
     /// The latest ones. Pretrained weights are the same objects in all trials of a worker.
     var weights: (buffers: [Buffer], digest: String) = ([], "")
 
+    var exchange: (any FileExchange)?
     var hasWarned = false
   }
 
@@ -42,6 +43,15 @@ public final class FeatureCache: Sendable {
     self.directory = directory.map { CacheDirectory(url: $0, fileExtension: "features") }
     self.maxBytes = maxBytes
     self.warn = warn
+  }
+
+  /// Sets how the next trial shares features with other hosts; `nil` if it does not.
+  package func share(through exchange: (any FileExchange)?) {
+    state.withLock { state in
+      // Features in memory may have come from other hosts.
+      if exchange == nil, state.exchange != nil { state.source = "" }
+      state.exchange = exchange
+    }
   }
 
   /// Receives a description of the progress, or `nil` if it is the same. Throws an error to cancel the computation.
@@ -100,10 +110,7 @@ public final class FeatureCache: Sendable {
         do {
           let rounding =
             state.withLock { $0.roundingDigest }
-            ?? FeatureExtractor(
-              network: network, parameters: parameters,
-              source: FeatureSource(.training, of: images.origin?.sets ?? images.sets, for: network)
-            ).roundingDigest
+            ?? FeatureExtractor.roundingDigest(network: network, parameters: parameters)
           state.withLock { $0.roundingDigest = rounding }
           stored = try storedFeatures(extractor, of: "\(dataset) \(rounding)", in: directory, progress)
         } catch let error as FileError {
@@ -148,56 +155,11 @@ public final class FeatureCache: Sendable {
           + "stored features")
       return nil
     }
-    let partLength = extractor.batchesPerPart
-    let parts = stride(from: 0, to: extractor.batchCount, by: partLength)
-      .map { $0..<min($0 + partLength, extractor.batchCount) }
-    let keys = parts.indices.map { extractor.key(source: source, part: $0) }
-    var files = [FeatureFile?](repeating: nil, count: parts.count)
-    while files.contains(where: { $0 == nil }) {
-      var isWaiting = true
-      for (index, part) in parts.enumerated() where files[index] == nil {
-        files[index] = FeatureFile.stored(in: directory, key: keys[index], size: extractor.size(ofBatches: part))
-        if files[index] == nil, let draft = try directory.acquire(keys[index]) {
-          // Another process may have published the file in the meantime.
-          if !FileManager.default.fileExists(atPath: directory.path(keys[index])) {
-            files[index] = try storePart(part, of: extractor, draft, key: keys[index], in: directory, progress)
-          }
-          isWaiting = false
-        }
-        if files[index] != nil { isWaiting = false }
-      }
-      guard isWaiting, !parts.isEmpty else { continue }
-      try progress("waiting for features that another worker computes")
-      usleep(100_000)
-    }
+    let parts = FeatureParts(
+      extractor, of: source, in: directory, maxBytes: maxBytes, exchange: state.withLock(\.exchange))
     return FeatureSet(
-      .files(files.compactMap(\.self), imagesPerFile: partLength * FeatureExtractor.batchSize), shape: extractor.shape)
-  }
-
-  private func storePart(
-    _ part: Range<Int>, of extractor: FeatureExtractor, _ draft: DraftFile, key: String, in directory: CacheDirectory,
-    _ progress: ProgressHandler
-  ) throws -> FeatureFile {
-    let size = extractor.size(ofBatches: part)
-    directory.evict(maxBytes: maxBytes - size - FeatureFile.headerSize, excluding: key)
-    try draft.reserve(FeatureFile.headerSize + size)
-    let hash = FeatureFile.hash(key: key)
-    var completed = 0
-    try forEachBatch(part, of: extractor, progress) { batch in
-      try batch.withBytes { bytes in
-        // Omits the padding of the last batch.
-        let features = UnsafeRawBufferPointer(rebasing: bytes.prefix(size - completed))
-        hash.update(features)
-        try draft.write(features, at: FeatureFile.headerSize + completed)
-        completed += features.count
-      }
-    }
-    try FeatureFile.header(digest: hash.hexDigest).withUnsafeBytes { try draft.write($0, at: 0) }
-    let path = directory.path(key)
-    let descriptor = try draft.publish(as: path)
-    // The file needs no lock any more, since an open file can be read even after it was removed.
-    flock(descriptor, LOCK_UN)
-    return FeatureFile(descriptor: descriptor, path: path)
+      .files(try parts.files(progress), imagesPerFile: extractor.batchesPerPart * FeatureExtractor.batchSize),
+      shape: extractor.shape)
   }
 
   private func digest(of parameters: Parameters, _ names: [String]) -> String {
@@ -214,18 +176,8 @@ public final class FeatureCache: Sendable {
   private func computedFeatures(_ extractor: FeatureExtractor, _ progress: ProgressHandler) throws -> FeatureSet {
     guard extractor.size <= Self.maxBytesInMemory else { return FeatureSet(.none(extractor), shape: extractor.shape) }
     var batches: [Buffer] = []
-    try forEachBatch(0..<extractor.batchCount, of: extractor, progress) { batches.append($0) }
+    try extractor.forEachBatch(0..<extractor.batchCount, progress) { batches.append($0) }
     return FeatureSet(.memory(batches), shape: extractor.shape)
-  }
-
-  private func forEachBatch(
-    _ batches: Range<Int>, of extractor: FeatureExtractor, _ progress: ProgressHandler, _ body: (Buffer) throws -> Void
-  ) throws {
-    for number in batches {
-      let text = "features of frozen layers, image \(number * FeatureExtractor.batchSize)/\(extractor.imageCount)"
-      try progress(number.isMultiple(of: 5) ? text : nil)
-      try body(extractor.features(ofBatch: number))
-    }
   }
 
   private func warnOnce(_ line: String) {

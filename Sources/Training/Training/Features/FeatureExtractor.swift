@@ -3,6 +3,7 @@ import Files
 import Images
 import Kernels
 import Networks
+import Randomness
 import Studies
 
 /// Computes the outputs of a network's convolutions, called features. Batches have a fixed size, so that the rounding
@@ -51,10 +52,25 @@ struct FeatureExtractor: Sendable {
     return network.forwardFeatures(source.pixels(padded), parameters).buffer.inMainMemory
   }
 
-  /// The digest of the first batch's features. Machines that round differently do not share files.
-  var roundingDigest: String {
+  func forEachBatch(
+    _ batches: Range<Int>, _ progress: FeatureCache.ProgressHandler, _ body: (Buffer) throws -> Void
+  ) throws {
+    for number in batches {
+      let text = "features of frozen layers, image \(number * Self.batchSize)/\(imageCount)"
+      try progress(number.isMultiple(of: 5) || number == batches.lowerBound ? text : nil)
+      try body(features(ofBatch: number))
+    }
+  }
+
+  /// The digest of the features of a batch of noise. Machines that round differently do not share files.
+  static func roundingDigest(network: Network, parameters: Parameters) -> String {
+    let noise = FeatureSource(name: "noise", imageCount: batchSize) { [shape = network.inputShape] indices in
+      var random = RandomGenerator(seed: 0)
+      return Tensor(Shape([indices.count] + shape.sizes), random.uniforms(indices.count * shape.count, in: -1...1))
+    }
     let hash = BLAKE2b()
-    if imageCount > 0 { features(ofBatch: 0).withBytes { hash.update($0) } }
+    FeatureExtractor(network: network, parameters: parameters, source: noise).features(ofBatch: 0)
+      .withBytes { hash.update($0) }
     return hash.hexDigest
   }
 

@@ -6,8 +6,14 @@ import Images
 import Studies
 import Synchronization
 
-/// A cache of the images of the latest trial, which a worker's next trial often needs again.
+/// A cache of the images of the latest trials, which a worker's next trials often need again.
 public final class ImageCache: Sendable {
+  /// For the generated images of earlier trials. Images from files have a cache of their own.
+  package static let maxBytes = 256_000_000
+
+  /// Latest first.
+  private let generated = Mutex<[(source: ImageSets.Source, sets: ImageSets)]>([])
+
   private let latest = Mutex<(source: ImageSets.Source, images: TrialImages)?>(nil)
 
   public init() {}
@@ -22,10 +28,23 @@ public final class ImageCache: Sendable {
     let source = ImageSets.Source(of: trial)
     if let images = latest.withLock({ $0?.source == source ? $0?.images : nil }) { return images }
     // Outside the lock, since reading images may take long.
-    let sets = try sets(source, remoteData: { try remoteData(source.name) }, progress: progress)
+    let sets =
+      try generated.withLock { $0.first { $0.source == source }?.sets }
+      ?? sets(source, remoteData: { try remoteData(source.name) }, progress: progress)
+    keep(sets, of: source)
     let images = TrialImages(sets)
     latest.withLock { $0 = (source, images) }
     return images
+  }
+
+  private func keep(_ sets: ImageSets, of source: ImageSets.Source) {
+    guard source.generatedBytes > 0 else { return }
+    generated.withLock { entries in
+      entries = [(source, sets)] + entries.filter { $0.source != source }
+      while entries.reduce(0, { $0 + $1.source.generatedBytes }) > Self.maxBytes {
+        entries.removeLast()
+      }
+    }
   }
 
   private func sets(
@@ -54,5 +73,15 @@ public final class ImageCache: Sendable {
       throw ImageError("images '\(source.name)': received data in another format")
     }
     return sets
+  }
+}
+
+extension ImageSets.Source {
+  /// The memory that the images take; 0 for those from files.
+  package var generatedBytes: Int {
+    if case .custom = imageSource { return 0 }
+    return ImageDataset.encodedSize(
+      imageSource.format, hasMarkers: imageSource.supportsMarkerInterventions,
+      count: counts.training + counts.validation + counts.test)
   }
 }

@@ -1,0 +1,20 @@
+import Documents
+import Studies
+
+/// The report of a study that goes on. It has figures, but no verdict: whoever tests after each round, and stops at a
+/// significant result, finds differences that do not exist.
+extension StudyReport {
+  var interimFinding: String {
+    let counts = analysis.counts
+    return "No verdict yet: \(counts.planned - counts.pending) of \(counts.planned.counted("trial")) finished."
+  }
+
+  /// - Parameter figures: the sections with the figures of each experiment.
+  func interimDocument(overline: String, figures: [Section]) -> Document {
+    let expanded = figures.map { Section(id: $0.id, title: $0.title, blocks: $0.blocks) }
+    let methods = [designSection, analysis.exclusionSection].compactMap(\.self)
+    return Document(
+      title: finding, overline: overline, subtitle: "The arms are compared when all trials are finished.",
+      sections: expanded + methods)
+  }
+}

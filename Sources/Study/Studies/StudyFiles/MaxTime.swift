@@ -1,0 +1,32 @@
+/// The field `max_time`: the times after which unfinished trials are cancelled.
+public struct MaxTime: Codable, Sendable, Equatable {
+  /// In seconds; `nil` for no limit.
+  public var trial: Int?
+
+  /// In seconds; `nil` for no limit.
+  public var study: Int?
+}
+
+extension MaxTime {
+  private static let secondsPerUnit: [Substring: Double] = ["s": 1, "min": 60, "h": 3600, "d": 86_400]
+
+  init(_ field: StudyField) throws {
+    if let text = field.node.text {
+      let value = StudyField.truncated(text)
+      throw field.error("say what is limited: `{trial: \(value)}` or `{study: \(value)}`")
+    }
+    let fields = try field.fields(known: ["trial", "study"])
+    trial = try fields["trial"].map(Self.seconds)
+    study = try fields["study"].map(Self.seconds)
+  }
+
+  private static func seconds(_ field: StudyField) throws -> Int {
+    guard let match = field.node.text?.wholeMatch(of: /(\d{1,6}(?:\.\d+)?) ?([a-z]+)/), let count = Double(match.1),
+      let unit = secondsPerUnit[match.2], count * unit >= 1
+    else {
+      throw field.error(
+        expected: "a time of at least a second with its unit, such as `90 s`, `30 min`, `1.5 h` or `2 d`")
+    }
+    return Int((count * unit).rounded())
+  }
+}

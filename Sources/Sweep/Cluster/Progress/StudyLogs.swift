@@ -1,0 +1,119 @@
+import Coordination
+import Documents
+import Files
+import Foundation
+
+/// The logs of a study and of its trials, in the folder `logs` of the output directory, beside those of the workers.
+public struct StudyLogs: Sendable {
+  /// Longer logs of trials are not continued, since workers must not fill the coordinator's disk.
+  private static let maxTrialBytes: UInt64 = 4 << 20
+
+  private let directory: URL
+
+  public init(of outputDirectory: URL) {
+    directory = outputDirectory.appending(path: "logs")
+  }
+
+  /// Contains the lines that a terminal shows.
+  public var studyPath: String { directory.appending(path: "study.log").path }
+
+  public func path(ofTrial id: String) -> String {
+    directory.appending(path: "trials/\(id).log").path
+  }
+
+  /// The last lines of a trial's log; `nil` if it has none.
+  public func tail(ofTrial id: String, maxBytes: Int) -> String? {
+    guard id.isSafeFileName, let file = FileHandle(forReadingAtPath: path(ofTrial: id)),
+      let size = try? file.seekToEnd()
+    else { return nil }
+    let offset = size - min(size, UInt64(maxBytes))
+    try? file.seek(toOffset: offset)
+    let bytes = (try? file.readToEnd()) ?? Data()
+    let wholeLines = offset > 0 ? bytes.drop { $0 != UInt8(ascii: "\n") }.dropFirst() : bytes
+    return String(decoding: wholeLines, as: UTF8.self)
+  }
+
+  public func appendToStudy(_ line: String) {
+    Self.append(line, to: studyPath, maxBytes: 256 << 20)
+  }
+
+  func append(_ line: String, toTrial id: String) {
+    Self.append(line, to: path(ofTrial: id), maxBytes: Self.maxTrialBytes)
+  }
+
+  /// Errors are ignored, since logs are not worth stopping a study for.
+  private static func append(_ line: String, to path: String, maxBytes: UInt64) {
+    // Not the output directory itself, whose removal the coordinator has to notice.
+    let folder = URL(filePath: path).deletingLastPathComponent()
+    if folder.lastPathComponent != "logs" { mkdir(folder.deletingLastPathComponent().path, 0o755) }
+    mkdir(folder.path, 0o755)
+    let descriptor = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o644)
+    guard descriptor >= 0 else { return }
+    let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
+    guard let size = try? file.seekToEnd(), size < maxBytes else { return }
+    try? file.write(contentsOf: Data("\(timestamp) \(line)\n".utf8))
+  }
+
+  /// In the local time zone.
+  private static var timestamp: String {
+    var now = time(nil)
+    var parts = tm()
+    localtime_r(&now, &parts)
+    return String(
+      format: "%04d-%02d-%02d %02d:%02d:%02d", parts.tm_year + 1900, parts.tm_mon + 1, parts.tm_mday, parts.tm_hour,
+      parts.tm_min, parts.tm_sec)
+  }
+}
+
+/// Writes a log per trial, with all its attempts on all hosts.
+public final class TrialLogWriter: StudyObserver {
+  /// In seconds, between two lines about the progress of an attempt.
+  private static let progressInterval = 5.0
+
+  private let logs: StudyLogs
+
+  /// By the name of the worker.
+  private var nextProgress: [String: Double] = [:]
+
+  public init(directory: URL) {
+    logs = StudyLogs(of: directory)
+  }
+
+  public func handle(_ event: Event, status: StudyStatus) {
+    switch event {
+    case .assigned(_, let worker, _), .verifying(_, let worker): nextProgress[worker.name] = nil
+    case .progressed(_, let worker, _, _):
+      guard status.time >= nextProgress[worker.name] ?? 0 else { return }
+      nextProgress[worker.name] = status.time + Self.progressInterval
+    default: break
+    }
+    guard let (attempt, text) = Self.entry(for: event) else { return }
+    logs.append(attempt.number > 0 ? "attempt \(attempt.number): \(text)" : text, toTrial: attempt.trialID)
+  }
+
+  private static func entry(for event: Event) -> (attempt: Event.Attempt, text: String)? {
+    func place(_ worker: Event.Worker) -> String {
+      "\(worker.name) (host \(worker.host), \(worker.gpu ?? "CPU"))"
+    }
+
+    return switch event {
+    case .assigned(let attempt, let worker, let backupReason):
+      (attempt, "started on \(place(worker))" + (backupReason.map { ", since \($0)" } ?? ""))
+    case .verifying(let attempt, let worker): (attempt, "started on \(place(worker)), to verify the result")
+    case .reattached(let attempt, let worker): (attempt, "continues on \(place(worker))")
+    case .progressed(let attempt, _, _, let text), .logged(let attempt, _, let text): (attempt, text)
+    case .lost(let worker, let attempt?, let reason): (attempt, "lost \(worker.name): \(reason)")
+    case .requeued(let attempt, _, let reason): (attempt, "requeued" + (reason.map { ": \($0)" } ?? ""))
+    case .stopped(let attempt, _): (attempt, "stopped")
+    case .cancelled(let attempt, let reason): (attempt, reason)
+    case .failed(let attempt, _, let reason, let willRetry):
+      (attempt, "failed, \(willRetry ? "retrying" : "not retried"): \(reason)")
+    case .finished(let attempt, _, let seconds, let isDiverged):
+      (attempt, "\(isDiverged ? "diverged" : "done") in \(seconds.formattedDuration)")
+    case .verified(let attempt, _): (attempt, "confirmed the result")
+    case .resultMismatch(let attempt, _, _): (attempt, "returned a different result")
+    case .hostsDisagree(let attempt, _, let difference, _): (attempt, difference)
+    default: nil
+    }
+  }
+}

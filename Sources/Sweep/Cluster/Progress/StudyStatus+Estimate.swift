@@ -1,0 +1,77 @@
+/// Estimates the remaining time of a study. Arms may differ a lot in their durations, so that a trial is compared with
+/// similar ones if possible, and a running trial with its own progress.
+extension StudyStatus {
+  /// Trials whose IDs differ only after the last hyphen are replicates, and take about equally long.
+  static func group(of trialID: String) -> Substring {
+    trialID[..<(trialID.lastIndex(of: "-") ?? trialID.startIndex)]
+  }
+
+  /// `nil` without workers, and until a trial has finished or made progress.
+  var estimate: (trialsPerSecond: Double, secondsLeft: Double)? {
+    var running = Throughput()
+    var runningByGroup: [Substring: Throughput] = [:]
+    for worker in workers {
+      guard let trial = worker.trial, let seconds = worker.pace.secondsPerTrial else { continue }
+      running.add(trials: 1, seconds: seconds)
+      runningByGroup[Self.group(of: trial), default: Throughput()].add(trials: 1, seconds: seconds)
+    }
+    guard !workers.isEmpty, let mean = completed.secondsPerTrial ?? running.secondsPerTrial else { return nil }
+
+    func secondsPerTrial(in group: Substring) -> Double {
+      groups[group]?.completed.secondsPerTrial ?? runningByGroup[group]?.secondsPerTrial ?? mean
+    }
+
+    let runningSeconds = workers.compactMap { worker in
+      worker.trial.map { trial in
+        (1 - worker.pace.fraction) * (worker.pace.secondsPerTrial ?? secondsPerTrial(in: Self.group(of: trial)))
+      }
+    }
+    var unstartedCounts = groups.mapValues(\.unfinishedCount)
+    for trial in Set(workers.compactMap(\.trial)) {
+      let group = Self.group(of: trial)
+      // A trial that is being verified is finished.
+      unstartedCounts[group] = max(0, unstartedCounts[group, default: 0] - 1)
+    }
+    let unstartedCount = unstartedCounts.values.reduce(0, +)
+    let unstartedSeconds = unstartedCounts.reduce(0) { $0 + Double($1.value) * secondsPerTrial(in: $1.key) }
+    // At the end there are fewer trials than workers.
+    let activeWorkers = Double(min(workers.count, max(1, unstartedCount + runningSeconds.count)))
+    let secondsLeft = max(runningSeconds.reduce(unstartedSeconds, +) / activeWorkers, runningSeconds.max() ?? 0)
+    let remainingTrials = workers.reduce(Double(unstartedCount)) { $0 + ($1.trial == nil ? 0 : 1 - $1.pace.fraction) }
+    return (secondsLeft > 0 ? remainingTrials / secondsLeft : activeWorkers / mean, secondsLeft)
+  }
+}
+
+/// The replicates of an arm.
+struct TrialGroup: Sendable, Equatable {
+  var unfinishedCount = 0
+  var completed = Throughput()
+}
+
+/// The speed of a running trial, from its progress reports.
+struct TrialPace: Sendable, Equatable {
+  private struct Report: Equatable {
+    var fraction: Double
+    var time: Double
+  }
+
+  /// The last one before the fraction began to rise: reading images says nothing about the speed of training.
+  private var first: Report?
+
+  private var latest: Report?
+
+  var fraction: Double { latest?.fraction ?? 0 }
+
+  /// `nil` until the trial has made progress.
+  var secondsPerTrial: Double? {
+    guard let first, let latest, latest.fraction > first.fraction, latest.time > first.time else { return nil }
+    return (latest.time - first.time) / (latest.fraction - first.fraction)
+  }
+
+  /// - Parameter isResumed: whether the trial may have a checkpoint, so that its fraction jumps when training begins.
+  mutating func record(_ fraction: Double, at time: Double, isResumed: Bool) {
+    latest = Report(fraction: fraction, time: time)
+    let hasStarted = first.map { fraction > $0.fraction && !(isResumed && $0.fraction == 0) } ?? false
+    if !hasStarted { first = latest }
+  }
+}

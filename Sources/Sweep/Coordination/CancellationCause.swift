@@ -1,0 +1,22 @@
+/// The reason why a trial ends without a result, although it has not failed.
+public enum CancellationCause: Sendable, Equatable, CustomStringConvertible {
+  case request
+  case trialTimeLimit(Duration)
+  case studyTimeLimit(Duration)
+
+  /// Stored with the trial, and compared when the study is resumed.
+  public var description: String {
+    switch self {
+    case .request: "cancelled by the user"
+    case .trialTimeLimit(let limit): "exceeded the `max_time` of a trial, \(Self.text(of: limit))"
+    case .studyTimeLimit(let limit): "unfinished at the `max_time` of the study, \(Self.text(of: limit))"
+    }
+  }
+
+  /// In the largest unit that needs no rounding.
+  private static func text(of limit: Duration) -> String {
+    let seconds = limit.components.seconds
+    if seconds.isMultiple(of: 3600) { return "\(seconds / 3600) h" }
+    return seconds.isMultiple(of: 60) ? "\(seconds / 60) min" : "\(seconds) s"
+  }
+}

@@ -1,0 +1,43 @@
+/// Ends trials on request, and when they reach a time limit.
+extension CoordinatorStateMachine {
+  /// Does nothing if the trial is finished. The trial keeps its checkpoints, in case it is retried.
+  mutating func cancel(_ number: Int, because cause: CancellationCause) {
+    guard trials.find(number)?.state.isFinal == false else { return }
+    trials[number].cancel(reason: cause.description)
+    actions.changes.append(.cancelled(trial: number, reason: cause.description))
+    stopWorkers(of: number)
+    emit(.cancelled(named(trials[number].stored.latestAttempt), reason: cause.description))
+  }
+
+  /// Ends the leases on a finished trial.
+  private mutating func stopWorkers(of number: Int) {
+    for lease in trials[number].leases {
+      // If the message is lost, the worker's next heartbeat triggers another one.
+      send(.cancel(Cancellation(attempt: lease.attempt)), to: lease.owner)
+      release(lease)
+    }
+  }
+
+  /// Adds the time since the last call to the trials that are held, and cancels those that exceed the limit.
+  mutating func checkTrialTimes() {
+    guard let limit = configuration.timeLimits.trial else { return }
+    // Workers on this machine did not train while it was suspended.
+    let intervalStart = max(lastTimeCheck, lastPauseEnd)
+    lastTimeCheck = now
+    for number in Set(workers.compactMap(\.trialNumber)).sorted() {
+      guard let leaseStart = trials[number].leases.map(\.startTime).min() else { continue }
+      trials[number].heldTime += now - max(intervalStart, leaseStart)
+      if trials[number].heldTime >= limit { cancel(number, because: .trialTimeLimit(limit)) }
+    }
+  }
+
+  /// Cancels all unfinished trials and verifications if the time of the study is over.
+  mutating func checkStudyTime() {
+    guard let limit = configuration.timeLimits.study, let firstLeaseTime, now - firstLeaseTime >= limit else { return }
+    for number in trials.indices {
+      cancel(number, because: .studyTimeLimit(limit))
+      trials[number].needsVerification = false
+      stopWorkers(of: number)
+    }
+  }
+}

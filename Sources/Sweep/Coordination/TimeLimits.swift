@@ -1,0 +1,17 @@
+/// The times after which trials are cancelled, in whole seconds; `nil` for no limit. They count while one coordinator
+/// is running.
+public struct TimeLimits: Sendable, Equatable {
+  /// The time during which workers hold a trial, over all its attempts.
+  public var trial: Duration?
+
+  /// The time since the first trial was leased.
+  public var study: Duration?
+
+  public init(trial: Duration? = nil, study: Duration? = nil) {
+    self.trial = trial
+    self.study = study
+  }
+
+  /// The causes for which trials stay cancelled when a study is resumed with these limits. All others run again.
+  public var lastingCauses: [CancellationCause] { [.request] + (trial.map { [.trialTimeLimit($0)] } ?? []) }
+}

@@ -1,0 +1,130 @@
+import Cluster
+import Coordination
+import Documents
+import Files
+import Foundation
+import Report
+import Studies
+
+/// Combines output directories with parts of one study, such as its shards.
+package struct StudyMerge {
+  private let parts: [StudyDirectory]
+
+  /// Throws `HeatsweepError` unless the directories have the same study, with the same images and weights.
+  package init(of directories: [URL]) throws {
+    parts = try directories.map(StudyDirectory.init)
+    for part in parts {
+      guard !part.stored.isRunning else {
+        throw HeatsweepError("\(part.url.path): the study is still running; wait for it, or stop it")
+      }
+      if let reason = Shard.indivisibility(of: part.records.map(\.trial)) {
+        throw HeatsweepError("\(part.url.path): cannot be merged: \(reason)")
+      }
+      let changes = try Self.differences(of: part, from: parts[0])
+      guard changes.isEmpty else {
+        throw HeatsweepError(
+          """
+          \(part.url.path): differs from \(parts[0].url.path) in \(changes.joined(separator: ", ")); only parts of the \
+          same study, with the same images, can be merged
+          """)
+      }
+    }
+  }
+
+  /// Fields of the study file. Paths may differ, since files are compared by their digests.
+  private static func differences(of part: StudyDirectory, from first: StudyDirectory) throws -> [String] {
+    guard part.storedTrials.map(\.id) == first.storedTrials.map(\.id) else {
+      return ["its experiments, arms or trials_per_arm"]
+    }
+    for (stored, reference) in zip(part.storedTrials, first.storedTrials)
+    where stored.plan.identity != reference.plan.identity {
+      return try Trial(payload: stored.plan.payload).trainingChanges(since: Trial(payload: reference.plan.payload))
+    }
+
+    func differs<Value: Equatable>(_ setting: (Experiment) -> Value) -> Bool {
+      part.study.experiments.map(setting) != first.study.experiments.map(setting)
+    }
+
+    let fields = [
+      (name: "evaluation", differs: differs(\.evaluation)),
+      (name: "min_validation_accuracy", differs: differs(\.minValidationAccuracy)),
+      (name: "min_selection_accuracy", differs: differs(\.minSelectionAccuracy)),
+      (name: "comparisons", differs: part.study.plannedComparisons != first.study.plannedComparisons),
+    ]
+    return fields.filter(\.differs).map(\.name)
+  }
+
+  /// Creates an output directory with the outcome of each trial from the first part that has one; results come first.
+  /// - Returns: warnings for the user.
+  package func write(to output: URL) throws -> [String] {
+    guard (try? FileManager.default.contentsOfDirectory(atPath: output.path))?.isEmpty != false else {
+      throw HeatsweepError("\(output.path): is not empty; choose a new directory with --output")
+    }
+    // The directory gets its name when it is complete.
+    let draft = URL(filePath: DurableFile.temporaryPath(for: output.path))
+    try draft.makeDirectory()
+    defer { try? FileManager.default.removeItem(at: draft) }
+    let outcomes = parts[0].storedTrials.indices.compactMap(outcome)
+    do {
+      for (part, trial) in outcomes {
+        try copyFiles(of: trial, from: part, to: draft)
+      }
+    } catch {
+      throw HeatsweepError(error, at: output.path)
+    }
+    try StudyStore(directory: draft, sweep: parts[0].stored.sweep).adopt(outcomes.map(\.trial))
+    try writeExternalTests(to: draft)
+    try DurableFile.rename(draft.path, to: output.path)
+    return warnings(missingCount: parts[0].storedTrials.count - outcomes.count, output: output)
+  }
+
+  private func outcome(ofTrial number: Int) -> (part: StudyDirectory, trial: StoredTrial)? {
+    let candidates = parts.map { (part: $0, trial: $0.storedTrials[number]) }
+    return candidates.first { $0.trial.state == .done }
+      ?? candidates.first { $0.trial.state == .failed || $0.trial.state == .cancelled }
+  }
+
+  private func copyFiles(of trial: StoredTrial, from part: StudyDirectory, to output: URL) throws {
+    let copies = [
+      (source: part.modelsDirectory.appending(path: trial.id), target: output.appending(path: "models/\(trial.id)")),
+      (
+        source: URL(filePath: StudyLogs(of: part.url).path(ofTrial: trial.id)),
+        target: URL(filePath: StudyLogs(of: output).path(ofTrial: trial.id))
+      ),
+    ]
+    for (source, target) in copies where FileManager.default.fileExists(atPath: source.path) {
+      try target.deletingLastPathComponent().makeDirectory()
+      try FileManager.default.copyItem(at: source, to: target)
+    }
+  }
+
+  /// Keeps the tests on other images that all parts have made.
+  private func writeExternalTests(to output: URL) throws {
+    let all = parts.map(\.externalTests)
+    let merged = all[0].compactMap { first -> ExternalTest? in
+      var test = first
+      for tests in all.dropFirst() {
+        guard let other = tests.first(where: { $0.name == test.name && $0.imageCounts == test.imageCounts }) else {
+          return nil
+        }
+        test.metrics.merge(other.metrics) { own, _ in own }
+      }
+      return test
+    }
+    guard !merged.isEmpty else { return }
+    let file = output.appending(path: StudyDirectory.externalFileName)
+    try DurableFile.write(try JSONEncoder.stable.encode(merged), to: file.path)
+  }
+
+  private func warnings(missingCount: Int, output: URL) -> [String] {
+    let differing = parts[0].storedTrials.filter { trial in
+      Set(parts.compactMap { $0.storedTrials[trial.number].resultDigest }).count > 1
+    }
+    var lines = differing.map { "the directories have different results of \($0.id); the first one is used" }
+    if missingCount > 0 {
+      let command = "heatsweep resume \(output.relativePath.shellWord)"
+      lines.append("no directory has finished \(missingCount.counted("trial")); to train the rest, run: \(command)")
+    }
+    return lines
+  }
+}

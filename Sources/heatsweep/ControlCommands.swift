@@ -1,0 +1,193 @@
+import ArgumentParser
+import Cluster
+import Coordination
+import Documents
+import Files
+import Foundation
+import Logging
+import StudyRuns
+
+struct StopCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "stop", abstract: "Stop a running study, so that it can be resumed.",
+    discussion: """
+      Workers save checkpoints and exit, also on other hosts. To resume, run the command that started the study.
+
+      Example: heatsweep stop results --after-running
+      """)
+
+  @OptionGroup var results: ResultsArgument
+
+  @Flag(help: "Let the running trials finish first, and return at once.") var afterRunning = false
+
+  func run() throws {
+    // Throws if the directory contains no study.
+    _ = try StudyDirectory.status(of: results.url)
+    guard try StudyControl(directory: results.url).send(afterRunning ? .stopAfterRunningTrials : .stop) else {
+      throw HeatsweepError("\(results.directory): the study is not running; 'heatsweep list' shows those that are")
+    }
+    guard !afterRunning else { return print("the study stops when the running trials are finished") }
+    while StudyStore.isLocked(results.url) {
+      usleep(50_000)
+    }
+    print(try StudyDirectory.status(of: results.url).summaryLine)
+  }
+}
+
+struct CancelCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "cancel", abstract: "End trials of a study without a result.",
+    discussion: """
+      The other trials go on. The report names the cancelled ones, and leaves out their pairs. They stay cancelled \
+      when the study is resumed; 'heatsweep retry' continues them.
+
+      Examples: heatsweep cancel results size-heatmap-07
+                heatsweep cancel results --arm heatmap
+      """)
+
+  @OptionGroup var results: ResultsArgument
+
+  @Argument(help: .value("trial", "IDs or numbers of trials, as in results.csv.")) var trials: [String] = []
+
+  @Option(help: .value("name", "Cancel all unfinished trials of this arm.")) var arm: String?
+
+  func validate() throws {
+    guard trials.isEmpty != (arm == nil) else { throw ValidationError("expected either trials or --arm") }
+  }
+
+  func run() throws {
+    let control = StudyControl(directory: results.url)
+    try control.requireOwner()
+    let study = try results.read()
+    let chosen = try unfinishedTrials(of: study)
+    if try !control.send(.cancel(trialIDs: chosen.map(\.id))) { try study.cancel(chosen) }
+    let trials = try StoredStudy(directory: results.url).trials
+    for trial in trials where chosen.contains(where: { $0.id == trial.id }) {
+      print("\(trial.id): \(trial.state == .cancelled ? "cancelled" : "has finished in the meantime")")
+    }
+  }
+
+  private func unfinishedTrials(of study: StudyDirectory) throws -> [StoredTrial] {
+    guard let arm else {
+      return try trials.map { name in
+        let trial = study.storedTrials[try study.trial(name).trial.number]
+        guard !trial.state.isFinal else {
+          throw HeatsweepError("\(results.directory): the trial '\(name)' has ended already (\(trial.state.rawValue))")
+        }
+        return trial
+      }
+    }
+    let names = study.records.map(\.trial.arm.name).uniqued()
+    guard names.contains(arm) else {
+      throw HeatsweepError(
+        "\(results.directory): has no arm '\(arm)'; it has \(names.joined(separator: ", "))"
+          + SpellingSuggestion.text(for: arm, among: names))
+    }
+    let trials = study.storedTrials.filter { !$0.state.isFinal && study.records[$0.number].trial.arm.name == arm }
+    guard !trials.isEmpty else {
+      throw HeatsweepError("\(results.directory): all trials of '\(arm)' have ended already")
+    }
+    return trials
+  }
+}
+
+struct LogsCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "logs", abstract: "Print the log of a study, or of one of its trials.",
+    discussion: """
+      The log of a trial has all its attempts, on whichever host they ran.
+
+      Example: heatsweep logs results size-heatmap-07 --follow
+      """)
+
+  @OptionGroup var results: ResultsArgument
+
+  @Argument(help: .value("trial", "ID or number of a trial, as in results.csv.")) var trial: String?
+
+  @Flag(help: "Keep printing new lines until the trial or the study ends.") var follow = false
+
+  func run() throws {
+    let study = try results.read()
+    let logs = StudyLogs(of: results.url)
+    let chosen = try trial.map { try study.trial($0).trial }
+    let path = chosen.map { logs.path(ofTrial: $0.id) } ?? logs.studyPath
+    let reader = try StudyReader(directory: results.url)
+    var file: FileHandle?
+    var isEnding = false
+    while true {
+      file = file ?? FileHandle(forReadingAtPath: path)
+      if let bytes = try file?.readToEnd() { try? FileHandle.standardOutput.write(contentsOf: bytes) }
+      guard follow, !isEnding else { break }
+      let hasTrialEnded = try reader.changedTrials().contains { $0.number == chosen?.number && $0.state.isFinal }
+      // The last lines are written after the end is stored, so that the file is read once more.
+      isEnding = hasTrialEnded || !StudyStore.isLocked(results.url)
+      usleep(500_000)
+    }
+    guard file == nil else { return }
+    throw HeatsweepError("\(results.directory): \(chosen?.id ?? "the study") has no log, since it has not started")
+  }
+}
+
+struct ListCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "list", abstract: "List your studies on this machine, running ones first.")
+
+  @Flag(help: "Print JSON.") var json = false
+
+  private struct Entry: JSONRepresentable {
+    var directory: String
+    var status: StudyStatus
+  }
+
+  func run() throws {
+    let all = StudyRegistry().directories.compactMap { directory -> Entry? in
+      do {
+        return Entry(directory: directory.path, status: try StudyDirectory.status(of: directory))
+      } catch {
+        Logger.console.warning("\(error)")
+        return nil
+      }
+    }
+    let entries = all.filter(\.status.isRunning) + all.filter { !$0.status.isRunning }
+    guard !json else { return print(String(decoding: try entries.json(isPretty: true), as: UTF8.self)) }
+    guard !entries.isEmpty else { return Logger.console.info("no studies; start one with 'heatsweep run'") }
+    let rows = entries.map { entry in
+      let status = entry.status
+      let left = status.isRunning ? status.secondsLeft?.formattedDuration ?? "unknown" : ""
+      return [status.study, status.state, "\(status.trials.finished)/\(status.trials.planned)", left, entry.directory]
+    }
+    print(TextTable([["study", "state", "trials", "left", "directory"]] + rows, textColumns: .max))
+  }
+}
+
+struct MergeCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "merge", abstract: "Combine the shards of a study, and write its report.",
+    discussion: """
+      For machines without a common network: run the same study file with --shard 1/2 on one and --shard 2/2 on the \
+      other, and copy the output directories to one place.
+
+      Example: heatsweep merge first second --output results
+      """)
+
+  @Argument(help: .value("directory", "Output directories of the shards."), completion: .directory)
+  var directories: [String]
+
+  @Option(help: .value("directory", "New output directory."), completion: .directory) var output: String
+
+  func validate() throws {
+    guard directories.count >= 2 else { throw ValidationError("expected at least two directories") }
+  }
+
+  func run() throws {
+    let directory = URL(filePath: output)
+    let mergeWarnings = try StudyMerge(of: directories.map { URL(filePath: $0) }).write(to: directory)
+    StudyRegistry().add(directory)
+    let (report, file, reportWarnings) = try StudyDirectory(directory).writeReport()
+    for warning in mergeWarnings + reportWarnings {
+      Logger.console.warning("\(warning)")
+    }
+    print(report.summary.joined(separator: "\n"))
+    print("\nreport: \(file.path)")
+  }
+}

@@ -1,0 +1,73 @@
+import ArgumentParser
+import Cluster
+import Files
+import Foundation
+import Logging
+import Processes
+import Report
+
+/// Options for studies that nobody watches. They are no fields of study files or host files, since those must not run
+/// commands on the machines of their readers.
+struct UnattendedOptions: ParsableArguments {
+  @Flag(help: "Return after the checks, and run the study in the background.") var detach = false
+
+  @Option(
+    help: .value(
+      "command",
+      """
+      Shell command to run when the study has ended or failed. It gets the verdict or the error as its input, and the \
+      variables HEATSWEEP_OUTCOME (complete or failed), HEATSWEEP_VERDICT, HEATSWEEP_STUDY and HEATSWEEP_OUTPUT.
+      """))
+  var onFinish: String?
+
+  /// Called before anything else. With `--detach`, it returns only in the background process.
+  func begin() throws {
+    // The study outlives its terminal. Messages for a closed terminal are lost, but the log has them.
+    signal(SIGHUP, SIG_IGN)
+    if detach, !BackgroundProcess.isCurrent { throw ExitCode(try BackgroundProcess.start()) }
+  }
+}
+
+/// The end of a study, as its log and the command of `--on-finish` get it.
+struct StudyEnding {
+  private let isSuccess: Bool
+
+  /// The main finding, or the error.
+  private let verdict: String
+
+  init(_ report: StudyReport, hasFailedTrials: Bool) {
+    isSuccess = !hasFailedTrials
+    verdict = Self.verdict(of: report)
+  }
+
+  init(_ error: any Error) {
+    isSuccess = false
+    verdict = "\(error)"
+  }
+
+  private static func verdict(of report: StudyReport) -> String {
+    report.finding
+  }
+
+  private var outcome: String { isSuccess ? "complete" : "failed" }
+
+  var logLine: String { "\(outcome): \(verdict)" }
+
+  /// Waits for the command. Its failure is a warning, since the results are stored.
+  func run(_ command: String, study: String, directory: URL) {
+    let environment = [
+      "HEATSWEEP_OUTCOME": outcome, "HEATSWEEP_VERDICT": verdict, "HEATSWEEP_STUDY": study,
+      "HEATSWEEP_OUTPUT": directory.absoluteURL.path,
+    ]
+    let script = #"printf '%s\n' "$HEATSWEEP_VERDICT" | /bin/sh -c "$1""#
+    do {
+      let process = try ChildProcess.spawn(
+        command: ["/bin/sh", "-c", script, "sh", command],
+        streams: (input: STDIN_FILENO, output: STDOUT_FILENO, errors: STDERR_FILENO), environment: environment)
+      let status = ChildProcess.wait(for: process)
+      if status != .exited(0) { Logger.console.warning("--on-finish: the command ended with \(status.description)") }
+    } catch {
+      Logger.console.warning("--on-finish: \(error)")
+    }
+  }
+}

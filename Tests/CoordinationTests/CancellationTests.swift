@@ -1,0 +1,93 @@
+import Coordination
+import TestKit
+import Testing
+
+/// Cancellations, time limits, the order of trials, and stopping after the running trials.
+struct CancellationTests {
+  private func states(_ lab: CoordinatorLab) -> [TrialState] {
+    lab.machine.trials.map(\.state)
+  }
+
+  @Test func `cancelled trial stops its worker and accepts no result`() throws {
+    var lab = CoordinatorLab(trials: 2)
+    lab.join("a")
+    let attempt = try #require(lab.attempt("a"))
+    let actions = lab.machine.step(.cancel(trial: 0), at: lab.now)
+    #expect(actions.changes == [.cancelled(trial: 0, reason: "cancelled by the user")])
+    #expect(actions.messages.map(\.message) == [.cancel(Cancellation(attempt: attempt))])
+    #expect(status(try lab.finish("a", attempt)) == .unknownTrial)
+    #expect(states(lab) == [.cancelled, .leased])
+    try lab.finish("a")
+    #expect(lab.machine.isComplete)
+    #expect(lab.machine.step(.cancel(trial: 1), at: lab.now).changes.isEmpty)
+  }
+
+  @Test func `time of a trial adds up over its attempts, without the time in the queue`() {
+    var lab = CoordinatorLab(trials: 2) { $0.timeLimits.trial = .seconds(10) }
+    lab.join("a")
+    lab.wait(6, heartbeats: ["a"])
+    _ = lab.machine.step(.workerExited(PeerIdentity("a"), crash: nil), at: lab.now)
+    lab.wait(20, heartbeats: [])
+    lab.join("b")
+    lab.wait(3, heartbeats: ["b"])
+    #expect(states(lab) == [.running, .pending])
+    lab.wait(1, heartbeats: ["b"])
+    #expect(states(lab) == [.cancelled, .pending])
+    #expect(lab.machine.trials[0].stored.failureReason == "exceeded the `max_time` of a trial, 10 s")
+  }
+
+  @Test func `time of a study begins with its first trial, and ends all unfinished ones`() throws {
+    var lab = CoordinatorLab(trials: 3) { $0.timeLimits.study = .seconds(60) }
+    lab.wait(100, heartbeats: [])
+    lab.join("a")
+    try lab.finish("a")
+    lab.wait(59, heartbeats: ["a"])
+    #expect(states(lab) == [.done, .running, .pending])
+    lab.wait(1, heartbeats: ["a"])
+    #expect(states(lab) == [.done, .cancelled, .cancelled])
+    #expect(lab.machine.isComplete)
+  }
+
+  @Test func `trials are assigned in the given order`() throws {
+    var lab = CoordinatorLab(trials: 4) { $0.order = [2, 0, 3, 1] }
+    lab.join("a")
+    var numbers: [Int] = []
+    while let attempt = lab.attempt("a") {
+      numbers.append(attempt.trialNumber)
+      try lab.finish("a")
+    }
+    #expect(numbers == [2, 0, 3, 1])
+  }
+
+  @Test func `deferred drain starts no trial, and waits for the running ones`() throws {
+    var lab = CoordinatorLab(trials: 3)
+    lab.join("a")
+    lab.join("b")
+    _ = lab.machine.step(.drainWhenIdle(reason: "r"), at: lab.now)
+    try lab.finish("a")
+    #expect(lab.attempt("a") == nil)
+    #expect(lab.machine.drainReason == nil)
+    try lab.finish("b")
+    #expect(lab.machine.drainReason == "r")
+    #expect(states(lab) == [.done, .done, .pending])
+  }
+
+  @Test func `checker finds a cancellation without a cause`() throws {
+    let scenario = SimulatedScenario(seed: 1, trials: [SimulatedTrial(seconds: 9, behavior: .succeeds)], workers: 1)
+    var cluster = scenario.cluster
+    cluster.faultInjector = { actions in
+      for case .fileStored(let attempt, _, _) in actions.changes {
+        actions.changes.append(.cancelled(trial: attempt.trialNumber, reason: CancellationCause.request.description))
+      }
+    }
+    try cluster.run()
+    #expect(scenario.violations(in: cluster.history).map(\.invariant).contains(.cancellationsHaveCauses))
+  }
+
+  @Test func `checker finds a time limit that is ignored`() throws {
+    var scenario = SimulatedScenario(seed: 1, trials: [SimulatedTrial(seconds: 9, behavior: .succeeds)], workers: 1)
+    let history = try scenario.history()
+    scenario.timeLimits.trial = .seconds(5)
+    #expect(scenario.violations(in: history).map(\.invariant) == [.cancellationsHaveCauses])
+  }
+}

@@ -1,0 +1,79 @@
+import Foundation
+import Studies
+import StudyRuns
+import TestKit
+import Testing
+
+extension EndToEndTests {
+  /// Studies that are trained replicate after replicate, or divided by replicates.
+  @Suite struct RoundsAndShardsTests {
+    @Test func `report has figures of all arms after the first round, but no verdict`() throws {
+      let sandbox = try StudySandbox(study: SmallStudy.text(arms: ["{name: a}", SmallStudy.endlessArm]))
+      let run = try sandbox.start(SmallStudy.run)
+      try sandbox.waitForTraining(of: "size-endless-00")
+      #expect(!sandbox.exists("logs/trials/size-a-01.log"))
+      #expect(!sandbox.exists("report.html"))
+      try sandbox.succeed(["cancel", "output", "size-endless-00"])
+      try eventually("the path is printed: \(run.errors)") { run.errors.contains(/first figures.*report\.html\n/) }
+      let report = sandbox.text("output/report.html")
+      #expect(report.contains("No verdict yet: ") && report.contains("data:image/png"))
+      try sandbox.succeed(["cancel", "output", "size-endless-01"])
+      #expect(try run.waitForExit() == 0)
+      #expect(!sandbox.text("output/report.html").contains("No verdict yet"))
+    }
+
+    @Test func `merged shards equal the study run at once`() throws {
+      let reference = try FinishedStudy.reference.get()
+      let sandbox = try StudySandbox()
+      for shard in ["1", "2"] {
+        let run = try sandbox.succeed([
+          "run", "tiny.yaml", "--workers", "2", "--shard", "\(shard)/2", "--output", shard,
+        ])
+        #expect(run.errors.contains("4/4 trials finished") && run.errors.contains("heatsweep merge \(shard) "))
+      }
+      let models = try FileManager.default.contentsOfDirectory(atPath: sandbox.root.appending(path: "2/models").path)
+      #expect(models.sorted() == TinyStudy.keys.filter { $0.hasSuffix("01") }.sorted())
+      #expect(try sandbox.succeed(["resume", "1"]).errors.contains("4 trials, 4 already finished"))
+      try sandbox.succeed(["merge", "1", "2", "--output", "output"])
+      try sandbox.expectMatchesReference()
+      #expect(try Data(contentsOf: sandbox.file("images.csv")) == reference.files["images.csv"])
+      #expect(try sandbox.succeed(["logs", "output", "size-cce-01"]).output.contains("done in "))
+      try expectSingleLineError(try sandbox.run("merge", "1", "2", "--output", "output"), ["output: is not empty"])
+      #expect(try sandbox.succeed(["merge", "1", "1", "--output", "half"]).errors.contains("has finished 4 trials"))
+    }
+
+    @Test func `shards with other settings, and Bayesian searches, are refused`() throws {
+      let sandbox = try StudySandbox()
+      for (shard, fields) in [("1", ""), ("2", "batch_size: 4")] {
+        try sandbox.write(SmallStudy.text(arms: ["{name: a}"], fields), to: "small.yaml")
+        try sandbox.succeed(["run", "small.yaml", "--workers", "1", "--shard", "\(shard)/2", "--output", shard])
+      }
+      try expectSingleLineError(
+        try sandbox.run("merge", "1", "2", "--output", "output"), ["2: differs from ", "batch_size (2, now 4)"])
+      try expectSingleLineError(try sandbox.start(SmallStudy.run + ["--shard", "3/3"]), ["use at most 2 shards"])
+      try sandbox.write(SmallStudy.text("learning_rate: {sampler: bayesian, low: 1e-4, high: 1e-2}"), to: "small.yaml")
+      try expectSingleLineError(try sandbox.start(SmallStudy.run + ["--shard", "1/2"]), ["has a Bayesian search"])
+      #expect(!sandbox.exists(""))
+    }
+  }
+}
+
+struct TrialOrderTests {
+  private func orderedIDs(_ text: String) throws -> [String] {
+    let trials = try StudyFile.parse(text: text, name: "study").trials()
+    return TrialOrder(of: trials).numbers.map { trials[$0].id }
+  }
+
+  @Test func `replicates come one after the other, over all experiments and arms`() throws {
+    let ids = try orderedIDs(TinyStudy.text)
+    #expect(ids.prefix(5) == ["size-cce-00", "size-heatmap-00", "marker-cce-00", "marker-heatmap-00", "size-cce-01"])
+  }
+
+  @Test func `rounds grow if the images of all experiments exceed the cache`() throws {
+    let text = """
+      {name: s, trials_per_arm: 4, images: {training: 20000, validation: 4, test: 4}, arms: [{name: a}],
+       experiments: [{name: x, scenario: size}, {name: y, scenario: size}]}
+      """
+    #expect(try orderedIDs(text) == ["x-a-00", "y-a-00", "x-a-01", "x-a-02", "y-a-01", "y-a-02", "x-a-03", "y-a-03"])
+  }
+}

@@ -1,0 +1,84 @@
+import Documents
+import Foundation
+import TestKit
+import Testing
+
+/// Studies with one experiment, `size`, whose trials take a fraction of a second unless they are endless.
+enum SmallStudy {
+  /// An arm whose trials take many minutes.
+  static let endlessArm = "{name: endless, epochs: 10000, batch_size: 1}"
+
+  static func text(arms: [String] = ["{name: a}", "{name: b, optimizer: sgd}"], trials: Int = 2, _ fields: String = "")
+    -> String
+  {
+    """
+    name: small
+    images: {training: 8, validation: 4, test: 4}
+    epochs: 1
+    trials_per_arm: \(trials)
+    arms: [\(arms.joined(separator: ", "))]
+    experiments: [{name: size, scenario: size}]
+    \(fields)
+
+    """
+  }
+
+  /// The arguments that run `small.yaml` with one worker.
+  static let run = ["run", "small.yaml", "--output", "output", "--workers", "1", "--device", "cpu"]
+}
+
+extension StudySandbox {
+  /// A sandbox with the study file `small.yaml`.
+  convenience init(study: String) throws {
+    try self.init()
+    try write(study, to: "small.yaml")
+  }
+
+  /// Runs the program, and requires the exit code 0.
+  @discardableResult
+  func succeed(_ arguments: [String], sourceLocation: SourceLocation = #_sourceLocation) throws -> ProgramRun {
+    let run = try start(arguments)
+    try #require(try run.waitForExit() == 0, "\(run.errors)", sourceLocation: sourceLocation)
+    return run
+  }
+
+  /// The content of a file below the sandbox's root; empty if it is missing.
+  func text(_ path: String) -> String {
+    (try? String(contentsOf: root.appending(path: path), encoding: .utf8)) ?? ""
+  }
+
+  func waitForTraining(of trial: String, in directory: String = "output") throws {
+    try eventually("\(trial) is training: \(text("\(directory)/logs/study.log"))") {
+      text("\(directory)/logs/trials/\(trial).log").contains(": epoch ")
+    }
+  }
+
+  /// A column of `results.csv`, by trial ID.
+  func column(_ name: String) throws -> [String: String] {
+    try results().compactMapValues { $0[name] }
+  }
+
+  func reproducibleResults(in directory: String) throws -> [[String]] {
+    reproducible(try CSVTable(path: root.appending(path: "\(directory)/results.csv").path))
+  }
+}
+
+/// A study that `--detach` has started. Its process is killed if the test ends earlier.
+final class DetachedStudy {
+  let process: pid_t
+
+  init(_ arguments: [String], in sandbox: StudySandbox, environment: [String: String] = [:]) throws {
+    let run = try sandbox.start(arguments + ["--detach"], environment: environment)
+    try #require(try run.waitForExit() == 0, "\(run.errors)")
+    let match = try #require(run.errors.firstMatch(of: /in the background as process (\d+)/), "\(run.errors)")
+    process = try #require(pid_t(match.1))
+  }
+
+  deinit {
+    if !WorkerProcess.hasEnded(process) { kill(process, SIGKILL) }
+  }
+
+  func waitForExit() throws {
+    try eventually("the study ends") { WorkerProcess.hasEnded(process) }
+  }
+}

@@ -1,0 +1,134 @@
+import Foundation
+import Networks
+import TestKit
+import Testing
+
+extension EndToEndTests {
+  /// Sweeps over three machines in separate network namespaces, with real SSH connections.
+  @Suite(.enabled(if: NetworkLab.isSupported, "network namespaces with sshd cannot be made here"))
+  struct ThreeHostTests {
+    private static let launch = [
+      "launch", "small.yaml", "--hosts", "hosts.yaml", "--output", "output", "--keys", "keys",
+    ]
+    private static let workers = ["lab1-1", "lab2-1", "lab3-1"]
+
+    private let sandbox: StudySandbox
+    private let lab: NetworkLab
+
+    /// The hosts share the copy of the program, but not their caches.
+    init() throws {
+      sandbox = try StudySandbox()
+      lab = try NetworkLab(machines: 3, in: sandbox.root.appending(path: "network"))
+      let root = sandbox.root.path
+      let hosts = lab.machines.map { machine in
+        """
+          - {name: lab\(machine.number), host: \(machine.address),
+             environment: {HEATSWEEP_CACHE: \(root)/cache\(machine.number)}}
+        """
+      }
+      try sandbox.write(
+        """
+        user: root
+        identity: \(root)/network/user_key
+        directory: \(FakeHosts.directory.path)
+        workers: 1
+        device: cpu
+        hosts:
+        \(hosts.joined(separator: "\n"))
+        """, to: "hosts.yaml")
+      try Self.programCopy.get()
+    }
+
+    /// Puts the program into the directory of the hosts, without compressing it, which would take most of the time.
+    private static let programCopy = Result {
+      let (sandbox, environment) = try FakeHosts.sandbox(hosts: "  - {host: here, device: cpu}")
+      try sandbox.write(SmallStudy.text(arms: ["{name: a}"], trials: 1), to: "tiny.yaml")
+      let run = try sandbox.start(FakeHosts.arguments, environment: environment)
+      try #require(try run.waitForExit() == 0, "\(run.errors)")
+    }
+
+    private var studyLog: String { sandbox.text("output/logs/study.log") }
+
+    private func killProcesses(containing text: String) throws {
+      let processes = try FileManager.default.contentsOfDirectory(atPath: "/proc").compactMap { pid_t($0) }.filter {
+        (try? String(contentsOfFile: "/proc/\($0)/cmdline", encoding: .utf8))?.contains(text) == true
+      }
+      try #require(!processes.isEmpty)
+      for process in processes {
+        kill(process, SIGKILL)
+      }
+    }
+
+    @Test func `detached study gives the undisturbed results after faults and a cancellation`() throws {
+      let arms = ["{name: a, epochs: 20}", "{name: b, epochs: 20, optimizer: sgd}"]
+      try sandbox.write(SmallStudy.text(arms: arms, trials: 3), to: "small.yaml")
+      try sandbox.succeed(["run", "small.yaml", "--workers", "2", "--device", "cpu", "--output", "undisturbed"])
+
+      let first = try DetachedStudy(Self.launch, in: sandbox, environment: lab.environment)
+      for worker in Self.workers {
+        try eventually("\(worker) trains: \(studyLog)") { sandbox.log(worker).contains("starting ") }
+      }
+      try sandbox.pausing(Self.workers) {
+        kill(first.process, SIGHUP)
+        try killProcesses(containing: "\0\(lab.machines[0].address)\0")
+        try eventually("lab1 is connected again: \(studyLog)") {
+          studyLog.matches(of: /lab1: running 1 worker/).count == 2
+        }
+        try lab.cut(lab.machines[2], .both)
+        #expect(try sandbox.succeed(["cancel", "output", "size-b-02"]).output == "size-b-02: cancelled\n")
+        kill(first.process, SIGKILL)
+        try first.waitForExit()
+      }
+      try DetachedStudy(Self.launch, in: sandbox, environment: lab.environment).waitForExit()
+      #expect(studyLog.contains("6/6 trials finished, 1 cancelled"), "\(studyLog)")
+      let results = try sandbox.reproducibleResults(in: "output")
+      #expect(try results.dropLast() == sandbox.reproducibleResults(in: "undisturbed").dropLast())
+      #expect(results.last?.contains("cancelled") == true)
+    }
+
+    private static let imageCount = 1280
+
+    /// The numbers of images whose features a worker has computed, per part.
+    private func computedParts(_ worker: String) -> [(key: Substring, images: Int)] {
+      sandbox.log(worker).matches(of: /computed the features of (\d+) images \((\w+)\)/).map { ($0.2, Int($0.1) ?? 0) }
+    }
+
+    private func writeFrozenStudy() throws {
+      try Network.compact.initialParameters(seed: 1).safetensors()
+        .write(to: sandbox.root.appending(path: "start.safetensors"))
+      let text = SmallStudy.text(arms: ["{name: a}"], trials: 3, "weights: start.safetensors\ntrainable_layers: head")
+      try sandbox.write(text.replacing("training: 8", with: "training: \(Self.imageCount - 8)"), to: "small.yaml")
+    }
+
+    @Test func `features of each image are computed once, and the results equal those of one machine`() throws {
+      try writeFrozenStudy()
+      try sandbox.succeed(["run", "small.yaml", "--workers", "1", "--device", "cpu", "--output", "alone"])
+      let run = try sandbox.start(Self.launch, environment: lab.environment)
+      #expect(try run.waitForExit() == 0, "\(run.errors)")
+      let counts = Self.workers.map { computedParts($0).map(\.images).reduce(0, +) }
+      #expect(counts.reduce(0, +) == Self.imageCount, "\(counts)")
+      // Several hosts needed the features.
+      #expect(Set(try sandbox.column("worker").values).count > 1)
+      #expect(try sandbox.reproducibleResults(in: "output") == sandbox.reproducibleResults(in: "alone"))
+    }
+
+    @Test func `only the unfinished features of a lost host are computed again`() throws {
+      try writeFrozenStudy()
+      let run = try sandbox.start(Self.launch, environment: lab.environment)
+      var lost: Int?
+      // A worker begins a part when it has delivered the previous one.
+      try eventually("a host has delivered features: \(run.errors)") {
+        lost = Self.workers.firstIndex { computedParts($0).count >= 2 }
+        return lost != nil
+      }
+      let index = try #require(lost)
+      let delivered = computedParts(Self.workers[index]).dropLast().map(\.key)
+      try lab.cut(lab.machines[index], .both)
+      #expect(try run.waitForExit() == 0, "\(run.errors)")
+      let others = Self.workers.indices.filter { $0 != index }.flatMap { computedParts(Self.workers[$0]) }.map(\.key)
+      #expect(Set(others).count == others.count)
+      #expect(Set(others).isDisjoint(with: delivered))
+      #expect(Set(try sandbox.column("state").values) == ["done"])
+    }
+  }
+}

@@ -1,0 +1,201 @@
+import Cluster
+import Foundation
+import TestKit
+import Testing
+
+extension EndToEndTests {
+  /// Studies that outlive their terminal, and are controlled from other ones.
+  @Suite struct UnattendedStudyTests {
+    private static let endless = SmallStudy.text(arms: ["{name: a}", SmallStudy.endlessArm], trials: 1)
+
+    private func status(_ sandbox: StudySandbox, of directory: String = "output") throws -> StudyStatus {
+      try StudyStatus(directory: sandbox.root.appending(path: directory)) { _ in nil }
+    }
+
+    @Test func `study goes on after a hangup, and ends with a report when its endless trial is cancelled`() throws {
+      let sandbox = try StudySandbox(study: Self.endless)
+      let run = try sandbox.start(SmallStudy.run)
+      try sandbox.waitForTraining(of: "size-endless-00")
+      run.signal(SIGHUP)
+      try expectSingleLineError(try sandbox.run("cancel", "output", "size-a-00"), ["'size-a-00' has ended already"])
+      #expect(try sandbox.succeed(["cancel", "output", "size-endless-00"]).output == "size-endless-00: cancelled\n")
+      #expect(try run.waitForExit() == 0, "\(run.errors)")
+      #expect(try sandbox.column("state") == ["size-a-00": "done", "size-endless-00": "cancelled"])
+      #expect(sandbox.text("output/report.html").contains("(cancelled by the user): size-endless-00."))
+      let log = try sandbox.succeed(["logs", "output", "size-endless-00", "--follow"]).output
+      for text in ["attempt 1: started on worker-1 (host ", "attempt 1: epoch ", "cancelled by the user\n"] {
+        #expect(log.contains(text), "\(log)")
+      }
+      #expect(try sandbox.succeed(SmallStudy.run).errors.contains("2 already finished"))
+    }
+
+    @Test func `detached study is listed, stopped and resumed from other terminals`() throws {
+      let sandbox = try StudySandbox(study: Self.endless)
+      let onFinish = ["--on-finish", #"cat >> verdict; echo "$HEATSWEEP_OUTCOME $HEATSWEEP_STUDY" >> verdict"#]
+      let first = try DetachedStudy(SmallStudy.run + onFinish, in: sandbox)
+      #expect(getsid(first.process) == first.process)
+      try sandbox.waitForTraining(of: "size-endless-00")
+      #expect(try sandbox.succeed(["list"]).output.contains(/\nsmall +running +1\/2 .*\/output\n/))
+      // The finished trial took a second, and says nothing about the other one.
+      try eventually("the estimate follows the progress") { try status(sandbox).secondsLeft ?? 0 > 100 }
+      #expect(try sandbox.succeed(["stop", "output"]).output.hasPrefix("small: not running, 1/2 trials finished"))
+      try first.waitForExit()
+      #expect(!sandbox.checkpoints("size-endless-00").isEmpty)
+      #expect(sandbox.text("verdict") == "")
+      try expectSingleLineError(try sandbox.run("stop", "output"), ["output: the study is not running"])
+
+      try sandbox.succeed(["cancel", "output", "--arm", "endless"])
+      try DetachedStudy(["resume", "output"] + onFinish, in: sandbox).waitForExit()
+      let lines = sandbox.text("verdict").split(separator: "\n")
+      #expect(lines.count == 2 && lines.last == "complete small")
+      #expect(try sandbox.succeed(["logs", "output"]).output.contains("complete: \(lines.first ?? "?")\n"))
+      #expect(try sandbox.succeed(["list", "--json"]).output.contains(#""cancelled" : 1"#))
+    }
+
+    @Test func `errors before the start reach the terminal despite --detach`() throws {
+      let sandbox = try StudySandbox(study: SmallStudy.text("max_time: 2 h"))
+      try expectSingleLineError(
+        try sandbox.start(SmallStudy.run + ["--detach"]), ["small.yaml:7: max_time: ", "`{trial: 2 h}`"])
+    }
+
+    @Test func `command gets the error of a study that fails`() throws {
+      let sandbox = try StudySandbox(study: SmallStudy.text(arms: [SmallStudy.endlessArm], trials: 1))
+      let run = try sandbox.start(SmallStudy.run + ["--on-finish", "{ echo $HEATSWEEP_OUTCOME; cat; } > verdict"])
+      try sandbox.waitForTraining(of: "size-endless-00")
+      try FileManager.default.moveItem(at: sandbox.output, to: sandbox.root.appending(path: "moved"))
+      #expect(try run.waitForExit() == 1)
+      #expect(sandbox.text("verdict").contains(/^failed\n.*the output directory was moved/))
+    }
+
+    @Test func `study stops after its running trial`() throws {
+      let sandbox = try StudySandbox(study: SmallStudy.text(arms: [SmallStudy.endlessArm, "{name: a}"], trials: 1))
+      let run = try sandbox.start(SmallStudy.run)
+      try sandbox.waitForTraining(of: "size-endless-00")
+      try sandbox.succeed(["stop", "output", "--after-running"])
+      #expect(try status(sandbox).trials.running == 1)
+      try sandbox.succeed(["cancel", "output", "size-endless-00"])
+      #expect(try run.waitForExit() == 130, "\(run.errors)")
+      #expect(try status(sandbox).trials.pending == 1)
+    }
+
+    @Test(.enabled(if: geteuid() == 0, "only root can give files to other users"))
+    func `only the owner of the directory controls a study`() throws {
+      let sandbox = try StudySandbox(study: SmallStudy.text(arms: [SmallStudy.endlessArm], trials: 2))
+      let run = try sandbox.start(SmallStudy.run)
+      try sandbox.waitForTraining(of: "size-endless-00")
+      let otherUser: uid_t = 65_534
+      // A valid request to stop, but in the file of another user.
+      try sandbox.write(#"{"process": \#(run.identifier), "request": {"stop": {}}}"#, to: "request")
+      try #require(chown(sandbox.root.appending(path: "request").path, otherUser, 0) == 0)
+      try FileManager.default.moveItem(at: sandbox.root.appending(path: "request"), to: sandbox.file(".request-0"))
+      try sandbox.succeed(["cancel", "output", "size-endless-00"])
+      try sandbox.waitForTraining(of: "size-endless-01")
+
+      try #require(chown(sandbox.output.path, otherUser, 0) == 0)
+      // The request is now one of the owner.
+      #expect(try run.waitForExit() == 130)
+      for command in [["stop", "output"], ["cancel", "output", "size-endless-01"]] {
+        try expectSingleLineError(try sandbox.start(command), ["only its owner can control the study"])
+      }
+    }
+
+    @Test func `trial over its time limit is named, and runs again only if the limit changes`() throws {
+      let arms = [SmallStudy.endlessArm]
+      let sandbox = try StudySandbox(study: SmallStudy.text(arms: arms, trials: 1, "max_time: {trial: 1 s}"))
+      let run = try sandbox.succeed(SmallStudy.run)
+      #expect(
+        run.errors.contains("1 trial without a result (exceeded the `max_time` of a trial, 1 s): size-endless-00"))
+      try sandbox.succeed(SmallStudy.run)
+      #expect(try sandbox.column("attempts") == ["size-endless-00": "1"])
+      try sandbox.write(SmallStudy.text(arms: arms, trials: 1, "max_time: {trial: 2 s}"), to: "small.yaml")
+      try sandbox.succeed(SmallStudy.run)
+      #expect(try sandbox.column("attempts") == ["size-endless-00": "2"])
+    }
+
+    @Test func `study ends with a report at its time limit, and the next run continues it`() throws {
+      let sandbox = try StudySandbox(study: SmallStudy.text(arms: [SmallStudy.endlessArm], "max_time: {study: 1 s}"))
+      for attempts in ["1", "2"] {
+        try sandbox.succeed(SmallStudy.run)
+        #expect(try sandbox.column("attempts") == ["size-endless-00": attempts, "size-endless-01": "0"])
+      }
+      #expect(sandbox.text("output/report.html").contains("of the study, 1 s): size-endless-00, size-endless-01."))
+    }
+
+    @Test func `second study on a machine waits for the cores of the first, and says so`() throws {
+      let sandbox = try StudySandbox(study: SmallStudy.text(arms: [SmallStudy.endlessArm], trials: 1))
+      try sandbox.write(SmallStudy.text(arms: ["{name: a}"], trials: 1), to: "second.yaml")
+      // One worker takes all cores.
+      let options = ["--threads", "\(ProcessInfo.processInfo.activeProcessorCount)", "--device", "cpu"]
+      let first = try sandbox.start(["run", "small.yaml", "--output", "first"] + options)
+      try sandbox.waitForTraining(of: "size-endless-00", in: "first")
+      let second = try sandbox.start(["run", "second.yaml", "--output", "output"] + options)
+      let message = "another study (process \(first.identifier)) is using its cores; waiting to start 1 worker"
+      try eventually("the second study waits: \(second.errors)") { second.errors.contains(message) }
+      try eventually("its status says so") { try sandbox.run("status", "output").output.contains(message) }
+      #expect(!sandbox.exists("logs/worker-1.log"))
+      try sandbox.succeed(["stop", "first"])
+      #expect(try second.waitForExit() == 0, "\(second.errors)")
+    }
+
+    @Test func `launched workers wait for the cores of a host`() throws {
+      let threads = ProcessInfo.processInfo.activeProcessorCount
+      let (sandbox, environment) = try FakeHosts.sandbox(hosts: "")
+      let hosts = "{directory: \(FakeHosts.directory.path), threads: \(threads), device: cpu, hosts: [here]}"
+      try sandbox.write(hosts, to: "hosts.yaml")
+      try sandbox.write(SmallStudy.text(arms: [SmallStudy.endlessArm], trials: 1), to: "small.yaml")
+      try sandbox.write(SmallStudy.text(arms: ["{name: a}"], trials: 1), to: "tiny.yaml")
+      let first = try sandbox.start([
+        "run", "small.yaml", "--output", "first", "--threads", "\(threads)", "--device", "cpu",
+      ])
+      try sandbox.waitForTraining(of: "size-endless-00", in: "first")
+      let second = try sandbox.start(FakeHosts.arguments, environment: environment)
+      try eventually("the host waits: \(second.errors)") {
+        second.errors.contains("here: waiting, since another study (process \(first.identifier)) is using its cores")
+      }
+      try sandbox.succeed(["stop", "first"])
+      #expect(try second.waitForExit() == 0, "\(second.errors)")
+      #expect(try sandbox.succeed(["logs", "output", "size-a-00"]).output.contains("started on here-1"))
+    }
+
+    @Test func `worker waits for an output directory that does not exist yet`() throws {
+      let sandbox = try StudySandbox(study: SmallStudy.text(arms: ["{name: a}"], trials: 1))
+      let worker = try sandbox.start(["worker", "--connect", "output", "--device", "cpu", "--name", "early"])
+      try eventually("the worker waits: \(worker.errors)") { worker.errors.contains("no coordinator is running yet") }
+      try sandbox.succeed(["coordinator", "small.yaml", "--bind", "ipc://socket", "--output", "output"])
+      #expect(try worker.waitForExit() == 0, "\(worker.errors)")
+      #expect(try sandbox.column("worker") == ["size-a-00": "early"])
+    }
+
+    @Test func `study that another build resumes says so, and its results name their builds`() throws {
+      let sandbox = try StudySandbox(study: SmallStudy.text(arms: ["{name: a}"]))
+      try sandbox.succeed(SmallStudy.run + ["--trials", "1"])
+      // Bytes at the end of a program change its digest, but not its function.
+      let copy = sandbox.root.appending(path: "heatsweep")
+      try (Data(contentsOf: ProgramRun.program) + [0]).write(to: copy)
+      try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: copy.path)
+      let other = try ProgramRun(SmallStudy.run, in: sandbox.root, program: copy)
+      #expect(try other.waitForExit() == 0, "\(other.errors)")
+      let builds = try sandbox.column("worker_build")
+      let first = try #require(builds["size-a-00"])
+      #expect(try sandbox.run("--version").output.hasSuffix("build \(first)\n"))
+      #expect(builds["size-a-01"]?.count == 12 && builds["size-a-01"] != first)
+      #expect(other.errors.contains("note: another build of heatsweep (\(first)) has trained 1 trial;"))
+    }
+
+    @Test func `keys and weights are below HOME`() throws {
+      let sandbox = try StudySandbox()
+      let home = sandbox.root.appending(path: "home").path
+      // Relative values count as unset.
+      let environment = ["HOME": home, "XDG_CONFIG_HOME": "", "XDG_DATA_HOME": "", "HF_ENDPOINT": "file:///missing"]
+      let keys = try sandbox.start(["keys", "make", "lab1"], environment: environment)
+      #expect(try keys.waitForExit() == 0)
+      #expect(keys.output == "\(home)/.config/heatsweep/keys/workers/lab1.key\n")
+      let weights = URL(filePath: "\(home)/.local/share/heatsweep/weights/timm/tiny.test")
+      try FileManager.default.createDirectory(at: weights, withIntermediateDirectories: true)
+      try Data("not weights".utf8).write(to: weights.appending(path: "model.safetensors"))
+      try Data("{}".utf8).write(to: weights.appending(path: "config.json"))
+      try sandbox.write(SmallStudy.text("weights: timm/tiny.test"), to: "small.yaml")
+      try expectSingleLineError(try sandbox.start(["check", "small.yaml"], environment: environment), [weights.path])
+    }
+  }
+}
