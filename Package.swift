@@ -124,6 +124,7 @@ let sweep = group(
       name: "DashboardPage",
       resources: [
         "page.html", "style.css", "helpers.js", "progress.js", "charts.js", "plots.js", "tables.js",
+        "logs.js",
         "results.js", "heatmaps.js", "connection.js", "cues.html", "cues.css", "cues.js", "editor.js", "masks.html",
         "masks.js",
         "errors.html", "errors.js",

@@ -144,6 +144,45 @@ struct BrowserTests {
     }
   }
 
+  @Test func `trials can be sorted and searched, and a click shows the log`() throws {
+    let directory = FileManager.default.temporaryDirectory.appending(path: "dashboard-\(UUID().uuidString)")
+    defer { try? FileManager.default.removeItem(at: directory) }
+    let logs = StudyLogs(of: directory)
+    try FileManager.default.createDirectory(
+      at: directory.appending(path: "logs/trials"), withIntermediateDirectories: true)
+    try Data("started on <b>lab1</b>\n".utf8).write(to: URL(filePath: logs.path(ofTrial: "b-1")))
+    let server = try DashboardServer(at: WebAddress("127.0.0.1:0"))
+    defer { server.close() }
+    server.open(SyntheticSweep().study, token: nil, logs: logs)
+    let times: [(id: String, seconds: Double?)] = [("a-0", 30), ("a-1", nil), ("b-0", 100), ("b-1", 4)]
+    let trials = times.enumerated().map { number, entry in
+      var trial = DashboardTrial(number: number, id: entry.id, experiment: "size", arm: "cce", state: .done)
+      trial.seconds = entry.seconds
+      return trial
+    }
+    server.publish(.trials(trials))
+    let browser = try BrowserPage(width: 1280)
+    try browser.open(server.url(token: nil))
+    try browser.waitUntil("document.querySelectorAll('#trial-rows tr').length === 4")
+
+    func shownTrials(after script: String) throws -> [String] {
+      try browser.evaluate(
+        "\(script); [...document.querySelectorAll('#trial-rows tr:not([hidden]) th')].map((cell) => cell.textContent)",
+        as: [String].self)
+    }
+
+    let sortByTime = "document.querySelector('#trial-header th:last-child button').click()"
+    #expect(try shownTrials(after: sortByTime) == ["b-1", "a-0", "b-0", "a-1"])
+    #expect(try shownTrials(after: sortByTime) == ["b-0", "a-0", "b-1", "a-1"])
+    #expect(try shownTrials(after: sortByTime) == ["a-0", "a-1", "b-0", "b-1"])
+    let search = "byID('search').value = 'done B-1'; byID('search').dispatchEvent(new Event('input'))"
+    #expect(try shownTrials(after: search) == ["b-1"])
+    _ = try shownTrials(after: "document.querySelector('#trial-rows tr:not([hidden]) button').click()")
+    try browser.waitUntil("byID('log').open && byID('log-text').textContent === 'started on <b>lab1</b>'")
+    #expect(browser.consoleErrors == [])
+    #expect(logs.tail(ofTrial: "../trials/b-1", maxBytes: 100) == nil)
+  }
+
   @Test func `a lost connection is reported, and the page reconnects`() throws {
     var server = try DashboardServer(at: WebAddress("127.0.0.1:0"))
     let address = try WebAddress("127.0.0.1:\(server.port)")

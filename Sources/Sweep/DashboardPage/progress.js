@@ -1,7 +1,7 @@
 // The top of the page: the study, its progress and remaining time, and its finding when it has ended.
 "use strict";
 
-const countNames = ["done", "diverged", "failed", "running", "waiting"];
+const countNames = ["done", "diverged", "failed", "cancelled", "running", "waiting"];
 const runStateNames = { running: "running", complete: "complete", interrupted: "stopped", failed: "failed" };
 const barElements = new Map(), countElements = new Map();
 for (const name of countNames) {
@@ -39,12 +39,13 @@ const drawConclusion = () => {
 };
 
 const drawProgress = () => {
-  const { status } = dashboard, counts = { ...status.trials, waiting: status.trials.pending };
-  const finished = counts.done + counts.diverged + counts.failed;
+  const { status } = dashboard, counts = { cancelled: 0, ...status.trials, waiting: status.trials.pending };
+  const finished = counts.done + counts.diverged + counts.failed + counts.cancelled;
   for (const name of countNames) {
     setText(countElements.get(name), String(counts[name]));
     setWidth(barElements.get(name), `${(100 * counts[name]) / Math.max(1, counts.planned)}%`);
   }
+  setHidden(countElements.get("cancelled").parentElement, counts.cancelled === 0);
   const summary = `${finished} of ${formatCount(counts.planned, "trial")} finished`;
   setLabel(byID("bar"), summary);
   const details = [summary];

@@ -19,6 +19,13 @@ class TableRows {
     return row;
   }
 
+  // Puts all rows into the order of these keys. Rows are moved only if the order has changed.
+  arrange(keys) {
+    if (keys.every((key, index) => key === this.order[index])) return;
+    this.order = keys;
+    this.body.append(...keys.map((key) => this.rows.get(key).element));
+  }
+
   // Removes all other rows.
   keep(keys) {
     const kept = new Set(keys);
@@ -82,27 +89,59 @@ const drawWorkers = () => {
 // The buttons above the table of trials select trials by state: this is the value of the button for each state.
 const filterByState = {
   waiting: "waiting", running: "running", retrying: "problems", done: "finished",
-  excluded: "problems", diverged: "problems", failed: "problems",
+  excluded: "problems", diverged: "problems", failed: "problems", cancelled: "problems", elsewhere: "elsewhere",
 };
 // The metrics in the table, `[name, title]`.
 let trialMetrics = [];
+// The column by which trials are sorted, a function of a trial and its worker; `null` for their numbers.
+let trialSorting = { sortValue: null, isDescending: false };
 const makeTrialHeader = () => {
   const titles = new Map();
   for (const experiment of dashboard.study.experiments)
     for (const metric of experiment.metrics.slice(0, 3)) titles.set(metric.name, metric.title);
   trialMetrics = [...titles].slice(0, 4);
-  byID("trial-header").replaceChildren(
-    ...[["trial"], ["state"], ["progress"], ["worker", "minor"], ["attempts", "number minor"], ["validation accuracy", "number minor"]]
-      .concat(trialMetrics.map(([, title], index) => [title, index === 0 ? "number" : "number minor"]), [["time", "number minor"]])
-      .map(([title, className]) => createElement("th", className, title)));
+  const columns = [
+    ["trial", "", (trial) => trial.id], ["state", "", (trial) => trial.state], ["progress", "", (trial, worker) => worker?.fraction],
+    ["worker", "minor", (trial, worker) => worker?.name ?? trial.worker], ["attempts", "number minor", (trial) => trial.attempts],
+    ["validation accuracy", "number minor", (trial) => trial.validation_accuracy.at(-1)],
+    ...trialMetrics.map(([name, title], index) => [title, index === 0 ? "number" : "number minor", (trial) => trial.metrics[name]]),
+    ["time", "number minor", (trial) => trial.seconds],
+  ];
+  trialSorting = { sortValue: null, isDescending: false };
+  byID("trial-header").replaceChildren(...columns.map(([title, className, sortValue]) => makeSortingHeader(title, className, sortValue)));
   // Existing rows have the columns of the previous study.
   trialRows.keep([]);
+};
+// A header cell whose button sorts the trials in ascending order, then in descending order, then by their numbers again.
+const makeSortingHeader = (title, className, sortValue) => {
+  const cell = createElement("th", className), button = createElement("button", "plain", title);
+  cell.append(button);
+  button.addEventListener("click", () => {
+    const isSame = trialSorting.sortValue === sortValue;
+    trialSorting = { sortValue: isSame && trialSorting.isDescending ? null : sortValue, isDescending: isSame };
+    for (const other of cell.parentElement.children) other.removeAttribute("aria-sort");
+    if (trialSorting.sortValue) cell.setAttribute("aria-sort", isSame ? "descending" : "ascending");
+    drawTrials();
+  });
+  return cell;
+};
+// The numbers of the trials in the chosen order. Trials without a value come last.
+const sortedTrialNumbers = (trials, workerOf) => {
+  const { sortValue, isDescending } = trialSorting;
+  const entries = trials.map((trial) => ({ number: trial.number, value: sortValue?.(trial, workerOf(trial)) }));
+  const hasValue = ({ value }) => isNumber(value) || typeof value === "string";
+  const compare = (a, b) => (isNumber(a.value) ? a.value - b.value : compareNames(a.value, b.value)) * (isDescending ? -1 : 1);
+  return [...entries.filter(hasValue).sort(compare), ...entries.filter((entry) => !hasValue(entry))].map((entry) => entry.number);
 };
 const trialRows = new TableRows(byID("trial-rows"), (a, b) => a - b, () => {
   const row = makeTableRow([
     ["id"], ["state"], ["progress"], ["worker", "minor"], ["attempts", "number minor"], ["accuracy", "number minor"],
     ...trialMetrics.map(([name], index) => [`metric ${name}`, index === 0 ? "number" : "number minor"]), ["time", "number minor"],
   ]);
+  row.name = createElement("button", "plain link");
+  row.name.title = "Show the log";
+  row.name.addEventListener("click", () => openLog(row.name.textContent));
+  row.id.append(row.name);
   row.setState = addBadge(row.state);
   row.setProgress = addMeter(row.progress);
   return row;
@@ -116,10 +155,14 @@ const failureRows = new TableRows(byID("failure-rows"), (a, b) => a - b, () => {
 const drawTrials = () => {
   const { trials, status } = dashboard, failures = trials.filter((trial) => trial.reason);
   const workers = new Map(status?.workers.map((worker) => [worker.trial, worker]));
+  const workerOf = (trial) => (trial.state === "running" ? workers.get(trial.id) : undefined);
+  const words = byID("search").value.toLowerCase().split(" ");
   trialRows.keep(trials.map((trial) => trial.number));
   for (const trial of trials) {
-    const row = trialRows.get(trial.number), worker = trial.state === "running" ? workers.get(trial.id) : undefined;
-    setText(row.id, trial.id);
+    const row = trialRows.get(trial.number), worker = workerOf(trial);
+    const searched = `${trial.id} ${trial.state} ${worker?.name ?? trial.worker ?? ""}`.toLowerCase();
+    setHidden(row.element, !words.every((word) => searched.includes(word)));
+    setText(row.name, trial.id);
     row.setState(trial.state);
     setData(row.element, "filter", filterByState[trial.state]);
     showProgress(row, worker);
@@ -129,6 +172,7 @@ const drawTrials = () => {
     for (const [name] of trialMetrics) setText(row[`metric ${name}`], formatFraction(trial.metrics[name]));
     setText(row.time, isNumber(trial.seconds) ? formatDuration(trial.seconds) : "");
   }
+  trialRows.arrange(sortedTrialNumbers(trials, workerOf));
   const planned = status?.trials.planned ?? trials.length;
   setText(byID("trial-count"), String(planned) + (planned > trials.length ? `, the first ${trials.length} listed` : ""));
   failureRows.keep(failures.map((trial) => trial.number));
@@ -143,6 +187,7 @@ const drawTrials = () => {
   setText(byID("failure-count"), String(failures.length));
 };
 
+byID("search").addEventListener("input", drawTrials);
 byID("filters").addEventListener("click", (event) => {
   const filter = event.target.dataset?.show;
   if (!filter) return;
