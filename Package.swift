@@ -13,9 +13,12 @@ import PackageDescription
   let wideMicrokernels: [Target.Dependency] = []
 #endif
 
-/// Settings for modules that do not need to be fast. Without optimization and without emitting the module separately,
-/// they compile in a quarter of the time.
-let unoptimized = [SwiftSetting.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])]
+/// With `HEATSWEEP_FAST_BUILD=1`, which `scripts/run` and `scripts/test` set, a release build does not optimize the
+/// modules that do no heavy computation.
+let isFastBuild = Context.environment["HEATSWEEP_FAST_BUILD"] == "1"
+
+/// The settings of modules that `isFastBuild` applies to.
+let fastBuildSettings = isFastBuild ? [SwiftSetting.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])] : []
 
 let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
 let protobuf = Target.Dependency.product(name: "SwiftProtobuf", package: "swift-protobuf")
@@ -47,11 +50,11 @@ let engine = group(
       swiftSettings: [.unsafeFlags(["-Ounchecked"] + vectorInstructions)]),
     .target(name: "Autodiff", dependencies: ["Kernels"]),
     .target(
-      name: "Networks", dependencies: ["Autodiff", "Files", "Kernels", "Randomness"], swiftSettings: unoptimized),
+      name: "Networks", dependencies: ["Autodiff", "Files", "Kernels", "Randomness"], swiftSettings: fastBuildSettings),
     .target(name: "Attribution", dependencies: ["Autodiff", "Kernels", "Networks", "Randomness"]),
     .target(
       name: "ModelExchange", dependencies: ["Autodiff", "Files", "Kernels", "Networks", protobuf],
-      swiftSettings: unoptimized),
+      swiftSettings: fastBuildSettings),
     .target(name: "PyTorch", dependencies: ["Files", "Kernels", "Processes"]),
   ])
 
@@ -60,7 +63,7 @@ let images = group(
   [
     .target(name: "Images", dependencies: ["CImageFormats", "CNIfTI", "CZlib", "Files", "Processes", "Randomness"]),
     .target(
-      name: "DatasetSources", dependencies: ["CExpat", "Documents", "Images"], swiftSettings: unoptimized),
+      name: "DatasetSources", dependencies: ["CExpat", "Documents", "Images"], swiftSettings: fastBuildSettings),
     .target(
       name: "Datasets",
       dependencies: [
@@ -75,18 +78,21 @@ let study = group(
     .target(
       name: "Studies",
       dependencies: [
-        "Attribution", "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "ModelExchange",
+        "Attribution", "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "Mitigations",
+        "ModelExchange",
         "Networks", "Randomness", "Search", "Statistics",
-      ], swiftSettings: unoptimized),
+      ], swiftSettings: fastBuildSettings),
   ])
 
 let training = group(
   "Training",
   [
+    .target(name: "Mitigations", dependencies: ["Attribution", "Autodiff", "Images", "Networks", "Randomness"]),
     .target(
       name: "Training",
       dependencies: [
-        "Attribution", "Autodiff", "DatasetSources", "Datasets", "Files", "Images", "Kernels", "ModelExchange",
+        "Attribution", "Autodiff", "DatasetSources", "Datasets", "Files", "Images", "Kernels", "Mitigations",
+        "ModelExchange",
         "Networks", "Randomness", "Statistics", "Studies",
       ]),
     .target(
@@ -112,13 +118,13 @@ let sweep = group(
       dependencies: [
         "CSQLite", "Coordination", "Documents", "Files", "Processes", "Randomness", "SQLite", "ZeroMQ",
         logging,
-      ], swiftSettings: unoptimized),
+      ], swiftSettings: fastBuildSettings),
     .target(
       name: "Dashboard",
       dependencies: [
         "Cluster", "DashboardPage", "Files", .product(name: "NIOCore", package: "swift-nio"),
         .product(name: "NIOHTTP1", package: "swift-nio"), .product(name: "NIOPosix", package: "swift-nio"),
-      ], swiftSettings: unoptimized),
+      ], swiftSettings: fastBuildSettings),
     // On its own, since the compiler takes seconds for embedded files.
     .target(
       name: "DashboardPage",
@@ -131,10 +137,10 @@ let sweep = group(
     .target(
       name: "StudyRuns",
       dependencies: [
-        "Attribution", "COneDNN", "Cluster", "Coordination", "Dashboard", "Documents", "Files", "Images",
+        "Attribution", "COneDNN", "Cluster", "Coordination", "Dashboard", "Datasets", "Documents", "Files", "Images",
         "Kernels", "Networks", "Processes", "PyTorch", "Report", "SQLite", "Statistics", "Studies", "Training",
         "ZeroMQ", logging,
-      ], swiftSettings: unoptimized),
+      ], swiftSettings: fastBuildSettings),
   ])
 
 let results = group(
@@ -143,8 +149,10 @@ let results = group(
     .target(name: "Statistics", dependencies: ["Randomness"]),
     .target(
       name: "Report",
-      dependencies: ["Datasets", "Documents", "Files", "Images", "Statistics", "Studies", "Training"],
-      swiftSettings: unoptimized),
+      dependencies: [
+        "Attribution", "Datasets", "Documents", "Files", "Images", "Mitigations", "Statistics", "Studies",
+      ],
+      swiftSettings: fastBuildSettings),
   ])
 
 let support = group(
@@ -153,12 +161,12 @@ let support = group(
     .target(name: "Files", dependencies: ["CSodium"]),
     .target(name: "Documents", dependencies: ["CYAML"]),
     .target(name: "Downloads", dependencies: ["CCurl"]),
-    .target(name: "Processes", dependencies: ["Files"], swiftSettings: unoptimized),
+    .target(name: "Processes", dependencies: ["Files"], swiftSettings: fastBuildSettings),
     .target(name: "Parallelism"),
     .target(name: "Randomness"),
     .target(name: "SQLite", dependencies: ["CSQLite"]),
     .target(name: "ZeroMQ", dependencies: ["CZeroMQ"]),
-    .target(name: "TensorBoard", dependencies: ["Files", protobuf], swiftSettings: unoptimized),
+    .target(name: "TensorBoard", dependencies: ["Files", protobuf], swiftSettings: fastBuildSettings),
   ])
 
 let system = group(
@@ -189,12 +197,13 @@ let programs: [Target] = [
     name: "heatsweep",
     dependencies: [
       "Attribution", "CProcessor", "Cluster", "Coordination", "Cues", "Dashboard", "DashboardPage",
-      "DatasetSources", "Datasets", "Documents", "Downloads", "Files", "Images", "Kernels", "ModelExchange", "Networks",
+      "DatasetSources", "Datasets", "Documents", "Downloads", "Files", "Images", "Kernels", "Mitigations",
+      "ModelExchange", "Networks",
       "Processes", "Patches", "PyTorch", "Report", "Statistics", "Studies", "StudyRuns", "TensorBoard", "Training",
       "ZeroMQ",
       .product(name: "ArgumentParser", package: "swift-argument-parser"),
       logging,
-    ], swiftSettings: unoptimized),
+    ], swiftSettings: fastBuildSettings),
   // Debian: libgdcm-dev. A program of its own, since GDCM takes long to load, and crashes if some files are damaged.
   .executableTarget(
     name: "heatsweep-dicom", dependencies: ["CImageFormats"],
@@ -203,11 +212,12 @@ let programs: [Target] = [
   .executableTarget(
     name: "heatsweep-bench",
     dependencies: [
-      "Attribution", "Autodiff", "Cluster", "Coordination", "Files", "Images", "Kernels", "ModelExchange", "Networks",
+      "Attribution", "Autodiff", "Cluster", "Coordination", "Datasets", "Files", "Images", "Kernels", "Mitigations",
+      "ModelExchange", "Networks",
       "Processes", "PyTorch", "Randomness", "Studies", "StudyRuns", "Training",
       .product(name: "ArgumentParser", package: "swift-argument-parser"),
       logging,
-    ], swiftSettings: unoptimized),
+    ], swiftSettings: fastBuildSettings),
 ]
 
 let tests: [Target] = [
@@ -219,6 +229,9 @@ let tests: [Target] = [
     name: "TestKit",
     dependencies: ["Autodiff", "Coordination", "Files", "Kernels", "Networks", "Processes", "PyTorch", "Randomness"],
     path: "Tests/TestKit"),
+  .target(
+    name: "StudyTestKit", dependencies: ["Datasets", "Images", "Mitigations", "Studies"], path: "Tests/StudyTestKit",
+    swiftSettings: fastBuildSettings),
 
   .testTarget(name: "FilesTests", dependencies: ["Files"]),
   .testTarget(
@@ -259,13 +272,14 @@ let tests: [Target] = [
     name: "StudiesTests",
     dependencies: [
       "Attribution", "Autodiff", "Images", "DatasetSources", "Datasets", "Documents", "Files", "Kernels",
-      "ModelExchange", "Networks", "PyTorch", "Randomness", "Statistics", "Studies", "TestKit", "Training", protobuf,
+      "ModelExchange", "Networks", "PyTorch", "Randomness", "Statistics", "Studies", "StudyTestKit", "TestKit",
+      "Training", protobuf,
     ]),
   .testTarget(
     name: "CuesTests",
     dependencies: [
       "Autodiff", "Cues", "DatasetSources", "Datasets", "Images", "Networks", "Patches", "Randomness", "Statistics",
-      "Studies", "Training",
+      "Studies", "StudyTestKit", "Training",
     ]
   ),
   .testTarget(name: "CoordinationTests", dependencies: ["Coordination", "Randomness", "TestKit"]),
@@ -281,17 +295,19 @@ let tests: [Target] = [
     name: "ReportTests",
     dependencies: [
       "Attribution", "Images", "DatasetSources", "Datasets", "Files", "Networks", "Report", "Statistics", "Studies",
-      "TestKit",
+      "StudyTestKit", "TestKit",
     ]),
   .testTarget(
-    name: "BenchTests", dependencies: ["heatsweep-bench", "Autodiff", "Kernels", "PyTorch", "Studies", "TestKit"]),
+    name: "BenchTests",
+    dependencies: ["heatsweep-bench", "Autodiff", "Kernels", "PyTorch", "Studies", "StudyTestKit", "TestKit"]),
   .testTarget(
     name: "DashboardTests", dependencies: ["Dashboard", "Files", "Documents", "Cluster", "Processes", "TestKit"]),
   .testTarget(
     name: "heatsweepTests",
     dependencies: [
       "Coordination", "Dashboard", "Documents", "Images", "Kernels", "ModelExchange", "Networks", "Processes",
-      "Cluster", "PyTorch", "Randomness", "Report", "Statistics", "Studies", "StudyRuns", "TensorBoard", "TestKit",
+      "Cluster", "PyTorch", "Randomness", "Report", "Statistics", "Studies", "StudyRuns", "StudyTestKit", "TensorBoard",
+      "TestKit",
       "Training", "ZeroMQ",
     ],
     resources: [.copy("Golden")]),
@@ -311,8 +327,8 @@ let package = Package(
   cxxLanguageStandard: .cxx17
 )
 
-// Tests are not optimized, except for those that compute expected results themselves.
+// Some tests compute their expected results themselves.
 for target in package.targets
 where target.type == .test && !["CardiacMRITests", "KernelsTests", "RandomnessTests"].contains(target.name) {
-  target.swiftSettings = unoptimized
+  target.swiftSettings = fastBuildSettings
 }

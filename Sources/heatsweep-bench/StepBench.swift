@@ -5,6 +5,7 @@ import Cluster
 import Files
 import Foundation
 import Kernels
+import Mitigations
 import ModelExchange
 import Networks
 import PyTorch
@@ -137,10 +138,11 @@ package struct BenchLoss: ExpressibleByArgument, CustomStringConvertible, Sendab
   /// `cce`, `heatmap`, and cross-entropy with each heatmap loss of study files.
   package static let all =
     [cce, heatmap]
-    + MitigationKind.allCases.compactMap { kind in
-      Mitigation(type: kind, method: .hirescam, targetClass: .trueClass, weight: 1).explanationLoss.map {
-        BenchLoss(kind.rawValue, Objective(classification: CrossEntropy(), heatmap: .init($0, weight: 1)))
-      }
+    + namedLosses.map { type in
+      let settings = MitigationSettings(
+        type: MitigationKind(type), method: .hirescam, targetClass: .trueClass, weight: 1)
+      let term = Objective.WeightedLoss(LossMitigation(type, settings).loss, weight: 1)
+      return BenchLoss(type.name, Objective(classification: CrossEntropy(), heatmap: term))
     }
 
   private init(_ name: String, _ objective: Objective) {

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Cluster
 import Coordination
+import Datasets
 import Files
 import Foundation
 import Processes
@@ -164,13 +165,15 @@ package struct SweepRun {
 
   /// Runs the subset in a temporary directory.
   init(path: String, trials: Int, images: Int, workers: Int) throws {
-    let (study, text) = try StudyFile.load(path: path, trials: trials, images: images)
+    let file = try StudyFile(path: path).subset(trials: trials, images: images)
+    let datasets = DatasetStore()
+    let study = try file.resolved(with: datasets)
     let directory = try TemporaryDirectory()
     let observer = ActivityRecorder()
     let heatsweep = CurrentExecutable.siblingPath("heatsweep")
     var records: [TrialRecord] = []
     let elapsed = try ContinuousClock().measure {
-      let studyRun = try StudyRun(study, text: text, directory: directory.url)
+      let studyRun = try StudyRun(study, text: file.text, directory: directory.url, datasets: datasets)
       var options = CoordinatorOptions(
         localWorkers: workers, workerCommand: [heatsweep, "worker"], build: try CurrentExecutable.buildID(of: heatsweep)
       )

@@ -151,12 +151,13 @@ struct CheckCommand: ParsableCommand {
   var output: String?
 
   func run() throws {
-    let study = try study.load(draft: draft.options).study
-    let items = try study.loadExperimentImages()
+    let datasets = DatasetStore.standard()
+    let study = try study.load(draft: draft.options, datasets: datasets).study
+    let items = try study.loadExperimentImages(from: datasets)
     let directory = URL(filePath: output ?? "heatsweep-data-\(study.name)")
     let page = try DataReport(study: study.name, items: items).write(to: directory)
     for (item, experiment) in zip(items, study.experiments) {
-      print("Experiment \(item.name): \(item.source.explanation)\n")
+      print("Experiment \(item.name): \(item.source.description.explanation)\n")
       print(item.summary?.text ?? "\(imageCounts(of: item))\n")
       for line in experiment.targetLayerDescriptions {
         print("\(line)\n")
@@ -180,14 +181,14 @@ struct CheckCommand: ParsableCommand {
 }
 
 extension Study {
-  func loadExperimentImages() throws -> [DataReport.Item] {
+  func loadExperimentImages(from datasets: DatasetStore) throws -> [DataReport.Item] {
     let trials = trials()
     return try experiments.compactMap { experiment in
       guard let trial = trials.first(where: { $0.experiment.name == experiment.name }) else { return nil }
-      var summary: DatasetSummary?
-      if case .custom(let dataset) = experiment.source { summary = try dataset.load().summary }
+      let summary = try experiment.source.customDataset?.load(from: datasets).summary
       return DataReport.Item(
-        name: experiment.name, source: experiment.source, sets: try ImageSets(ImageSets.Source(of: trial)),
+        name: experiment.name, source: experiment.source,
+        sets: try ImageSets(ImageSets.Source(of: trial), from: datasets),
         summary: summary)
     }
   }

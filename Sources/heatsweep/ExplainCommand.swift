@@ -1,4 +1,5 @@
 import ArgumentParser
+import Attribution
 import Cluster
 import Files
 import Foundation
@@ -78,7 +79,7 @@ struct ExplainCommand: ParsableCommand {
       let model = try TrainedModel(trial, weights: study.weightsFile(of: trial))
       let methods = method.isEmpty ? [.hirescam, .gradcam] : method
       let plan = EvaluationPlan(methods: methods, slowMethodImages: 0)
-      if let error = plan.unsupportedMethod(of: trial.experiment.network) { throw HeatsweepError("--method: \(error)") }
+      if let error = plan.unsupportedMethod(of: trial.network) { throw HeatsweepError("--method: \(error)") }
       let explanations = model.explanations(
         of: images, methods: methods, target: try targetClass(in: trial), hasLabels: image.isEmpty)
       rows += try writer.write(explanations, of: images, trial: trial, hasLabels: image.isEmpty)
@@ -123,7 +124,7 @@ struct ExplainCommand: ParsableCommand {
   /// - Parameter warnings: the warnings that were already printed. The models of an experiment cause the same ones.
   private func loadImages(for trial: Trial, warnings: inout Set<String>) throws -> ImageDataset {
     guard !image.isEmpty else {
-      let test = try ImageSets(ImageSets.Source(of: trial)).test
+      let test = try ImageSets(ImageSets.Source(of: trial), from: .standard()).test
       return test.subset(0..<min(count, test.count))
     }
     return try trial.experiment.source.preprocessing.images(

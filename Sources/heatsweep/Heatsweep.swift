@@ -6,7 +6,6 @@ import Files
 import Foundation
 import Logging
 import Processes
-import Studies
 
 @main struct Heatsweep: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -50,7 +49,6 @@ import Studies
       Logger.console.error("\(message)")
       Foundation.exit(ExitCode.validationFailure.rawValue)
     }
-    CustomDataset.environment = .standard(cache: CacheOptions.defaultDirectory)
     // Calls ArgumentParser's `main(_:)`, which uses the arguments of this process if it gets `nil`.
     main(nil)
   }

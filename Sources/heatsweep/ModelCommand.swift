@@ -220,13 +220,10 @@ struct ModelFetchCommand: ParsableCommand {
 /// Downloads pretrained weights from the Hugging Face Hub, or from the mirror that the environment variable
 /// `HF_ENDPOINT` names.
 enum WeightsDownload {
-  /// Downloads the weights that a study names, if they are missing. Downloads nothing if the study file is invalid.
-  static func fetchMissing(for path: String) throws {
-    guard let text = try? String(contentsOfFile: path, encoding: .utf8),
-      let study = try? StudyFile.parse(text: text, name: path)
-    else { return }
-    let directory = URL(filePath: path).deletingLastPathComponent()
-    let names = study.experiments.flatMap { experiment in
+  /// Downloads the weights that a study names, if they are missing.
+  static func fetchMissing(for file: StudyFile) throws {
+    let directory = file.directory
+    let names = file.unresolved.experiments.flatMap { experiment in
       experiment.arms.compactMap { experiment.weights(of: $0)?.path }
     }
     try fetchMissing(names.filter { !FileManager.default.fileExists(atPath: directory.appending(path: $0).path) })

@@ -24,23 +24,31 @@ struct StudyArgument: ParsableArguments {
     return FileManager.default.fileExists(atPath: study, isDirectory: &isFolder) && isFolder.boolValue
   }
 
-  /// Reads the study, after downloading the pretrained weights that it names.
+  /// Reads and resolves the study, after downloading the pretrained weights that it names.
   /// - Parameter output: the output directory; `nil` for the default one.
   func load(
-    _ subset: SubsetOptions? = nil, draft: StudyDraft.Options = StudyDraft.Options(), output: String? = nil
+    _ subset: SubsetOptions? = nil, draft: StudyDraft.Options = StudyDraft.Options(), output: String? = nil,
+    datasets: DatasetStore
   ) throws -> StudyRun {
-    let path = try studyFile(draft: draft)
-    try WeightsDownload.fetchMissing(for: path)
-    let (study, text) = try StudyFile.load(path: path, trials: subset?.trials, images: subset?.images)
+    let file = try studyFile(draft: draft).subset(trials: subset?.trials, images: subset?.images)
+    try WeightsDownload.fetchMissing(for: file)
+    let study = try resolve(file, with: datasets)
     let directory = output.map { URL(filePath: $0) } ?? StudyDirectory.defaultURL(study: study.name)
-    var run = try StudyRun(study, text: text, directory: directory)
-    run.file = path
+    var run = try StudyRun(study, text: file.text, directory: directory, datasets: datasets)
+    run.file = file.name
     return run
   }
 
-  /// The path of the study file, which is written first if the argument is a folder of images.
-  func studyFile(draft options: StudyDraft.Options = StudyDraft.Options()) throws -> String {
-    CustomDataset.environment.skipsDamagedFiles = skipDamaged
+  func resolve(_ file: StudyFile, with datasets: DatasetStore) throws -> Study {
+    try file.resolved(with: datasets, skippingDamagedFiles: skipDamaged)
+  }
+
+  /// The study file, which is written first if the argument is a folder of images.
+  func studyFile(draft options: StudyDraft.Options = StudyDraft.Options()) throws -> StudyFile {
+    try StudyFile(path: path(draft: options))
+  }
+
+  private func path(draft options: StudyDraft.Options) throws -> String {
     let url = URL(filePath: study)
     guard FileManager.default.fileExists(atPath: study) else { return study }
     guard isFolder else {
@@ -68,12 +76,12 @@ struct StudyArgument: ParsableArguments {
       throw HeatsweepError(
         "\(study): this is the output directory of a study; to resume it, run: heatsweep resume \(study.shellWord)")
     }
-    return try studyFile(of: url, options)
+    return try path(of: url, options)
   }
 
   /// The study file for a folder of images: the one that an earlier run wrote to the current directory, or else a new
   /// one.
-  private func studyFile(of folder: URL, _ options: StudyDraft.Options) throws -> String {
+  private func path(of folder: URL, _ options: StudyDraft.Options) throws -> String {
     let directory = URL(filePath: FileManager.default.currentDirectoryPath)
     let folderName = StudyDraft.name(of: folder)
     let heading = StudyDraft.heading(of: folder, directory, options)
@@ -89,9 +97,10 @@ struct StudyArgument: ParsableArguments {
       number += 1
       name = "\(folderName.prefix(36))-\(number)"
     }
-    CustomDataset.environment.report("Looking for images")
+    let progress = ProgressLine()
+    progress.update("Looking for images")
     let result = Result { try StudyDraft(folder: folder, name: name, directory: directory, options: options) }
-    CustomDataset.environment.report(nil)
+    progress.update(nil)
     let draft = try result.get()
     for note in draft.notes {
       Logger.console.notice("\(note)")
@@ -177,13 +186,9 @@ extension StudyDirectory {
     }
     if let advice = ImportedNetwork.exportAdvice(for: path) { throw HeatsweepError("\(path): \(advice)") }
 
-    // The files that the study names may be missing.
-    func parseFile() throws -> Study {
-      let text = try DocumentFile.text(path: path, expected: "a study file", maxBytes: StudyFile.maxBytes)
-      return try StudyFile.parse(text: text, name: path)
-    }
-
-    let output = Self.defaultURL(study: try isFolder.boolValue ? StudyDraft.name(of: url) : parseFile().name)
+    // Not resolved, since the files that the study names may be missing.
+    let output = Self.defaultURL(
+      study: try isFolder.boolValue ? StudyDraft.name(of: url) : StudyFile(path: path).unresolved.name)
     guard Self.containsStudy(output) else {
       throw HeatsweepError(
         "\(path): has no trained model in \(output.relativePath); to train some, run: heatsweep run \(path.shellWord)")

@@ -39,7 +39,9 @@ struct RunCommand: ParsableCommand {
 
   func run() throws {
     var session = SweepSession(
-      studyRun: try study.load(subset, draft: draft.options, output: output), workers: workers.count, options: options)
+      studyRun: try study.load(
+        subset, draft: draft.options, output: output, datasets: options.cache.makeDatasetStore()),
+      workers: workers.count, options: options)
     // Folders of photographs grow.
     session.movesOldResults = study.isFolder
     try session.run()
@@ -58,7 +60,10 @@ struct ResumeCommand: ParsableCommand {
   @OptionGroup var options: SweepOptions
 
   func run() throws {
-    try SweepSession(studyRun: StudyRun(resuming: results.url), workers: workers.count, options: options).run()
+    try SweepSession(
+      studyRun: StudyRun(resuming: results.url, datasets: options.cache.makeDatasetStore()), workers: workers.count,
+      options: options
+    ).run()
   }
 }
 
@@ -100,7 +105,8 @@ struct CoordinatorCommand: ParsableCommand {
         """)
     }
     try SweepSession(
-      studyRun: study.load(subset, output: output), endpoint: endpoint, workers: workers, options: options
+      studyRun: study.load(subset, output: output, datasets: options.cache.makeDatasetStore()), endpoint: endpoint,
+      workers: workers, options: options
     ).run()
   }
 }
@@ -144,7 +150,8 @@ struct LaunchCommand: ParsableCommand {
       throw ValidationError("--bind: expected tcp://HOST:PORT, found \(endpoint)")
     }
     try SweepSession(
-      studyRun: study.load(subset, output: output), endpoint: endpoint, workers: workers, options: options,
+      studyRun: study.load(subset, output: output, datasets: options.cache.makeDatasetStore()), endpoint: endpoint,
+      workers: workers, options: options,
       hostFile: hostFile
     ).run()
   }
@@ -180,7 +187,8 @@ struct RetryCommand: ParsableCommand {
 
   func run() throws {
     let session = SweepSession(
-      studyRun: try StudyRun(resuming: results.url), workers: workers.count, options: options)
+      studyRun: try StudyRun(resuming: results.url, datasets: options.cache.makeDatasetStore()), workers: workers.count,
+      options: options)
     try requeueTrials()
     if !queueOnly { try session.run() }
   }

@@ -126,13 +126,16 @@ struct CacheOptions: ParsableArguments {
     guard (0...1_000_000).contains(cacheLimit) else {
       throw ValidationError("--cache-limit: expected a number from 0 to 1000000, found \(cacheLimit)")
     }
-    // Set here because validation precedes `run`, which may read images.
-    CustomDataset.environment = .standard(cache: cacheLimit > 0 ? directory : nil)
   }
 
   /// Options that give a worker process the same cache.
   var workerArguments: [String] {
     (cache.map { ["--cache", URL(filePath: $0).path] } ?? []) + ["--cache-limit", "\(cacheLimit)"]
+  }
+
+  /// - Parameter warn: called with one line if the cache cannot be used; `nil` to print it.
+  func makeDatasetStore(warn: (@Sendable (String) -> Void)? = nil) -> DatasetStore {
+    .standard(cache: cacheLimit > 0 ? directory : nil, warn: warn)
   }
 
   /// - Parameter warn: called at most once, with one line, if features cannot be stored.
@@ -154,13 +157,15 @@ struct CacheOptions: ParsableArguments {
   }
 }
 
-extension DatasetEnvironment {
+extension DatasetStore {
   /// Shows progress on standard error. Keeps images in memory if there is no cache directory.
-  static func standard(cache: URL?) -> DatasetEnvironment {
+  static func standard(cache: URL? = CacheOptions.defaultDirectory, warn: (@Sendable (String) -> Void)? = nil)
+    -> DatasetStore
+  {
     let progress = ProgressLine()
-    return DatasetEnvironment(
+    return DatasetStore(
       cache: cache.map { DatasetCache(url: $0.appending(path: "datasets"), build: programBuild) },
-      report: { progress.update($0) }, warn: { progress.print("warning: \($0)") })
+      report: { progress.update($0) }, warn: warn ?? { progress.print("warning: \($0)") })
   }
 
   /// Identifies this version of the program, since other versions may preprocess images differently.

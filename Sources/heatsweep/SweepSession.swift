@@ -49,7 +49,8 @@ struct SweepSession {
     if endpoint != nil { Logger.console.info("listening on \(coordinator.endpoint)") }
     if let url = try dashboard?.open() { Logger.console.info("dashboard: \(url)") }
     logSubset(workers: localWorkers.count)
-    if isFirstRun { logDeviceAndWarnings(localWorkers) }
+    let datasets = try studyRun.recordDatasets()
+    if isFirstRun { logDeviceAndWarnings(localWorkers, datasets) }
     let start = ContinuousClock.now
     let trials = try waitForTrials(coordinator, launcher, dashboard)
     try writeReport(dashboard)
@@ -136,10 +137,10 @@ struct SweepSession {
     }
   }
 
-  private func logDeviceAndWarnings(_ workers: LocalWorkers) {
+  private func logDeviceAndWarnings(_ workers: LocalWorkers, _ datasets: [DatasetRecord]) {
     let warnings =
       [study.powerWarning].compactMap(\.self) + study.modelWarnings.map { "warning: \($0)" }
-      + study.lines(for: study.dataWarnings, in: studyRun.file)
+      + study.lines(for: datasets.warnings, in: studyRun.file)
     for line in [workers.deviceDescription].compactMap(\.self) + warnings {
       Logger.console.info("\(line)")
     }

@@ -4,6 +4,7 @@ import Coordination
 import Documents
 import Foundation
 import Logging
+import Mitigations
 import Report
 import Studies
 import StudyRuns
@@ -16,7 +17,6 @@ import Training
 struct TensorBoardDirectory {
   let url: URL
   private let results: StudyDirectory
-  private var heatmaps = ModelMaps()
 
   /// For each running trial, by ID, the checkpoint whose epochs were written last.
   private var latestCheckpoints: [String: URL] = [:]
@@ -70,9 +70,9 @@ struct TensorBoardDirectory {
     try writer.addHyperparameters(of: record.trial, at: start)
     try writer.add(record.result?.epochs ?? [], from: start, to: end)
     var warnings: [String] = []
-    var maps: [ModelMaps.Map] = []
+    var maps: [ClassHeatmap] = []
     do {
-      if record.result?.test != nil { maps = try heatmaps.maps(of: record.trial, models: results.modelsDirectory) }
+      if record.result?.test != nil { maps = try ClassHeatmap.all(of: record, in: results.modelsDirectory) }
     } catch {
       warnings.append("no heatmaps of \(record.trial.id): \(error)")
     }
@@ -160,10 +160,10 @@ extension Trial {
       ("trainable_layers", .text(arm.trainableLayers.rawValue)), ("optimizer", .text(arm.optimizer.rawValue)),
       ("learning_rate", .number(learningRate)), ("epochs", .number(Double(arm.epochs))),
       ("batch_size", .number(Double(arm.batchSize))), ("classification_loss", .text(arm.classificationLoss.rawValue)),
-      ("mitigation", .text(arm.mitigation?.type.rawValue ?? "none")),
-      ("mitigation_method", .text(arm.mitigation?.method.rawValue ?? "none")),
-      ("mitigation_mask", .text(arm.mitigation?.mask.rawValue ?? "none")),
-      ("mitigation_weight", .number(arm.mitigation?.weight ?? 0)),
+      ("mitigation", .text(arm.mitigationText(\.type.name))),
+      ("mitigation_method", .text(arm.mitigationText(\.method.rawValue))),
+      ("mitigation_mask", .text(arm.mitigationText(\.mask.rawValue))),
+      ("mitigation_weight", .number(arm.mitigationWeight ?? 0)),
     ]
   }
 }
@@ -264,5 +264,12 @@ struct ExportTensorBoardCommand: ParsableCommand {
       }
     }
     print(eventFiles.url.path)
+  }
+}
+
+extension Arm {
+  /// A setting of each mitigation, joined by `+`, or `none`.
+  fileprivate func mitigationText(_ setting: (MitigationSettings) -> String) -> String {
+    mitigations.isEmpty ? "none" : mitigations.map(setting).joined(separator: "+")
   }
 }

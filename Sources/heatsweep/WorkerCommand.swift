@@ -69,12 +69,13 @@ struct WorkerCommand: ParsableCommand {
     Threads.setCount(threads)
     let log = Logger(label: "heatsweep") { StreamLogHandler.standardError(label: $0) }
     let warn: @Sendable (String) -> Void = { log.warning("\($0)") }
-    CustomDataset.environment.warn = warn
     var remark: String?
     let device = try TrainingDevice(device.device, python: device.python) { remark = $0 }
     options.gpu = device.gpu
     options.instructionSet = InstructionSet.widest.name
-    let runner = StudyTrialRunner(features: cache.makeFeatureCache(warn: warn), device: device, warn: warn)
+    let runner = StudyTrialRunner(
+      datasets: cache.makeDatasetStore(warn: warn), features: cache.makeFeatureCache(warn: warn), device: device,
+      warn: warn)
     let worker = try Worker(options: options, runner: runner, log: log)
     // Not before the options have been checked, so that errors remain a single line.
     if let remark { log.info("\(remark)") }

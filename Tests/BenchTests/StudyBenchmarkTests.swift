@@ -1,5 +1,6 @@
 import Foundation
 import Studies
+import StudyTestKit
 import Testing
 import heatsweep_bench
 

@@ -1,8 +1,10 @@
 import Cues
 import Datasets
+import Documents
 import Foundation
 import Images
 import Studies
+import StudyTestKit
 import Testing
 
 @Suite struct MaskFilesTests {
@@ -70,9 +72,7 @@ import Testing
       // The files are twice as large as the images of the study.
       #expect(regions.count == 12 && regions.allSatisfy { $0["bbox"] as? [Int] == [8, 0, 32, 16] })
 
-      let derived = try DerivedStudy(
-        text: String(contentsOf: folder.appending(path: "photos.yaml"), encoding: .utf8),
-        file: folder.appending(path: "photos.yaml").path, experiment: nil)
+      let derived = try DerivedStudy(StudyFile(path: folder.appending(path: "photos.yaml").path), experiment: nil)
       let text = derived.text(
         name: "photos-cured", heading: [], arms: [(name: "mitigated", mitigation: "recommended")], data: data)
       let file = derived.path(name: "photos-cured")
@@ -103,10 +103,8 @@ import Testing
         directory: folder.appending(path: "output"), sets: sets, files: study.experiments[0].source.imageFiles(),
         categories: [.init(name: "object", value: 255)], marksObjects: true
       ).write(regions: { _, _ in [(0..<32 * 40).map(Self.isMarked)] })
-      let derived = try DerivedStudy(
-        text: String(contentsOf: folder.appending(path: "photos.yaml"), encoding: .utf8),
-        file: folder.appending(path: "photos.yaml").path, experiment: nil)
-      let arms = [(name: "baseline", mitigation: "none")]
+      let derived = try DerivedStudy(StudyFile(path: folder.appending(path: "photos.yaml").path), experiment: nil)
+      let arms = [(name: "baseline", mitigation: YAMLValue.text("none"))]
       let file = try derived.write(
         suffix: "masked", command: "heatsweep masks photos", heading: [], arms: arms, data: data)
       #expect(file == folder.appending(path: "photos-masked.yaml").path)
@@ -160,7 +158,7 @@ import Testing
               - {name: plain, epochs: 2}
         comparisons: [{reference: plain, arms: [cured], metrics: [test_accuracy]}]
         """
-      let derived = try DerivedStudy(text: text, file: "photos.yaml", experiment: nil)
+      let derived = try DerivedStudy(StudyFile(text: text, name: "photos.yaml"), experiment: nil)
       #expect(derived.plainArm == "plain" && derived.name == "photos" && derived.experiment == "first")
       #expect(derived.path(name: "photos-cured") == "photos-cured.yaml")
       let models = derived.text(
@@ -176,7 +174,7 @@ import Testing
       }
       #expect(dataset.settings.intensities == .range(low: -5, high: 250))
       #expect(throws: (any Error).self) {
-        try DerivedStudy(text: text, file: "photos.yaml", experiment: "frist")
+        try DerivedStudy(StudyFile(text: text, name: "photos.yaml"), experiment: "frist")
       }
     }
   }

@@ -4,6 +4,7 @@ import Images
 import Networks
 import Patches
 import Randomness
+import Training
 
 /// Noisy gray images of 32 x 32 pixels with a white square in class `b`, and a model whose weights are set by hand, so
 /// that it is known what its predictions depend on.

@@ -24,9 +24,9 @@ private struct CachedFolder {
     warn: @escaping @Sendable (String) -> Void = { _ in }
   ) throws -> (dataset: PreparedDataset, progress: [String]) {
     var lines: [String] = []
-    let environment = DatasetEnvironment(cache: DatasetCache(url: cache ?? self.cache) { build }, warn: warn)
+    let store = DatasetStore(cache: DatasetCache(url: cache ?? self.cache) { build }, warn: warn)
     let dataset = try settings("folder: images\n\(yaml)", in: folder.url.deletingLastPathComponent())
-      .prepare(seed: 1, in: environment) { lines.append($0) }
+      .prepare(seed: 1, in: store) { lines.append($0) }
     return (dataset, lines)
   }
 
@@ -86,9 +86,9 @@ private func expectEqual(
       let folder = try CachedFolder(url)
       let dataset = try folder.prepare().dataset
       try FileManager.default.removeItem(at: folder.folder.url)
-      let environment = DatasetEnvironment(cache: DatasetCache(url: folder.cache) { "2" })
-      expectEqual(try #require(environment.dataset(digest: dataset.digest)), dataset)
-      #expect(environment.dataset(digest: "0") == nil)
+      let store = DatasetStore(cache: DatasetCache(url: folder.cache) { "2" })
+      expectEqual(try #require(store.dataset(digest: dataset.digest)), dataset)
+      #expect(store.dataset(digest: "0") == nil)
     }
   }
 
@@ -130,8 +130,8 @@ private func expectEqual(
       let digest = String(repeating: "0", count: 64)
       let copy = folder.cache.appending(path: "\(digest).images")
       try FileManager.default.copyItem(at: try #require(folder.files.first), to: copy)
-      let environment = DatasetEnvironment(cache: DatasetCache(url: folder.cache) { "1" })
-      #expect(environment.dataset(digest: digest) == nil)
+      let store = DatasetStore(cache: DatasetCache(url: folder.cache) { "1" })
+      #expect(store.dataset(digest: digest) == nil)
       #expect(!FileManager.default.fileExists(atPath: copy.path))
     }
   }
@@ -181,10 +181,10 @@ private func expectEqual(
   @Test func `dataset of another machine is copied once`() throws {
     try inTemporaryDirectory { url in
       let dataset = try CachedFolder(url).prepare().dataset
-      let environment = DatasetEnvironment(cache: DatasetCache(url: url.appending(path: "other")) { "1" })
+      let store = DatasetStore(cache: DatasetCache(url: url.appending(path: "other")) { "1" })
       var count = 0
       for _ in 0..<2 {
-        let copy = try environment.dataset(
+        let copy = try store.dataset(
           digest: dataset.digest, progress: { _ in }, remote: remote(dataset.file) { count += 1 })
         expectEqual(try #require(copy), dataset)
         #expect(copy?.path?.hasPrefix(url.appending(path: "other").path) == true)
@@ -196,10 +196,10 @@ private func expectEqual(
   @Test func `without a cache, the copy is in memory`() throws {
     try inTemporaryDirectory { url in
       let dataset = try CachedFolder(url).prepare().dataset
-      let copy = try DatasetEnvironment().dataset(
+      let copy = try DatasetStore().dataset(
         digest: dataset.digest, progress: { _ in }, remote: remote(dataset.file))
       expectEqual(try #require(copy), dataset)
-      let other = try DatasetEnvironment().dataset(
+      let other = try DatasetStore().dataset(
         digest: dataset.digest, progress: { _ in }, remote: remote(dataset.file.dropLast()))
       #expect(other == nil)
     }
@@ -210,13 +210,13 @@ private func expectEqual(
     try inTemporaryDirectory { url in
       let dataset = try CachedFolder(url).prepare().dataset
       let cache = url.appending(path: "other")
-      let environment = DatasetEnvironment(cache: DatasetCache(url: cache) { "1" })
+      let store = DatasetStore(cache: DatasetCache(url: cache) { "1" })
 
       /// Transfers up to `end`, then fails. Returns the position at which the transfer began.
       func start(upTo end: Int) throws -> Int? {
         var start: Int?
         #expect(throws: Interruption.self) {
-          try environment.dataset(
+          try store.dataset(
             digest: dataset.digest, progress: { _ in },
             remote: RemoteData(digest: "", size: dataset.file.count) { received, receive in
               #expect(received == dataset.file.prefix(received.count))
@@ -234,7 +234,7 @@ private func expectEqual(
       #expect(try start(upTo: dataset.file.count) == 25)
       #expect(try FileManager.default.contentsOfDirectory(atPath: cache.path).isEmpty)
       #expect(try start(upTo: 10) == 0)
-      let copy = try environment.dataset(
+      let copy = try store.dataset(
         digest: dataset.digest, progress: { _ in }, remote: remote(dataset.file))
       expectEqual(try #require(copy), dataset)
     }

@@ -1,7 +1,9 @@
 import Foundation
+import Mitigations
 import Networks
 import Report
 import Studies
+import StudyTestKit
 import Testing
 
 /// Findings derived from known numbers.

@@ -1,34 +1,57 @@
 import Foundation
-import Networks
+import Images
 import Report
 import Studies
 import TestKit
 import Testing
 
 @Suite struct ModelExamplesTests {
-  @Test func `heatmaps use the weights of the median model, and missing weights give a warning`() throws {
-    let models = FileManager.default.temporaryDirectory.appendingPathComponent("heatsweep-maps-\(UUID().uuidString)")
-    defer { try? FileManager.default.removeItem(at: models) }
-    let study = SyntheticStudy(trials: [3])
-    let network = Network.compact
-    let stored = try #require(study.records.medianModel(experiment: "size", arm: "cce")).trial.id
-    let missing = try #require(study.records.medianModel(experiment: "size", arm: "heatmap")).trial.id
-    let directory = models.appendingPathComponent(stored)
-    try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
-    try network.initialParameters(seed: 5).safetensors().write(
-      to: directory.appendingPathComponent("weights.safetensors"))
+  private let models = FileManager.default.temporaryDirectory.appending(path: "heatsweep-maps-\(UUID().uuidString)")
+  private let images = ImageDataset(synthetic: .size, count: 12, seed: 1)
 
+  /// Saves examples for all models of a study, whose heatmaps have their trial's number as the hottest pixel.
+  private func saveExamples(of study: inout SyntheticStudy) throws {
+    for index in study.records.indices {
+      study.records[index].result?.trueClasses = images.classIndices
+      study.records[index].result?.predictions = images.classIndices
+      let record = study.records[index]
+      var heatmap = [Float](repeating: 0.01, count: images.format.pixelsPerImage)
+      heatmap[record.trial.number] = 1
+      let examples = TrialExamples(of: try #require(record.result), on: images) { $0.map { _ in heatmap } }
+      let directory = models.appending(path: record.trial.id)
+      try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+      try examples.write(to: directory.appending(path: TrialExamples.fileName), format: images.format)
+    }
+  }
+
+  @Test func `heatmaps are those that the median models have saved`() throws {
+    defer { try? FileManager.default.removeItem(at: models) }
+    var study = SyntheticStudy(trials: [3])
+    try saveExamples(of: &study)
     let examples = ModelExamples(records: study.records, study: study.study, models: models)
-    #expect(examples.maps.map(\.className) == ["NOR", "DCM", "HCM", "ARV"])
-    #expect(examples.maps.allSatisfy { $0.trialID == stored && $0.arm == "cce" })
-    #expect(
-      examples.maps.allSatisfy { $0.map.count == $0.pixels.count && $0.map.allSatisfy { $0 >= 0 && $0.isFinite } })
-    #expect(examples.maps.contains { map in map.map.contains { $0 > 0 } })
-    #expect(examples.images.count == 16)
-    // The image in the overlay is one of the samples.
-    #expect(examples.images.contains { $0.pixels == examples.maps[0].pixels })
-    #expect(examples.warnings.count == 1)
-    #expect(examples.warnings[0].contains(missing))
+    #expect(examples.warnings.isEmpty)
+    for arm in ["cce", "heatmap"] {
+      let trial = try #require(study.records.medianModel(experiment: "size", arm: arm)).trial
+      let maps = examples.maps.filter { $0.arm == arm }
+      #expect(maps.map(\.className) == ["NOR", "DCM", "HCM", "ARV"])
+      #expect(maps.map(\.pixels) == (0..<4).map(images.bytes(of:)))
+      #expect(maps.allSatisfy { $0.trialID == trial.id && $0.map[trial.number] == 1 })
+      #expect(maps.allSatisfy { abs($0.map[100] - 0.01) < 5e-4 })
+    }
+  }
+
+  @Test func `damaged and missing examples give a warning`() throws {
+    defer { try? FileManager.default.removeItem(at: models) }
+    var study = SyntheticStudy(trials: [3])
+    let missing = ModelExamples(records: study.records, study: study.study, models: models)
+    #expect(missing.maps.isEmpty && missing.warnings.count == 1)
+    try saveExamples(of: &study)
+    let id = try #require(study.records.medianModel(experiment: "size", arm: "heatmap")).trial.id
+    let file = models.appending(path: id).appending(path: TrialExamples.fileName)
+    try Data(contentsOf: file).dropLast(100).write(to: file)
+    let damaged = ModelExamples(records: study.records, study: study.study, models: models)
+    #expect(damaged.warnings == ["\(file.path): the file is damaged"])
+    #expect(Set(damaged.maps.map(\.arm)) == ["cce"])
   }
 }
 

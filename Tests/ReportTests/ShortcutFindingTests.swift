@@ -1,8 +1,10 @@
 import Datasets
 import Foundation
 import Images
+import Mitigations
 import Report
 import Studies
+import StudyTestKit
 import Testing
 
 /// Findings of studies without planned comparisons, for all kinds of datasets.
@@ -18,7 +20,7 @@ import Testing
   static func study(
     _ source: ImageSource, _ arms: [(name: String, models: Models)], validation: Double = 0.99, trials: Int = 10
   ) -> SyntheticStudy {
-    let losses: [MitigationKind] = [.counterexamples, .energy, .mask, .l1, .dice, .paper]
+    let losses: [MitigationKind] = [.backgroundExchange, .energy, .mask, .l1, .dice, .paper]
     let experiment = Experiment(
       name: "photos", source: source, images: ImageCounts(training: 200, validation: 100, test: 100), model: .compact,
       trialsPerArm: trials, minValidationAccuracy: 0,
@@ -83,7 +85,7 @@ import Testing
       title(study)
         == """
         Models rely on the patch: accuracy drops from 99 % on validation images to 5 % on test images, where the patch \
-        indicates a wrong class. Training with counterexamples raises accuracy in that case to 80 %. Test accuracy \
+        indicates a wrong class. Training with background exchange raises accuracy in that case to 80 %. Test accuracy \
         rises from 41 % to 81 %.
         """
     )
@@ -107,7 +109,7 @@ import Testing
       title(study)
         == """
         Models rely on the marker: test accuracy drops from 98 % to 2 % if the marker indicates a wrong class. \
-        Training with counterexamples raises accuracy in that case to 97 %. Test accuracy changes by less than 1 point.
+        Training with background exchange raises accuracy in that case to 97 %. Test accuracy changes by less than 1 point.
         """
     )
   }
@@ -123,7 +125,7 @@ import Testing
     #expect(title.hasPrefix("Models rely on the marked artifact: test accuracy drops from 98 % to 2 % if"))
     #expect(
       title.contains("Training with the energy loss raises accuracy in that case to 77 %, with the mask loss to 40 %."))
-    #expect(title.contains("Training with counterexamples makes no significant difference (2 %)."))
+    #expect(title.contains("Training with background exchange makes no significant difference (2 %)."))
     #expect(try study.report().html().contains("Energy loss: +75.0\u{A0}points"))
   }
 
@@ -143,7 +145,8 @@ import Testing
     let half = Self.study(try Self.stamps(), [("plain", Models(robust: 0.02)), ("cured", models)])
     #expect(title(half).hasPrefix("Models rely on the marked artifact:"))
     #expect(
-      title(half).hasSuffix("Whether training with counterexamples changes this cannot be determined: \(doubt.text)."))
+      title(half).hasSuffix(
+        "Whether training with background exchange changes this cannot be determined: \(doubt.text)."))
   }
 
   @Test func `classes that models neglect come first`() throws {
@@ -168,7 +171,7 @@ import Testing
       "Color alone predicts the class.", canOverturnConclusion: true, doubt: "color alone reveals the class")
     let report = StudyReport(
       study: study.study, studyText: "", records: study.records, images: [], examples: [],
-      dataWarnings: [DataWarning(experiments: ["photos"], warning: warning)], versions: SyntheticStudy.versions,
+      datasets: [DatasetRecord(experiment: "photos", warnings: [warning])], versions: SyntheticStudy.versions,
       resamples: 100)
     #expect(
       report.finding.hasPrefix(
@@ -215,7 +218,7 @@ import Testing
     #expect(
       title(study)
         == "Models rely on the background: test accuracy drops from 98 % to 30 % if the background indicates a wrong "
-        + "class. Training with counterexamples makes no significant difference (30 %).")
+        + "class. Training with background exchange makes no significant difference (30 %).")
   }
 
   @Test func `images without masks have no robust accuracy`() throws {
@@ -241,7 +244,7 @@ import Testing
     study.study.comparisons = [PlannedComparison(metric: .gradcamInside, reference: "plain", arm: "other")]
     #expect(
       title(study)
-        == "Grad-CAM heatmap outside the marked artifact is undefined for models trained with counterexamples.")
+        == "Grad-CAM heatmap outside the marked artifact is undefined for models trained with background exchange.")
   }
 
   @Test func `underpowered study states the accuracies`() throws {
@@ -249,7 +252,7 @@ import Testing
       try Self.stamps(), [("plain", Models(robust: 0.02)), ("cured", Models(robust: 0.97))], trials: 3)
     #expect(
       title(study).hasSuffix(
-        " Training with counterexamples gives 97 % (in all 3 pairs). 3 matched pairs are too few to reach significance."
+        " Training with background exchange gives 97 % (in all 3 pairs). 3 matched pairs are too few to reach significance."
       ))
   }
 
@@ -265,7 +268,7 @@ import Testing
     let caveats = study.report().caveats.map { $0.replacingOccurrences(of: "\u{A0}", with: " ") }
     #expect(
       caveats == [
-        "Models trained with counterexamples rely on the marked artifact: test accuracy drops from 98 % to 3 % if the "
+        "Models trained with background exchange rely on the marked artifact: test accuracy drops from 98 % to 3 % if the "
           + "marked artifact indicates a wrong class."
       ])
   }
@@ -281,7 +284,8 @@ import Testing
     study.study.comparisons = [PlannedComparison(metric: .testAccuracy, reference: "plain", arm: "cured")]
     let caveat = try #require(study.report().caveats.first)
     #expect(
-      caveat.hasPrefix("Whether models trained with counterexamples rely on the marked artifact cannot be determined:"))
+      caveat.hasPrefix(
+        "Whether models trained with background exchange rely on the marked artifact cannot be determined:"))
     // The reference's shortcut is no caveat for the better arm.
     var cured = Self.study(try Self.stamps(), [("plain", Models(robust: 0.02)), ("cured", Models(robust: 0.97))])
     cured.study.comparisons = [PlannedComparison(metric: .testAccuracy, reference: "plain", arm: "cured")]
@@ -339,9 +343,9 @@ import Testing
     let patients = "There is no column `patient`"
     let few = "Class b has 3 patients"
     let warnings = [DatasetWarning(copies, canOverturnConclusion: true), DatasetWarning(patients), DatasetWarning(few)]
-      .map { DataWarning(experiments: ["photos"], warning: $0) }
     let report = StudyReport(
-      study: study.study, studyText: "", records: study.records, images: [], examples: [], dataWarnings: warnings,
+      study: study.study, studyText: "", records: study.records, images: [], examples: [],
+      datasets: [DatasetRecord(experiment: "photos", warnings: warnings)],
       versions: SyntheticStudy.versions, resamples: 100)
     #expect(report.caveats == [copies])
     #expect(report.summary[1] == "warning: \(copies)")
@@ -350,8 +354,9 @@ import Testing
     let notes = try #require(sections.first { $0.hasPrefix("Dataset notes") })
     #expect(notes.contains("Class b has 3 patients") && !notes.contains(copies))
     #expect(
-      study.study.lines(for: warnings, in: "my photos.yaml")
+      study.study.lines(for: [DatasetRecord(experiment: "photos", warnings: warnings)].warnings, in: "my photos.yaml")
         == ["warning: \(copies)", "2 notes on the dataset; to list them, run: heatsweep check 'my photos.yaml'"])
-    #expect(study.study.lines(for: [warnings[2]], in: "photos.yaml") == [few])
+    #expect(
+      study.study.lines(for: [DataWarning(experiments: ["photos"], warning: warnings[2])], in: "photos.yaml") == [few])
   }
 }

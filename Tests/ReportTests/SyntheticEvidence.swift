@@ -1,5 +1,8 @@
+import Attribution
 import Images
+import Mitigations
 import Studies
+import StudyTestKit
 
 extension SyntheticStudy {
   /// A study that triggers all parts of a report: matched and independent arms, controls, all attribution methods,
@@ -28,7 +31,7 @@ extension SyntheticStudy {
   private static func experiment(
     _ name: String, _ setting: SyntheticDataset, strength: Double?, _ trials: Int
   ) -> Experiment {
-    let arms: [(String, Mitigation?)] = [
+    let arms: [(String, MitigationSettings?)] = [
       ("mse", nil), ("paper", term(.paper, weight: 1)), ("energy-weak", term(.energy, weight: 0.1)),
       ("energy", term(.energy, weight: 0.3)), ("dice", term(.dice, weight: 1)),
       ("energy-gradcam", term(.energy, method: .gradcam, weight: 0.3)), ("l1", term(.l1, weight: 0.3)),
@@ -46,7 +49,8 @@ extension SyntheticStudy {
       evaluation: EvaluationPlan(methods: AttributionMethodKind.allCases, slowMethodImages: 5),
       arms: arms.map { name, term in
         Arm(
-          name: name, classificationLoss: name == "cce" ? .crossEntropy : .meanSquaredError, mitigation: term,
+          name: name, classificationLoss: name == "cce" ? .crossEntropy : .meanSquaredError,
+          mitigations: term.map { [$0] } ?? [],
           trainableLayers: .all,
           optimizer: .adam,
           learningRate: name == "cce" ? .random(low: 5e-4, high: 2e-3) : .random(low: 3e-4, high: 1.5e-3), epochs: 5,
@@ -74,7 +78,7 @@ extension SyntheticStudy {
 
   private static func term(
     _ loss: MitigationKind, method: AttributionMethodKind = .hirescam, mask: MaskKind = .inside, weight: Double
-  ) -> Mitigation {
-    Mitigation(type: loss, method: method, targetClass: .trueClass, mask: mask, weight: weight)
+  ) -> MitigationSettings {
+    MitigationSettings(type: loss, method: method, targetClass: .trueClass, mask: mask, weight: weight)
   }
 }

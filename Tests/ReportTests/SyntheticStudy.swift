@@ -1,8 +1,10 @@
 import Attribution
 import Foundation
 import Images
+import Mitigations
 import Report
 import Studies
+import StudyTestKit
 
 /// A study with synthetic results and pictures, without training.
 struct SyntheticStudy {
@@ -71,8 +73,8 @@ struct SyntheticStudy {
   static func arm(_ name: String, guided: Bool) -> Arm {
     Arm(
       name: name, classificationLoss: .crossEntropy,
-      mitigation: guided
-        ? Mitigation(type: .energy, method: .hirescam, targetClass: .trueClass, weight: 0.3) : nil,
+      mitigations: guided
+        ? [MitigationSettings(type: .energy, method: .hirescam, targetClass: .trueClass, weight: 0.3)] : [],
       trainableLayers: .all, optimizer: .adam, learningRate: .random(low: 3e-4, high: 1.5e-3),
       learningRateSchedule: LearningRateSchedule(warmupRatio: 0.1, decay: .cosine), epochs: 5, batchSize: 16)
   }

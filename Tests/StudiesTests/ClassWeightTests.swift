@@ -1,4 +1,5 @@
 import Studies
+import StudyTestKit
 import Testing
 
 @Suite struct ClassWeightTests {

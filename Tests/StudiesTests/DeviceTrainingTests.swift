@@ -1,8 +1,10 @@
 import Foundation
 import Images
 import Kernels
+import Mitigations
 import PyTorch
 import Studies
+import StudyTestKit
 import TestKit
 import Testing
 import Training
@@ -21,9 +23,9 @@ struct DeviceTrainingTests {
   private static let otherArms: [Arm] = {
     let mitigated = MitigationKind.allCases.map { kind in
       var arm = TrainingSamples.arm(kind.rawValue, epochs: 1)
-      arm.mitigation = Mitigation(
+      arm.mitigation = MitigationSettings(
         type: kind, method: kind.defaultMethod, targetClass: .trueClass, weight: 0.5,
-        fill: kind == .counterexamples ? .noise : nil)
+        fill: kind == .backgroundExchange ? .noise : nil)
       return arm
     }
     return mitigated

@@ -1,6 +1,7 @@
 import Foundation
 import Networks
 import Studies
+import StudyTestKit
 import Testing
 import Training
 

@@ -2,6 +2,7 @@ import Autodiff
 import Foundation
 import Networks
 import Studies
+import StudyTestKit
 import TestKit
 import Testing
 import Training

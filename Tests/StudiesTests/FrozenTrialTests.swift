@@ -5,6 +5,7 @@ import Foundation
 import Images
 import Networks
 import Studies
+import StudyTestKit
 import TestKit
 import Testing
 import Training

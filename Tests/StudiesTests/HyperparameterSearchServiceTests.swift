@@ -1,6 +1,7 @@
 import Files
 import Foundation
 import Studies
+import StudyTestKit
 import Synchronization
 import Testing
 

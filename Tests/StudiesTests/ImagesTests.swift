@@ -2,8 +2,10 @@ import Attribution
 import DatasetSources
 import Datasets
 import Images
+import Mitigations
 import Networks
 import Studies
+import StudyTestKit
 import TestKit
 import Testing
 import Training

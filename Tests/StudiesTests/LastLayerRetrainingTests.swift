@@ -1,7 +1,9 @@
 import DatasetSources
 import Foundation
 import Images
+import Mitigations
 import Studies
+import StudyTestKit
 import Testing
 import Training
 
@@ -37,7 +39,7 @@ import Training
     return ImageSets(training: images(0..<48), validation: images(48..<72), test: images(72..<96))
   }()
 
-  private func train(_ layers: TrainableLayers, _ mitigation: Mitigation?) throws -> TrialResult {
+  private func train(_ layers: TrainableLayers, _ mitigation: MitigationSettings?) throws -> TrialResult {
     let arm = TrainingSamples.arm(trainedLayers: layers, epochs: 20)
     var trial = TrainingSamples.trial(arm, learningRate: layers == .head ? 1e-2 : 1e-3)
     trial.arm.mitigation = mitigation
@@ -57,7 +59,8 @@ import Training
     #expect(baseline.epochs.last?.trainingAccuracy == 1 && baseline.epochs.last?.validationAccuracy == 1)
     let misled = try #require(baseline.robustness?.accuracyByGroup)
     #expect(["dark counterexamples", "bright counterexamples"].contains { misled[$0] ?? 1 < 0.5 }, "\(misled)")
-    let mitigation = Mitigation(type: .lastLayerRetraining, method: .hirescam, targetClass: .trueClass, weight: 1)
+    let mitigation = MitigationSettings(
+      type: .lastLayerRetraining, method: .hirescam, targetClass: .trueClass, weight: 1)
     let retrained = try train(layers, mitigation)
     #expect(retrained.epochs.map(\.trainingLoss) == baseline.epochs.map(\.trainingLoss))
     let accuracies = try #require(retrained.robustness?.accuracyByGroup)

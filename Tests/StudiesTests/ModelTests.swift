@@ -3,6 +3,7 @@ import Kernels
 import ModelExchange
 import Networks
 import Studies
+import StudyTestKit
 import TestKit
 import Testing
 import Training

@@ -5,6 +5,7 @@ import Kernels
 import ModelExchange
 import Networks
 import Studies
+import StudyTestKit
 import SwiftProtobuf
 import TestKit
 import Testing

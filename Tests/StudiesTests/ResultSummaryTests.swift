@@ -1,4 +1,5 @@
 import Studies
+import StudyTestKit
 import Testing
 
 /// The comparison of results from different hosts.

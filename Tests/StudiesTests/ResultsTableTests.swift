@@ -1,3 +1,4 @@
+import Attribution
 import DatasetSources
 import Datasets
 import Documents
@@ -200,8 +201,8 @@ import Testing
         ])
     ]
     record.result?.probabilities = ClassProbabilities([0.5, 0.25, 0.125, 0.125, 0, 0.1, 0.9, 0], classCount: 4)
-    let description = ImageTable.ImageDescriptions(files: ["a,b.png", "c.png"], groups: [])
-    let table = ImageTable([RecordSamples.pending(number: 0), record], descriptions: ["size": [description]])
+    let description = DatasetRecord(experiment: "size", folds: [TestImages(files: ["a,b.png", "c.png"])])
+    let table = ImageTable([RecordSamples.pending(number: 0), record], datasets: [description])
     let others = Metric.Quantity.mapQuantities.dropFirst(10).map(\.rawValue)
     let names = others.map { ",gradcam_" + $0 }.joined()
     let noValues = String(repeating: ",", count: others.count)

@@ -3,9 +3,11 @@ import DatasetSources
 import Datasets
 import Foundation
 import Images
+import Mitigations
 import Networks
 import Randomness
 import Studies
+import StudyTestKit
 import TestKit
 import Testing
 import Training
@@ -109,7 +111,7 @@ import Training
   @Test(arguments: scenarios + (isThorough ? variants : []))
   func `robust accuracy is within 5 points of the truth, or undefined with a reason`(scenario: Scenario) throws {
     let (sets, truth) = scenario.images()
-    for mitigation in scenario.isCured || isThorough ? [nil, Mitigation.recommended] : [nil] {
+    for mitigation in scenario.isCured || isThorough ? [nil, MitigationSettings.recommended] : [nil] {
       let name = mitigation == nil ? "plain" : "recommended"
       let model = try Self.model(of: scenario, sets, mitigation)
       let actual = try model.evaluator.validate(model.parameters, ModelInput(truth)).balancedAccuracy
@@ -142,7 +144,8 @@ import Training
   /// suite is serialized.
   nonisolated(unsafe) private static var plainModels: [String: Model] = [:]
 
-  private static func model(of scenario: Scenario, _ sets: ImageSets, _ mitigation: Mitigation?) throws -> Model {
+  private static func model(of scenario: Scenario, _ sets: ImageSets, _ mitigation: MitigationSettings?) throws -> Model
+  {
     guard mitigation == nil else { return try train(on: sets, mitigation, epochs: scenario.epochs) }
     let key = "\(scenario.shortcut) \(scenario.frequencies) \(scenario.shares)"
     let model = try plainModels[key] ?? train(on: sets, nil, epochs: scenario.epochs)
@@ -151,7 +154,7 @@ import Training
   }
 
   /// Trains a small model as a study would.
-  private static func train(on sets: ImageSets, _ mitigation: Mitigation?, epochs: Int) throws -> Model {
+  private static func train(on sets: ImageSets, _ mitigation: MitigationSettings?, epochs: Int) throws -> Model {
     var trial = TrainingSamples.trial()
     let counts = ImageCounts(training: sets.training.count, validation: sets.validation.count, test: sets.test.count)
     trial.experiment.source = .custom(

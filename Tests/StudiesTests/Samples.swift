@@ -3,8 +3,10 @@ import Autodiff
 import Foundation
 import Images
 import Kernels
+import Mitigations
 import Networks
 import Studies
+import StudyTestKit
 import Synchronization
 import TestKit
 import Training
@@ -60,7 +62,7 @@ extension String {
 enum RecordSamples {
   static let heatmapArm = Arm(
     name: "heatmap", classificationLoss: .meanSquaredError,
-    mitigation: Mitigation(type: .paper, method: .hirescam, targetClass: .trueClass, weight: 1),
+    mitigations: [MitigationSettings(type: .paper, method: .hirescam, targetClass: .trueClass, weight: 1)],
     trainableLayers: .all, optimizer: .adam, learningRate: .grid([1e-5]), epochs: 1, batchSize: 16)
 
   static func experiment(arm: Arm = heatmapArm) -> Experiment {
@@ -130,8 +132,8 @@ enum TrainingSamples {
   ) -> Arm {
     Arm(
       name: name, classificationLoss: hasHeatmap ? .meanSquaredError : .crossEntropy,
-      mitigation: hasHeatmap
-        ? Mitigation(type: .paper, method: .hirescam, targetClass: .trueClass, weight: 1) : nil,
+      mitigations: hasHeatmap
+        ? [MitigationSettings(type: .paper, method: .hirescam, targetClass: .trueClass, weight: 1)] : [],
       trainableLayers: trainedLayers, optimizer: optimizer,
       learningRate: .grid([1e-3]), learningRateSchedule: schedule, epochs: epochs, batchSize: batch)
   }

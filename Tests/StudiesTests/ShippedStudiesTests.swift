@@ -1,5 +1,8 @@
+import Attribution
 import Foundation
+import Mitigations
 import Studies
+import StudyTestKit
 import Testing
 
 /// The study files of the repository.
@@ -19,7 +22,8 @@ import Testing
     let arms = study.experiments[1].arms
     #expect(arms.map(\.name) == ["cce", "mse", "heatmap", "contrastive"])
     #expect([0, 2].allSatisfy { study.experiments[$0].arms == arms.filter { $0.name != "mse" } })
-    #expect(arms[2].mitigation == Mitigation(type: .paper, method: .hirescam, targetClass: .trueClass, weight: 1))
+    #expect(
+      arms[2].mitigation == MitigationSettings(type: .paper, method: .hirescam, targetClass: .trueClass, weight: 1))
     // The arms of a pair differ only in the heatmap loss.
     for (arm, reference) in [(3, 0), (2, 1)] {
       var matched = arms[arm]
@@ -75,12 +79,12 @@ import Testing
       #expect(
         experiment.arms == [
           Arm(
-            name: "cce", classificationLoss: .sigmoidCrossEntropy, mitigation: nil, trainableLayers: .head,
+            name: "cce", classificationLoss: .sigmoidCrossEntropy, trainableLayers: .head,
             optimizer: .adam,
             learningRate: .bayesian(low: 5e-6, high: 1e-3), epochs: 6, batchSize: 1),
           Arm(
             name: "heatmap", classificationLoss: .meanSquaredError,
-            mitigation: Mitigation(type: .paper, method: .hirescam, targetClass: .predictedClass, weight: 1),
+            mitigations: [MitigationSettings(type: .paper, method: .hirescam, targetClass: .predictedClass, weight: 1)],
             trainableLayers: .all, optimizer: .adam, learningRate: .bayesian(low: 5e-7, high: 5e-5), epochs: 2,
             batchSize: 1),
         ])
@@ -154,10 +158,10 @@ import Testing
       let start = "| `\(kind.rawValue)` | \(kind.definition)"
       let row = try #require(readme.split(separator: "\n").first { $0.hasPrefix(start) }, "\(kind.rawValue)")
       guard kind.addsLossTerm else { continue }
-      #expect(Double(row.components(separatedBy: " | ")[2]) == kind.loss.defaultWeight, "\(kind.rawValue)")
+      #expect(Double(row.components(separatedBy: " | ")[2]) == kind.defaultWeight, "\(kind.rawValue)")
       let text = StudySamples.valid(replacing: "type: energy, weight: 0.5", by: "type: \(kind.rawValue)")
       let arm = try StudyFile.parse(text: text, name: "study.yaml").experiments[0].arms[1]
-      #expect(arm.mitigation?.weight == kind.loss.defaultWeight)
+      #expect(arm.mitigation?.weight == kind.defaultWeight)
     }
     let study = StudySamples.valid(replacing: "- name: b", by: "- name: b\n        trials_per_arm: 2")
     let names = try #require(StudySamples.failure(study)?.components(separatedBy: "; known are ").last)

@@ -3,6 +3,7 @@ import Foundation
 import Images
 import Statistics
 import Studies
+import StudyTestKit
 import Testing
 
 /// Studies of folders without a study file, and studies of images without masks.

@@ -1,5 +1,7 @@
 import Foundation
+import Mitigations
 import Studies
+import StudyTestKit
 import Testing
 
 private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternatives

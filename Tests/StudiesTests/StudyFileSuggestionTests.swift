@@ -1,5 +1,6 @@
 import Networks
 import Studies
+import StudyTestKit
 import Testing
 
 /// Corrections in errors about study files.

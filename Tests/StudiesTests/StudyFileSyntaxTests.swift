@@ -1,6 +1,7 @@
 import Foundation
 import Randomness
 import Studies
+import StudyTestKit
 import Testing
 
 /// Files that are not YAML, not text or not files.

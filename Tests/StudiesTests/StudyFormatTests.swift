@@ -1,16 +1,18 @@
 import Foundation
+import Mitigations
 import Studies
+import StudyTestKit
 import Testing
 
 @Suite struct StudyFormatTests {
   @Test func `unset fields have default values`() throws {
     let study = try StudyFile.parse(text: StudySamples.valid, name: "study.yaml")
     let plain = Arm(
-      name: "a", classificationLoss: .crossEntropy, mitigation: nil, trainableLayers: .all, optimizer: .adam,
+      name: "a", classificationLoss: .crossEntropy, trainableLayers: .all, optimizer: .adam,
       learningRate: .random(low: 1e-4, high: 1e-2), epochs: 2, batchSize: 8)
     var guided = plain
     guided.name = "b"
-    guided.mitigation = Mitigation(type: .energy, method: .hirescam, targetClass: .trueClass, weight: 0.5)
+    guided.mitigation = MitigationSettings(type: .energy, method: .hirescam, targetClass: .trueClass, weight: 0.5)
     guided.lastLayerInit = .uniform
     let one = Experiment(
       name: "one", source: .synthetic(.size, shortcutStrength: nil),
@@ -77,7 +79,7 @@ import Testing
       inherits.arms == [
         Arm(
           name: "shared", classificationLoss: .meanSquaredError,
-          mitigation: Mitigation(type: .paper, method: .gradcam, targetClass: .predictedClass, weight: 2),
+          mitigations: [MitigationSettings(type: .paper, method: .gradcam, targetClass: .predictedClass, weight: 2)],
           trainableLayers: .head, optimizer: .sgd, learningRate: .grid([0.1, 1e-3]),
           learningRateSchedule: LearningRateSchedule(warmupRatio: 0, decay: .cosine), epochs: 1, batchSize: 4)
       ])
@@ -90,11 +92,11 @@ import Testing
     #expect(
       overrides.arms == [
         Arm(
-          name: "first", classificationLoss: .crossEntropy, mitigation: nil, trainableLayers: .all, optimizer: .adam,
+          name: "first", classificationLoss: .crossEntropy, trainableLayers: .all, optimizer: .adam,
           learningRate: .random(low: 0.25, high: 0.25), epochs: 9, batchSize: 8),
         Arm(
           name: "second", classificationLoss: .meanSquaredError,
-          mitigation: Mitigation(type: .paper, method: .hirescam, targetClass: .trueClass, weight: 1),
+          mitigations: [MitigationSettings(type: .paper, method: .hirescam, targetClass: .trueClass, weight: 1)],
           trainableLayers: .head, optimizer: .sgd, learningRate: .grid([1]),
           learningRateSchedule: LearningRateSchedule(warmupRatio: 0.25, decay: .linear), epochs: 5, batchSize: 4),
       ])

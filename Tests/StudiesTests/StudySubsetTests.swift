@@ -1,5 +1,6 @@
 import Foundation
 import Studies
+import StudyTestKit
 import Testing
 
 /// A subset has the first trials of the full study, unchanged.

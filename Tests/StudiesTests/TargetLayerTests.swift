@@ -1,6 +1,7 @@
 import Foundation
 import Networks
 import Studies
+import StudyTestKit
 import TestKit
 import Testing
 import Training

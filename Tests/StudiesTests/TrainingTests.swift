@@ -1,8 +1,10 @@
 import Attribution
 import Foundation
 import Images
+import Mitigations
 import Networks
 import Studies
+import StudyTestKit
 import TestKit
 import Testing
 import Training
@@ -126,14 +128,14 @@ import Training
 
 /// All heatmap losses, layers and masks in short trainings.
 @Suite struct MitigationTrainingTests {
-  private func trial(_ term: Mitigation) -> Trial {
+  private func trial(_ term: MitigationSettings) -> Trial {
     var arm = TrainingSamples.arm(epochs: 1)
     arm.classificationLoss = .meanSquaredError
     arm.mitigation = term
     return TrainingSamples.trial(arm)
   }
 
-  private func weights(_ term: Mitigation) throws -> (weights: [UInt8], epoch: EpochResult) {
+  private func weights(_ term: MitigationSettings) throws -> (weights: [UInt8], epoch: EpochResult) {
     let directory = try TrialDirectory()
     let result = try directory.train(trial(term))
     #expect(result.divergence == nil, "\(term)")
@@ -143,8 +145,8 @@ import Training
   @Test func `each heatmap loss gives different weights`() throws {
     var seen: Set<[UInt8]> = []
     for loss in MitigationKind.allCases {
-      var term = Mitigation(type: loss, method: .hirescam, targetClass: .trueClass, weight: 0.5)
-      if loss == .counterexamples { term.fill = .noise }
+      var term = MitigationSettings(type: loss, method: .hirescam, targetClass: .trueClass, weight: 0.5)
+      if loss == .backgroundExchange { term.fill = .noise }
       let (weights, epoch) = try weights(term)
       #expect(seen.insert(weights).inserted, "\(loss)")
       guard loss.addsLossTerm else { continue }
@@ -154,7 +156,7 @@ import Training
   }
 
   @Test func `method, layers, class and mask affect training`() throws {
-    let plain = Mitigation(type: .energy, method: .hirescam, targetClass: .trueClass, weight: 1)
+    let plain = MitigationSettings(type: .energy, method: .hirescam, targetClass: .trueClass, weight: 1)
     var terms = [plain, plain, plain, plain]
     terms[1].method = .gradcam
     terms[2].targetLayers = ["conv4", "conv5"]
@@ -188,7 +190,7 @@ import Training
   /// The random contrasts of a resumed training must be those of an undisturbed one.
   @Test(arguments: [MitigationKind.paper, MitigationKind(ContrastiveLoss.self)])
   func `training with a heatmap loss is resumed, with its gradient norms`(loss: MitigationKind) throws {
-    let trial = trial(Mitigation(type: loss, method: .hirescam, targetClass: .trueClass, weight: 1))
+    let trial = trial(MitigationSettings(type: loss, method: .hirescam, targetClass: .trueClass, weight: 1))
     let undisturbed = try TrialDirectory().train(trial)
     let directory = try TrialDirectory()
     #expect(throws: TrialTrainer.Cancelled.self) { try directory.train(trial, cancelAfter: 2) }

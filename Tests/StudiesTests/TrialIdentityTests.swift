@@ -1,5 +1,6 @@
 import Foundation
 import Studies
+import StudyTestKit
 import Testing
 
 /// Trials keep their identity if a study grows, and lose it if their training changes.

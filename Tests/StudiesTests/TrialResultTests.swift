@@ -1,7 +1,9 @@
+import Attribution
 import Foundation
 import Images
 import Statistics
 import Studies
+import StudyTestKit
 import Testing
 
 /// Results come from other machines and are validated.

@@ -1,5 +1,6 @@
 import Foundation
 import Studies
+import StudyTestKit
 import Testing
 
 struct TrialValidationTests {
@@ -61,7 +62,7 @@ struct TrialValidationTests {
     ("slow_method_images", { $0.experiment.evaluation.slowMethodImages = .max }),
     ("mask_fraction", { $0.arm.mitigation?.maskFraction = .nan }),
     ("start_epoch", { $0.arm.mitigation?.startEpoch = -1 }),
-    ("fill", { $0.arm.mitigation?.type = .counterexamples }),
+    ("fill", { $0.arm.mitigation?.type = .backgroundExchange }),
     ("class_weights", { $0.arm.classWeights = .values([1, 2]) }),
     ("class_weights", { $0.arm.classWeights = .values([1, 2, .nan, 4]) }),
     (

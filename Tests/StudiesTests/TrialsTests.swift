@@ -1,6 +1,7 @@
 import Foundation
 import Kernels
 import Studies
+import StudyTestKit
 import Testing
 
 @Suite struct TrialsTests {

@@ -2,6 +2,7 @@ import Files
 import Foundation
 import Networks
 import Studies
+import StudyTestKit
 import TestKit
 import Testing
 import Training

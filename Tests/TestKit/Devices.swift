@@ -62,6 +62,6 @@ public enum TestDevice {
   public static func torch() throws -> TorchDevice? {
     guard let installation else { return nil }
     if let gpu = installation.gpus.first { return try TorchDevice(installation, gpu.type, index: gpu.index) }
-    return try SimulatedGPU.directory == nil ? TorchDevice(installation, .cpu) : SimulatedGPU().device
+    return try SimulatedGPU.directory == nil ? TorchDevice(installation, .cpu) : SimulatedGPU.reusable().device
   }
 }

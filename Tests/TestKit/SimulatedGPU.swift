@@ -35,13 +35,26 @@ public struct SimulatedGPU: @unchecked Sendable {
   /// `SharedState` in `gpu.cpp`.
   private let state: UnsafeMutablePointer<Int64>
 
-  private static let lastIndex = Atomic(0)
+  // `gpu.cpp` has 100 GPUs.
+  private static let reusedIndices = 0..<30
+  private static let exclusiveIndices = 30..<100
+  private static let reusedCount = Atomic(0)
+  private static let exclusiveCount = Atomic(0)
 
-  /// Each call returns another GPU, so that tests do not disturb each other.
+  /// Returns a GPU for a test that only computes on it. Later tests use it again.
+  static func reusable() throws -> SimulatedGPU {
+    try SimulatedGPU(index: reusedCount.add(1, ordering: .relaxed).oldValue % reusedIndices.count)
+  }
+
+  /// Creates a GPU that no other test uses, so that it can be counted, limited and broken.
   public init() throws {
+    let index = Self.exclusiveIndices.lowerBound + Self.exclusiveCount.add(1, ordering: .relaxed).oldValue
+    try #require(Self.exclusiveIndices.contains(index), "too many tests need a GPU of their own")
+    try self.init(index: index)
+  }
+
+  private init(index: Int) throws {
     let directory = try #require(Self.directory).get()
-    // `gpu.cpp` has 100 of them.
-    let index = Self.lastIndex.add(1, ordering: .relaxed).newValue % 100
     let libraries = directory.appending(path: "lib").path
     device = try TorchDevice(
       TorchInstallation(version: "simulated", libraryDirectory: libraries), .cuda, index: index)

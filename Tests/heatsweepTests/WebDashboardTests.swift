@@ -116,8 +116,7 @@ extension EndToEndTests {
     @Test func `dashboard shows the last models at the end`() throws {
       let sandbox = try FinishedStudy.reference.get().sandbox()
       let study = try StudyDirectory(sandbox.output)
-      var maker = ModelMaps()
-      let maps = try maker.maps(of: study.records[0].trial, models: sandbox.file("models"))
+      let maps = try ClassHeatmap.all(of: study.records[0], in: sandbox.file("models"))
       let (dashboard, client) = try serve(sandbox) { _ in maps }
       defer { withExtendedLifetime(sandbox) { dashboard.close() } }
       dashboard.refresh(StudyStatus(study: "tiny", generation: 1, trials: [], time: 1))

@@ -24,7 +24,7 @@ experiments:
       - {name: cce}
       - {name: recommended, mitigation: recommended}
       - {name: contrastive, mitigation: {type: contrastive}}
-      - {name: noise, mitigation: {type: counterexamples, fill: noise}}
+      - {name: noise, mitigation: {type: background_exchange, fill: noise}}
       - {name: rrr, mitigation: {type: right_reasons}}
       - {name: rrr-map, mitigation: {type: right_reasons_map}}
       - {name: rbr, mitigation: {type: better_reasons}}
@@ -39,12 +39,12 @@ experiments:
     scenario: decoy
     arms:
       - {name: whole, mitigation: recommended}
-      - {name: wrong, mitigation: {type: counterexamples, mask: shifted}}
-      - {name: random, mitigation: {type: counterexamples, mask: random}}
-      - {name: half, mitigation: {type: counterexamples, mask: half}}
-      - {name: one-in-10, mitigation: {type: counterexamples, mask_fraction: 0.1}}
-      - {name: one-in-100, mitigation: {type: counterexamples, mask_fraction: 0.01}}
-      - {name: fooled-first, mitigation: {type: counterexamples, start_epoch: 4}}
+      - {name: wrong, mitigation: {type: background_exchange, mask: shifted}}
+      - {name: random, mitigation: {type: background_exchange, mask: random}}
+      - {name: half, mitigation: {type: background_exchange, mask: half}}
+      - {name: one-in-10, mitigation: {type: background_exchange, mask_fraction: 0.1}}
+      - {name: one-in-100, mitigation: {type: background_exchange, mask_fraction: 0.01}}
+      - {name: fooled-first, mitigation: {type: background_exchange, start_epoch: 4}}
 
 comparisons:
   - {experiment: methods, reference: cce, arms: [recommended, contrastive, rrr, energy], metrics: [test_accuracy]}

@@ -196,7 +196,7 @@ require_pytorch() {
 # Builds products of the package, and sets `products` to their directory. Shows the progress in one line on terminals. The output of the
 # compiler is saved in `build_log`, and printed if the build fails.
 build() {
-  local build=(swift build --package-path "$root" --configuration release --disable-index-store) product
+  local build=(swift build --package-path "$root" --configuration release) product
   build_log=$root/.build/build.log
   mkdir -p "$root/.build"
   for product in "$@"; do "${build[@]}" --product "$product" 2>&1 || exit 1; done | tee "$build_log" | show_progress >&2 || {

@@ -8,13 +8,13 @@ extension DatasetSettings {
   /// Reads, crops, resizes, normalizes, splits and balances the images. Equal files, settings and seeds give equal
   /// bytes on every machine. Classes alternate in each split. Errors of `progress` stop the preparation.
   public func prepare(
-    seed: UInt64, in environment: DatasetEnvironment = DatasetEnvironment(),
+    seed: UInt64, in store: DatasetStore = DatasetStore(),
     progress: (String) throws -> Void = { _ in }
   ) throws -> PreparedDataset {
     var settings = self
     var manifest = try manifest()
     try settings.applyAnnotations(to: &manifest)
-    return try environment.dataset(
+    return try store.dataset(
       location: source.path, key: { settings.key(of: manifest, seed: seed, build: $0) }, progress: progress,
       write: { try settings.write(manifest, to: $0, seed: seed, progress: progress) })
   }

@@ -188,6 +188,27 @@ public struct ImageDataset: Sendable {
     intensities.bytes(in: valueRange(of: index))
   }
 
+  /// An image as input of a network: height x width x channels, from -1 (black) to 1 (white).
+  /// - Parameter channels: those of the format, or 3 to repeat a gray image.
+  public func pixels(of index: Int, channels: Int) -> [Float] {
+    precondition(format.channels == 1 || format.channels == channels, "color images need a network with 3 channels")
+    let values = intensities.normalized(in: valueRange(of: index))
+    let copies = channels / format.channels
+    guard copies > 1 else { return values }
+    var repeated = [Float](repeating: 0, count: values.count * copies)
+    for copy in 0..<copies {
+      for index in values.indices {
+        repeated[index * copies + copy] = values[index]
+      }
+    }
+    return repeated
+  }
+
+  /// The fold of an image; 0 without a cross-validation.
+  public func fold(of index: Int) -> Int {
+    foldIndices.isEmpty ? 0 : foldIndices[index]
+  }
+
   /// height x width.
   public func mask(of index: Int) -> [UInt8] {
     let range = pixelRange(of: index)

@@ -90,7 +90,7 @@ struct DataSection {
   private static let imagesPerClass = 6
 
   func sections() throws -> [Section] {
-    var blocks: [Block] = [.paragraph(RichText(item.source.explanation)), .table(counts)]
+    var blocks: [Block] = [.paragraph(RichText(item.source.description.explanation)), .table(counts)]
     blocks += try item.sets.splits.compactMap { name, images in try figure(name, images).map { Block.figure($0) } }
     if let summary = item.summary {
       blocks.append(.details(summary: "Dataset summary", [.preformatted(summary.text)]))

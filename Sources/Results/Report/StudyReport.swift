@@ -37,8 +37,8 @@ public struct StudyReport: Sendable {
   let dataWarnings: [DataWarning]
   let externalTests: [ExternalTest]
 
-  /// The test images, by experiment and fold.
-  let imageDescriptions: [String: [ImageTable.ImageDescriptions]]
+  /// One per experiment on the user's own images.
+  let datasets: [DatasetRecord]
 
   let versions: SoftwareVersions
 
@@ -51,9 +51,7 @@ public struct StudyReport: Sendable {
   /// - Parameter records: one per trial, in any order; trials without a record count as pending.
   public init(
     study: Study, studyText: String, analysisPlan: AnalysisPlan? = nil, records: [TrialRecord],
-    images: [ExampleImage], examples: [ExampleMap], dataWarnings: [DataWarning] = [],
-    externalTests: [ExternalTest] = [],
-    imageDescriptions: [String: [ImageTable.ImageDescriptions]] = [:],
+    images: [ExampleImage], examples: [ExampleMap], datasets: [DatasetRecord] = [], externalTests: [ExternalTest] = [],
     versions: SoftwareVersions, resamples: Int = 10_000
   ) {
     self.study = study
@@ -62,8 +60,8 @@ public struct StudyReport: Sendable {
     analysis = Analysis(study: study, plan: analysisPlan, records: records, resamples: resamples)
     self.images = images
     self.examples = examples
-    self.imageDescriptions = imageDescriptions
-    self.dataWarnings = dataWarnings
+    self.datasets = datasets
+    dataWarnings = datasets.warnings
     self.externalTests = externalTests
     self.versions = versions
     finding = makeFinding()
@@ -80,7 +78,7 @@ public struct StudyReport: Sendable {
     }
 
     try write(ResultsTable(analysis.records).csv, to: "results.csv")
-    let images = ImageTable(analysis.records, descriptions: imageDescriptions)
+    let images = ImageTable(analysis.records, datasets: datasets)
     if !images.isEmpty {
       try DurableFile.write(to: directory.appending(path: "images.csv").path) { append in
         try images.forEachPart { try append(Data($0.utf8)) }
@@ -115,26 +113,6 @@ public struct StudyReport: Sendable {
       html = HTMLWriter.page(try document(pictures: pictures))
     }
     return html
-  }
-}
-
-extension Study {
-  /// Descriptions of the test images of custom datasets, by experiment, one per fold of a cross-validation.
-  package func testImageDescriptions(_ records: [TrialRecord]) -> [String: [ImageTable.ImageDescriptions]] {
-    var descriptions: [String: [ImageTable.ImageDescriptions]] = [:]
-    for experiment in experiments {
-      guard case .custom(let dataset) = experiment.source else { continue }
-      let trials = records.filter { $0.trial.experiment.name == experiment.name && $0.result?.test != nil }.map(\.trial)
-      let folds = (0..<(dataset.foldCounts?.count ?? 1)).map { fold in
-        trials.first { ($0.fold ?? 0) == fold }.flatMap { try? ImageSets(ImageSets.Source(of: $0)).test }.map { test in
-          ImageTable.ImageDescriptions(
-            files: test.names, groups: test.format.groups == nil ? [] : test.groupNames, patients: test.patientIndices)
-        }
-      }
-      guard folds.contains(where: { $0 != nil }) else { continue }
-      descriptions[experiment.name] = folds.map { $0 ?? ImageTable.ImageDescriptions(files: [], groups: []) }
-    }
-    return descriptions
   }
 }
 

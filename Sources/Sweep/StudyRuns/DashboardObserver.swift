@@ -37,7 +37,7 @@ package final class DashboardObserver: StudyObserver {
     trialWatcher = StudyWatcher(directory) { [server] in
       { changes, _ in server.publish(.trials(changes.map { DashboardTrial(results.record(of: $0), $0, in: study) })) }
     }
-    // On a thread of its own, since computing heatmaps may take long while all cores are training.
+    // On a thread of its own, since rendering heatmaps may take long while all cores are training.
     heatmapWatcher = StudyWatcher(directory) { [server, heatmapProvider] in
       var renderer = HeatmapRenderer(server, results, heatmapProvider)
       return { renderer.update($0, until: $1) }
@@ -92,15 +92,14 @@ extension AccessToken {
 /// Renders the heatmaps of the models that were finished last, one model per update, while the page is open in a
 /// browser.
 package struct HeatmapRenderer {
-  package typealias HeatmapProvider = @Sendable (Trial) throws -> [ModelMaps.Map]
+  package typealias HeatmapProvider = @Sendable (Trial) throws -> [ClassHeatmap]
 
   private let server: DashboardServer
   private let results: StudyDirectory
   private let heatmapProvider: HeatmapProvider?
-  private var generator = ModelMaps()
 
   /// Newest last.
-  private var latestModels: [(trial: Trial, isRendered: Bool)] = []
+  private var latestModels: [(record: TrialRecord, isRendered: Bool)] = []
 
   private var nextStart = ContinuousClock.now
 
@@ -116,7 +115,7 @@ package struct HeatmapRenderer {
   /// - Parameter deadline: the time by which the last update must end; `nil` for all other updates.
   mutating func update(_ changes: [StoredTrial], until deadline: ContinuousClock.Instant?) {
     let trained = changes.map(results.record(of:)).filter { $0.state == .done }
-    latestModels = (latestModels + trained.map { ($0.trial, false) }).suffix(DashboardState.maxModels)
+    latestModels = (latestModels + trained.map { ($0, false) }).suffix(DashboardState.maxModels)
     if let deadline {
       // Training has ended, so the cores are free to render all remaining models.
       for index in latestModels.indices where !latestModels[index].isRendered && server.hasViewers && .now < deadline {
@@ -132,9 +131,10 @@ package struct HeatmapRenderer {
 
   private mutating func render(_ modelIndex: Int) {
     latestModels[modelIndex].isRendered = true
-    let trial = latestModels[modelIndex].trial
-    // Models that cannot be loaded are skipped; the report lists them.
-    let heatmaps = (try? heatmapProvider?(trial) ?? generator.maps(of: trial, models: results.modelsDirectory)) ?? []
+    let record = latestModels[modelIndex].record
+    let trial = record.trial
+    // Files that cannot be read are skipped; the report lists them.
+    let heatmaps = (try? heatmapProvider?(trial) ?? ClassHeatmap.all(of: record, in: results.modelsDirectory)) ?? []
     server.publish(
       .heatmaps(
         heatmaps.map {

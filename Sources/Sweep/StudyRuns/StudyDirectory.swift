@@ -23,7 +23,7 @@ package struct StudyDirectory: Sendable {
     let stored = try StoredStudy(directory: url)
     let name = url.appending(path: StudyStore.fileName).path
     let storedTrials = stored.sweep.trials.compactMap { try? Trial(payload: $0.payload) }
-    study = try StudyFile.parse(text: stored.sweep.studyText, name: name).resolvingFiles(from: storedTrials)
+    study = try StudyFile(text: stored.sweep.studyText, name: name).unresolved.resolvingFiles(from: storedTrials)
     let trials = study.trials()
     guard trials.count == stored.trials.count else {
       throw HeatsweepError(
@@ -46,7 +46,7 @@ package struct StudyDirectory: Sendable {
 
   /// The study of a stored study file, without what other files contain; `nil` if this version cannot read it.
   static func parse(_ text: String) -> Study? {
-    try? StudyFile.parse(text: text, name: StudyStore.fileName)
+    try? StudyFile(text: text, name: StudyStore.fileName).unresolved
   }
 
   /// - Parameter part: what cannot be read, in the plural.
@@ -120,14 +120,22 @@ package struct StudyDirectory: Sendable {
   package func writeReport(
     format: StudyReport.Format = .html
   ) throws -> (report: StudyReport, file: URL, warnings: [String]) {
-    // The summary has no images, so its models need not be loaded.
+    // The summary has no images, so they need not be read.
     let examples = format == .json ? nil : ModelExamples(records: records, study: study, models: modelsDirectory)
     let report = StudyReport(
       study: study, studyText: stored.sweep.studyText,
       analysisPlan: try? JSONDecoder().decode(AnalysisPlan.self, from: stored.sweep.analysisPlan), records: records,
-      images: examples?.images ?? [], examples: examples?.maps ?? [], dataWarnings: study.dataWarnings,
-      externalTests: externalTests, imageDescriptions: study.testImageDescriptions(records), versions: .current)
+      images: examples?.images ?? [], examples: examples?.maps ?? [], datasets: datasets, externalTests: externalTests,
+      versions: .current)
     return (report, try report.write(to: url, format: format), report.warnings + (examples?.warnings ?? []))
+  }
+
+  static let datasetsFileName = "datasets.json"
+
+  /// What `StudyRun.recordDatasets` has stored; empty if the study has only demo datasets.
+  package var datasets: [DatasetRecord] {
+    let data = try? Data(contentsOf: url.appending(path: Self.datasetsFileName))
+    return data.flatMap { try? JSONDecoder().decode([DatasetRecord].self, from: $0) } ?? []
   }
 
   /// Contains a directory per trial.
@@ -217,7 +225,7 @@ package struct StudyDirectory: Sendable {
   /// images of a cross-validation.
   package func meanModel(of best: TrialRecord) throws -> Model {
     let trial = best.trial
-    let headLayers = Set(trial.experiment.network.headParameterNames.map { $0.prefix { $0 != "/" } })
+    let headLayers = Set(trial.network.headParameterNames.map { $0.prefix { $0 != "/" } })
     guard trial.weights != nil, trial.arm.trainableLayers == .head, headLayers.count == 1 else {
       return try model(of: best)
     }
@@ -227,7 +235,7 @@ package struct StudyDirectory: Sendable {
   }
 
   private func mean(of records: [TrialRecord]) throws -> Model {
-    let network = records[0].trial.experiment.network
+    let network = records[0].trial.network
     let models = try records.map { try $0.trial.parameters(contentsOf: weightsFile(of: $0.trial)) }
     let temperatures = records.map { $0.result?.selectedEpoch?.temperature ?? 1 }
     return Model(

@@ -1,5 +1,6 @@
 import Cluster
 import Coordination
+import Datasets
 import Files
 import Foundation
 import Images
@@ -18,11 +19,17 @@ package struct StudyRun: Sendable {
 
   let trials: [Trial]
 
+  /// Provides the images for workers on other machines.
+  private let datasets: DatasetStore
+
   /// The study file, for commands in messages.
   package var file = "STUDY"
 
-  /// - Parameter text: the contents of the study file.
-  package init(_ study: Study, text: String, directory: URL) throws {
+  /// - Parameters:
+  ///   - text: the contents of the study file.
+  ///   - datasets: the store that the study was resolved with.
+  package init(_ study: Study, text: String, directory: URL, datasets: DatasetStore = DatasetStore()) throws {
+    self.datasets = datasets
     self.study = study
     self.directory = directory
     trials = study.trials()
@@ -34,7 +41,8 @@ package struct StudyRun: Sendable {
   /// The study of an output directory, to be resumed.
   /// - Throws: `HeatsweepError` if the directory contains no study, or one of another version; `WeightsError` if
   ///   pretrained weights are missing or have changed.
-  package init(resuming directory: URL) throws {
+  package init(resuming directory: URL, datasets: DatasetStore = DatasetStore()) throws {
+    self.datasets = datasets
     let results = try StudyDirectory(directory)
     var study = results.study
     guard !study.experiments.contains(where: \.isOutdated) else {
@@ -55,6 +63,15 @@ package struct StudyRun: Sendable {
     for trial in trials {
       _ = try cache.weights(for: trial)
     }
+  }
+
+  /// Stores what reports say about the user's own images in the output directory, which must exist, and returns it.
+  /// If the images can no longer be read, the stored records are kept.
+  @discardableResult package func recordDatasets() throws -> [DatasetRecord] {
+    guard let records = try? study.datasetRecords(from: datasets), !records.isEmpty else { return [] }
+    let file = directory.appending(path: StudyDirectory.datasetsFileName)
+    try DurableFile.write(try JSONEncoder.stable.encode(records), to: file.path)
+    return records
   }
 
   /// Sets the options that depend on the study.
@@ -78,7 +95,7 @@ package struct StudyRun: Sendable {
     return { name in
       if let source = images[name] {
         do {
-          return try source.encodedImages()
+          return try source.encodedImages(from: datasets)
         } catch {
           throw HeatsweepError("\(error)")
         }
@@ -116,7 +133,7 @@ package struct StudyRun: Sendable {
     guard let trial = trials.first(where: { $0.id == id }) else { return 0 }
     return switch kind {
     case .checkpoint: trial.maxCheckpointSize
-    case .artifact: trial.maxWeightsFileSize
+    case .artifact: max(trial.maxWeightsFileSize, TrialExamples.maxFileSize(for: trial.experiment.source.format))
     }
   }
 
@@ -137,8 +154,10 @@ package struct StudyRun: Sendable {
     }
     if let reason = result.rejectionReason(for: trial, files: report.artifacts.map(\.publishedName)) { return reason }
     guard let files else { return nil }
-    return report.artifacts.lazy.compactMap {
-      trial.rejectionReason(ofWeightsAt: files.appending(path: $0.name))
+    return report.artifacts.lazy.compactMap { artifact in
+      let file = files.appending(path: artifact.name)
+      guard artifact.publishedName == TrialExamples.fileName else { return trial.rejectionReason(ofWeightsAt: file) }
+      return (try? TrialExamples(contentsOf: file, of: trial)) == nil ? "its example heatmaps are invalid" : nil
     }.first
   }
 

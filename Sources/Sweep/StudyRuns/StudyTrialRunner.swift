@@ -1,4 +1,5 @@
 import Cluster
+import Datasets
 import Files
 import Foundation
 import Kernels
@@ -8,14 +9,18 @@ import Training
 
 /// Decodes and trains trials, which are opaque data to the cluster.
 package struct StudyTrialRunner: TrialRunner {
-  private let imageCache = ImageCache()
+  private let imageCache: ImageCache
   private let weightsCache = WeightsCache()
   private let features: FeatureCache
   private let device: TrainingDevice
   private let warn: @Sendable (String) -> Void
 
   /// - Parameter warn: called with one line about problems in a trial's files that do not prevent training.
-  package init(features: FeatureCache, device: TrainingDevice = .cpu, warn: @escaping @Sendable (String) -> Void) {
+  package init(
+    datasets: DatasetStore = DatasetStore(), features: FeatureCache, device: TrainingDevice = .cpu,
+    warn: @escaping @Sendable (String) -> Void
+  ) {
+    imageCache = ImageCache(datasets: datasets)
     self.features = features
     self.device = device
     self.warn = warn
@@ -32,7 +37,9 @@ package struct StudyTrialRunner: TrialRunner {
       trial = trial.applying(sampled)
     }
     if let reason = trial.rejectionReason { throw HeatsweepError("invalid trial: \(reason)") }
-    let (pretrainedWeights, images, imageSeconds): (PretrainedWeights?, TrialImages, Double)
+    let pretrainedWeights: PretrainedWeights?
+    let images: TrialImages
+    let imageSeconds: Double
     do {
       if let set = trial.instructionSet { try InstructionSet.pin(set) }
       pretrainedWeights = try weightsCache.weights(for: trial, remoteData: session.remoteData)
@@ -67,7 +74,7 @@ package struct StudyTrialRunner: TrialRunner {
     result.machine?.gpu = device.gpu
     result.hyperparameters = hyperparameters
     // A result without a test evaluation is from training that was not completed, which saves no weights.
-    let artifacts = result.test == nil ? [] : [TrialResult.weightsFileName]
+    let artifacts = result.test == nil ? [] : TrialResult.fileNames
     return TrialOutcome(
       payload: try JSONEncoder.stable.encode(result),
       reproducible: try JSONEncoder.stable.encode(result.reproduciblePart),

@@ -9,7 +9,7 @@ package struct CueMeasurement {
   private let ensemble: ModelEnsemble
   private let images: ImageDataset
   private let seed: UInt64
-  private let pixels: [[Float]]
+  private let interventions: RegionInterventions
 
   /// For each model, the predicted class of each unchanged image.
   private let original: [[Int]]
@@ -22,9 +22,8 @@ package struct CueMeasurement {
     self.ensemble = ensemble
     self.images = images
     self.seed = seed
-    let pixels = (0..<images.count).map { images.pixels(of: $0, for: ensemble.network) }
-    self.pixels = pixels
-    original = ensemble.predictions(count: images.count) { pixels[$0] }
+    interventions = RegionInterventions(ensemble, images: images)
+    original = ensemble.predictions(count: images.count) { images.pixels(of: $0, for: ensemble.network) }
     donors = (0..<images.count).map { image in
       var random = RandomGenerator(seed: RandomGenerator.derive(seed, "donor", "\(image)"))
       return Self.randomImage(images.classIndices, otherThan: image, &random) { _ in true }
@@ -47,15 +46,10 @@ package struct CueMeasurement {
     let marked = regions.indices.filter { regions[$0].contains(true) }
     let exchanged = try rate(exchange(marked) { regions[$0] })
     guard exchanged.byClass.contains(where: { ($0?.value ?? 0) >= minExcess }) else { return nil }
-    let elsewhere = try rate(exchange(marked) { moved(regions[$0]) })
+    let elsewhere = try rate(exchange(marked) { regions[$0].shiftedByHalf(width: images.format.width) })
     let excesses = zip(exchanged.byClass, elsewhere.byClass).map { ($0?.value ?? 0) - ($1?.value ?? 0) }
     guard excesses.contains(where: { $0 >= minExcess }) else { return nil }
-    let editor = RegionEditor(images.format, channels: ensemble.network.imageChannels)
-    let removed = changes(marked) { image in
-      var changed = pixels[image]
-      editor.remove(&changed, region: regions[image])
-      return changed
-    }
+    let removed = try changes(marked) { .remove(regions[$0]) }
     return CueEffect(
       imageCount: images.count, modelCount: ensemble.models.count,
       frequencies: images.format.classes.indices.map { classIndex in
@@ -80,11 +74,8 @@ package struct CueMeasurement {
   }
 
   /// Replaces a region of some images by the same region of images of other classes.
-  private func exchange(_ marked: [Int], region: (Int) -> [Bool]) -> [Double] {
-    changes(marked.filter { donors[$0] != nil }) { image in
-      let donor = pixels[donors[image] ?? image]
-      return pixels[image].replacing(region(image), by: donor, channels: ensemble.network.imageChannels)
-    }
+  private func exchange(_ marked: [Int], region: (Int) -> [Bool]) throws -> [Double] {
+    try changes(marked.filter { donors[$0] != nil }) { .paste(region($0), from: donors[$0] ?? $0) }
   }
 
   /// Copies a cue from another class into each image, and counts the predictions that become that class.
@@ -100,18 +91,17 @@ package struct CueMeasurement {
     return try rate(
       changes(changed, to: targets) { image in
         let source = sources[image] ?? image
-        return pixels[image].replacing(
-          regions[source], by: pixels[source], channels: ensemble.network.imageChannels)
+        return .paste(regions[source], from: source)
       })
   }
 
   /// For each image, the fraction of predictions that change; 0 for those that are not in `changed`.
   /// - Parameter targets: the class that a prediction must become to count; `nil` for any other class.
   private func changes(
-    _ changed: [Int], to targets: [Int?]? = nil, _ pixels: (_ image: Int) -> [Float]
-  ) -> [Double] {
+    _ changed: [Int], to targets: [Int?]? = nil, _ change: (_ image: Int) -> RegionInterventions.Change
+  ) throws -> [Double] {
     var fractions = [Double](repeating: 0, count: images.count)
-    let predictions = ensemble.predictions(count: changed.count) { pixels(changed[$0]) }
+    let predictions = try interventions.logits(of: changed) { [change($0)] }.map { $0.map(\.indexOfMaximum) }
     for (predictions, original) in zip(predictions, original) {
       for (prediction, image) in zip(predictions, changed) {
         let target = targets.flatMap { $0[image] } ?? prediction
@@ -128,29 +118,5 @@ package struct CueMeasurement {
   ) -> Int? {
     let others = classes.indices.filter { classes[$0] != classes[image] && condition($0) }
     return others.isEmpty ? nil : others[random.uniform(below: others.count)]
-  }
-
-  /// Shifted by half the image, wrapping around at the edges.
-  private func moved(_ region: [Bool]) -> [Bool] {
-    let height = images.format.height
-    let width = images.format.width
-    return region.indices.map { pixel in
-      let row = (pixel / width + height / 2) % height
-      let column = (pixel % width + width / 2) % width
-      return region[row * width + column]
-    }
-  }
-}
-
-extension [Float] {
-  /// Replaces a region of an image by the same region of another image.
-  fileprivate func replacing(_ region: [Bool], by other: [Float], channels: Int) -> [Float] {
-    var result = self
-    for pixel in region.indices where region[pixel] {
-      for value in pixel * channels..<(pixel + 1) * channels {
-        result[value] = other[value]
-      }
-    }
-    return result
   }
 }

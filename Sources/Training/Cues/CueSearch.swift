@@ -1,5 +1,6 @@
 import Images
 import Patches
+import Training
 
 /// Finds what the predictions of trained models depend on, without masks: exchanges the things that images have in
 /// common, and counts the predictions that change.

@@ -36,7 +36,7 @@ package struct Checkpoint {
       evaluationSeconds: state.evaluationSeconds)
     let text = String(decoding: try JSONEncoder.stable.encode(metadata), as: UTF8.self)
     // Frozen weights are not stored, since they equal the initial ones.
-    let names = trial.arm.updatedParameterNames(of: trial.experiment.network)
+    let names = trial.arm.updatedParameterNames(of: trial.network)
     let parameters = names.map { (name: $0, tensor: state.parameters[$0]) }
     let best = state.bestParameters.map { best in names.map { (name: Self.bestPrefix + $0, tensor: best[$0]) } } ?? []
     let slots = state.optimizer.state.slots.sorted { $0.key < $1.key }.map { (name: $0.key, tensor: $0.value) }
@@ -60,7 +60,7 @@ package struct Checkpoint {
     }
     var state = TrainingState(of: trial, pretrained: weights)
     let initial = state.parameters
-    let names = trial.arm.updatedParameterNames(of: trial.experiment.network)
+    let names = trial.arm.updatedParameterNames(of: trial.network)
 
     func tensors(prefix: String) throws -> [String: Tensor] {
       var tensors: [String: Tensor] = [:]

@@ -28,7 +28,7 @@ package struct TrainingState {
   var featureSeconds = 0.0
 
   package init(of trial: Trial, pretrained weights: PretrainedWeights? = nil) {
-    let network = trial.experiment.network
+    let network = trial.network
     parameters = network.initialParameters(
       seed: RandomGenerator.derive(trial.seed, "weights"), pretrained: weights,
       lastLayer: trial.arm.lastLayerInit == .uniform ? .fanInUniform : .nearZero)

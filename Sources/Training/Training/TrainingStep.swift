@@ -1,19 +1,22 @@
 import Attribution
 import Autodiff
+import Files
 import Foundation
 import Images
 import Kernels
+import Mitigations
 import Networks
 import Randomness
 import Studies
 
+/// The update of a model's parameters for one batch.
 struct TrainingStep {
   private let network: Network
   private let trainingImages: ImageDataset
   private let input: ModelInput
   private let trial: Trial
   private let arm: Arm
-  private let mitigationMasks: MitigationMasks
+  private let mitigations: [AppliedMitigation]
   private let trainableNames: [String]
   private let learningRateFactors: [String: Double]
   private let augmentation: Augmentation?
@@ -21,11 +24,13 @@ struct TrainingStep {
   /// `nil` without augmentation, and if the images are in main memory.
   private let deviceAugmentation: DeviceAugmentation?
 
-  /// See `Mitigation.scalesWeight`.
-  private let weightScale: Double
+  private let classificationLoss: any ClassificationLoss
 
-  /// `nil` if all images have the same weight.
-  private let classWeights: [Double]?
+  /// Over all epochs. The last batch of an epoch may be smaller than the others.
+  private let stepCount: Int
+
+  /// The number of versions of each image in `input`.
+  private let versionCount: Int
 
   init(trial: Trial, network: Network, images: TrialImages, input: ModelInput) {
     self.trial = trial
@@ -34,9 +39,9 @@ struct TrainingStep {
     trainingImages = images.training
     arm = trial.arm
     augmentation = trial.experiment.augmentation
-    let mitigation = trial.arm.mitigation
-    mitigationMasks = MitigationMasks(
-      mitigation?.mask ?? .inside, of: images, fraction: mitigation?.maskFraction, seed: trial.imageSeed)
+    mitigations = trial.arm.mitigations.map { AppliedMitigation($0, to: images, network, seed: trial.imageSeed) }
+    stepCount = arm.epochs * ((trainingImages.count + arm.batchSize - 1) / arm.batchSize)
+    versionCount = trial.storesChangedImages ? Self.storedVersionCount(imageCount: trainingImages.count) : 1
     trainableNames = arm.trainableLayers.parameterNames(of: network)
     learningRateFactors = arm.learningRateMultipliers?.factors(for: network) ?? [:]
     deviceAugmentation =
@@ -47,15 +52,10 @@ struct TrainingStep {
           $0, valuesPerImage: images.training.format.pixelsPerImage * network.imageChannels,
           bits: images.training.format.bits, seed: RandomGenerator.derive(trial.seed, "noise"))
       }
-    classWeights = arm.classWeights?.values(
+    let classWeights = arm.classWeights?.values(
       classIndices: trainingImages.classIndices, classCount: trainingImages.format.classes.count)
-    if let mitigation, mitigation.scalesWeight == true {
-      let squaredDistance = mitigationMasks.meanSquaredRegionDistance(
-        channels: network.imageChannels, seed: trial.imageSeed)
-      weightScale = pow(squaredDistance, Double(mitigation.type.weightScaleExponent))
-    } else {
-      weightScale = 1
-    }
+    classificationLoss = arm.classificationLoss.loss(
+      classWeights: classWeights, labelSmoothing: arm.labelSmoothing ?? 0)
   }
 
   /// The result of a training step, which a device may still be computing.
@@ -77,25 +77,25 @@ struct TrainingStep {
     }
   }
 
-  /// Trains on a batch of training images. The epoch determines the random augmentations and counterexamples.
+  /// Trains on a batch of training images. The epoch determines the random changes of images.
   func run(_ state: inout TrainingState, batch: [Int], epoch: Int) throws -> Result {
     let parameters = state.parameters.requiringGradients(for: trainableNames)
-    let objective = arm.objective(epoch: epoch, weightScale: weightScale, classWeights: classWeights)
     let step = state.optimizer.state.steps
-    let trainingBatch = try forwardPass(objective, parameters, batch, epoch: epoch, step: step)
-    let loss = objective(trainingBatch)
+    let classes = trainingImages.classIndices(batch)
+    let pass = try forwardPass(parameters, batch, epoch: epoch, step: step)
+    let loss = pass.objective(logits: pass.outputs.logits, classes: classes, batches: pass.batches)
     let gradients = namedGradients(of: loss, parameters)
-    let rate = trial.learningRate * arm.learningRateSchedule.factor(step: step, of: trial.stepCount)
+    let rate = trial.learningRate * arm.learningRateSchedule.factor(step: step, of: stepCount)
     state.optimizer.update(&state.parameters, gradients: consume gradients) { [learningRateFactors] name in
       rate * learningRateFactors[name, default: 1]
     }
-    for (name, statistic) in trainingBatch.outputs.runningStatistics {
+    for (name, statistic) in pass.outputs.runningStatistics {
       state.parameters[name] = statistic
     }
     state.average?.add(state.parameters, step: step + 1)
     return Result(
-      loss: loss.detached, logitIndices: trainingBatch.outputs.logits.indicesOfRowMaxima,
-      classes: trainingBatch.classes, classCount: network.classCount)
+      loss: loss.detached, logitIndices: pass.outputs.logits.indicesOfRowMaxima, classes: classes,
+      classCount: network.classCount)
   }
 
   private func namedGradients(of loss: Tensor, _ parameters: Parameters) -> [(name: String, gradient: Tensor)] {
@@ -106,62 +106,134 @@ struct TrainingStep {
 
   /// `nil` without a heatmap term.
   func gradientNorms(_ state: TrainingState, batch: [Int], epoch: Int) throws -> GradientNorms? {
-    let objective = arm.objective(epoch: epoch, weightScale: weightScale, classWeights: classWeights)
-    guard objective.heatmap != nil else { return nil }
+    guard mitigations(in: epoch).contains(where: { $0.lossTerm != nil }) else { return nil }
     let parameters = state.parameters.requiringGradients(for: trainableNames)
-    let trainingBatch = try forwardPass(objective, parameters, batch, epoch: epoch, step: state.optimizer.state.steps)
-    return objective.gradientNorms(trainingBatch, parameters: trainableNames.map { parameters[$0] })
+    let pass = try forwardPass(parameters, batch, epoch: epoch, step: state.optimizer.state.steps)
+    return pass.objective.gradientNorms(
+      logits: pass.outputs.logits, classes: trainingImages.classIndices(batch), batches: pass.batches,
+      parameters: trainableNames.map { parameters[$0] })
   }
 
-  private func forwardPass(
-    _ objective: Objective, _ parameters: Parameters, _ batch: [Int], epoch: Int, step: Int
-  ) throws -> TrainingBatch {
-    let (input, indices, masks) = augmented(batch, epoch: epoch)
+  private func mitigations(in epoch: Int) -> [AppliedMitigation] {
+    mitigations.filter { epoch >= $0.startEpoch }
+  }
+
+  private struct ForwardPass {
+    let objective: Objective
+    let outputs: Network.Outputs
+
+    /// One for each term of the objective.
+    let batches: [TrainingBatch]
+  }
+
+  /// A mitigation, and its masks of a batch.
+  private typealias MaskedMitigation = (applied: AppliedMitigation, masks: BatchMasks)
+
+  private func forwardPass(_ parameters: Parameters, _ batch: [Int], epoch: Int, step: Int) throws -> ForwardPass {
+    // `deviceAugmentation` changes the images later.
+    let augmented = deviceAugmentation == nil ? augmented(batch, as: batch, epoch: epoch) : nil
+    let active: [MaskedMitigation] = mitigations(in: epoch).map {
+      ($0, masks(of: batch, $0.masks, augmented: augmented, epoch: epoch))
+    }
+    let objective = Objective(classification: classificationLoss, terms: active.compactMap(\.applied.lossTerm))
     let mode = TrainingMode(
       seed: RandomGenerator.derive(trial.seed, "step", "\(step)"), freezesBatchNorm: arm.batchNorm == .frozen)
-    let outputs = try input.outputs(
+    let indices = augmented == nil ? inputIndices(of: batch, epoch: epoch) : Array(batch.indices)
+    let outputs = try (augmented.map { ModelInput($0) } ?? input).outputs(
       of: network, parameters, indices, layers: objective.layers, needsInputGradients: objective.needsInputGradients,
       training: mode
     ) { pixels in
       let augmented = deviceAugmentation?(pixels, seeds: augmentationSeeds(batch, epoch: epoch)) ?? pixels
-      return addingCounterexamples(to: augmented, of: batch, masks, epoch: epoch)
+      return applying(active, to: augmented, of: batch, epoch: epoch)
     }
-    return TrainingBatch(
-      outputs, classes: trainingImages.classIndices(batch), hasMask: masks.hasMask,
-      model: TrainingBatch.Model(network, parameters, trainedParameterNames: trainableNames, mode: mode),
-      seed: mode.seed, outside: masks.penalties)
+    let model = TrainingBatch.Model(network, parameters, trainedParameterNames: trainableNames, mode: mode)
+    let batches = active.filter { $0.applied.lossTerm != nil }.map { _, masks in
+      TrainingBatch(
+        outputs, classes: trainingImages.classIndices(batch), hasMask: masks.hasMask, model: model, seed: mode.seed,
+        outside: masks.penalties)
+    }
+    return ForwardPass(objective: objective, outputs: outputs, batches: batches)
   }
 
-  /// The model's input, the indices of the batch in it, and the masks. `deviceAugmentation` changes the input later.
-  private func augmented(_ batch: [Int], epoch: Int) -> (input: ModelInput, indices: [Int], masks: BatchMasks) {
-    guard let augmentation else {
-      // The input has one version of all images after the other.
-      let version = trial.hasStoredCounterexamples ? epoch % trial.storedCounterexampleCount : 0
-      return (input, batch.map { $0 + version * trainingImages.count }, mitigationMasks.masks(of: batch))
-    }
-    let seeds = augmentationSeeds(batch, epoch: epoch)
+  /// The indices of a batch in `input`, which may have several versions of all images, one after the other.
+  private func inputIndices(of batch: [Int], epoch: Int) -> [Int] {
+    batch.map { $0 + epoch % versionCount * trainingImages.count }
+  }
+
+  /// Returns images with the random transforms of the images of a batch; `nil` without augmentation.
+  private func augmented(_ images: [Int], as batch: [Int], epoch: Int) -> ImageDataset? {
+    augmentation?.apply(to: trainingImages, images, seeds: augmentationSeeds(batch, epoch: epoch))
+  }
+
+  /// - Parameter images: the batch, if it was augmented in main memory.
+  private func masks(of batch: [Int], _ masks: MitigationMasks, augmented images: ImageDataset?, epoch: Int)
+    -> BatchMasks
+  {
     // With `MaskKind.shuffled`, these are other images. Their masks need the transforms of the images that get them.
-    let maskSources = mitigationMasks.sources(of: batch)
-    if deviceAugmentation != nil {
-      let masks = arm.mitigation.map { _ in augmentation.applyToMasks(of: trainingImages, maskSources, seeds: seeds) }
-      return (input, batch, mitigationMasks.masks(of: batch, augmented: masks))
+    let sources = masks.sources(of: batch)
+    guard let images else {
+      let seeds = augmentationSeeds(batch, epoch: epoch)
+      return masks.masks(of: batch, augmented: augmentation?.applyToMasks(of: trainingImages, sources, seeds: seeds))
     }
-    let images = augmentation.apply(to: trainingImages, batch, seeds: seeds)
-    let maskImages = maskSources == batch ? images : augmentation.apply(to: trainingImages, maskSources, seeds: seeds)
-    return (ModelInput(images), Array(batch.indices), mitigationMasks.masks(of: batch, augmented: maskImages))
+    return masks.masks(of: batch, augmented: sources == batch ? images : augmented(sources, as: batch, epoch: epoch))
   }
 
   private func augmentationSeeds(_ batch: [Int], epoch: Int) -> [UInt64] {
     batch.map { RandomGenerator.derive(trial.seed, "augmentation", "\(epoch)", "\($0)") }
   }
 
-  /// Images with other irrelevant regions, several times, and the indices of those for this trial. They are the same
-  /// for all trials of an experiment, and so include all images in a cross-validation.
-  static func counterexamples(
+  /// Lets the mitigations change the images. If the pixels are on a device, those of the changed images are computed
+  /// again in main memory.
+  private func applying(_ active: [MaskedMitigation], to pixels: Tensor, of batch: [Int], epoch: Int) -> Tensor {
+    let changing = active.filter { $0.applied.mitigation.input == .changedImages }
+    guard !changing.isEmpty else { return pixels }
+    let isInMainMemory = pixels.buffer.deviceMemory == nil
+    let original = isInMainMemory ? pixels.array : [Float](repeating: 0, count: pixels.shape.count)
+    let imageSize = original.count / batch.count
+    let channels = network.imageChannels
+
+    func originalPixels(at position: Int) -> [Float] {
+      guard !isInMainMemory else { return Array(original[position * imageSize..<(position + 1) * imageSize]) }
+      let image = batch[position]
+      return augmented([image], as: [image], epoch: epoch)?.pixels(of: 0, channels: channels)
+        ?? trainingImages.pixels(of: image, channels: channels)
+    }
+
+    let changedImages = Threads.map(batch.count) { position -> [Float]? in
+      var changed: [Float]?
+      for (applied, masks) in changing {
+        let image = BatchImage(at: position, of: masks, epoch: epoch, trialSeed: trial.seed, channels: channels) {
+          [changed] in changed ?? originalPixels(at: position)
+        }
+        changed = applied.mitigation.changedPixels(of: image) ?? changed
+      }
+      return changed
+    }
+    var values = original
+    for (position, changed) in changedImages.enumerated() {
+      guard let changed else { continue }
+      values.replaceSubrange(position * imageSize..<(position + 1) * imageSize, with: changed)
+    }
+    guard !isInMainMemory else { return Tensor(pixels.shape, values) }
+    let isUnchanged = Tensor([batch.count, 1, 1, 1], changedImages.map { $0 == nil ? 1 : 0 })
+    return pixels * isUnchanged + Tensor(pixels.shape, values)
+  }
+}
+
+/// For trials whose `storesChangedImages` is true.
+extension TrainingStep {
+  /// The number of changed versions of each training image. Large datasets need fewer.
+  private static func storedVersionCount(imageCount: Int) -> Int {
+    min(max(4000 / max(imageCount, 1), 1), 4)
+  }
+
+  /// The changed versions of the images, and the indices of those for this trial. They are the same for all trials of
+  /// an arm, and so include all images in a cross-validation.
+  static func changedImages(
     for trial: Trial, network: Network, images: TrialImages
   ) -> (source: FeatureSource, indices: [Int]) {
-    var trial = trial
-    trial.seed = trial.imageSeed
+    var sharedTrial = trial
+    sharedTrial.seed = trial.imageSeed
     var sources = images
     var positions = Array(0..<images.training.count)
     if trial.fold != nil {
@@ -170,92 +242,41 @@ struct TrainingStep {
     }
     // Safe to share: features are computed by one thread at a time.
     nonisolated(unsafe) let step = TrainingStep(
-      trial: trial, network: network, images: sources, input: ModelInput(sources.training))
+      trial: sharedTrial, network: network, images: sources, input: ModelInput(sources.training))
     let training = sources.training
-    let channels = network.imageChannels
-    let versions = trial.storedCounterexampleCount
+    let versions = storedVersionCount(imageCount: images.training.count)
+    // The settings of a valid trial can be encoded.
+    let settings = String(decoding: (try? JSONEncoder.stable.encode(trial.arm.mitigations)) ?? Data(), as: UTF8.self)
     let source = FeatureSource(
-      name: "counterexamples \(sources.digest) \(trial.imageSeed) \(trial.arm.mitigation.map { "\($0)" } ?? "")",
-      imageCount: versions * training.count
+      name: "changed \(sources.digest) \(trial.imageSeed) \(settings)", imageCount: versions * training.count
     ) { indices in
       let pixels = indices.flatMap { index -> [Float] in
         let (version, image) = index.quotientAndRemainder(dividingBy: training.count)
-        return step.addingCounterexamples(
-          to: training.tensor([image], channels: channels), of: [image], step.mitigationMasks.masks(of: [image]),
-          epoch: version
-        ).array
+        let original = training.tensor([image], channels: network.imageChannels)
+        let active: [MaskedMitigation] = step.mitigations.map { ($0, $0.masks.masks(of: [image])) }
+        return step.applying(active, to: original, of: [image], epoch: version).array
       }
       return Tensor(Shape([indices.count] + network.inputShape.sizes), pixels)
     }
     return (source, (0..<versions).flatMap { version in positions.map { $0 + version * training.count } })
   }
+}
 
-  /// Replaces the irrelevant regions of random images, a fraction `Mitigation.weight` of all, if the mitigation does
-  /// so. If the pixels are on a device, those of the changed images are computed again in main memory.
-  private func addingCounterexamples(to pixels: Tensor, of batch: [Int], _ masks: BatchMasks, epoch: Int) -> Tensor {
-    guard let term = arm.mitigation, let fill = term.fill, epoch >= term.startEpoch ?? 0 else { return pixels }
-    let isInMainMemory = pixels.buffer.deviceMemory == nil
-    var values = isInMainMemory ? pixels.array : [Float](repeating: 0, count: pixels.shape.count)
-    let imageSize = values.count / batch.count
+/// A mitigation with what it has prepared for one training.
+private struct AppliedMitigation {
+  let mitigation: any Mitigation
+  let masks: MitigationMasks
+  let startEpoch: Int
 
-    func original(_ position: Int) -> [Float] {
-      let range = position * imageSize..<(position + 1) * imageSize
-      guard !isInMainMemory else { return Array(values[range]) }
-      let image = batch[position]
-      let augmented = augmentation.map {
-        $0.apply(to: trainingImages, [image], seeds: augmentationSeeds([image], epoch: epoch))
-      }
-      return (augmented ?? trainingImages).pixels(
-        of: [augmented == nil ? image : 0], channels: network.imageChannels
-      ).array
-    }
+  /// `nil` if there is none or its weight is 0.
+  let lossTerm: Objective.WeightedLoss?
 
-    let counterexamples = Threads.map(batch.count) { position in
-      counterexample(of: batch[position], at: position, masks, epoch: epoch, weight: term.weight, fill) {
-        original(position)
-      }
-    }
-    for (position, counterexample) in counterexamples.enumerated() {
-      guard let counterexample else { continue }
-      values.replaceSubrange(position * imageSize..<(position + 1) * imageSize, with: counterexample)
-    }
-    guard !isInMainMemory else { return Tensor(pixels.shape, values) }
-    let isUnchanged = Tensor([batch.count, 1, 1, 1], counterexamples.map { $0 == nil ? 1 : 0 })
-    return pixels * isUnchanged + Tensor(pixels.shape, values)
-  }
-
-  /// `nil` if the image is not changed in this epoch.
-  private func counterexample(
-    of image: Int, at position: Int, _ masks: BatchMasks, epoch: Int, weight: Double, _ fill: RegionFill,
-    pixels: () -> [Float]
-  ) -> [Float]? {
-    var random = RandomGenerator(seed: RandomGenerator.derive(trial.seed, "counterexample", "\(epoch)", "\(image)"))
-    guard random.uniform() < weight else { return nil }
-    let format = trainingImages.format
-    let channels = network.imageChannels
-    let hasMasks = mitigationMasks.hasMasks
-    guard !hasMasks || masks.hasMask?[position] ?? true else { return nil }
-    var counterexample = pixels()
-    var region = masks.irrelevantPixels(at: position)
-    // The light on an object depends on its surroundings. An artefact does not change what is around it.
-    if !hasMasks || (fill == .exchangeAll && !format.masksMarkIrrelevantRegion) {
-      guard let donor = mitigationMasks.randomImage(otherThan: image, &random) else { return nil }
-      let exchange = PropertyExchange(height: format.height, width: format.width, channels: channels)
-      exchange.transfer(mitigationMasks.properties(of: donor, exchange), to: &counterexample, region: region)
-    }
-    guard hasMasks else { return counterexample }
-    let other = fill == .noise ? nil : mitigationMasks.randomImage(otherThan: image, &random)
-    // Images without an artefact are changed too. Otherwise, traces of the change would reveal the class.
-    if !region.contains(true), let markedImage = mitigationMasks.randomImageWithIrrelevantRegion(like: image, &random) {
-      region = mitigationMasks.irrelevantPixels(of: markedImage)
-    }
-    let editor = RegionEditor(format, channels: channels)
-    switch fill {
-    case .exchange, .exchangeAll:
-      guard let other else { return nil }
-      editor.exchange(&counterexample, region: region, with: mitigationMasks.region(of: other, channels: channels))
-    case .noise: editor.fillWithNoise(&counterexample, region: region, &random)
-    }
-    return counterexample
+  /// - Parameter seed: that of the experiment's images.
+  init(_ settings: MitigationSettings, to images: TrialImages, _ network: Network, seed: UInt64) {
+    mitigation = settings.implementation
+    masks = MitigationMasks(settings.mask, of: images, fraction: settings.maskFraction, seed: seed)
+    startEpoch = settings.startEpoch ?? 0
+    let term = mitigation.lossTerm(for: network, masks: masks)
+    lossTerm = term?.weight == 0 ? nil : term
   }
 }

@@ -2,6 +2,8 @@ import ArgumentParser
 import Cues
 import Dashboard
 import DashboardPage
+import Datasets
+import Documents
 import Files
 import Foundation
 import Images
@@ -44,8 +46,7 @@ struct CounterexamplesCommand: ParsableCommand {
   }
 
   func run() throws {
-    let file = try study.studyFile()
-    let original = try DerivedStudy(text: try StudyFile.load(path: file).text, file: file, experiment: nil)
+    let original = try DerivedStudy(study.studyFile(), experiment: nil)
     let records = try StudyDirectory(StudyDirectory.defaultURL(study: original.name)).records.filter {
       $0.trial.experiment.name == original.experiment && $0.trial.arm.name == original.plainArm
         && $0.result?.test != nil
@@ -89,15 +90,16 @@ struct CounterexamplesCommand: ParsableCommand {
       heading: ["The counterexamples are in \(folder.relativePath)."],
       arms: [(name: "baseline", mitigation: "none"), (name: "retrained", mitigation: "last_layer_retraining")],
       data: .counterexamples(folder: folder.path),
-      comparisons: "{reference: baseline, arms: [retrained], metrics: [worst_group_accuracy, test_accuracy]}")
+      comparison: StudyDocument.retrainingComparison)
     print("To find out what they change, run: heatsweep run \(retrained.shellWord)")
   }
 
   /// The test images that at least one model gets wrong.
   private func misclassified(_ records: [TrialRecord]) throws -> [Picture] {
     var pictures: [String: Picture] = [:]
+    let datasets = DatasetStore.standard()
     for record in records {
-      let images = try ImageSets(ImageSets.Source(of: record.trial)).test
+      let images = try ImageSets(ImageSets.Source(of: record.trial), from: datasets).test
       for (image, prediction) in (record.result?.predictions ?? []).enumerated()
       where image < images.count && prediction != images.classIndices[image] && pictures[images.names[image]] == nil {
         pictures[images.names[image]] = Picture(

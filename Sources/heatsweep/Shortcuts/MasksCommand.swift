@@ -62,8 +62,7 @@ struct MasksCommand: ParsableCommand {
   func run() throws {
     let file = try study.studyFile()
     try WeightsDownload.fetchMissing([PatchFeatures.weights])
-    let text = try StudyFile.load(path: file).text
-    let original = try DerivedStudy(text: text, file: file, experiment: experiment)
+    let original = try DerivedStudy(file, experiment: experiment)
     let url = URL(filePath: output ?? "heatsweep-masks-\(original.name)")
     Threads.setCount(AvailableCores.count)
     let progress = ProgressLine()
@@ -115,9 +114,12 @@ struct MasksCommand: ParsableCommand {
 
   /// The images in the size from which masks are made, and their files; see `DatasetSettings.imageFiles`.
   private func images(of study: DerivedStudy) throws -> (ImageSets, [String: URL]?) {
+    let datasets = cache.makeDatasetStore()
+
     func read(_ data: DerivedStudy.Data) throws -> Trial {
       let text = study.text(name: "masks", heading: [], arms: [(name: "baseline", mitigation: "none")], data: data)
-      return try StudyFile.parse(text: text, name: "masks", directory: study.directory).trials()[0]
+      let file = try StudyFile(text: text, name: "masks", directory: study.directory)
+      return try self.study.resolve(file, with: datasets).trials()[0]
     }
 
     var trial = try read(.original)
@@ -128,6 +130,6 @@ struct MasksCommand: ParsableCommand {
     if case .custom = trial.experiment.source, sides != [format.height, format.width] {
       trial = try read(.resized(PixelSize(rows: sides[0], columns: sides[1])))
     }
-    return (try ImageSets(ImageSets.Source(of: trial)), try trial.experiment.source.imageFiles())
+    return (try ImageSets(ImageSets.Source(of: trial), from: datasets), try trial.experiment.source.imageFiles())
   }
 }

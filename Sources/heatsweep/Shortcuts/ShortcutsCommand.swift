@@ -2,6 +2,7 @@ import ArgumentParser
 import Cluster
 import Cues
 import Dashboard
+import Datasets
 import Documents
 import Files
 import Foundation
@@ -12,6 +13,7 @@ import Patches
 import Processes
 import Studies
 import StudyRuns
+import Training
 
 struct ShortcutsCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -61,8 +63,7 @@ struct ShortcutsCommand: ParsableCommand {
     let file = try study.studyFile()
     try WeightsDownload.fetchMissing(for: file)
     try WeightsDownload.fetchMissing([PatchFeatures.weights])
-    let text = try StudyFile.load(path: file).text
-    let original = try DerivedStudy(text: text, file: file, experiment: experiment)
+    let original = try DerivedStudy(file, experiment: experiment)
     let directory = CueDirectory(url: URL(filePath: output ?? "heatsweep-shortcuts-\(original.name)"), command: command)
     let examined = try examinedModels(of: original, arm: arm ?? original.plainArm, training: directory.url)
     Threads.setCount(AvailableCores.count)
@@ -141,23 +142,27 @@ struct ShortcutsCommand: ParsableCommand {
 
   /// Loads the models of a study, or trains some in the folder.
   private func examinedModels(of study: DerivedStudy, arm: String, training folder: URL) throws -> ExaminedModels {
+    let datasets = options.cache.makeDatasetStore()
+
     func trainedModels(in directory: URL) throws -> [TrialRecord] {
       try records(of: study, arm: arm, in: directory)
     }
 
-    if let directory = models.map({ URL(filePath: $0) }) {
-      return try ExaminedModels(try trainedModels(in: directory), from: directory)
+    func models(in directory: URL) throws -> ExaminedModels {
+      try ExaminedModels(trainedModels(in: directory), from: directory, datasets: datasets)
     }
+
+    if let directory = self.models { return try models(in: URL(filePath: directory)) }
     let finished = StudyDirectory.defaultURL(study: study.name)
-    if StudyDirectory.containsStudy(finished), let records = try? trainedModels(in: finished) {
+    if StudyDirectory.containsStudy(finished), (try? trainedModels(in: finished)) != nil {
       Logger.console.info("using the models in \(finished.relativePath)")
-      return try ExaminedModels(records, from: finished)
+      return try models(in: finished)
     }
     // Only models without a mitigation are trained here. This throws an error that names the directory.
-    guard arm == study.plainArm else { return try ExaminedModels(try trainedModels(in: finished), from: finished) }
+    guard arm == study.plainArm else { return try models(in: finished) }
     let trained = folder.appending(path: "models")
-    if (try? trainedModels(in: trained)) == nil { try train(study, arm: arm, output: trained) }
-    return try ExaminedModels(try trainedModels(in: trained), from: trained)
+    if (try? trainedModels(in: trained)) == nil { try train(study, arm: arm, output: trained, datasets) }
+    return try models(in: trained)
   }
 
   /// The first trained models of the arm. Those of a cross-validation must have the same fold, since the others were
@@ -180,15 +185,16 @@ struct ShortcutsCommand: ParsableCommand {
   }
 
   /// Trains models without a mitigation, as `heatsweep run` does, so that an interrupted training is resumed.
-  private func train(_ study: DerivedStudy, arm: String, output: URL) throws {
+  private func train(_ study: DerivedStudy, arm: String, output: URL, _ datasets: DatasetStore) throws {
     let name = String(study.name.prefix(33)) + "-models"
     let text = study.text(
       name: name, heading: ["The models that `heatsweep shortcuts` examines."], arms: [(name: arm, mitigation: "none")],
       data: .original, trials: study.isCrossValidation ? 1 : Self.modelCount)
-    let parsed = try StudyFile.parse(text: text, name: name, directory: study.directory)
+    let resolved = try self.study.resolve(StudyFile(text: text, name: name, directory: study.directory), with: datasets)
     try output.makeDirectory()
     let session = SweepSession(
-      studyRun: try StudyRun(parsed, text: text, directory: output), workers: workers.count, options: options,
+      studyRun: try StudyRun(resolved, text: text, directory: output, datasets: datasets), workers: workers.count,
+      options: options,
       printsConclusion: false)
     try session.run()
   }
@@ -205,11 +211,11 @@ private struct ExaminedModels {
 
   let seed: UInt64
 
-  init(_ records: [TrialRecord], from directory: URL) throws {
+  init(_ records: [TrialRecord], from directory: URL, datasets: DatasetStore) throws {
     let results = try StudyDirectory(directory)
     let trial = records[0].trial
     ensemble = ModelEnsemble(trial, models: try records.map { try results.model(of: $0).parameters })
-    sets = try ImageSets(ImageSets.Source(of: trial))
+    sets = try ImageSets(ImageSets.Source(of: trial), from: datasets)
     seed = trial.imageSeed
     trialIDs = records.map(\.trial.id)
     files = try trial.experiment.source.imageFiles()
@@ -248,9 +254,11 @@ private struct ShortcutCure {
       arms: [
         (name: "plain", mitigation: "none"), (name: "mitigated", mitigation: "recommended"),
         // The same method with the masks in the wrong place: without an effect if the masks are what matters.
-        (name: "control", mitigation: "{type: counterexamples, mask: shifted}"),
+        (name: "control", mitigation: ["type": "background_exchange", "mask": "shifted"]),
       ], data: data, trials: max(study.trialsPerArm ?? 0, Self.minTrials),
-      comparisons: "{reference: plain, arms: [mitigated, control], metrics: [robust_accuracy, test_accuracy]}")
+      comparison: [
+        "reference": "plain", "arms": ["mitigated", "control"], "metrics": ["robust_accuracy", "test_accuracy"],
+      ])
     for (cue, count) in zip(cues, imageCounts) {
       print("cue \(cue.number): marked in \(count) of \(sets.imageCount.counted("image"))")
     }

@@ -118,10 +118,10 @@ extension EndToEndTests {
       #expect(try bytes() == first)
     }
 
-    @Test func `missing weights only omit the heatmaps`() throws {
+    @Test func `missing examples only omit the heatmaps`() throws {
       let sandbox = try FinishedStudy.reference.get().sandbox()
       let key = TinyStudy.keys[0]
-      try FileManager.default.removeItem(at: sandbox.file("models/\(key)/weights.safetensors"))
+      try FileManager.default.removeItem(at: sandbox.file("models/\(key)/examples.json"))
       let run = try sandbox.run("export", "tensorboard", "output", "--output", "elsewhere")
       #expect(try run.waitForExit() == 0)
       #expect(run.errorLines.count == 1 && run.errors.hasPrefix("warning: no heatmaps of \(key): "), "\(run.errors)")

@@ -50,7 +50,7 @@ extension NamedLoss {
   }
 }
 
-/// All losses against shortcuts, and methods without a loss, in the order in which they are listed.
+/// All losses against shortcuts, in the order in which they are listed.
 public let namedLosses: [any NamedLoss.Type] = [
   ContrastiveLoss.self,
   PaperLoss.self,
@@ -65,6 +65,4 @@ public let namedLosses: [any NamedLoss.Type] = [
   CDEPLoss.self,
   ActivationDifferenceLoss.self,
   WorstCaseLoss.self,
-  Counterexamples.self,
-  LastLayerRetraining.self,
 ]

@@ -2,7 +2,7 @@ import Autodiff
 import Kernels
 import Networks
 
-/// The training objective: a classification loss and, optionally, a weighted heatmap loss.
+/// The training objective: a classification loss and any number of weighted heatmap losses.
 public struct Objective: Sendable {
   /// A heatmap loss and its weight. Here, every `ExplanationLoss` is called a heatmap loss, even if it uses no map.
   public struct WeightedLoss: Sendable {
@@ -19,28 +19,44 @@ public struct Objective: Sendable {
 
   public let classification: any ClassificationLoss
 
-  /// `nil` if there is none or its weight is 0.
-  public let heatmap: WeightedLoss?
+  /// The terms that are added to the classification loss.
+  public let terms: [WeightedLoss]
 
-  public init(classification: any ClassificationLoss, heatmap: WeightedLoss?) {
+  public init(classification: any ClassificationLoss, terms: [WeightedLoss]) {
     self.classification = classification
-    self.heatmap = heatmap?.weight == 0 ? nil : heatmap
+    self.terms = terms
   }
 
-  public var layers: [String] { heatmap?.loss.layers ?? [] }
+  /// Creates an objective with at most one term.
+  public init(classification: any ClassificationLoss, heatmap: WeightedLoss?) {
+    self.init(classification: classification, terms: heatmap.map { [$0] } ?? [])
+  }
 
-  public var needsInputGradients: Bool { heatmap?.loss.needsInputGradients ?? false }
+  private var computedTerms: [WeightedLoss] { terms.filter { $0.weight != 0 } }
+
+  public var layers: [String] { computedTerms.flatMap(\.loss.layers) }
+
+  public var needsInputGradients: Bool { computedTerms.contains(where: \.loss.needsInputGradients) }
 
   /// - Parameter batch: the result of a forward pass with this objective's `layers` and `needsInputGradients`.
   public func callAsFunction(_ batch: TrainingBatch) -> Tensor {
-    let classificationLoss = classification(logits: batch.outputs.logits, classes: batch.classes)
-    guard let heatmap = heatmapLoss(batch, classificationLoss) else { return classificationLoss }
+    self(logits: batch.outputs.logits, classes: batch.classes, batches: terms.map { _ in batch })
+  }
+
+  /// - Parameter batches: the same forward pass for each term, with that term's masks.
+  public func callAsFunction(logits: Tensor, classes: [Int], batches: [TrainingBatch]) -> Tensor {
+    let classificationLoss = classification(logits: logits, classes: classes)
+    guard let heatmap = heatmapLoss(batches, classificationLoss) else { return classificationLoss }
     return classificationLoss + heatmap
   }
 
-  func heatmapLoss(_ batch: TrainingBatch, _ classificationLoss: Tensor) -> Tensor? {
-    guard let heatmap else { return nil }
-    return heatmap.loss(batch, classification, classificationLoss) * Float(heatmap.weight)
+  /// The weighted sum of the terms; `nil` if none is computed.
+  func heatmapLoss(_ batches: [TrainingBatch], _ classificationLoss: Tensor) -> Tensor? {
+    precondition(batches.count == terms.count, "expected a batch per term")
+    let losses = zip(terms, batches).filter { term, _ in term.weight != 0 }.map { term, batch in
+      term.loss(batch, classification, classificationLoss) * Float(term.weight)
+    }
+    return losses.first.map { losses.dropFirst().reduce($0, +) }
   }
 }
 
@@ -192,7 +208,7 @@ public struct ActivationMapLoss: ExplanationLoss {
 public struct GradientNorms: Codable, Sendable, Equatable {
   public let classification: Double
 
-  /// That of the weighted heatmap loss; 0 if there is none.
+  /// That of the weighted sum of the heatmap losses; 0 if there is none.
   public let heatmap: Double
 
   public init(classification: Double, heatmap: Double) {
@@ -206,10 +222,20 @@ public struct GradientNorms: Codable, Sendable, Equatable {
 extension Objective {
   /// - Parameter parameters: the tensors from which the outputs were computed, not copies of them.
   public func gradientNorms(_ batch: TrainingBatch, parameters: [Tensor]) -> GradientNorms {
-    let loss = classification(logits: batch.outputs.logits, classes: batch.classes)
+    gradientNorms(
+      logits: batch.outputs.logits, classes: batch.classes, batches: terms.map { _ in batch }, parameters: parameters)
+  }
+
+  /// - Parameter batches: the same forward pass for each term, with that term's masks.
+  public func gradientNorms(
+    logits: Tensor, classes: [Int], batches: [TrainingBatch], parameters: [Tensor]
+  ) -> GradientNorms {
+    func gradientNorm(of loss: Tensor) -> Double {
+      norm(of: gradient(of: loss, wrt: parameters, isDifferentiable: false))
+    }
+
+    let loss = classification(logits: logits, classes: classes)
     return GradientNorms(
-      classification: norm(of: gradient(of: loss, wrt: parameters, isDifferentiable: false)),
-      heatmap: heatmapLoss(batch, loss).map { norm(of: gradient(of: $0, wrt: parameters, isDifferentiable: false)) }
-        ?? 0)
+      classification: gradientNorm(of: loss), heatmap: heatmapLoss(batches, loss).map(gradientNorm) ?? 0)
   }
 }

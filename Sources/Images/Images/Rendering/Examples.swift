@@ -57,6 +57,12 @@ public struct ExampleMap: Sendable, Equatable {
 }
 
 extension ExampleImage {
+  public init(_ example: ExampleMap) {
+    self.init(
+      experiment: example.experiment, className: example.className, format: example.format, pixels: example.pixels,
+      mask: example.mask)
+  }
+
   public static func samples(of dataset: ImageDataset, experiment: String, perClass: Int) -> [ExampleImage] {
     dataset.format.classes.indices.flatMap { classIndex in
       (0..<dataset.count).filter { dataset.classIndices[$0] == classIndex }.prefix(perClass).map { index in

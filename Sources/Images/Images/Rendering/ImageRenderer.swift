@@ -38,7 +38,8 @@ package enum ImageRenderer {
 package enum MaskOutline {
   /// The outline of the region `inside` along pixel edges, as an SVG path in pixel units; empty if no pixel is inside.
   package static func path(_ mask: [UInt8], _ format: ImageFormat) -> String {
-    let (height, width) = (format.height, format.width)
+    let height = format.height
+    let width = format.width
     let isMember = format.membership(of: .inside)
 
     func isInside(_ row: Int, _ column: Int) -> Bool {

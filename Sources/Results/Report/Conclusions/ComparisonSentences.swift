@@ -116,7 +116,7 @@ extension ArmComparison {
   }
 
   /// Whether the arm has a mitigation and its reference has none, so that the reference needn't be named.
-  var addsMitigation: Bool { arm.settings.mitigation != nil && reference.settings.mitigation == nil }
+  var addsMitigation: Bool { !arm.settings.mitigations.isEmpty && reference.settings.mitigations.isEmpty }
 
   /// Why there is no result, as a sentence.
   var skipReason: String? {

@@ -20,7 +20,8 @@ extension StudyReport {
     guard picture != nil || plot != nil else { return nil }
     let region =
       main.source.hasMasks
-      ? ", outline of \(main.source.outlinedRegion), and percentage of the heatmap \(main.source.targetLocation)" : ""
+      ? ", outline of \(main.source.description.outlinedRegion), and percentage of the heatmap \(main.source.targetLocation)"
+      : ""
     let captions = [
       picture.map { _ in "HiResCAM heatmaps (yellow: highest attribution)\(region)." },
       plot.map { _ in "Each point is a model; lines show medians with 95\u{A0}% confidence intervals." },
@@ -45,7 +46,7 @@ extension StudyReport {
     var blocks: [Block] = study.question.map { [.paragraph(.strong($0))] } ?? []
     for experiment in analysis.experiments {
       if analysis.experiments.count > 1 { blocks.append(.heading("Experiment \(experiment.name)")) }
-      blocks.append(.note(experiment.source.explanation))
+      blocks.append(.note(experiment.source.description.explanation))
       // The finding of the main experiment is the report's title.
       if let finding = otherFindings.first(where: { $0.experiment == experiment.name }) {
         blocks.append(.paragraph(RichText(finding.text)))

@@ -112,7 +112,7 @@ extension StudyReport {
     let results = arm.included.modelsByFold.compactMap { model in model.result.map { (model.trial, $0) } }
     let trueClasses = results.flatMap(\.1.trueClasses)
     let predictions = results.flatMap(\.1.predictions)
-    let images = results.map { imageDescriptions.images(of: $0.0) }
+    let images = results.map { datasets.testImages(of: $0.0) }
     let patients = images.flatMap { $0?.patients ?? [] }
     // Without the images, it is unknown which of them show the same patient, and an interval would be too narrow.
     var hasUnknownPatients = false

@@ -68,7 +68,7 @@ extension StudyReport {
     let arms = analysis.experiments.filter(\.source.hasMasks).flatMap { experiment in
       experiment.arms.compactMap { arm -> String? in
         let compared = experiment.comparisons.filter { [$0.arm.name, $0.reference.name].contains(arm.name) }
-        let methods = [.hirescam, arm.settings.mitigation?.optimizedMethod] + compared.map(\.metric.method)
+        let methods = [.hirescam] + arm.settings.mitigations.map(\.optimizedMethod) + compared.map(\.metric.method)
         let fractions = methods.compactMap(\.self).map { (method: $0, fraction: arm.emptyMapFraction($0) ?? 0) }
         guard let worst = fractions.max(by: { $0.fraction < $1.fraction }), worst.fraction > Self.maxEmptyMapFraction
         else { return nil }

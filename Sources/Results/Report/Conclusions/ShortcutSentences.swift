@@ -17,7 +17,7 @@ private struct ShortcutReliance {
   init?(_ arm: ArmAnalysis, _ metric: Metric, in source: ImageSource) {
     guard let misleading = arm.median(of: metric)?.value else { return nil }
     accuracyWhenMisled = misleading
-    if case .decoys = source {
+    if source.demoDataset?.hasMisleadingTestImages == true {
       let accuracies = arm.included.compactMap { $0.result?.selectedEpoch?.validationAccuracy }
       guard let validation = try? median(accuracies.filter(\.isFinite)) else { return nil }
       standardAccuracy = validation

@@ -19,25 +19,26 @@ public struct DataWarning: Sendable, Equatable {
   }
 }
 
-extension Study {
-  /// Without duplicates. Datasets that can no longer be read are skipped.
-  package var dataWarnings: [DataWarning] {
+extension [DatasetRecord] {
+  /// Without duplicates.
+  package var warnings: [DataWarning] {
     var all: [DataWarning] = []
-    for experiment in experiments {
-      guard case .custom(let dataset) = experiment.source, let summary = try? dataset.summary() else { continue }
-      let notices = [summary.grouping].compactMap(\.self).map { DatasetWarning($0) }
-      for warning in notices + summary.warnings {
+    for dataset in self {
+      let notices = dataset.grouping.map { [DatasetWarning($0)] } ?? []
+      for warning in notices + dataset.warnings {
         if let index = all.firstIndex(where: { $0.warning == warning }) {
-          all[index].experiments.append(experiment.name)
+          all[index].experiments.append(dataset.experiment)
         } else {
           all.append(
-            DataWarning(experiments: [experiment.name], warning: warning, isNotice: notices.contains(warning)))
+            DataWarning(experiments: [dataset.experiment], warning: warning, isNotice: notices.contains(warning)))
         }
       }
     }
     return all
   }
+}
 
+extension Study {
   /// Warnings to print before a run: serious ones in full; minor ones are only counted if there are several.
   /// - Parameter file: the study file.
   package func lines(for warnings: [DataWarning], in file: String) -> [String] {

@@ -98,7 +98,9 @@ private struct Cell {
       svgShape(
         "rect", frame, ["fill": median == nil ? "#6b7280" : ColorMap.color(heat).css],
         title: "\(arm.name), \(metric.title(in: source)): \(text)")
-      if metric.method == arm.settings.mitigation?.optimizedMethod { svgShape("rect", frame, ["class": "frame"]) }
+      if arm.settings.mitigations.contains(where: { $0.optimizedMethod == metric.method }) {
+        svgShape("rect", frame, ["class": "frame"])
+      }
       Plot.text(text, x: middle, y: y + (difference == nil ? 27 : 20), anchor: "middle", style: "value \(style)")
       if let difference {
         let points = NumberText.signed(difference.value * 100, 1)

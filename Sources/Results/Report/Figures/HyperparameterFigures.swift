@@ -9,7 +9,7 @@ extension ExperimentAnalysis {
   var mitigationWeights: Figure? {
     scatterPlots(
       "weights", title: "Mitigation weights", by: .mitigationWeight,
-      arms.filter { $0.settings.mitigation?.weightRange != nil })
+      arms.filter { $0.settings.mitigationWeightRange != nil })
   }
 
   private func scatterPlots(
@@ -29,7 +29,7 @@ extension ExperimentAnalysis {
         columns: ["trial_id", "arm", "learning_rate", "mitigation_weight", "state", "included"] + shown.map(\.name),
         rows: records.map { record in
           let trial = record.trial
-          return [trial.id, trial.arm.name, "\(trial.learningRate)", DataTable.number(trial.arm.mitigation?.weight)]
+          return [trial.id, trial.arm.name, "\(trial.learningRate)", DataTable.number(trial.arm.mitigationWeight)]
             + [record.state.rawValue, "\(record.isIncluded)"] + shown.map { DataTable.number($0.value(of: record)) }
         }))
   }
@@ -73,7 +73,7 @@ private enum Hyperparameter: String {
   func value(of trial: Trial) -> Double? {
     switch self {
     case .learningRate: trial.learningRate
-    case .mitigationWeight: trial.arm.mitigation?.weight
+    case .mitigationWeight: trial.arm.mitigationWeight
     }
   }
 }

@@ -1,153 +1,113 @@
 import Foundation
 import Images
 import Studies
-import Training
 
-/// Example images of each class, and heatmaps of each arm's `medianModel`: of one image per class and, with masks, of
-/// those with the highest, median and lowest fraction inside the mask.
+/// The example heatmaps that a report shows, from the files that workers have saved: those of each arm's `medianModel`
+/// and, if an experiment has only one arm, its errors.
 public struct ModelExamples: Sendable {
   public private(set) var images: [ExampleImage] = []
   public private(set) var maps: [ExampleMap] = []
 
-  /// Warnings about weights and images that couldn't be read, one line each; their pictures are missing.
+  /// Warnings about files that couldn't be read, one line each; their pictures are missing.
   public private(set) var warnings: [String] = []
 
-  private static let imagesPerClass = 4
-
-  /// Only studies without comparisons show errors.
-  private static let maxErrors = 12
-
-  /// - Parameter models: directory with `TRIAL/weights.safetensors` for each trained trial.
+  /// - Parameter models: the directory with a folder for each trained trial.
   public init(records: [TrialRecord], study: Study, models: URL) {
+    // Earlier versions have saved no examples.
+    let saved = records.filter { FileManager.default.fileExists(atPath: $0.examplesFile(in: models).path) }
     for experiment in study.experiments {
-      guard let trial = records.first(where: { $0.trial.experiment.name == experiment.name })?.trial else { continue }
-      let dataset: ImageDataset
-      do {
-        dataset = try ImageSets(ImageSets.Source(of: trial)).test
-      } catch {
-        warnings.append("cannot read the images of experiment \(experiment.name): \(error)")
-        continue
+      let arms = experiment.arms.map { saved.included(experiment: experiment.name, arm: $0.name) }
+      let chosen = Self.modelsOfOneFold(arms.filter { !$0.isEmpty })
+      if chosen.isEmpty, records.contains(where: { $0.isIncluded && $0.trial.experiment.name == experiment.name }) {
+        warnings.append(
+          """
+          no heatmaps of experiment \(experiment.name), since its trials have no \(TrialExamples.fileName); to create \
+          it for a trial, run: heatsweep retry DIRECTORY --trial ID
+          """)
       }
-      images += ExampleImage.samples(of: dataset, experiment: experiment.name, perClass: Self.imagesPerClass)
-      // New pictures would not show the heatmaps that the stored metrics describe.
-      for arm in experiment.arms where !experiment.isOutdated {
-        guard let model = records.medianModel(experiment: experiment.name, arm: arm.name) else { continue }
-        do {
-          // Models of other folds were tested on other images.
-          let dataset = model.trial.fold == trial.fold ? dataset : try ImageSets(ImageSets.Source(of: model.trial)).test
-          let shown = dataset.firstOfEachClass + Self.rankedImages(model, in: dataset)
-          maps += try Self.maps(of: model.trial, models, dataset, shown)
-          if experiment.arms.count == 1 {
-            let tested = records.included(experiment: experiment.name, arm: arm.name).modelsByFold
-            maps += try Self.errors(of: tested, models)
-          }
-        } catch {
-          warnings.append("\(error)")
-        }
-      }
+      let shown = chosen.map { read($0, in: models).filter { $0.error == nil } }
+      images += (shown.first ?? []).filter { $0.rank == nil }.map(ExampleImage.init)
+      maps += shown.joined()
+      if experiment.arms.count == 1 { maps += errors(of: arms[0].modelsByFold, in: models) }
     }
   }
 
-  /// Heatmaps of the misclassified test images with the most probable predictions.
-  /// - Parameter records: models that were tested on different images.
-  private static func errors(of records: [TrialRecord], _ models: URL) throws -> [ExampleMap] {
-    typealias Error = (model: Int, index: Int, predicted: Int, probability: Float)
-    let datasets = try records.map { try ImageSets(ImageSets.Source(of: $0.trial)).test }
-    let errors = zip(records, datasets).enumerated().flatMap { model, tested -> [Error] in
-      let (record, dataset) = tested
-      guard let result = record.result, result.predictions.count == dataset.count,
-        let probabilities = result.probabilities
-      else { return [] }
-      return (0..<min(dataset.count, probabilities.imageCount)).compactMap { index in
-        let predicted = result.predictions[index]
-        return predicted == dataset.classIndices[index]
-          ? nil : (model, index, predicted, Array(probabilities[index])[predicted])
+  /// The median model of each arm in the first fold that the most arms have, so that all show the same images.
+  private static func modelsOfOneFold(_ arms: [[TrialRecord]]) -> [TrialRecord] {
+    let folds = Set(arms.joined().map { $0.trial.fold ?? 0 }).sorted()
+    let candidates = folds.map { fold in
+      arms.compactMap { models in
+        models.filter { $0.trial.fold ?? 0 == fold }
+          .medianModel(experiment: models[0].trial.experiment.name, arm: models[0].trial.arm.name)
       }
-    }.sorted { ($1.probability, $0.model, $0.index) < ($0.probability, $1.model, $1.index) }.prefix(maxErrors)
-    var maps: [Int: ArraySlice<ExampleMap>] = [:]
-    for (model, errors) in Dictionary(grouping: errors, by: \.model) {
-      let shown = errors.map { (index: $0.index, rank: nil as ExampleMap.Rank?) }
-      maps[model] = try Self.maps(of: records[model].trial, models, datasets[model], shown)[...]
     }
-    return errors.compactMap { error -> ExampleMap? in
-      var map = maps[error.model]?.popFirst()
-      let predictedClass = datasets[error.model].format.classes[error.predicted]
-      map?.error = "\(predictedClass) \(NumberText.percent(Double(error.probability)))"
+    // `max` returns the first of several equal elements.
+    return candidates.max { $0.count < $1.count } ?? []
+  }
+
+  /// The wrong predictions with the highest probability.
+  /// - Parameter records: models that were tested on different images.
+  private mutating func errors(of records: [TrialRecord], in models: URL) -> [ExampleMap] {
+    let errors = records.flatMap { record in
+      let maps = read(record, in: models).filter { $0.error != nil }
+      return zip(maps, record.result?.mostConfidentErrors ?? []).map { (map: $0, probability: $1.probability) }
+    }
+    return errors.sorted { $0.probability > $1.probability }.prefix(TrialExamples.maxErrorCount).map(\.map)
+  }
+
+  private mutating func read(_ record: TrialRecord, in models: URL) -> [ExampleMap] {
+    do {
+      return try record.examples(in: models)
+    } catch {
+      if !warnings.contains("\(error)") { warnings.append("\(error)") }
+      return []
+    }
+  }
+}
+
+extension TrialRecord {
+  fileprivate func examplesFile(in models: URL) -> URL {
+    models.appending(path: trial.id).appending(path: TrialExamples.fileName)
+  }
+
+  fileprivate func examples(in models: URL) throws -> [ExampleMap] {
+    guard let result else { return [] }
+    let format = trial.experiment.source.format
+    let saved = try TrialExamples(contentsOf: examplesFile(in: models), of: trial)
+    return saved.examples.filter { $0.image < result.trueClasses.count }.map { example in
+      var map = ExampleMap(
+        experiment: trial.experiment.name, arm: trial.arm.name, trialID: trial.id,
+        className: format.classes[result.trueClasses[example.image]], format: format, pixels: example.pixels,
+        mask: example.mask, map: example.heatmap, rank: ExampleMap.Rank(rawValue: example.role.rawValue))
+      if example.role == .error {
+        let probability = result.probabilities?[example.image].max().map { Double($0) }
+        map.error = "\(format.classes[result.predictions[example.image]]) \(NumberText.percent(probability))"
+      }
       return map
     }
   }
-
-  /// The images with the largest, the median (lower of two) and the smallest fraction of the heatmap inside the mask.
-  private static func rankedImages(
-    _ model: TrialRecord, in dataset: ImageDataset
-  ) -> [(index: Int, rank: ExampleMap.Rank?)] {
-    let fractions = model.result?.imageMetrics[.hirescam]?.inside ?? []
-    guard fractions.count == dataset.count else { return [] }
-    let defined = fractions.enumerated()
-      .compactMap { index, fraction in fraction.map { (fraction: $0, index: index) } }.filter { $0.fraction.isFinite }
-    let order = defined.sorted { ($0.fraction, $0.index) < ($1.fraction, $1.index) }.map(\.index)
-    guard let worst = order.first, let best = order.last else { return [] }
-    return [(best, .best), (order[(order.count - 1) / 2], .median), (worst, .worst)]
-  }
-
-  /// HiResCAM heatmaps of the predicted class, as in the evaluation of the model.
-  static func maps(
-    of trial: Trial, _ models: URL, _ dataset: ImageDataset, _ shown: [(index: Int, rank: ExampleMap.Rank?)]
-  ) throws -> [ExampleMap] {
-    let weights = models.appending(path: trial.id).appending(path: TrialResult.weightsFileName)
-    let explanations = try TrainedModel(trial, weights: weights)
-      .explanations(of: dataset.subset(shown.map(\.index)), methods: [.hirescam])
-    return zip(shown, explanations).map { item, explanation in
-      ExampleMap(
-        experiment: trial.experiment.name, arm: trial.arm.name, trialID: trial.id,
-        className: dataset.className(of: item.index), format: dataset.format, pixels: dataset.bytes(of: item.index),
-        mask: dataset.mask(of: item.index),
-        map: explanation.map ?? [Float](repeating: 0, count: dataset.format.pixelsPerImage), rank: item.rank)
-    }
-  }
 }
 
-/// Heatmaps of individual models for the dashboard and TensorBoard: one test image of each class. Caches the images of
-/// the last experiment.
-package struct ModelMaps {
-  package struct Map: Sendable {
-    package let className: String
+/// The heatmap of a model for one test image of a class, as the dashboard and TensorBoard show it.
+package struct ClassHeatmap: Sendable {
+  package let className: String
 
-    /// `nil` if the heatmap is empty.
-    package let fractionInside: Double?
+  /// `nil` if the heatmap is empty.
+  package let fractionInside: Double?
 
-    package let format: ImageFormat
-    package let png: Data
-  }
+  package let format: ImageFormat
+  package let png: Data
 
-  private static let maxClasses = 8
-
-  private var images: (source: ImageSets.Source, test: ImageDataset)?
-
-  package init() {}
-
-  package mutating func maps(of trial: Trial, models: URL) throws -> [Map] {
-    let test = try testImages(of: trial)
-    let shown = Array(test.firstOfEachClass.prefix(Self.maxClasses))
-    return try ModelExamples.maps(of: trial, models, test, shown).map { example in
-      Map(
+  /// Returns a heatmap for each of the first classes.
+  /// - Parameter models: the directory with a folder for each trained trial.
+  package static func all(of record: TrialRecord, in models: URL) throws -> [ClassHeatmap] {
+    var classes: Set<String> = []
+    let common = try record.examples(in: models).filter { $0.rank == nil && $0.error == nil }
+    return try common.filter { classes.insert($0.className).inserted }.map { example in
+      ClassHeatmap(
         className: example.className, fractionInside: example.fractionInside, format: example.format,
         png: try ImageRenderer.outlinedOverlay(example))
     }
-  }
-
-  private mutating func testImages(of trial: Trial) throws -> ImageDataset {
-    let source = ImageSets.Source(of: trial)
-    if let images, images.source == source { return images.test }
-    let test = try ImageSets(source).test
-    images = (source, test)
-    return test
-  }
-}
-
-extension ImageDataset {
-  fileprivate var firstOfEachClass: [(index: Int, rank: ExampleMap.Rank?)] {
-    format.classes.indices.compactMap { classIndices.firstIndex(of: $0) }.map { ($0, nil) }
   }
 }
 

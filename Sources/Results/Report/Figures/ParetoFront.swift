@@ -37,7 +37,7 @@ extension ExperimentAnalysis {
         rows: models.map { model in
           let trial = model.record.trial
           return [
-            trial.id, model.arm.name, DataTable.number(trial.arm.mitigation?.weight), "\(trial.learningRate)",
+            trial.id, model.arm.name, DataTable.number(trial.arm.mitigationWeight), "\(trial.learningRate)",
             "\(model.accuracy)", "\(model.fractionInside)", "\(frontTrialNumbers.contains(trial.number))",
           ]
         }))

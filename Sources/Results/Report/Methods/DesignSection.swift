@@ -15,11 +15,11 @@ extension StudyReport {
   private func settings(_ experiment: ExperimentAnalysis) -> [Block] {
     guard let first = experiment.arms.first else { return [.placeholder("Experiment \(experiment.name) has no arms.")] }
     // Settings of the mitigation are compared only among the arms that have one.
-    let firstWithMitigation = experiment.arms.first { $0.settings.mitigation != nil } ?? first
+    let firstWithMitigation = experiment.arms.first { !$0.settings.mitigations.isEmpty } ?? first
     let differing = ArmSetting.allCases.filter { setting in
       experiment.arms.contains { arm in
         setting.requiresMitigation
-          ? arm.settings.mitigation != nil && !arm.settings.hasSame(setting, as: firstWithMitigation.settings)
+          ? !arm.settings.mitigations.isEmpty && !arm.settings.hasSame(setting, as: firstWithMitigation.settings)
           : !arm.settings.hasSame(setting, as: first.settings)
       }
     }
@@ -90,8 +90,7 @@ extension Experiment {
     let hasCommonWeights = arms.allSatisfy { $0.initialWeights == nil }
     let weights = hasCommonWeights ? weights.map { " with weights \($0.title)" } ?? "" : ""
     return [
-      source.title, augmentation.map(\.title),
-      source.shortcutStrength.map { "shortcut strength \(NumberText.short($0))" },
+      source.description.title, augmentation.map(\.title),
       images.title(in: source), model.title + weights, preprocessingTitle, "\(trialsPerArm.counted("trial")) per arm",
       requiredAccuracy.map { "included with \($0)" } ?? "included regardless of accuracy",
       "heatmaps by \(evaluation.methods.map(\.title).joined(separator: ", "))",

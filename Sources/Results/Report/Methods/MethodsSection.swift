@@ -1,7 +1,8 @@
+import Attribution
 import Documents
+import Mitigations
 import Statistics
 import Studies
-import Training
 
 /// A methods section for publications, generated from the study file and the tests that were done.
 extension StudyReport {
@@ -58,7 +59,7 @@ extension StudyReport {
   private var losses: String? {
     let arms = study.experiments.flatMap(\.arms)
     let classification = arms.map(\.classificationLoss).uniqued().map(\.title)
-    let terms = arms.compactMap(\.mitigation)
+    let terms = arms.flatMap(\.mitigations)
     let weighted = Set(arms.filter { $0.classWeights != nil }.map(\.name)).sorted()
     let weighting = weighted.isEmpty ? "" : " with class weights (\(weighted.joined(separator: ", ")))"
     let start = "The classification loss was \(classification.joined(separator: " or "))\(weighting)."

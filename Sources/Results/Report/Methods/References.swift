@@ -1,4 +1,6 @@
+import Attribution
 import Foundation
+import Mitigations
 import Studies
 
 /// A publication that the methods section may cite.

@@ -1,4 +1,5 @@
 import Documents
+import Mitigations
 import Studies
 
 /// Readable label of an arm, distinct within its experiment.
@@ -11,19 +12,20 @@ struct ArmLabel: Sendable, Equatable {
 
   /// Based on the losses, or on the names if the losses don't distinguish the arms.
   static func labels(for arms: [Arm]) -> [ArmLabel] {
-    let terms = arms.compactMap(\.mitigation)
-    let baselineCount = arms.count - terms.count
+    let terms = arms.flatMap(\.mitigations)
+    let baselineCount = arms.count(where: \.mitigations.isEmpty)
     let labels = arms.map { arm -> ArmLabel in
-      guard let term = arm.mitigation else {
+      guard !arm.mitigations.isEmpty else {
         return baselineCount == 1 && !terms.isEmpty
           ? ArmLabel(title: "no mitigation", phrase: "without a mitigation")
           : ArmLabel(title: arm.classificationLoss.title, phrase: "with \(arm.classificationLoss.title)")
       }
-      if !term.type.addsLossTerm, terms.count == 1 {
-        return ArmLabel(title: term.type.title, phrase: "with \(term.type.title)")
+      let titles = arm.mitigations.map { term in
+        guard terms.count == 1 else { return title(term, among: terms) }
+        return term.type.addsLossTerm ? "heatmap loss" : term.type.title
       }
-      let title = terms.count == 1 ? "heatmap loss" : title(term, among: terms)
-      return ArmLabel(title: title, phrase: term.type.addsLossTerm ? "with the \(title)" : "with \(title)")
+      let phrases = zip(arm.mitigations, titles).map { $0.type.addsLossTerm ? "the \($1)" : $1 }
+      return ArmLabel(title: titles.joined(separator: " + "), phrase: "with \(phrases.joined(separator: " and "))")
     }
     return zip(arms, labels).map { arm, label in
       labels.count { $0 == label } == 1 ? label : ArmLabel(title: arm.name, phrase: "with configuration “\(arm.name)”")
@@ -31,7 +33,7 @@ struct ArmLabel: Sendable, Equatable {
   }
 
   /// "energy loss (Grad-CAM, weight 0.3)", with details that aren't the default or that distinguish losses of a type.
-  private static func title(_ term: Mitigation, among terms: [Mitigation]) -> String {
+  private static func title(_ term: MitigationSettings, among terms: [MitigationSettings]) -> String {
     let sameType = terms.filter { $0.type == term.type }
     var details: [String] = []
     if term.method != term.type.defaultMethod { details.append(term.method.title) }
@@ -69,7 +71,12 @@ extension ArmSetting {
 extension Arm {
   /// `nil` if the setting doesn't apply to the arm.
   func text(of setting: ArmSetting) -> String? {
-    let mapLoss = mitigation.flatMap { $0.type.usesActivationMaps ? $0 : nil }
+    /// The texts of all mitigations to which the setting applies.
+    func joined(_ text: (MitigationSettings) -> String?) -> String? {
+      let texts = mitigations.compactMap(text)
+      return texts.isEmpty ? nil : texts.joined(separator: " + ")
+    }
+
     return switch setting {
     case .classificationLoss: classificationLoss.title
     case .classWeights:
@@ -79,22 +86,18 @@ extension Arm {
       case nil: nil
       }
     case .labelSmoothing: labelSmoothing.map(NumberText.significant)
-    case .mitigation: mitigation?.type.title ?? "none"
-    case .attributionMethod: mitigation?.optimizedMethod?.title
-    case .targetLayers:
-      mapLoss.map { $0.targetLayers.isEmpty ? "last convolution" : $0.targetLayers.joined(separator: ", ") }
-    case .targetClass where mapLoss?.type.explainsContrast == true: "contrast of all classes"
-    case .targetClass: mapLoss.map { $0.targetClass == .trueClass ? "true class" : "predicted class" }
-    case .fill: mitigation?.fill?.title
+    case .mitigation: joined(\.type.title) ?? "none"
+    case .attributionMethod: joined(\.optimizedMethod?.title)
+    case .targetLayers: joined(\.targetLayersTitle)
+    case .targetClass: joined(\.targetClassTitle)
+    case .fill: joined(\.fill?.title)
     case .mask:
-      mitigation.map { term in
-        term.mask.title + (term.maskFraction.map { ", for \(NumberText.shortPercent($0)) of the images" } ?? "")
-      }
+      joined { $0.mask.title + ($0.maskFraction.map { ", for \(NumberText.shortPercent($0)) of the images" } ?? "") }
     // `startEpoch` is the number of epochs before the loss is added; the report counts epochs from 1.
-    case .startEpoch: mitigation.map { "\(($0.startEpoch ?? 0) + 1)" }
+    case .startEpoch: joined { "\(($0.startEpoch ?? 0) + 1)" }
     case .mitigationWeight:
-      mitigation.map { term in
-        (term.weightRange?.title ?? NumberText.significant(term.weight)) + (term.scalesWeight == true ? ", scaled" : "")
+      joined {
+        ($0.weightRange?.title ?? NumberText.significant($0.weight)) + ($0.scalesWeight == true ? ", scaled" : "")
       }
     case .initialWeights: initialWeights.map { $0.file?.title ?? "random" }
     case .lastLayerInit: lastLayerInit == .uniform ? "uniform" : "near zero"
@@ -112,6 +115,19 @@ extension Arm {
     case .keep: keep.rawValue
     case .batchSize: "\(batchSize)"
     }
+  }
+}
+
+extension MitigationSettings {
+  fileprivate var targetLayersTitle: String? {
+    guard type.usesActivationMaps else { return nil }
+    return targetLayers.isEmpty ? "last convolution" : targetLayers.joined(separator: ", ")
+  }
+
+  fileprivate var targetClassTitle: String? {
+    guard type.usesActivationMaps else { return nil }
+    if type.explainsContrast { return "contrast of all classes" }
+    return targetClass == .trueClass ? "true class" : "predicted class"
   }
 }
 

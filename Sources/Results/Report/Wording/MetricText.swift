@@ -44,107 +44,15 @@ extension ImageSource {
   /// The class to which sensitivity and AUROC refer, in parentheses; empty unless there are two classes.
   fileprivate var positiveClassNote: String { format.classes.count == 2 ? " (\(format.classes[1]))" : "" }
 
-  var outlinedRegion: String { syntheticDataset != nil ? "the heart" : marksIrrelevantRegions ? shortcut : "the mask" }
-
-  /// Where a heatmap should be: "in the heart".
-  var targetLocation: String {
-    syntheticDataset != nil ? "in the heart" : marksIrrelevantRegions ? "outside \(shortcut)" : "inside the mask"
-  }
-
   var hasMasks: Bool { !format.segments.isEmpty }
 
-  /// The irrelevant region, which may still be predictive of the class.
-  var shortcut: String {
-    switch self {
-    case .synthetic(let dataset, _): dataset.hasMarkers ? "the marker" : "the body around the heart"
-    case .decoys: "the patch"
-    case .solarCells: "the timestamp"
-    case .custom: marksIrrelevantRegions ? "the marked artifact" : "the background"
-    }
-  }
+  var shortcut: String { description.shortcut }
 
-  private var marksIrrelevantRegions: Bool {
-    switch self {
-    case .synthetic: false
-    // True if the images have a patch or a timestamp, which the masks then mark.
-    case .decoys, .solarCells: supportsMarkerInterventions
-    case .custom: format.masksMarkIrrelevantRegion
-    }
-  }
+  var targetLocation: String { description.targetLocation }
 
-  /// "synthetic cardiac images, scenario “size”", "lesions, 5 classes, 128 x 128 pixels".
-  var title: String {
-    switch self {
-    case .synthetic(let dataset, _): "synthetic cardiac images, scenario “\(dataset.rawValue)”"
-    case .decoys(let decoys): "\(decoys.name)\(decoys.hasDecoys ? " with decoys" : "")"
-    case .solarCells(let cells): "\(cells.name)\(cells.timestampPosition == nil ? "" : " with timestamps")"
-    case .custom(let dataset):
-      "\(dataset.settings.name), \(dataset.format.classes.count) classes, \(dataset.format.height) x "
-        + "\(dataset.format.width) pixels"
-    }
-  }
-
-  package var explanation: String {
-    let upperBound = "without a shortcut: the accuracy that a perfect mitigation would reach."
-    return switch self {
-    case .synthetic(.size, _):
-      "Synthetic cardiac images. Body size and body fat depend on the sex; there is no other shortcut."
-    case .synthetic(.marker, .some(let strength)):
-      "Synthetic cardiac images. A white square in the corner indicates the class in "
-        + "\(NumberText.shortPercent(strength)) of the images and is random in the others."
-    case .synthetic(.marker, nil):
-      "Synthetic cardiac images. A white square in the corner marks all males. Because diseases are unequally common "
-        + "among the sexes, models can use the marker instead of the heart."
-    case .synthetic(.corner, _):
-      "Synthetic cardiac images with a white box in a different corner for each class, so that models can ignore the "
-        + "heart."
-    case .synthetic(.edge, _):
-      "Synthetic cardiac images with a white box at another edge for each class, so that models can ignore the heart."
-    case .synthetic(.near, _):
-      "Synthetic cardiac images with a white box beside the heart, at another position for each class."
-    case .decoys(let decoys) where decoys.hasDecoys:
-      "Images of \(decoys.name) with a small patch in a corner. Its gray level encodes the class in the training set "
-        + "and is random in the test set. Masks mark the patch."
-    case .decoys(let decoys): "Images of \(decoys.name) \(upperBound)"
-    case .solarCells(let cells) where cells.timestampPosition == nil:
-      "Photographs of functional and defective solar cells \(upperBound)"
-    case .solarCells(let cells):
-      """
-      Photographs of functional and defective solar cells. \
-      \(NumberText.shortPercent((1 + cells.shortcutStrength) / 2)) of the defective and \
-      \(NumberText.shortPercent((1 - cells.shortcutStrength) / 2)) of the functional cells have a timestamp, \
-      \(cells.timestampPosition == .fixed ? "always in the same corner" : "in varying positions"). \
-      Masks mark the timestamp.
-      """
-    case .custom(let dataset):
-      """
-      Dataset \(dataset.settings.name): \(dataset.format.classes.count) classes \
-      (\(dataset.format.classes.joined(separator: ", "))), \(dataset.format.height) x \(dataset.format.width) \
-      pixels\(dataset.format.channels == 3 ? " in color" : ""). \(maskDescription(dataset.format))
-      """
-    }
-  }
-
-  private func maskDescription(_ format: ImageFormat) -> String {
-    guard hasMasks else { return "There are no masks." }
-    guard !marksIrrelevantRegions else { return "Masks mark an irrelevant artifact." }
-    guard format.hasSoftMasks != true else { return "Masks are soft: their values are weights." }
-    let names = format.segments.filter { $0.region == .inside }.map(\.name)
-    let others = names.count - 10
-    return "Inside the mask: \(names.prefix(10).joined(separator: ", "))\(others > 0 ? " and \(others) more" : "")."
-  }
-
-  /// Full name of a class: "Normal (NOR)". Names of custom datasets stay as they are.
+  /// Full name of a class: "Normal (NOR)".
   func classTitle(_ name: String) -> String {
-    guard syntheticDataset != nil, let diagnosis = Diagnosis.allCases.first(where: { $0.name == name }) else {
-      return name
-    }
-    return switch diagnosis {
-    case .nor: "Normal (NOR)"
-    case .dcm: "Dilated cardiomyopathy (DCM)"
-    case .hcm: "Hypertrophic cardiomyopathy (HCM)"
-    case .arv: "Arrhythmogenic right ventricular cardiomyopathy (ARV)"
-    }
+    description.classTitles[name] ?? name
   }
 }
 

@@ -1,4 +1,5 @@
 import Foundation
+import Mitigations
 import Networks
 
 /// The configuration of several trainings, the arm's trials. The arms of an experiment are compared with each other.
@@ -6,8 +7,13 @@ public struct Arm: Codable, Sendable, Equatable {
   public var name: String
   public var classificationLoss: ClassificationLossKind
 
-  /// The method against shortcuts; `nil` to train with the classification loss alone.
-  public var mitigation: Mitigation?
+  /// The methods against shortcuts, all of which are applied; empty to train with the classification loss alone.
+  public var mitigations: [MitigationSettings] {
+    get { mitigation?.items ?? [] }
+    set { mitigation = MitigationList(newValue) }
+  }
+
+  private var mitigation: MitigationList?
 
   public var trainableLayers: TrainableLayers
   public var optimizer: OptimizerKind
@@ -52,14 +58,14 @@ public struct Arm: Codable, Sendable, Equatable {
   public var averageDecay: Double?
 
   public init(
-    name: String, classificationLoss: ClassificationLossKind = .crossEntropy, mitigation: Mitigation? = nil,
+    name: String, classificationLoss: ClassificationLossKind = .crossEntropy, mitigations: [MitigationSettings] = [],
     trainableLayers: TrainableLayers = .all, optimizer: OptimizerKind = .adam,
     learningRate: LearningRateSampler = .grid([]), learningRateSchedule: LearningRateSchedule = .constant,
     epochs: Int = 0, batchSize: Int = 0
   ) {
     self.name = name
     self.classificationLoss = classificationLoss
-    self.mitigation = mitigation
+    mitigation = MitigationList(mitigations)
     self.trainableLayers = trainableLayers
     self.optimizer = optimizer
     self.learningRate = learningRate

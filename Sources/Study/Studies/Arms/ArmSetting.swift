@@ -1,4 +1,6 @@
-/// A setting in which arms can differ. Those with `requiresMitigation` are properties of `Mitigation`.
+import Mitigations
+
+/// A setting in which arms can differ. Those with `requiresMitigation` are properties of `MitigationSettings`.
 public enum ArmSetting: CaseIterable, Sendable {
   case classificationLoss, classWeights, labelSmoothing, mitigation, attributionMethod, targetLayers, targetClass, fill,
     mask
@@ -16,23 +18,22 @@ public enum ArmSetting: CaseIterable, Sendable {
 
 extension Arm {
   public func hasSame(_ setting: ArmSetting, as other: Arm) -> Bool {
-    let term = mitigation
-    let otherTerm = other.mitigation
-    if setting.requiresMitigation, (term == nil) != (otherTerm == nil) { return false }
+    func agree(on value: (MitigationSettings) -> some Equatable) -> Bool {
+      mitigations.map(value) == other.mitigations.map(value)
+    }
+
     return switch setting {
     case .classificationLoss: classificationLoss == other.classificationLoss
     case .classWeights: classWeights == other.classWeights
     case .labelSmoothing: labelSmoothing == other.labelSmoothing
-    case .mitigation: term?.type == otherTerm?.type
-    case .attributionMethod: term?.optimizedMethod == otherTerm?.optimizedMethod
-    case .targetLayers: term?.targetLayers == otherTerm?.targetLayers
-    case .targetClass: term?.targetClass == otherTerm?.targetClass
-    case .fill: term?.fill == otherTerm?.fill
-    case .mask: term?.mask == otherTerm?.mask && term?.maskFraction == otherTerm?.maskFraction
-    case .startEpoch: term?.startEpoch ?? 0 == otherTerm?.startEpoch ?? 0
-    case .mitigationWeight:
-      term?.weight == otherTerm?.weight && term?.weightRange == otherTerm?.weightRange
-        && (term?.scalesWeight == true) == (otherTerm?.scalesWeight == true)
+    case .mitigation: agree(on: \.type)
+    case .attributionMethod: agree(on: \.optimizedMethod)
+    case .targetLayers: agree(on: \.targetLayers)
+    case .targetClass: agree(on: \.targetClass)
+    case .fill: agree(on: \.fill)
+    case .mask: agree(on: \.mask) && agree(on: \.maskFraction)
+    case .startEpoch: agree { $0.startEpoch ?? 0 }
+    case .mitigationWeight: agree(on: \.weight) && agree(on: \.weightRange) && agree { $0.scalesWeight == true }
     case .initialWeights: initialWeights == other.initialWeights
     case .lastLayerInit: lastLayerInit ?? .nearZero == other.lastLayerInit ?? .nearZero
     case .trainableLayers: trainableLayers == other.trainableLayers
@@ -51,16 +52,10 @@ extension Arm {
     }
   }
 
-  /// Settings in which two arms differ. If only one has a mitigation, its settings aren't listed separately.
+  /// Settings in which two arms differ. If they have different numbers of mitigations, the settings of these aren't
+  /// listed separately.
   public func differences(from other: Arm) -> [ArmSetting] {
-    let onlyOneHasMitigation = (mitigation == nil) != (other.mitigation == nil)
-    return ArmSetting.allCases.filter { !hasSame($0, as: other) && !(onlyOneHasMitigation && $0.requiresMitigation) }
-  }
-}
-
-extension Mitigation {
-  /// The method whose maps the loss changes: an activation map or the input gradient; `nil` for other losses.
-  public var optimizedMethod: AttributionMethodKind? {
-    type.usesActivationMaps ? method : type.weightScaleExponent > 0 ? .inputGradient : nil
+    let hasOtherCount = mitigations.count != other.mitigations.count
+    return ArmSetting.allCases.filter { !hasSame($0, as: other) && !(hasOtherCount && $0.requiresMitigation) }
   }
 }

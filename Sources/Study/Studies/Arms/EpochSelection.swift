@@ -27,9 +27,9 @@ extension Arm {
     return keep == .last ? last : comparedEpochs(results).max { results[$0].isWorse(than: results[$1]) } ?? last
   }
 
-  /// Epochs since the start of the mitigation, since earlier models were trained without it.
+  /// Epochs since the start of the last mitigation, since earlier models were trained without it.
   private func comparedEpochs(_ results: [EpochResult]) -> Range<Int> {
-    min(mitigation?.startEpoch ?? 0, results.count)..<results.count
+    min(mitigations.compactMap(\.startEpoch).max() ?? 0, results.count)..<results.count
   }
 }
 

@@ -134,6 +134,6 @@ extension Experiment {
   /// weight in both. Arms with an adaptive search are never matched, since the learning rates depend on the results.
   public func areMatched(_ first: Arm, _ second: Arm) -> Bool {
     first.learningRate == second.learningRate && !first.learningRate.isChosenBySearch
-      && first.mitigation?.weightRange == second.mitigation?.weightRange
+      && first.mitigationWeightRange == second.mitigationWeightRange
   }
 }

@@ -2,7 +2,6 @@ import DatasetSources
 import Datasets
 import Files
 import Images
-import Synchronization
 
 /// The user's own images, identified by their digest, so that all workers and resumed training runs use the same ones.
 public struct CustomDataset: Codable, Sendable, Equatable {
@@ -44,80 +43,54 @@ public struct CustomDataset: Codable, Sendable, Equatable {
     if let maximum = classSizes.max(), let minimum = classSizes.min(), maximum > 2 * minimum { hasRareClasses = true }
   }
 
-  /// The prepared images, if possible from this process or the machine's cache.
+  /// Returns the prepared images.
   /// - Parameters:
   ///   - remoteData: returns the file of the dataset; `nil` if this machine has the study's files.
   ///   - progress: receives a line from time to time. If it throws an error, the preparation stops.
   /// - Throws: `DatasetError`; `ImageError` if the images have changed since the study began; errors of `remoteData`.
   public func load(
-    remoteData: () throws -> RemoteData? = { nil },
-    progress: (String) throws -> Void = CustomDataset.environment.report
+    from store: DatasetStore, remoteData: () throws -> RemoteData?, progress: (String) throws -> Void
   ) throws -> PreparedDataset {
-    if let dataset = stored { return dataset }
+    // The digest is unknown until the study is resolved.
+    if !digest.isEmpty, let dataset = store.dataset(digest: digest) { return dataset }
     if let file = try remoteData() {
-      guard let dataset = try Self.environment.dataset(digest: digest, progress: progress, remote: file),
-        dataset.digest == digest
+      guard let dataset = try store.dataset(digest: digest, progress: progress, remote: file), dataset.digest == digest
       else { throw ImageError("images of \(settings.name): received data in another format") }
-      Self.keep(dataset)
       return dataset
     }
-    let dataset = try Self.prepare(settings, seed: seed, progress: progress)
-    let newDigest = dataset.digest
-    guard digest.isEmpty || newDigest == digest else {
+    let dataset = try store.dataset(settings, seed: seed, progress: progress)
+    guard digest.isEmpty || dataset.digest == digest else {
       throw ImageError(
         """
         the images have changed since the study began; restore their files and the version of heatsweep, or start a \
-        new study (expected SHA-256 \(digest), found \(newDigest))
+        new study (expected SHA-256 \(digest), found \(dataset.digest))
         """)
     }
     return dataset
   }
 
-  private var stored: PreparedDataset? {
-    // The digest is unknown if the study file was parsed without reading files.
-    guard !digest.isEmpty else { return nil }
-    if let dataset = Self.prepared.withLock({ $0.first { $0.dataset.digest == digest }?.dataset }) { return dataset }
-    guard let dataset = Self.environment.dataset(digest: digest) else { return nil }
-    Self.keep(dataset)
-    return dataset
+  /// Returns the prepared images, on a machine that has the study's files.
+  public func load(from store: DatasetStore) throws -> PreparedDataset {
+    try load(from: store, remoteData: { nil }, progress: store.report)
   }
+}
 
-  public func summary() throws -> DatasetSummary {
-    try load().summary
-  }
-
-  static func prepare(
-    _ settings: DatasetSettings, seed: UInt64, progress: (String) throws -> Void = CustomDataset.environment.report
-  ) throws -> PreparedDataset {
-    let known = prepared.withLock { $0.first { $0.settings == settings && $0.seed == seed }?.dataset }
-    if let known { return known }
-    let environment = Self.environment
-    // `nil` ends the progress display.
-    defer { environment.report(nil) }
-    try progress("Looking for images")
-    let dataset = try settings.prepare(seed: seed, in: environment, progress: progress)
-    keep(dataset, settings, seed: seed)
-    return dataset
-  }
-
-  private static let sharedEnvironment = Mutex(DatasetEnvironment())
-
-  /// Set before a study with the user's own images is read. By default, there is no cache. Shared by the whole process,
-  /// since these images are read wherever a study is parsed, trained, explained or reported.
-  public static var environment: DatasetEnvironment {
-    get { sharedEnvironment.withLock { $0 } }
-    set { sharedEnvironment.withLock { $0 = newValue } }
-  }
-
-  /// The datasets of this process, whose files thus remain in the cache. `settings` is `nil` for those found by digest.
-  private static let prepared = Mutex<[(dataset: PreparedDataset, settings: DatasetSettings?, seed: UInt64)]>([])
-
-  private static func keep(_ dataset: PreparedDataset, _ settings: DatasetSettings? = nil, seed: UInt64 = 0) {
-    prepared.withLock { prepared in
-      // At most one dataset without a file is kept, since only these take memory.
-      prepared.removeAll { $0.dataset.path == nil }
-      prepared.append((dataset, settings, seed))
+extension CustomDataset {
+  /// Reads the field `data`.
+  /// - Parameter files: `nil` to read no files. The format then has no classes, and the counts are the maximum.
+  init(_ field: StudyField, seed: UInt64, files: StudyFile.Context?) throws {
+    var settings = try DatasetSettings(field, directory: files?.directory)
+    guard let files else {
+      let side = ImageFormat.allowedSides.lowerBound
+      let count = ImageCounts.maxCount
+      self.init(
+        settings: settings, seed: seed, format: ImageFormat(height: side, width: side, classes: [], segments: []),
+        counts: ImageCounts(training: count, validation: count, test: count), digest: "")
+      return
     }
+    if files.skipsDamagedFiles { settings.skipsDamagedFiles = true }
+    let images = try files.datasets.dataset(settings, seed: seed, progress: files.datasets.report)
+    self.init(settings: settings, seed: seed, images)
   }
 }
 

@@ -22,41 +22,24 @@ extension ImageSets {
     public var name: String {
       let numbers = "\(counts.training) \(counts.validation) \(counts.test)"
       return switch imageSource {
-      case .synthetic(let dataset, let strength):
-        "\(dataset.rawValue) \(numbers) \(seed)" + (strength.map { " shortcut \($0)" } ?? "")
-      case .decoys(let decoys):
-        """
-        \(decoys.hasDecoys ? "decoys" : "clean") \(numbers) \(seed) strength \(decoys.shortcutStrength) \(decoys.digest)
-        """
-      case .solarCells(let cells):
-        """
-        \(cells.timestampPosition?.rawValue ?? "clean") \(numbers) \(seed) strength \(cells.shortcutStrength) \
-        \(cells.digest)
-        """
+      case .demo(let dataset): dataset.name(numbers: "\(numbers) \(seed)")
       case .custom(let dataset): "files \(numbers) \(dataset.digest)"
       }
     }
 
     /// The images as `RemoteData` of other machines, and the file that contains them, if any.
-    public func encodedImages() throws -> (bytes: Data, path: String?) {
-      guard case .custom(let dataset) = imageSource else { return (try ImageSets(self).encoded, nil) }
-      let prepared = try dataset.load()
+    public func encodedImages(from store: DatasetStore) throws -> (bytes: Data, path: String?) {
+      guard let dataset = imageSource.customDataset else { return (try ImageSets(self, from: store).encoded, nil) }
+      let prepared = try dataset.load(from: store)
       return (prepared.file, prepared.path)
     }
   }
 
-  public init(_ source: Source) throws {
-    let counts = source.counts
+  /// - Throws: `DatasetError` or `ImageError` if the images cannot be read or have changed.
+  public init(_ source: Source, from store: DatasetStore) throws {
     switch source.imageSource {
-    case .synthetic(let dataset, let strength):
-      self.init(generating: dataset, shortcutStrength: strength, counts: counts, seed: source.seed)
-    case .decoys(let decoys):
-      self = try decoys.generate(
-        training: counts.training, validation: counts.validation, test: counts.test, seed: source.seed)
-    case .solarCells(let cells):
-      self = try cells.generate(
-        training: counts.training, validation: counts.validation, test: counts.test, seed: source.seed)
-    case .custom(let dataset): self.init(try dataset.load(), source)
+    case .demo(let dataset): self = try dataset.generate(source.counts, seed: source.seed)
+    case .custom(let dataset): self.init(try dataset.load(from: store), source)
     }
   }
 
@@ -87,20 +70,15 @@ extension ImageSets {
 
   /// Decodes images that another machine has created from the same source.
   public init?(encoded data: Data, _ source: Source) {
+    // For other datasets, `ImageCache` copies the prepared file instead.
+    guard let dataset = source.imageSource.demoDataset else { return nil }
     var rest = data[...]
 
     func next(_ split: DatasetSplit, _ count: Int) -> ImageDataset? {
       let size = ImageDataset.encodedSize(
         source.imageSource.format, hasMarkers: source.imageSource.supportsMarkerInterventions, count: count)
       defer { rest = rest.dropFirst(size) }
-      let encoded = Data(rest.prefix(size))
-      return switch source.imageSource {
-      case .synthetic(let dataset, _): ImageDataset(encoded: encoded, synthetic: dataset, count: count)
-      case .decoys(let decoys): decoys.images(encoded: encoded, count: count)
-      case .solarCells(let cells): cells.images(encoded: encoded, count: count, split: split, seed: source.seed)
-      // `ImageCache` copies the file of the prepared dataset instead.
-      case .custom: nil
-      }
+      return dataset.images(encoded: Data(rest.prefix(size)), count: count, split: split, seed: source.seed)
     }
 
     guard let training = next(.training, source.counts.training),

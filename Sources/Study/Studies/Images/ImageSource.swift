@@ -1,56 +1,50 @@
 import DatasetSources
 import Datasets
 import Documents
-import Foundation
 import Images
 
 /// The source of an experiment's images.
-public enum ImageSource: Codable, Sendable, Equatable {
-  /// Synthetic cardiac MR images, in the dataset `marker` with a white box in some of them. In the fraction
-  /// `shortcutStrength` of the images, 0...1, the class decides whether there is a marker; in the others, chance
-  /// decides. If it is `nil`, the images of males have the marker, as in the paper (see `README.md`).
-  case synthetic(SyntheticDataset, shortcutStrength: Double?)
-
-  /// A dataset of gray images, such as FashionMNIST, with or without a decoy patch in a corner.
-  case decoys(DecoyImages)
-
-  /// Photographs of solar cells, with or without a timestamp that correlates with the class.
-  case solarCells(SolarCellImages)
-
+public enum ImageSource: Sendable, Equatable {
+  case demo(DemoDataset)
   case custom(CustomDataset)
+
+  /// `nil` for demo datasets.
+  public var customDataset: CustomDataset? {
+    guard case .custom(let dataset) = self else { return nil }
+    return dataset
+  }
+
+  /// `nil` for the user's own images.
+  public var demoDataset: DemoDataset? {
+    guard case .demo(let dataset) = self else { return nil }
+    return dataset
+  }
 
   public var format: ImageFormat {
     switch self {
-    case .synthetic: .cardiac
-    case .decoys(let decoys): decoys.format
-    case .solarCells(let cells): cells.format
+    case .demo(let dataset): dataset.format
     case .custom(let dataset): dataset.format
     }
   }
 
-  /// The number of images in each fold of a cross-validation; `nil` without folds.
-  package var foldCounts: [ImageCounts]? {
-    if case .custom(let dataset) = self {
-      dataset.foldCounts
-    } else {
-      nil
+  public var description: DatasetDescription {
+    switch self {
+    case .demo(let dataset): dataset.description
+    case .custom(let dataset): dataset.description
     }
   }
+
+  /// The number of images in each fold of a cross-validation; `nil` without folds.
+  package var foldCounts: [ImageCounts]? { customDataset?.foldCounts }
 
   package var foldCount: Int? { foldCounts?.count }
 
   /// With rare classes, the mean accuracy over the classes says more than the accuracy.
   public var accuracyMetric: Metric {
-    if case .custom(let dataset) = self, dataset.hasRareClasses == true { return Metric(.balancedAccuracy) }
-    return .testAccuracy
+    customDataset?.hasRareClasses == true ? Metric(.balancedAccuracy) : .testAccuracy
   }
 
-  public var regions: Set<Region> {
-    switch self {
-    case .synthetic(let dataset, _): dataset.hasMarkers ? [.inside, .fat, .marker] : [.inside, .fat]
-    case .decoys, .solarCells, .custom: format.regions
-    }
-  }
+  public var regions: Set<Region> { demoDataset?.regions ?? format.regions }
 
   /// Whether any image has a mask; `true` if the study file was parsed without reading files.
   var mayHaveMasks: Bool { format.classes.isEmpty || !format.segments.isEmpty }
@@ -64,46 +58,39 @@ public enum ImageSource: Codable, Sendable, Equatable {
   }
 
   /// The number that the size of each split must be a multiple of, for balanced classes; 1 for the user's own files.
-  var imageCountDivisor: Int {
-    if case .custom = self {
-      1
-    } else {
-      format.classes.count
-    }
-  }
+  var imageCountDivisor: Int { demoDataset?.format.classes.count ?? 1 }
 
   /// Whether markers can be removed, added or swapped without any other change.
-  public var supportsMarkerInterventions: Bool {
-    switch self {
-    case .synthetic(let dataset, _): dataset.hasMarkers
-    case .decoys(let decoys): decoys.hasDecoys
-    case .solarCells(let cells): cells.timestampPosition != nil
-    case .custom: false
-    }
-  }
-
-  public var syntheticDataset: SyntheticDataset? {
-    if case .synthetic(let dataset, _) = self {
-      dataset
-    } else {
-      nil
-    }
-  }
-
-  /// The field `shortcut_strength` of a synthetic dataset, if it is set.
-  public var shortcutStrength: Double? {
-    if case .synthetic(_, let strength) = self {
-      strength
-    } else {
-      nil
-    }
-  }
+  public var supportsMarkerInterventions: Bool { demoDataset?.hasMarkers ?? false }
 
   /// The steps that turn an image file into the input of a model.
-  public var preprocessing: Preprocessing {
+  public var preprocessing: Preprocessing { Preprocessing(customDataset?.settings, format: format) }
+}
+
+/// A demo dataset is encoded by itself, since that is part of the identity of its trials.
+extension ImageSource: Codable {
+  private enum Stored: Codable {
+    case custom(CustomDataset)
+  }
+
+  private enum CodingKeys: CodingKey {
+    case custom
+  }
+
+  public init(from decoder: any Decoder) throws {
+    guard try decoder.container(keyedBy: CodingKeys.self).contains(.custom) else {
+      self = .demo(try DemoDataset(from: decoder))
+      return
+    }
+    switch try Stored(from: decoder) {
+    case .custom(let dataset): self = .custom(dataset)
+    }
+  }
+
+  public func encode(to encoder: any Encoder) throws {
     switch self {
-    case .synthetic, .decoys, .solarCells: Preprocessing(nil, format: format)
-    case .custom(let dataset): Preprocessing(dataset.settings, format: format)
+    case .demo(let dataset): try dataset.encode(to: encoder)
+    case .custom(let dataset): try Stored.custom(dataset).encode(to: encoder)
     }
   }
 }
@@ -117,84 +104,5 @@ extension ImageSource {
       `\(name)` needs masks, and no image has one. Add `masks`, `annotations` or `ignore` to `data`, or remove `\(name)`
       """
     )
-  }
-
-  private enum Scenario: String, CaseIterable {
-    /// Synthetic images; see `SyntheticDataset`.
-    case size, marker, corner, edge, near
-
-    /// Images with a decoy patch, and images without any shortcut.
-    case decoy, clean
-
-    /// Photographs with a timestamp in one corner or anywhere.
-    case stamp
-
-    case movingStamp = "moving_stamp"
-
-    var syntheticDataset: SyntheticDataset? { SyntheticDataset(rawValue: rawValue) }
-
-    var hasShortcutStrength: Bool { [.marker, .decoy, .stamp, .movingStamp].contains(self) }
-  }
-
-  /// - Parameter directory: the base of relative paths; `nil` to read no files.
-  init(_ fields: StudyFields, images: ImageCounts, directory: URL?) throws {
-    guard let field = fields["scenario"] else {
-      throw fields.mapping.error("missing field `scenario`, or `data` for your own images")
-    }
-    let scenario = try field.choice(Scenario.self)
-    let strength = try fields["shortcut_strength"]?.number(in: StudyLimits.fraction)
-    if let field = fields["shortcut_strength"], !scenario.hasShortcutStrength {
-      throw field.error("does not apply to the scenario `\(scenario.rawValue)`; remove it")
-    }
-    if let syntheticDataset = scenario.syntheticDataset {
-      if let field = fields["dataset"] {
-        throw field.error(
-          "does not apply to the scenario `\(scenario.rawValue)`, whose images are synthetic; remove it")
-      }
-      self = .synthetic(syntheticDataset, shortcutStrength: strength)
-      return
-    }
-    let names = BuiltInDataset.all.map(\.name) + [SolarCells.name]
-    let dataset = try fields["dataset"]?.text(
-      expected: "one of \(names.joined(separator: ", ")), or the path of a folder"
-    ) { !$0.isEmpty && !$0.utf8.contains(0) }
-    let counts = (images.training, images.validation, images.test)
-    do {
-      let timestampPosition = SolarCellImages.TimestampPosition(rawValue: scenario.rawValue)
-      if timestampPosition != nil || scenario == .clean && dataset == SolarCells.name {
-        self = .solarCells(
-          try SolarCellImages(
-            dataset: dataset ?? SolarCells.name, timestampPosition: timestampPosition,
-            shortcutStrength: strength ?? 0.9, folder: directory, images: counts))
-      } else {
-        self = .decoys(
-          try DecoyImages(
-            dataset: dataset ?? BuiltInDataset.all[0].name, hasDecoys: scenario == .decoy,
-            shortcutStrength: strength ?? 1, folder: directory, images: counts))
-      }
-    } catch let error as DatasetError {
-      // A misspelled name is taken for the path of a folder.
-      throw (fields["dataset"] ?? field).error("\(error)" + SpellingSuggestion.text(for: dataset ?? "", among: names))
-    }
-  }
-
-  /// - Parameter directory: the base of relative paths; `nil` to read no files. The format then has no classes, and the
-  ///   counts are the maximum.
-  static func customDataset(
-    _ field: StudyField, seed: UInt64, directory: URL?
-  ) throws -> (source: ImageSource, images: ImageCounts) {
-    var settings = try DatasetSettings(field, directory: directory)
-    if CustomDataset.environment.skipsDamagedFiles { settings.skipsDamagedFiles = true }
-    guard directory != nil else {
-      let side = ImageFormat.allowedSides.lowerBound
-      let format = ImageFormat(height: side, width: side, classes: [], segments: [])
-      let count = ImageCounts.maxCount
-      let counts = ImageCounts(training: count, validation: count, test: count)
-      return (
-        .custom(CustomDataset(settings: settings, seed: seed, format: format, counts: counts, digest: "")), counts
-      )
-    }
-    let dataset = CustomDataset(settings: settings, seed: seed, try CustomDataset.prepare(settings, seed: seed))
-    return (.custom(dataset), dataset.counts)
   }
 }

@@ -14,7 +14,7 @@ extension Study {
     for (experiment, arm) in experiments.flatMap({ experiment in experiment.arms.map { (experiment, $0) } }) {
       add(experiment.zeroMapWarning)
       add(experiment.receptiveFieldWarning(for: arm))
-      if let mitigation = arm.mitigation, mitigation.weight == 0 || mitigation.maskFraction == 0 {
+      if arm.mitigations.contains(where: { $0.weight == 0 || $0.maskFraction == 0 }) {
         add("arm \(arm.name): the mitigation is switched off, since its `weight` or `mask_fraction` is 0")
       }
       guard let file = experiment.weights(of: arm) else {

@@ -1,7 +1,15 @@
 import Files
+import Mitigations
 import Networks
 
-extension Mitigation {
+extension MitigationSettings {
+  /// Returns an error message if the network has a layer that the mitigation does not support.
+  func unsupportedLayerError(in network: Network) -> String? {
+    implementation.unsupportedLayer(of: network).map {
+      "`\(type.name)` does not support layer \($0) of \(network.name)"
+    }
+  }
+
   /// The layers whose maps the loss is computed from; empty if it uses no class activation map.
   func mapLayers(in network: Network) -> [String] {
     guard type.usesActivationMaps else { return [] }
@@ -22,9 +30,12 @@ extension Network {
 }
 
 extension Arm {
-  /// Returns why the mitigation cannot change the weights of a network, and how to fix it; `nil` if it can.
+  /// Returns why a mitigation cannot change the weights of a network, and how to fix it; `nil` if all can.
   func ineffectiveMitigationError(in network: Network) -> String? {
-    guard let mitigation else { return nil }
+    mitigations.lazy.compactMap { error(ofIneffective: $0, in: network) }.first
+  }
+
+  private func error(ofIneffective mitigation: MitigationSettings, in network: Network) -> String? {
     if let startEpoch = mitigation.startEpoch, startEpoch >= epochs {
       return "would never start, since `start_epoch` is \(startEpoch) and `epochs` is \(epochs); lower it"
     }
@@ -47,7 +58,7 @@ extension Experiment {
   public var targetLayerDescriptions: [String] {
     let network = network
     var layers = network.attributionLayers
-    for layer in arms.flatMap({ $0.mitigation?.targetLayers ?? [] }) where !layers.contains(layer) {
+    for layer in arms.flatMap(\.mitigations).flatMap(\.targetLayers) where !layers.contains(layer) {
       layers.append(layer)
     }
     return layers.compactMap { layer in
@@ -74,8 +85,9 @@ extension Experiment {
   /// Returns a warning if each cell of an arm's heatmaps can see the whole image, and therefore any shortcut. A model
   /// can then satisfy the loss by reading the shortcut in the cells inside the mask.
   public func receptiveFieldWarning(for arm: Arm) -> String? {
-    guard let network = try? model.network(for: source.format, layers: targetLayers ?? []),
-      let layers = arm.mitigation?.mapLayers(in: network), let layer = layers.first,
+    guard let network = try? model.network(for: source.format, layers: targetLayers ?? []) else { return nil }
+    let layers = arm.mitigations.flatMap { $0.mapLayers(in: network) }
+    guard let layer = layers.first,
       layers.allSatisfy({ network.mapGeometry(ofLayer: $0)?.receptiveFieldCoversImage == true })
     else { return nil }
     return """

@@ -1,3 +1,5 @@
+import Attribution
+
 /// The metrics of a model on a set of images.
 public struct Evaluation: Codable, Sendable, Equatable {
   public var imageCount: Int

@@ -1,43 +1,19 @@
+import Attribution
 import Documents
-
-extension [String: [ImageTable.ImageDescriptions]] {
-  package func images(of trial: Trial) -> ImageTable.ImageDescriptions? {
-    self[trial.experiment.name].flatMap { folds in
-      let fold = trial.fold ?? 0
-      return folds.indices.contains(fold) ? folds[fold] : nil
-    }
-  }
-}
 
 /// The contents of `images.csv`: one row per trial and test image.
 public struct ImageTable: Sendable {
-  /// The files, subgroups and patients of the test images of one experiment, or of one fold of it.
-  public struct ImageDescriptions: Sendable {
-    package let files: [String]
-    package let groups: [String]
-
-    /// See `ImageDataset.patientIndices`.
-    package let patients: [Int]
-
-    public init(files: [String], groups: [String], patients: [Int] = []) {
-      self.files = files
-      self.groups = groups
-      self.patients = patients
-    }
-  }
-
   public let header: [String]
   private let records: [TrialRecord]
-  private let descriptions: [String: [ImageDescriptions]]
+  private let datasets: [DatasetRecord]
   private let classes: [String]
   private let methods: [AttributionMethodKind]
 
-  /// - Parameter descriptions: by experiment name, one per fold of a cross-validation.
-  public init(_ records: some Sequence<TrialRecord>, descriptions: [String: [ImageDescriptions]] = [:]) {
+  public init(_ records: some Sequence<TrialRecord>, datasets: [DatasetRecord] = []) {
     let sorted = records.sorted { $0.trial.number < $1.trial.number }
     let usedMethods = Set(sorted.compactMap(\.result).flatMap(\.imageMetrics.keys))
     self.records = sorted.filter { $0.result?.trueClasses.isEmpty == false }
-    self.descriptions = descriptions
+    self.datasets = datasets
     classes = ResultsTable.classes(self.records)
     methods = AttributionMethodKind.allCases.filter(usedMethods.contains)
     // Class names keep their case, as in the column `class`. They are numbered if two of them differ only in case.
@@ -63,7 +39,7 @@ public struct ImageTable: Sendable {
     let experimentClasses = record.trial.experiment.source.format.classes
     /// For each class of the table, its index in the experiment; `nil` if the experiment does not have the class.
     let classIndices = classes.map { experimentClasses.firstIndex(of: $0) }
-    let images = descriptions.images(of: record.trial)
+    let images = datasets.testImages(of: record.trial)
 
     func className(_ index: Int) -> String {
       experimentClasses.indices.contains(index) ? experimentClasses[index] : "\(index)"

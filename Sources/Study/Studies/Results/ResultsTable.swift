@@ -1,3 +1,4 @@
+import Attribution
 import Documents
 import Statistics
 
@@ -97,7 +98,7 @@ extension ResultsColumn {
     ResultsColumn("arm") { $0.trial.arm.name },
     ResultsColumn("replicate") { "\($0.trial.replicate)" },
     ResultsColumn("learning_rate", number: { $0.trial.learningRate }),
-    ResultsColumn("mitigation_weight", number: { $0.trial.arm.mitigation?.weight }),
+    ResultsColumn("mitigation_weight", number: { $0.trial.arm.mitigationWeight }),
     ResultsColumn("seed") { "\($0.trial.seed)" },
   ]
 

@@ -1,8 +1,12 @@
+import Attribution
 import Kernels
 
 /// The result of a trial. Diverged training runs have a result too, but without an evaluation on the test images.
 public struct TrialResult: Codable, Sendable, Equatable {
   public static let weightsFileName = "weights.safetensors"
+
+  /// The files of a tested model.
+  public static let fileNames = [weightsFileName, TrialExamples.fileName]
 
   /// The reason why the training diverged, such as `a weight is not finite after epoch 3`; `nil` if it did not.
   public var divergence: String?

@@ -14,8 +14,11 @@ extension TrialResult {
     guard testedEpoch == expectedEpoch else {
       return "testedEpoch: expected \(expectedEpoch ?? 0), found \(testedEpoch ?? 0)"
     }
-    let expectedFiles = isComplete ? [TrialResult.weightsFileName] : []
-    guard files == expectedFiles else { return "files: expected \(expectedFiles), found \(files)" }
+    let expectedFiles = isComplete ? TrialResult.fileNames : []
+    // A result that an earlier version has left in a trial's directory has no examples.
+    guard files == expectedFiles || files == Array(expectedFiles.prefix(1)) else {
+      return "files: expected \(expectedFiles), found \(files)"
+    }
     let seconds =
       [trainingSeconds, evaluationSeconds] + [slowMethodSeconds, featureSeconds, imageSeconds].compactMap(\.self)
     guard seconds.allSatisfy({ $0 >= 0 }) else { return "negative duration" }

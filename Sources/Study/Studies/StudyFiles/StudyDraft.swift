@@ -69,8 +69,12 @@ public struct StudyDraft: Sendable {
 
   /// The beginning of the study file, by which a later run of the command recognizes the file.
   public static func heading(of folder: URL, _ directory: URL, _ options: Options = Options()) -> String {
+    "# " + origin(of: folder, directory, options)
+  }
+
+  private static func origin(of folder: URL, _ directory: URL, _ options: Options) -> String {
     let path = path(folder.standardizedFileURL.path, from: directory)
-    return "# Written by `heatsweep run \(path.shellWord)\(options.arguments)`"
+    return "Written by `heatsweep run \(path.shellWord)\(options.arguments)`"
   }
 
   /// A path relative to a directory that contains it, or else an absolute path.
@@ -94,51 +98,55 @@ extension StudyDraft {
 
   public var text: String {
     let images = "\(survey.imageCount) images of \(survey.classes.count) classes"
-    let epochs = options.epochs.map { "epochs: \($0)\n" } ?? ""
-    let trials = "trials_per_arm: \(folds ?? 3)\(folds == 10 ? "" : " ")"
-    let comparison = "{reference: baseline, arms: [retrained], metrics: [worst_group_accuracy, test_accuracy]}"
-    let comparisons = options.counterexamples == nil ? "" : "comparisons:\n  - \(comparison)\n"
-    return """
-      \(Self.heading(of: folder, directory, options)) for \(images).
-      # For the next study, change the name and other settings, and run the command again. cluster/studies/README.md \
-      describes all fields.
-      name: \(name)                               # the results are in heatsweep-output-\(name)
-      seed: 1                                    # determines all randomness
-      \(model)\(epochs)\
-      \(trials)                         # models per arm; at least 7 are needed for a significant difference
-
-      experiments:
-        - name: \(name)
-          data:
-      \(dataLines.map { "      \($0)" }.joined(separator: "\n"))
-          arms:
-      \(armLines.map { "      \($0)" }.joined(separator: "\n"))
-      \(comparisons)
-      """
+    let heading = [
+      "\(Self.origin(of: folder, directory, options)) for \(images).",
+      "For the next study, change the name and other settings, and run the command again.",
+      "cluster/studies/README.md describes all fields.",
+    ]
+    var document = StudyDocument(heading: heading, experiment: name)
+    document.settings = settings
+    document.data = data
+    document.arms = arms
+    if options.counterexamples != nil { document.comparison = StudyDocument.retrainingComparison }
+    return document.text
   }
 
-  private var dataLines: [String] {
-    var lines = source
+  private var settings: [YAMLEntry] {
+    var fields: [YAMLEntry] = [
+      .field("name", .text(name), comment: "the results are in heatsweep-output-\(name)"),
+      .field("seed", 1, comment: "determines all randomness"),
+    ]
+    fields += model
+    if let epochs = options.epochs { fields.append(.field("epochs", .number(epochs))) }
+    fields.append(.field("trials_per_arm", .number(folds ?? 3), comment: "models per arm"))
+    return fields
+  }
+
+  private var data: [YAMLEntry] {
+    var fields = source
     if let folder = options.counterexamples {
-      lines.append("counterexamples: \(path(folder))          # images in which the shortcut misleads")
+      fields.append(.field("counterexamples", path(folder), comment: "images in which the shortcut misleads"))
     }
-    lines.append(
-      "size: [\(size.rows), \(size.columns)]                     # rows and columns to which images are resized")
+    let sides: YAMLValue = [.number(size.rows), .number(size.columns)]
+    fields.append(.field("size", sides, comment: "rows and columns to which images are resized"))
     if let resolution {
       let reason = "one class has smaller images: missing detail would reveal it"
-      lines.append("resolution: \(resolution)                         # \(reason)")
+      fields.append(.field("resolution", .number(resolution), comment: reason))
     }
     if let folds {
       let reason = "cross-validation: each model is tested on other images"
-      lines.append("split: {folds: \(folds)}                     # \(reason)")
+      fields.append(.field("split", ["folds": .number(folds)], comment: reason))
     }
-    return lines + masks
+    return fields + masks
   }
 
-  private var armLines: [String] {
-    let retrained = options.counterexamples == nil ? [] : ["- {name: retrained, mitigation: last_layer_retraining}"]
-    let mitigated = "\(survey.hasMasks ? "" : "# ")- {name: mitigated, mitigation: recommended}"
-    return ["- {name: baseline}"] + retrained + [mitigated]
+  private var arms: [YAMLEntry] {
+    var arms: [YAMLEntry] = [.item(["name": "baseline"])]
+    if options.counterexamples != nil {
+      arms.append(.item(["name": "retrained", "mitigation": "last_layer_retraining"]))
+    }
+    let mitigated = YAMLEntry.item(["name": "mitigated", "mitigation": "recommended"])
+    return arms + [survey.hasMasks ? mitigated : .disabled(mitigated)]
   }
 
   /// The number of folds. Last layers are trained so fast that all images can be tested by models not trained on them.
@@ -150,21 +158,19 @@ extension StudyDraft {
     return survey.hasMasks ? 5 : 10
   }
 
-  private var model: String {
+  private var model: [YAMLEntry] {
     // `compact`, the default of study files.
-    guard let weights = architecture.pretrainedWeights else { return "" }
-    return """
-      model: \(architecture.name)
-      weights: \(weights)             # pretrained
-      trainable_layers: head                     # the last layer; `all` trains the whole network, which takes much \
-      longer
-      evaluation: {methods: [hirescam]}
-
-      """
+    guard let weights = architecture.pretrainedWeights else { return [] }
+    return [
+      .field("model", .text(architecture.name)),
+      .field("weights", .text(weights), comment: "pretrained"),
+      .field("trainable_layers", "head", comment: "the last layer; `all` trains all, which takes much longer"),
+      .field("evaluation", ["methods": ["hirescam"]]),
+    ]
   }
 
-  private func path(_ path: String) -> String {
-    YAMLText.scalar(Self.path(path, from: directory))
+  private func path(_ path: String) -> YAMLValue {
+    .text(Self.path(path, from: directory))
   }
 
   /// As many pixels as pretrained networks need, or else the median size, reduced to at most 128 or 64 pixels per side.
@@ -198,43 +204,39 @@ extension StudyDraft {
     return isEnlarged && Double(largest) > 1.25 * Double(smallest) ? smallest : nil
   }
 
-  private var source: [String] {
+  private var source: [YAMLEntry] {
     switch survey.settings.source {
     case .table(let table, let format):
       let columns = format.columns.sorted { $0.key.rawValue < $1.key.rawValue }
-        .map { "\($0.key.rawValue): \(YAMLText.scalar($0.value))" }
-      return ["table: \(path(table))"]
-        + (columns.isEmpty ? [] : ["columns: {\(columns.joined(separator: ", "))}   # a guess by their names"])
-    case .folder(let folder): return ["folder: \(path(folder))"]
+        .map { (name: $0.key.rawValue, value: YAMLValue.text($0.value)) }
+      let guess = YAMLEntry.field("columns", .mapping(columns), comment: "a guess by their names")
+      return [.field("table", path(table))] + (columns.isEmpty ? [] : [guess])
+    case .folder(let folder): return [.field("folder", path(folder))]
     // A survey has no other sources.
     default: return []
     }
   }
 
   /// The fields that name the masks, or comments that explain how to add masks.
-  private var masks: [String] {
-    let settings = survey.settings
-    let fields =
-      [settings.maskFolder.map { "masks: \(path($0))" }, settings.annotations.map { "annotations: \(path($0))" }]
-      .compactMap(\.self)
-    guard !survey.hasMasks else {
-      return fields + [
-        """
-        # If masks mark what models should ignore, such as a ruler, set `irrelevant` to their values: irrelevant: [255]
-        """
-      ]
-    }
-    return [
-      """
-      # Without masks, the study cannot measure whether models rely on a shortcut, such as the background. To measure \
-      it, and to train
-      """,
-      "# against it, remove the `#` before the arm `mitigated` and before one of these lines:",
-      "# ignore: {box: [0, 0, 60, 20]}          # irrelevant in every image: left, top, right and bottom in pixels",
-      """
-      # masks: masks                           # a folder with a mask per image, such as masks/cat/1.png for cat/1.jpg
-      """,
-      "# annotations: annotations.json          # objects in a file or folder of \(AnnotationFiles.formats)",
+  private var masks: [YAMLEntry] {
+    guard survey.hasMasks else { return maskExamples }
+    var fields: [YAMLEntry] = []
+    if let folder = survey.settings.maskFolder { fields.append(.field("masks", path(folder))) }
+    if let annotations = survey.settings.annotations { fields.append(.field("annotations", path(annotations))) }
+    let hint = "If masks mark what models should ignore, such as a ruler, set `irrelevant` to their values:"
+    return fields + [.comment("\(hint) irrelevant: [255]")]
+  }
+
+  private var maskExamples: [YAMLEntry] {
+    let examples: [YAMLEntry] = [
+      .field("ignore", ["box": [0, 0, 60, 20]], comment: "irrelevant in every image: left, top, right and bottom"),
+      .field("masks", "masks", comment: "a folder with a mask per image, such as masks/cat/1.png for cat/1.jpg"),
+      .field("annotations", "annotations.json", comment: "objects in a file or folder of \(AnnotationFiles.formats)"),
     ]
+    let explanation = """
+      Without masks, the study cannot measure whether models rely on a shortcut, such as the background. To measure
+      it, and to train against it, remove the `#` before the arm `mitigated` and before one of these lines:
+      """
+    return [.comment(explanation)] + examples.map(YAMLEntry.disabled)
   }
 }

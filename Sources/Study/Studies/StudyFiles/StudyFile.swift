@@ -1,34 +1,66 @@
+import Datasets
 import Documents
 import Foundation
 import Kernels
 
-/// Reads study files: YAML with the fields of `Study`, `Experiment` and `Arm`. Arms inherit fields that they do not set
-/// from their experiment or the study, and experiments from the study.
-public enum StudyFile {
+/// A study as it is written: YAML with the fields of `Study`, `Experiment` and `Arm`. Arms inherit fields that they do
+/// not set from their experiment or the study, and experiments from the study.
+///
+/// This is the first of a study's four steps. Parsing reads no other file. `resolved(with:)` reads the images and
+/// weights, and returns the `Study` that can be run.
+public struct StudyFile {
   /// Ten times the size of a study with a hundred arms.
   package static let maxBytes = 65_536
 
-  /// Reads a study file, and the image and weights files that it names.
-  /// - Parameters:
-  ///   - trials: the maximum number of trials per arm, to run a subset of the study.
-  ///   - images: the maximum number of images per split, to run a subset of the study.
-  /// - Returns: the study and the file's text, to which the field `subset` is added for a subset.
-  public static func load(path: String, trials: Int? = nil, images: Int? = nil) throws -> (study: Study, text: String) {
-    var text = try DocumentFile.text(path: path, expected: "a study file", maxBytes: maxBytes)
-    if trials != nil || images != nil { text = try subsetText(of: text, trials: trials, images: images, name: path) }
-    let directory = URL(fileURLWithPath: path).deletingLastPathComponent()
-    return (try parse(text: text, name: path, directory: directory), text)
+  /// The file's name in error messages.
+  public let name: String
+
+  public let text: String
+
+  /// The base of relative paths.
+  public let directory: URL
+
+  /// The settings without what other files contain: datasets have no classes, and digests are empty.
+  public let unresolved: Study
+
+  package let root: StudyField
+
+  /// How the files that a study names are read.
+  struct Context {
+    let directory: URL
+    let datasets: DatasetStore
+    let skipsDamagedFiles: Bool
   }
 
-  /// - Parameter directory: the base of relative paths; `nil` to read no other files: digests are then empty.
-  public static func parse(text: String, name: String, directory: URL? = nil) throws -> Study {
-    guard text.utf8.count <= maxBytes else {
-      throw StudyFileError(file: name, "the file is too large (\(text.utf8.count) bytes); the limit is \(maxBytes)")
+  /// Parses and validates the text of a study file.
+  /// - Throws: `StudyFileError` with the line and the field.
+  public init(text: String, name: String, directory: URL = URL(filePath: ".")) throws {
+    guard text.utf8.count <= Self.maxBytes else {
+      throw StudyFileError(
+        file: name, "the file is too large (\(text.utf8.count) bytes); the limit is \(Self.maxBytes)")
     }
-    let root = try StudyField(document: text, file: name, expected: "a study")
-    // Reading images can take minutes. Errors in the file itself are therefore reported first.
-    let study = try Study(root, directory: nil)
-    return directory == nil ? study : try Study(root, directory: directory)
+    self.name = name
+    self.text = text
+    self.directory = directory
+    root = try StudyField(document: text, file: name, expected: "a study")
+    unresolved = try Study(root, files: nil)
+  }
+
+  /// Reads and parses a study file.
+  public init(path: String) throws {
+    try self.init(
+      text: DocumentFile.text(path: path, expected: "a study file", maxBytes: Self.maxBytes), name: path,
+      directory: URL(fileURLWithPath: path).deletingLastPathComponent())
+  }
+
+  /// Returns the study with the formats and digests of its images and weights, and with the defaults that depend on
+  /// them. Reading images can take minutes.
+  /// - Parameter skipsDamagedFiles: whether image files that cannot be read are left out.
+  /// - Throws: `StudyFileError` if a setting does not fit the files; `DatasetError`.
+  public func resolved(with datasets: DatasetStore, skippingDamagedFiles skipsDamagedFiles: Bool = false) throws
+    -> Study
+  {
+    try Study(root, files: Context(directory: directory, datasets: datasets, skipsDamagedFiles: skipsDamagedFiles))
   }
 }
 
@@ -53,7 +85,7 @@ extension StudyFields {
 extension Study {
   static let maxTrials = 100_000
 
-  init(_ field: StudyField, directory: URL?) throws {
+  init(_ field: StudyField, files: StudyFile.Context?) throws {
     let fields = try field.fields(
       known: [
         "name", "question", "seed", "experiments", "comparisons", "published", "external", "subset", "instruction_set",
@@ -83,7 +115,7 @@ extension Study {
     var trialCount = 0
     var takenIDs: Set<String> = []
     for item in items {
-      let experiment = try Experiment(item, in: fields, seed: seed, directory: directory)
+      let experiment = try Experiment(item, in: fields, seed: seed, files: files)
       trialCount += experiment.trialsPerArm * experiment.arms.count
       guard trialCount <= Self.maxTrials else {
         throw experimentsField.error("too many trials; the limit is \(Self.maxTrials) per study")
@@ -107,7 +139,7 @@ extension Study {
       let items = field.node.list == nil ? [field] : try field.items(expected: "folders of images")
       external = try items.map { item in
         let path = try item.text(expected: "the path of a folder of images") { !$0.isEmpty && !$0.utf8.contains(0) }
-        guard let directory else { return path }
+        guard let directory = files?.directory else { return path }
         let url = URL(fileURLWithPath: path, relativeTo: directory).standardizedFileURL
         guard FileManager.default.fileExists(atPath: url.path) else { throw item.error("file not found: \(url.path)") }
         return url.path

@@ -1,3 +1,5 @@
+import Documents
+
 /// A subset of a study: the first trials of each arm, on the first images.
 public struct StudySubset: Codable, Sendable, Equatable {
   public var trialsPerArm: Int?
@@ -52,24 +54,32 @@ extension Study {
 }
 
 extension StudyFile {
-  public static func subsetText(of text: String, trials: Int?, images: Int?, name: String) throws -> String {
-    let full = try parse(text: text, name: name)
-    guard full.subset == nil else {
+  /// Returns the file with the field `subset`, or unchanged if both limits are `nil`.
+  /// - Parameters:
+  ///   - trials: the maximum number of trials per arm.
+  ///   - images: the maximum number of images per split.
+  public func subset(trials: Int?, images: Int?) throws -> StudyFile {
+    guard trials != nil || images != nil else { return self }
+    guard unresolved.subset == nil else {
       throw StudyFileError(
         file: name, field: "subset", "cannot be combined with --trials or --images; remove the field or the options")
     }
-    if let images, let condition = full.violatedCondition(imagesPerSplit: images) {
+    if let images, let condition = unresolved.violatedCondition(imagesPerSplit: images) {
       throw StudyFileError(file: name, "--images: expected \(condition), found \(images)")
     }
-    // A file in flow style, or with an end marker, has no place for another field.
-    guard (try? parse(text: text + "\nsubset: {trials_per_arm: 1}\n", name: name)) != nil else {
+    let limits = [("trials_per_arm", trials), ("images_per_split", images)].compactMap { name, limit in
+      limit.map { (name: name, value: YAMLValue.number($0)) }
+    }
+    let entries: [YAMLEntry] = [.emptyLine, .comment("A subset of the study."), .field("subset", .mapping(limits))]
+    do {
+      return try StudyFile(text: text + entries.yaml, name: name, directory: directory)
+    } catch {
+      // A file in flow style, or with an end marker, has no place for another field.
+      guard (try? StudyField(document: text + entries.yaml, file: name, expected: "a study")) == nil else {
+        throw error
+      }
       throw StudyFileError(
         file: name, "--trials and --images need a file in block style; write each top-level field on its own line")
     }
-    let fields = [trials.map { "trials_per_arm: \($0)" }, images.map { "images_per_split: \($0)" }].compactMap(\.self)
-    let subsetText = text + "\n# A subset of the study.\nsubset: {\(fields.joined(separator: ", "))}\n"
-    // Throws if the subset is invalid.
-    _ = try parse(text: subsetText, name: name)
-    return subsetText
   }
 }

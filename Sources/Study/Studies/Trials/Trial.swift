@@ -102,8 +102,8 @@ extension Study {
         experiment.arms[index].batchSize = trial.arm.batchSize
         // These defaults may have changed since the study began.
         experiment.arms[index].lastLayerInit = trial.arm.lastLayerInit
-        if let mitigation = trial.arm.mitigation, mitigation.weightRange == nil {
-          experiment.arms[index].mitigation?.weight = mitigation.weight
+        for (position, stored) in zip(arm.mitigations.indices, trial.arm.mitigations) where stored.weightRange == nil {
+          experiment.arms[index].mitigations[position].weight = stored.weight
         }
       }
       experiment.heatmapVersion = stored.heatmapVersion

@@ -1,42 +1,5 @@
 import Search
 
-/// The range of mitigation weights that a study searches.
-public enum MitigationWeightRange: Codable, Sendable, Equatable {
-  /// Log-uniform between the bounds.
-  case between(low: Double, high: Double)
-
-  case values([Double])
-
-  /// The bounds or all values.
-  var limits: [Double] {
-    switch self {
-    case .between(let low, let high): [low, high]
-    case .values(let values): values
-    }
-  }
-
-  /// Reads `{low: , high: }` or `{values: [...]}`.
-  init(_ field: StudyField) throws {
-    let fields = try field.fields(known: ["low", "high", "values"])
-    guard let list = fields["values"] else {
-      // Positive, since weights between the bounds are sampled on a logarithmic scale.
-      let (low, high) = try fields.bounds(in: 1e-9...StudyLimits.mitigationWeight.upperBound)
-      self = .between(low: low, high: high)
-      return
-    }
-    if let field = fields["low"] ?? fields["high"] {
-      throw field.error("cannot be combined with `values`; remove one of them")
-    }
-    var values: [Double] = []
-    for item in try list.items(expected: "numbers") {
-      let value = try item.number(in: StudyLimits.mitigationWeight)
-      guard !values.contains(value) else { throw item.error("duplicate value \(value)") }
-      values.append(value)
-    }
-    self = .values(values)
-  }
-}
-
 /// The hyperparameters that a search chose for one trial.
 public struct TrialHyperparameters: Codable, Sendable, Equatable {
   public var learningRate: Double
@@ -77,7 +40,7 @@ extension Arm {
       case .grid(let values): .choices(values.indices.filter { !values[..<$0].contains(values[$0]) }.map { values[$0] })
       case .random(let low, let high), .sobol(let low, let high), .bayesian(let low, let high): between(low, high)
       }
-    return switch mitigation?.weightRange {
+    return switch mitigationWeightRange {
     case .between(let low, let high): [rate, between(low, high)]
     case .values(let values): [rate, .choices(values)]
     case nil: [rate]
@@ -88,7 +51,7 @@ extension Arm {
   /// - Parameter searchSeed: the same for all arms, so that arms with equal search spaces get equal hyperparameters.
   func hyperparameters(replicate: Int, rateSeed: UInt64, searchSeed: UInt64) -> TrialHyperparameters {
     // If the study searches mitigation weights too, both hyperparameters come from one search space.
-    if mitigation?.weightRange == nil, let rate = learningRate.learningRate(replicate: replicate, seed: rateSeed) {
+    if mitigationWeightRange == nil, let rate = learningRate.learningRate(replicate: replicate, seed: rateSeed) {
       return TrialHyperparameters(learningRate: rate, mitigationWeight: nil)
     }
     let space = searchSpace
@@ -106,7 +69,11 @@ extension Trial {
   public func applying(_ hyperparameters: TrialHyperparameters) -> Trial {
     var trial = self
     trial.learningRate = hyperparameters.learningRate
-    if let weight = hyperparameters.mitigationWeight { trial.arm.mitigation?.weight = weight }
+    if let weight = hyperparameters.mitigationWeight,
+      let index = arm.mitigations.firstIndex(where: { $0.weightRange != nil })
+    {
+      trial.arm.mitigations[index].weight = weight
+    }
     trial.experiment.arms = [trial.arm]
     return trial
   }

@@ -38,7 +38,9 @@ extension Trial {
     // The trial contains the sampled values, unless a search chooses them when the trial begins.
     if !arm.learningRate.isChosenBySearch {
       trial.arm.learningRate = .grid([])
-      trial.arm.mitigation?.weightRange = nil
+      for index in arm.mitigations.indices {
+        trial.arm.mitigations[index].weightRange = nil
+      }
     }
     return trial
   }
@@ -96,7 +98,9 @@ extension Trial {
     case "source": return names.contains("custom") ? "data" : "scenario"
     case "learningRateSchedule": return "lr_schedule"
     case "inputNormalization": return "preprocessing"
-    case "mitigation" where names.count > 1: return "mitigation.\(names[1].snakeCase)"
+    case "mitigation" where names.count > 1:
+      // In a list, the name of a field follows the index.
+      return "mitigation." + (names.dropFirst().first { Int($0) == nil } ?? "").snakeCase
     case let name?: return name.snakeCase
     case nil: return ""
     }
@@ -111,13 +115,7 @@ extension ImageSource {
   /// Removes the paths of datasets that are identified by a digest.
   fileprivate mutating func removePaths() {
     switch self {
-    case .synthetic: break
-    case .decoys(var decoys):
-      if decoys.dataset.hasPrefix("/") { decoys.dataset = "" }
-      self = .decoys(decoys)
-    case .solarCells(var cells):
-      if cells.dataset.hasPrefix("/") { cells.dataset = "" }
-      self = .solarCells(cells)
+    case .demo(let demo): self = .demo(demo.withoutPath)
     case .custom(var dataset):
       // The settings and the seed determine the images, and thereby the digest.
       dataset.settings = DatasetSettings(source: .folder(path: ""))

@@ -35,17 +35,26 @@ extension Trial {
         return "preprocessing: expected a mean and a standard deviation per channel"
       }
       if let error = arm.layerError(in: network) { return error }
-      if let error = network.layerNameError(in: arm.mitigation?.targetLayers ?? []) { return "target_layers: \(error)" }
-      if let mitigation = arm.mitigation, let layer = mitigation.unsupportedLayer(of: network) {
-        return "mitigation: `\(mitigation.type.rawValue)` does not support layer \(layer) of \(network.name)"
+      for mitigation in arm.mitigations {
+        if let error = network.layerNameError(in: mitigation.targetLayers) { return "target_layers: \(error)" }
+        if let error = mitigation.unsupportedLayerError(in: network) { return "mitigation: \(error)" }
       }
       if let error = experiment.evaluation.unsupportedMethod(of: network) { return "evaluation: \(error)" }
     } catch {
       return "model: \(error)"
     }
     if let error = arm.invalidCombination { return error }
-    if let term = arm.mitigation, (term.type == .counterexamples) != (term.fill != nil) {
-      return "fill: expected \(term.fill == nil ? "a value" : "none") for `\(term.type.rawValue)`"
+    for mitigation in arm.mitigations {
+      guard (mitigation.type.defaultFill != nil) == (mitigation.fill != nil) else {
+        return "fill: expected \(mitigation.fill == nil ? "a value" : "none") for `\(mitigation.type.name)`"
+      }
+      let isFraction = mitigation.type.weightMeaning == .fractionOfImages
+      let errors = [
+        check("weight", mitigation.weight, isFraction ? StudyLimits.fraction : StudyLimits.mitigationWeight),
+        mitigation.maskFraction.flatMap { check("mask_fraction", $0, StudyLimits.fraction) },
+        mitigation.startEpoch.flatMap { check("start_epoch", $0, 0...StudyLimits.epochs.upperBound) },
+      ]
+      if let error = errors.lazy.compactMap(\.self).first { return error }
     }
     if case .values(let weights)? = arm.classWeights,
       weights.count != format.classes.count || !weights.allSatisfy(ClassWeights.range.contains)
@@ -67,11 +76,6 @@ extension Trial {
         check("lr_multipliers", $0.factor, LearningRateMultiplier.range)
       }.first,
       check("warmup_ratio", arm.learningRateSchedule.warmupRatio, StudyLimits.fraction),
-      arm.mitigation.flatMap {
-        check("weight", $0.weight, $0.type == .counterexamples ? StudyLimits.fraction : StudyLimits.mitigationWeight)
-      },
-      arm.mitigation?.maskFraction.flatMap { check("mask_fraction", $0, StudyLimits.fraction) },
-      arm.mitigation?.startEpoch.flatMap { check("start_epoch", $0, 0...StudyLimits.epochs.upperBound) },
     ]
     return errors.lazy.compactMap(\.self).first
   }

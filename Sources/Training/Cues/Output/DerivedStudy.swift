@@ -28,7 +28,7 @@ package struct DerivedStudy {
 
   /// - Parameter experiment: `nil` for the first one.
   /// - Throws: `DocumentError` if there is no such experiment.
-  package init(text: String, file: String, experiment: String?) throws {
+  package init(_ original: StudyFile, experiment: String?) throws {
     func fields(_ node: YAMLNode?) -> [(name: String, value: YAMLNode)] {
       (node?.fields ?? []).compactMap { field in field.name.text.map { ($0, field.value) } }
     }
@@ -37,8 +37,8 @@ package struct DerivedStudy {
       fields.first { $0.name == name }?.value
     }
 
-    let document = try DocumentField(document: text, file: file, expected: "a study")
-    root = fields(document.node)
+    file = original.name
+    root = fields(original.root.node)
     name = field("name", in: root)?.text ?? ""
     let experiments = (field("experiments", in: root)?.list ?? []).map(fields)
     let names = experiments.map { field("name", in: $0)?.text ?? "" }
@@ -49,7 +49,6 @@ package struct DerivedStudy {
     }
     self.experiment = names[index]
     experimentFields = experiments[index]
-    self.file = file
     let arms = (field("arms", in: experimentFields) ?? field("arms", in: root))?.list?.map(fields) ?? []
     let inherited = field("mitigation", in: experimentFields) ?? field("mitigation", in: root)
     let plain =
@@ -108,12 +107,12 @@ package struct DerivedStudy {
   /// Writes a derived study next to the original one, and returns its path.
   package func write(
     suffix: String, command: String, heading: [String], question: String? = nil,
-    arms: [(name: String, mitigation: String)], data: Data, trials: Int? = nil, comparisons: String? = nil
+    arms: [(name: String, mitigation: YAMLValue)], data: Data, trials: Int? = nil, comparison: YAMLValue? = nil
   ) throws -> String {
     let (name, path) = file(suffix: suffix, command: command)
     let text = text(
       name: name, heading: heading, question: question, arms: arms, data: data, trials: trials,
-      comparisons: comparisons)
+      comparison: comparison)
     try DurableFile.write(
       Foundation.Data("\(Self.heading(command)), which replaces this file.\n\(text)".utf8), to: path)
     return path
@@ -128,54 +127,55 @@ package struct DerivedStudy {
   ///   - heading: lines of a comment.
   ///   - trials: per arm; `nil` for as many as in the original study.
   package func text(
-    name: String, heading: [String], question: String? = nil, arms: [(name: String, mitigation: String)], data: Data,
-    trials: Int? = nil, comparisons: String? = nil
+    name: String, heading: [String], question: String? = nil, arms: [(name: String, mitigation: YAMLValue)], data: Data,
+    trials: Int? = nil, comparison: YAMLValue? = nil
   ) -> String {
-    let replacesImages = if case .table = data { true } else { false }
-    let omitted = Self.omittedFields + (replacesImages ? Self.imageFields : [])
-
-    func line(_ field: (name: String, value: YAMLNode)) -> String {
-      "\(field.name): \(field.value.flowText)"
+    var omitted = Self.omittedFields + ["data"]
+    if case .table = data { omitted += Self.imageFields }
+    var document = StudyDocument(heading: heading, experiment: experiment)
+    document.settings = [.field("name", .text(name))]
+    if let question { document.settings.append(.field("question", .text(question))) }
+    document.settings += Self.copies(of: root, except: omitted)
+    document.settings.append(.field("trials_per_arm", .number(trials ?? trialsPerArm ?? 3)))
+    document.experimentSettings = Self.copies(of: experimentFields, except: omitted)
+    document.data = fields(of: data)
+    let armSettings = armFields.map { (name: $0.name, value: YAMLValue.copy($0.value)) }
+    document.arms = arms.map { arm in
+      .item(.mapping([("name", .text(arm.name)), ("mitigation", arm.mitigation)] + armSettings))
     }
-
-    var lines = heading.map { "# \($0)" } + ["name: \(name)"]
-    if let question { lines.append("question: \(YAMLText.scalar(question))") }
-    lines += root.filter { !omitted.contains($0.name) }.map(line)
-    lines.append("trials_per_arm: \(trials ?? trialsPerArm ?? 3)")
-    lines += ["experiments:", "  - name: \(experiment)"]
-    lines += experimentFields.filter { !(omitted + ["data"]).contains($0.name) }.map { "    " + line($0) }
-    lines += dataLines(data).map { "    " + $0 } + ["    arms:"]
-    let settings = armFields.map { ", " + line($0) }.joined()
-    lines += arms.map { "      - {name: \($0.name), mitigation: \($0.mitigation)\(settings)}" }
-    if let comparisons { lines += ["comparisons:", "  - \(comparisons)"] }
-    return lines.joined(separator: "\n") + "\n"
+    document.comparison = comparison
+    return document.text
   }
 
-  private func dataLines(_ data: Data) -> [String] {
-    if case .table(let path, let values) = data {
-      return ["data:", "  table: \(relative(path))"] + irrelevant(values)
-    }
-    guard let original = experimentFields.first(where: { $0.name == "data" })?.value.fields else { return [] }
-    var lines = ["data:"]
-    for (field, value) in original {
-      guard let name = field.text else { continue }
-      if case .masks = data, Self.maskFields.contains(name) { continue }
-      if case .resized = data, ["size", "resolution"].contains(name) { continue }
-      lines.append("  \(name): \(value.flowText)")
-    }
-    if case .counterexamples(let folder) = data { lines.append("  counterexamples: \(relative(folder))") }
-    if case .resized(let size) = data { lines.append("  size: [\(size.rows), \(size.columns)]") }
-    if case .masks(let folder, let values) = data {
-      lines += ["  masks: \(relative(folder))"] + irrelevant(values)
-    }
-    return lines
+  private static func copies(of fields: [(name: String, value: YAMLNode)], except omitted: [String]) -> [YAMLEntry] {
+    fields.filter { !omitted.contains($0.name) }.map { .field($0.name, .copy($0.value)) }
   }
 
-  private func irrelevant(_ values: [UInt8]) -> [String] {
-    values.isEmpty ? [] : ["  irrelevant: \(values)"]
+  /// The fields of `data`; empty if the original study has a demo dataset, and it is not replaced.
+  private func fields(of data: Data) -> [YAMLEntry] {
+    let original = experimentFields.first { $0.name == "data" }?.value.fields ?? []
+
+    func replacing(_ omitted: [String], by new: [YAMLEntry]) -> [YAMLEntry] {
+      guard !original.isEmpty else { return [] }
+      return Self.copies(of: original.map { ($0.name.text ?? "", $0.value) }, except: omitted) + new
+    }
+
+    return switch data {
+    case .original: replacing([], by: [])
+    case .resized(let size):
+      replacing(["size", "resolution"], by: [.field("size", [.number(size.rows), .number(size.columns)])])
+    case .counterexamples(let folder): replacing(["counterexamples"], by: [.field("counterexamples", relative(folder))])
+    case .masks(let folder, let values):
+      replacing(Self.maskFields, by: [.field("masks", relative(folder))] + irrelevant(values))
+    case .table(let path, let values): [.field("table", relative(path))] + irrelevant(values)
+    }
   }
 
-  private func relative(_ path: String) -> String {
-    YAMLText.scalar(StudyDraft.path(URL(filePath: path).standardizedFileURL.path, from: directory))
+  private func irrelevant(_ values: [UInt8]) -> [YAMLEntry] {
+    values.isEmpty ? [] : [.field("irrelevant", .list(values.map { .number(Int($0)) }))]
+  }
+
+  private func relative(_ path: String) -> YAMLValue {
+    .text(StudyDraft.path(URL(filePath: path).standardizedFileURL.path, from: directory))
   }
 }

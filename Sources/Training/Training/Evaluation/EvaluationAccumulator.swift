@@ -1,3 +1,4 @@
+import Attribution
 import Studies
 
 /// Accumulates the mean of several evaluations: those of the images of a class, or those of the classes.

@@ -78,46 +78,21 @@ package struct RelatedObjects {
   /// The properties of an object and of its surroundings; `nil` if one of them is tiny.
   private func appearances(of image: Int) -> (classIndex: Int, object: [Double], rest: [Double])? {
     let isIrrelevant = images.irrelevantPixels(of: image)
-    let pixels = images.pixels(of: [image], channels: images.format.channels).array
-    guard let object = appearance(pixels, isIrrelevant, false), let rest = appearance(pixels, isIrrelevant, true) else {
-      return nil
-    }
+    let pixels = images.pixels(of: image, channels: images.format.channels)
+    guard let object = properties(of: pixels, ignoring: isIrrelevant),
+      let rest = properties(of: pixels, ignoring: isIrrelevant.map { !$0 })
+    else { return nil }
     return (images.classIndices[image], object + placement(isIrrelevant), rest)
   }
 
-  /// The color, contrast and sharpness of the pixels for which `region` has the value `included`; `nil` for a few
-  /// pixels.
-  private func appearance(_ pixels: [Float], _ region: [Bool], _ included: Bool) -> [Double]? {
-    let channels = images.format.channels
-    let width = images.format.width
-    var sums = [Float](repeating: 0, count: channels)
-    var squares = [Float](repeating: 0, count: channels)
-    var count: Float = 0
-    var pairs: Float = 0
-    var slope: Float = 0
-    var curvature: Float = 0
-    let gray = Intensities.gray(pixels, channels: channels)
-    for pixel in region.indices where region[pixel] == included {
-      count += 1
-      for channel in 0..<channels {
-        let value = pixels[pixel * channels + channel]
-        sums[channel] += value
-        squares[channel] += value * value
-      }
-      guard pixel % width + 2 < width, region[pixel + 1] == included, region[pixel + 2] == included else { continue }
-      let first = gray[pixel]
-      let second = gray[pixel + 1]
-      let third = gray[pixel + 2]
-      pairs += 1
-      slope += abs(second - first)
-      curvature += abs(third - 2 * second + first)
-    }
-    guard count > 20 else { return nil }
-    let means = sums.map { Double($0 / count) }
-    let deviations = zip(squares, means).map { max(Double($0 / count) - $1 * $1, 0).squareRoot() }
-    let detail = log(Double(slope / max(pairs, 1)) + 1e-3)
-    let noise = log(Double(curvature / max(pairs, 1)) + 1e-3)
-    return means + deviations.map { log($0 + 1e-2) } + [detail, noise, detail - noise]
+  /// The appearance of the pixels outside a region, on scales that suit a linear regression; `nil` for a few pixels.
+  private func properties(of pixels: [Float], ignoring region: [Bool]) -> [Double]? {
+    guard region.count(where: { !$0 }) > 20 else { return nil }
+    let format = images.format
+    let appearance = ImageDetails(pixels, width: format.width, channels: format.channels, ignoring: region).appearance
+    let fine = log(appearance.fineContrast + 1e-3)
+    let finest = log(appearance.finestContrast + 1e-3)
+    return appearance.color + appearance.contrasts.map { log($0 + 1e-2) } + [fine, finest, fine - finest]
   }
 
   /// The size and position of an object.

@@ -70,20 +70,16 @@ extension RobustnessTest {
       return withoutArtefact.count < Self.minImagesPerClass ? imagesOfClass : withoutArtefact
     }
 
-    /// The pixels of a random other image of the class, without its artefact.
-    func otherPixels(_ image: Int) -> [Float] {
+    /// Puts a random other image of the class in the place of an image.
+    func substitution(of image: Int) -> RegionInterventions.Change {
       var random = RandomGenerator(seed: RandomGenerator.derive(seed, "hidden", "\(image)"))
       let candidates = candidates[images.classIndices[image]]
-      let other = candidates[random.uniform(below: candidates.count)]
-      var pixels = images.pixels(of: [other], channels: channels).array
-      editor.remove(&pixels, region: images.irrelevantPixels(of: other))
-      return pixels
+      return .substitute(candidates[random.uniform(below: candidates.count)])
     }
 
-    let complete = try margins(imagesWithArtefact) { image, pixels in pixels = otherPixels(image) }
-    let incomplete = try margins(imagesWithArtefact) { image, pixels in
-      pixels = otherPixels(image)
-      editor.remove(&pixels, region: images.irrelevantPixels(of: image))
+    let complete = try margins(imagesWithArtefact) { [substitution(of: $0)] }
+    let incomplete = try margins(imagesWithArtefact) { image in
+      [substitution(of: image), .remove(images.irrelevantPixels(of: image))]
     }
     let measured = positions.map { misledMargins[$0] }
     let corrected = measured.indices.map { measured[$0] + complete[$0] - incomplete[$0] }
@@ -129,13 +125,7 @@ extension RobustnessTest {
     switch extent {
     case .exact: return images.irrelevantPixels(of: image)
     case .enlarged: return enlargedRegion(of: image)
-    case .enlargedAndShifted:
-      let region = enlargedRegion(of: image)
-      let height = images.format.height
-      let width = images.format.width
-      return region.indices.map { pixel in
-        region[(pixel / width + height / 2) % height * width + (pixel % width + width / 2) % width]
-      }
+    case .enlargedAndShifted: return enlargedRegion(of: image).shiftedByHalf(width: images.format.width)
     }
   }
 
@@ -151,7 +141,8 @@ extension RobustnessTest {
     guard let top = rows.min(), let bottom = rows.max(), let left = columns.min(), let right = columns.max() else {
       return region
     }
-    let (height, width) = (bottom - top + 1, right - left + 1)
+    let height = bottom - top + 1
+    let width = right - left + 1
     if format.masksMarkIrrelevantRegion {
       return region.enlarged(by: max(2, min(height, width, format.height / 8, format.width / 8)), width: format.width)
     }

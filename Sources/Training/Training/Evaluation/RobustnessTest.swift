@@ -1,4 +1,3 @@
-import Autodiff
 import Images
 import Networks
 import Randomness
@@ -6,15 +5,12 @@ import Studies
 
 /// Measures accuracy after changes to the irrelevant regions of test images, on which a model should not rely.
 package struct RobustnessTest {
-  private let evaluator: Evaluator
-  private let parameters: Parameters
+  private let interventions: RegionInterventions
 
   /// In all members, `image` is an index of these.
   let images: ImageDataset
 
   let seed: UInt64
-  let editor: RegionEditor
-  let channels: Int
   let hasIrrelevantRegion: [Bool]
 
   /// With artefact masks, these are all images: one without a mask has no artefact.
@@ -32,15 +28,14 @@ package struct RobustnessTest {
     let hasIrrelevantRegion = (0..<images.count).map(images.hasIrrelevantPixels)
     let known = (0..<images.count).filter { images.format.masksMarkIrrelevantRegion || hasIrrelevantRegion[$0] }
     guard hasIrrelevantRegion.contains(true), Set(known.map { images.classIndices[$0] }).count > 1 else { return nil }
-    self.evaluator = evaluator
-    self.parameters = parameters
+    interventions = RegionInterventions(
+      ModelEnsemble(network: evaluator.network, models: [parameters]), images: images,
+      isCancelled: evaluator.isCancelled)
     self.images = images
     self.hasIrrelevantRegion = hasIrrelevantRegion
     self.imagesWithKnownRegion = known
     self.seed = seed
-    channels = evaluator.network.imageChannels
-    editor = RegionEditor(images.format, channels: channels)
-    let margins = margins(logits, Array(0..<images.count))
+    let margins = margins(logits.rows(ofLength: evaluator.network.classCount), Array(0..<images.count))
     sourceImages = images.format.classes.indices.map { classIndex in
       let imagesOfClass = known.filter { images.classIndices[$0] == classIndex }.sorted {
         (margins[$1], $0) < (margins[$0], $1)
@@ -103,19 +98,17 @@ package struct RobustnessTest {
   /// Whether each image is classified correctly without its artefact; `nil` for object masks.
   private func areCorrectWithoutArtefact() throws -> [Bool]? {
     guard images.format.masksMarkIrrelevantRegion else { return nil }
-    return try margins(imagesWithKnownRegion) { image, pixels in
-      editor.remove(&pixels, region: images.irrelevantPixels(of: image))
-    }.map { $0 > 0 }
+    return try margins(imagesWithKnownRegion) { [.remove(images.irrelevantPixels(of: $0))] }.map { $0 > 0 }
   }
 
   /// Whether each image is classified correctly after images without an artefact got one; `nil` if all have one.
   private func areCorrectWithArtefact() throws -> [Bool]? {
     let imagesWithArtefact = imagesWithKnownRegion.filter { hasIrrelevantRegion[$0] }
     guard imagesWithArtefact.count < imagesWithKnownRegion.count else { return nil }
-    return try margins(imagesWithKnownRegion) { image, pixels in
-      guard !hasIrrelevantRegion[image] else { return }
+    return try margins(imagesWithKnownRegion) { image in
+      guard !hasIrrelevantRegion[image] else { return [] }
       var random = RandomGenerator(seed: RandomGenerator.derive(seed, "added", "\(image)"))
-      exchange(&pixels, of: image, with: imagesWithArtefact[random.uniform(below: imagesWithArtefact.count)])
+      return [exchange(of: image, with: imagesWithArtefact[random.uniform(below: imagesWithArtefact.count)])]
     }.map { $0 > 0 }
   }
 
@@ -123,19 +116,17 @@ package struct RobustnessTest {
   func marginsAfterExchange(
     _ indices: [Int], _ stream: String, _ extent: Extent = .exact, _ sourceClass: (Int, inout RandomGenerator) -> Int
   ) throws -> [Float] {
-    try margins(indices) { image, pixels in
+    try margins(indices) { image in
       var random = RandomGenerator(seed: RandomGenerator.derive(seed, "exchanged", stream, "\(image)"))
       let sources = sourceImages[sourceClass(image, &random)]
-      exchange(&pixels, of: image, with: sources[random.uniform(below: sources.count)], extent)
+      return [exchange(of: image, with: sources[random.uniform(below: sources.count)], extent)]
     }
   }
 
-  private func exchange(_ pixels: inout [Float], of image: Int, with source: Int, _ extent: Extent = .exact) {
+  private func exchange(of image: Int, with source: Int, _ extent: Extent = .exact) -> RegionInterventions.Change {
     // With object masks, an enlarged irrelevant region of the source could include the edge of its object.
     let sourceExtent = images.format.masksMarkIrrelevantRegion ? extent : .exact
-    editor.exchange(
-      &pixels, region: region(of: image, extent),
-      with: (images.pixels(of: [source], channels: channels).array, region(of: source, sourceExtent)))
+    return .exchange(region(of: image, extent), with: source, region: region(of: source, sourceExtent))
   }
 
   private func balancedAccuracy(_ isCorrect: [Bool]) -> Double {
@@ -146,31 +137,17 @@ package struct RobustnessTest {
     Double(margins.count { $0 > 0 }) / Double(max(margins.count, 1))
   }
 
-  /// The margin of each image after its pixels were changed.
-  func margins(_ indices: [Int], changing change: (Int, inout [Float]) -> Void) throws -> [Float] {
-    var margins: [Float] = []
-    for range in Evaluator.batchRanges(indices.count) {
-      if range.lowerBound > 0, evaluator.isCancelled() { throw TrialTrainer.Cancelled() }
-      let batch = indices[range]
-      let values = batch.flatMap { image in
-        var pixels = images.pixels(of: [image], channels: channels).array
-        change(image, &pixels)
-        return pixels
-      }
-      let pixels = Tensor([batch.count, images.format.height, images.format.width, channels], values)
-      margins += self.margins(evaluator.network(pixels, parameters).logits.array, Array(batch))
-    }
-    return margins
+  /// The margin of each image after its changes.
+  func margins(_ indices: [Int], after changes: (_ image: Int) -> [RegionInterventions.Change]) throws -> [Float] {
+    margins(try interventions.logits(of: indices, after: changes)[0], indices)
   }
 
   /// The logit of each image's class minus the largest other logit: positive if the image is classified correctly.
-  private func margins(_ logits: [Float], _ indices: [Int]) -> [Float] {
-    let classCount = evaluator.network.classCount
-    return indices.enumerated().map { row, image in
-      let imageLogits = logits[row * classCount..<(row + 1) * classCount]
-      let trueClass = imageLogits.startIndex + images.classIndices[image]
-      let otherLogits = imageLogits.indices.filter { $0 != trueClass }.map { imageLogits[$0] }
-      return imageLogits[trueClass] - (otherLogits.max() ?? 0)
+  private func margins(_ logits: [[Float]], _ indices: [Int]) -> [Float] {
+    zip(logits, indices).map { logits, image in
+      let trueClass = images.classIndices[image]
+      let otherLogits = logits.indices.filter { $0 != trueClass }.map { logits[$0] }
+      return logits[trueClass] - (otherLogits.max() ?? 0)
     }
   }
 }

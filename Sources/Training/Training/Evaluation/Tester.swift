@@ -76,6 +76,17 @@ package struct Tester {
     return result
   }
 
+  /// Returns the test images that reports show, with their heatmaps.
+  /// - Parameter result: that of `run` for the same input.
+  func examples(of result: TrialResult, _ input: ModelInput) throws -> TrialExamples {
+    let generator = HeatmapGenerator(.hirescam, network: network, parameters: parameters)
+    return try TrialExamples(of: result, on: input.images) { indices in
+      let outputs = try input.outputs(of: network, parameters, indices)
+      let classes = indices.map { result.predictions[$0] }
+      return generator.maps(input.images, indices, outputs: outputs, classes: classes).map { $0?.pixels }
+    }
+  }
+
   /// Slow methods and metrics are computed only for the first images, which are balanced between the classes.
   private func isSlowMethodImage(_ image: Int) -> Bool {
     image < plan.slowMethodImages * network.classCount

@@ -10,7 +10,11 @@ import Synchronization
 public final class ImageCache: Sendable {
   private let latest = Mutex<(source: ImageSets.Source, images: TrialImages)?>(nil)
 
-  public init() {}
+  private let datasets: DatasetStore
+
+  public init(datasets: DatasetStore = DatasetStore()) {
+    self.datasets = datasets
+  }
 
   /// - Parameters:
   ///   - remoteData: returns the coordinator's images with this name; `nil` if this machine has the study's files.
@@ -33,7 +37,7 @@ public final class ImageCache: Sendable {
   ) throws -> ImageSets {
     if case .custom(let dataset) = source.imageSource {
       do {
-        return ImageSets(try dataset.load(remoteData: remoteData, progress: progress), source)
+        return ImageSets(try dataset.load(from: datasets, remoteData: remoteData, progress: progress), source)
       } catch let error as DatasetError {
         throw ImageError("\(error)")
       }
@@ -41,7 +45,7 @@ public final class ImageCache: Sendable {
     // If this machine cannot create the images, those of the coordinator are used, and the error has no effect.
     let localSets = Result {
       do {
-        return try ImageSets(source)
+        return try ImageSets(source, from: datasets)
       } catch {
         throw ImageError("\(error)")
       }

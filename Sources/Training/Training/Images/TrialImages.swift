@@ -1,6 +1,7 @@
 import Autodiff
 import Images
 import Kernels
+import Mitigations
 import Studies
 
 /// The images of an experiment. Counterexamples are only among the test images.
@@ -8,7 +9,7 @@ import Studies
 public struct TrialImages: Sendable {
   let sets: ImageSets
 
-  /// With as many other images, for `LastLayerRetraining`; `nil` without counterexamples.
+  /// With as many other images of each class; `nil` without counterexamples.
   let counterexamples: ImageSets?
 
   /// SHA-256 over the digests of the three splits.
@@ -37,28 +38,15 @@ public struct TrialImages: Sendable {
 extension ImageDataset {
   /// The images as input of a network: batch x height x width x channels, from -1 (black) to 1 (white).
   package func tensor(_ indices: some Collection<Int>, channels: Int) -> Tensor {
-    Tensor([indices.count, format.height, format.width, channels], pixels(of: indices, channels: channels))
-  }
-
-  /// The elements of `tensor`, in main memory.
-  func pixels(of indices: some Collection<Int>, channels: Int) -> Buffer {
-    precondition(format.channels == 1 || format.channels == channels, "color images need a network with 3 channels")
     let buffer = Buffer(uninitialized: indices.count * format.pixelsPerImage * channels)
     var target = buffer.pointer
-    let copies = channels / format.channels
     for image in indices {
-      var values = intensities.normalized(in: valueRange(of: image))
-      if copies > 1 { values = values.repeatingEach(copies) }
+      let values = pixels(of: image, channels: channels)
       // The buffer has room for the values of all images.
       target.update(from: values, count: values.count)
       target += values.count
     }
-    return buffer
-  }
-
-  /// 0 without a cross-validation.
-  func fold(of image: Int) -> Int {
-    foldIndices.isEmpty ? 0 : foldIndices[image]
+    return Tensor([indices.count, format.height, format.width, channels], buffer)
   }
 
   func classIndices(_ indices: some Collection<Int>) -> [Int] {
@@ -66,14 +54,9 @@ extension ImageDataset {
   }
 }
 
-extension [Float] {
-  fileprivate func repeatingEach(_ copies: Int) -> [Float] {
-    var result = [Float](repeating: 0, count: count * copies)
-    for copy in 0..<copies {
-      for index in indices {
-        result[index * copies + copy] = self[index]
-      }
-    }
-    return result
+extension MitigationMasks {
+  /// Creates the masks of the training images.
+  package init(_ kind: MaskKind, of images: TrialImages, fraction: Double? = nil, seed: UInt64) {
+    self.init(kind, of: images.training, fraction: fraction, seed: seed, cache: images.maskCache)
   }
 }

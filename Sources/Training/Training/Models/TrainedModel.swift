@@ -12,7 +12,7 @@ public struct TrainedModel {
 
   public init(_ trial: Trial, weights: URL) throws {
     self.trial = trial
-    network = trial.experiment.network
+    network = trial.network
     parameters = try trial.parameters(contentsOf: weights)
   }
 

@@ -8,7 +8,7 @@ extension Trial {
   private var omitsFrozenLayers: Bool { weights != nil && arm.trainableLayers != .all }
 
   func safetensors(of parameters: Parameters) -> Safetensors {
-    let network = experiment.network
+    let network = network
     let metadata = ["trial": id, "model": network.name]
       .merging((network.inputNormalization ?? .inception).metadata) { own, _ in own }
     guard omitsFrozenLayers else { return parameters.safetensors(metadata: metadata) }
@@ -17,7 +17,7 @@ extension Trial {
   }
 
   package func parameters(contentsOf url: URL) throws -> Parameters {
-    let network = experiment.network
+    let network = network
     guard omitsFrozenLayers else { return try network.parameters(contentsOf: url) }
     let trained = try Safetensors(contentsOf: url).tensors
     let pretrained = network.initialParameters(seed: 0, pretrained: try WeightsCache.shared.weights(for: self))
@@ -29,6 +29,7 @@ extension Trial {
   /// Bytes of a tensor's entry in a file's header, except its name.
   private static let tensorHeaderSize = 200
 
+  /// In bytes.
   public var maxWeightsFileSize: Int { maxFileSize(copies: 1) }
 
   /// In bytes: the weights, and two numbers per weight for the optimizer.
@@ -37,7 +38,7 @@ extension Trial {
   private func maxFileSize(copies: Int) -> Int {
     // The metadata of a checkpoint contains the trial, whose quotation marks are escaped.
     let trialSize = (try? JSONEncoder().encode(self).count) ?? 0
-    let tensorSizes = experiment.network.parameterDeclarations.map { declaration in
+    let tensorSizes = network.parameterDeclarations.map { declaration in
       declaration.shape.count * MemoryLayout<Float>.size + declaration.name.utf8.count + Self.tensorHeaderSize
     }
     return tensorSizes.reduce(0, +) * copies + 2 * trialSize + 10_000

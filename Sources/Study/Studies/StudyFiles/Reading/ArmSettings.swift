@@ -1,4 +1,5 @@
 import DatasetSources
+import Mitigations
 import Networks
 
 extension Arm {
@@ -8,7 +9,7 @@ extension Arm {
     ("classification_loss", { $0.classificationLoss = try $1.choice(ClassificationLossKind.self) }),
     ("class_weights", { $0.classWeights = try ClassWeights($1) }),
     ("label_smoothing", { $0.labelSmoothing = try $1.positiveNumber(in: StudyLimits.fraction) }),
-    ("mitigation", { $0.mitigation = try Mitigation($1) }),
+    ("mitigation", { $0.mitigations = try MitigationSettings.list($1) }),
     ("trainable_layers", { $0.trainableLayers = try TrainableLayers($1) }),
     ("last_layer_init", { $0.lastLayerInit = try $1.choice(LastLayerInit.self) }),
     ("batch_norm", { $0.batchNorm = try $1.choice(BatchNormMode.self) }),
@@ -61,22 +62,23 @@ extension Arm {
         """
       )
     }
-    if let network, let mitigation {
-      if let error = network.layerNameError(in: mitigation.targetLayers) { throw field.error("mitigation: \(error)") }
-      if let layer = mitigation.unsupportedLayer(of: network) {
-        throw field.error("`\(mitigation.type.rawValue)` does not support layer \(layer) of \(network.name)")
+    if let network {
+      for mitigation in mitigations {
+        if let error = network.layerNameError(in: mitigation.targetLayers) { throw field.error("mitigation: \(error)") }
+        if let error = mitigation.unsupportedLayerError(in: network) { throw field.error(error) }
       }
     }
     if let field = fields["class_weights"], let classWeights {
       try classWeights.check(field, classCount: network?.classCount, batchSize: batchSize)
     }
     if let reason = invalidCombination ?? network.flatMap({ layerError(in: $0) }) { throw field.error(reason) }
-    if mitigation?.type == .lastLayerRetraining {
-      guard case .custom(let dataset) = experiment.source, dataset.settings.counterexampleFolder != nil else {
-        throw field.error("`last_layer_retraining` needs images: set `counterexamples` in `data`")
+    for mitigation in mitigations {
+      switch mitigation.implementation.requirement {
+      case .masks: try experiment.source.requireMasks(for: "mitigation", at: field)
+      case .counterexamples where experiment.source.customDataset?.settings.counterexampleFolder == nil:
+        throw field.error("`\(mitigation.type.name)` needs images: set `counterexamples` in `data`")
+      case .counterexamples, nil: break
       }
-    } else if let mitigation, mitigation.fill == nil || mitigation.fill == .noise {
-      try experiment.source.requireMasks(for: "mitigation", at: field)
     }
   }
 
@@ -98,7 +100,7 @@ extension Arm {
       }
     if fields["epochs"] == nil { epochs = defaults.epochs }
     if fields["batch_size"] == nil { batchSize = min(defaults.batchSize, max(imageCount / 4, 1)) }
-    if lastLayerInit == nil, mitigation?.type.loss.needsUniformLastLayer == true { lastLayerInit = .uniform }
+    if lastLayerInit == nil, mitigations.contains(where: \.type.needsUniformLastLayer) { lastLayerInit = .uniform }
     let hasDefaultRate = fields["learning_rate"] == nil
     // A learning rate in the file is for Adam with a constant rate, unless the file sets them as well.
     if hasDefaultRate {

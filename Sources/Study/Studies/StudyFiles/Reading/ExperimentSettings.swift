@@ -23,7 +23,7 @@ extension Experiment {
 
   /// The default settings, with placeholders for the images.
   private static let defaults = Experiment(
-    name: "", source: .synthetic(.size, shortcutStrength: nil),
+    name: "", source: .demo(.synthetic(.size, shortcutStrength: nil)),
     images: ImageCounts(training: 0, validation: 0, test: 0), model: .compact, trialsPerArm: 3,
     minValidationAccuracy: 0, arms: [])
 
@@ -37,15 +37,16 @@ extension Experiment {
 
   /// - Parameters:
   ///   - study: the fields of the study, which the experiment inherits.
-  ///   - directory: the base of relative paths; `nil` to read no other files.
-  init(_ field: StudyField, in study: StudyFields, seed: UInt64, directory: URL?) throws {
+  ///   - files: `nil` to read no other files.
+  init(_ field: StudyField, in study: StudyFields, seed: UInt64, files: StudyFile.Context?) throws {
+    let directory = files?.directory
     let ownFields = try field.fields(known: ["name"] + Self.sourceFieldNames + Self.fieldNames)
     self = .defaults
     name = try ownFields.required("name").name()
     try Self.check(ownFields)
     let fields = ownFields.inheriting(study)
     try fields.read(Self.settings, into: &self)
-    try readImages(ownFields, fields, seed: seed, directory: directory)
+    try readImages(ownFields, fields, seed: seed, files: files)
     let (network, modelWeights) = try readModel(fields, directory: directory)
     if let network, let error = evaluation.unsupportedMethod(of: network) { throw field.error("evaluation: \(error)") }
     let armFields = try Arm.list(fields.requiredSetting("arms"))
@@ -84,16 +85,18 @@ extension Experiment {
   }
 
   private mutating func readImages(
-    _ ownFields: StudyFields, _ fields: StudyFields, seed: UInt64, directory: URL?
+    _ ownFields: StudyFields, _ fields: StudyFields, seed: UInt64, files: StudyFile.Context?
   ) throws {
     if let data = ownFields["data"] {
       if let other = ["scenario", "shortcut_strength", "dataset", "images"].compactMap({ ownFields[$0] }).first {
         throw other.error("cannot be combined with `data`; remove one of them")
       }
-      (source, images) = try ImageSource.customDataset(data, seed: seed, directory: directory)
+      let dataset = try CustomDataset(data, seed: seed, files: files)
+      source = .custom(dataset)
+      images = dataset.counts
     } else {
       let field = try fields.requiredSetting("images")
-      source = try ImageSource(ownFields, images: images, directory: directory)
+      source = .demo(try DemoDataset(ownFields, images: images, directory: files?.directory))
       // Reads the field again, to check it against the number of classes, which depends on the source.
       images = try ImageCounts(field, divisor: source.imageCountDivisor)
     }

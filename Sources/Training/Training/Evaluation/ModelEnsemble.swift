@@ -3,7 +3,6 @@ import Images
 import Kernels
 import Networks
 import Studies
-import Training
 
 /// Models with the same network, which are tested with the same images.
 package struct ModelEnsemble {
@@ -12,9 +11,6 @@ package struct ModelEnsemble {
 
   /// Whether the models differ only in their heads, so that all other layers are run once for all of them.
   private let sharesFeatures: Bool
-
-  /// Large enough for efficient matrix products.
-  private static let batchSize = 32
 
   package init(network: Network, models: [Parameters], sharesFeatures: Bool = false) {
     self.network = network
@@ -25,37 +21,55 @@ package struct ModelEnsemble {
   /// - Parameter trial: that of one of the models, which differ only in their seeds.
   package init(_ trial: Trial, models: [Parameters]) {
     self.init(
-      network: trial.experiment.network, models: models,
+      network: trial.network, models: models,
       sharesFeatures: trial.weights != nil && trial.arm.trainableLayers == .head)
   }
 
   /// Multiplications and additions for an image and all models.
-  var operationsPerImage: Int {
+  package var operationsPerImage: Int {
     network.layers.reduce(0) { $0 + $1.multiplyAccumulates } * (sharesFeatures ? 1 : models.count)
   }
 
-  /// - Parameter pixels: returns an image, height x width x channels, from -1 (black) to 1 (white).
-  /// - Returns: for each model, the predicted class of each image.
-  package func predictions(count: Int, pixels: (Int) -> [Float]) -> [[Int]] {
-    var predictions = [[Int]](repeating: [], count: models.count)
-    for start in stride(from: 0, to: count, by: Self.batchSize) {
-      let batch = start..<min(count, start + Self.batchSize)
+  /// - Parameters:
+  ///   - pixels: returns an image, height x width x channels, from -1 (black) to 1 (white).
+  ///   - betweenBatches: stops the computation if it throws an error.
+  /// - Returns: for each model, the logits of each image.
+  package func logits(count: Int, pixels: (Int) -> [Float], betweenBatches: () throws -> Void) rethrows
+    -> [[[Float]]]
+  {
+    var logits = [[[Float]]](repeating: [], count: models.count)
+    for batch in Evaluator.batchRanges(count) {
+      if batch.lowerBound > 0 { try betweenBatches() }
       let images = Tensor(Shape([batch.count] + network.inputShape.sizes), batch.flatMap(pixels))
       let headInput =
         sharesFeatures
         ? network.headInput(fromFeatures: network.forwardFeatures(images, models[0]), models[0]) : nil
       for (index, parameters) in models.enumerated() {
         let outputs = headInput.map { network.forwardFromHeadInput($0, parameters) } ?? network(images, parameters)
-        predictions[index] += outputs.predictedClasses
+        logits[index] += outputs.logits.array.rows(ofLength: network.classCount)
       }
     }
-    return predictions
+    return logits
   }
+
+  /// Returns for each model the predicted class of each image.
+  package func predictions(count: Int, pixels: (Int) -> [Float]) -> [[Int]] {
+    logits(count: count, pixels: pixels, betweenBatches: {}).map { $0.map(\.indexOfMaximum) }
+  }
+}
+
+extension [Float] {
+  func rows(ofLength length: Int) -> [[Float]] {
+    stride(from: 0, to: count, by: length).map { Array(self[$0..<$0 + length]) }
+  }
+
+  /// The first one if several elements are equal.
+  package var indexOfMaximum: Int { indices.max { self[$0] < self[$1] } ?? 0 }
 }
 
 extension ImageDataset {
   /// height x width x channels, from -1 (black) to 1 (white).
   package func pixels(of image: Int, for network: Network) -> [Float] {
-    tensor([image], channels: network.imageChannels).array
+    pixels(of: image, channels: network.imageChannels)
   }
 }

@@ -3,17 +3,22 @@ import Autodiff
 import Images
 import Networks
 import Randomness
-import Studies
 import Synchronization
 
 /// The masks that the mitigation uses for the training images, in the resolution of the attribution map. The penalty of
 /// a cell of the map is the fraction of its area outside the mask, 0...1.
-package struct MitigationMasks {
+package struct MitigationMasks: Sendable {
   private let kind: MaskKind
 
-  /// In all members, `image` is an index of `images.training`.
-  private let images: TrialImages
+  /// The training images. In all members, `image` is an index of these.
+  package let images: ImageDataset
 
+  private let cache: Cache
+
+  /// That of the experiment's images.
+  private let imageSeed: UInt64
+
+  /// For the random choices of this kind of mask.
   private let seed: UInt64
 
   /// For `MaskKind.shuffled`, the image whose mask each image gets.
@@ -31,9 +36,11 @@ package struct MitigationMasks {
   private let allImages: [Int: [Int]]
 
   /// What is computed for each image, by everything else that it depends on. Shared by all trials of an experiment.
-  final class Cache: Sendable {
+  package final class Cache: Sendable {
     fileprivate let penalties = Mutex<[PenaltyKey: [Int: [Float]]]>([:])
-    fileprivate let properties = Mutex<[String: [SIMD4<Float>]]>([:])
+    fileprivate let appearances = Mutex<[String: Appearance]>([:])
+
+    package init() {}
   }
 
   fileprivate struct PenaltyKey: Hashable {
@@ -46,29 +53,31 @@ package struct MitigationMasks {
   private static let maxCachedCells = 16_000_000
 
   /// - Parameter fraction: that of the masks that are used. A larger one includes the masks of a smaller one.
-  package init(_ kind: MaskKind, of images: TrialImages, fraction: Double? = nil, seed: UInt64) {
+  package init(_ kind: MaskKind, of images: ImageDataset, fraction: Double? = nil, seed: UInt64, cache: Cache) {
     self.kind = kind
     self.images = images
+    self.cache = cache
+    imageSeed = seed
     self.seed = RandomGenerator.derive(seed, "masks", kind.rawValue)
-    shuffledSources = Self.shuffledSources(count: images.training.count, seed: self.seed)
-    var isUsed = images.training.hasMask
+    shuffledSources = Self.shuffledSources(count: images.count, seed: self.seed)
+    var isUsed = images.hasMask
     if let fraction {
       var random = RandomGenerator(seed: RandomGenerator.derive(seed, "known masks"))
-      let order = random.permutation(of: isUsed.count).filter { images.training.hasMask[$0] }
+      let order = random.permutation(of: isUsed.count).filter { images.hasMask[$0] }
       for image in order.dropFirst(Int((fraction * Double(order.count)).rounded())) {
         isUsed[image] = false
       }
     }
     self.isUsed = isUsed
     imagesWithMask = isUsed.indices.filter { isUsed[$0] }
-    let fold = { [training = images.training] in training.fold(of: $0) }
+    let fold = images.fold(of:)
     maskedImages = Dictionary(grouping: imagesWithMask, by: fold)
-    imagesWithIrrelevantRegion = maskedImages.mapValues { $0.filter(images.training.hasIrrelevantPixels) }
+    imagesWithIrrelevantRegion = maskedImages.mapValues { $0.filter(images.hasIrrelevantPixels) }
     allImages = Dictionary(grouping: isUsed.indices, by: fold)
   }
 
-  /// Without masks, counterexamples have other global properties instead of another irrelevant region.
-  var hasMasks: Bool { !imagesWithMask.isEmpty }
+  /// Whether any image has a mask that is used.
+  package var hasMasks: Bool { !imagesWithMask.isEmpty }
 
   /// Assigns each image the mask of the next one in a random cycle, so that no image gets its own.
   private static func shuffledSources(count: Int, seed: UInt64) -> [Int] {
@@ -106,7 +115,7 @@ package struct MitigationMasks {
 
   /// Whether each pixel of a training image is irrelevant according to the mask that the loss uses.
   func irrelevantPixels(of image: Int) -> [Bool] {
-    pixelPenalties(maskOf: source(of: image), in: images.training, for: image).map(Self.isIrrelevant)
+    pixelPenalties(maskOf: source(of: image), in: images, for: image).map(Self.isIrrelevant)
   }
 
   /// Soft masks are cut at half if a pixel has to be either relevant or not.
@@ -116,7 +125,7 @@ package struct MitigationMasks {
 
   /// A random other image, with a mask if any has one; `nil` if there is none.
   func randomImage(otherThan image: Int, _ random: inout RandomGenerator) -> Int? {
-    let candidates = (hasMasks ? maskedImages : allImages)[images.training.fold(of: image)] ?? []
+    let candidates = (hasMasks ? maskedImages : allImages)[images.fold(of: image)] ?? []
     guard candidates.contains(where: { $0 != image }) else { return nil }
     while true {
       let other = candidates[random.uniform(below: candidates.count)]
@@ -125,7 +134,7 @@ package struct MitigationMasks {
   }
 
   func randomImageWithIrrelevantRegion(like image: Int, _ random: inout RandomGenerator) -> Int? {
-    let candidates = imagesWithIrrelevantRegion[images.training.fold(of: image)] ?? []
+    let candidates = imagesWithIrrelevantRegion[images.fold(of: image)] ?? []
     return candidates.isEmpty ? nil : candidates[random.uniform(below: candidates.count)]
   }
 
@@ -133,12 +142,12 @@ package struct MitigationMasks {
   ///
   /// To first order, an exchange of regions changes a logit by at most the distance times the norm of its gradient. The
   /// product of their squares therefore measures the effect independently of the region's size and contrast.
-  package func meanSquaredRegionDistance(channels: Int, seed: UInt64) -> Double {
-    let editor = RegionEditor(images.training.format, channels: channels)
-    var random = RandomGenerator(seed: RandomGenerator.derive(seed, "difference"))
+  package func meanSquaredRegionDistance(channels: Int) -> Double {
+    let editor = RegionEditor(images.format, channels: channels)
+    var random = RandomGenerator(seed: RandomGenerator.derive(imageSeed, "difference"))
     let squaredDistances = imagesWithMask.prefix(Self.maxComparedImages).map { image -> Double in
       guard let other = randomImage(otherThan: image, &random) else { return 0 }
-      let pixels = images.training.pixels(of: [image], channels: channels).array
+      let pixels = images.pixels(of: image, channels: channels)
       var exchanged = pixels
       editor.exchange(&exchanged, region: irrelevantPixels(of: image), with: region(of: other, channels: channels))
       return zip(pixels, exchanged).reduce(0) { $0 + Double(($1.0 - $1.1) * ($1.0 - $1.1)) }
@@ -149,27 +158,28 @@ package struct MitigationMasks {
 
   private static let maxComparedImages = 200
 
-  /// The properties of the relevant region of an image, for `PropertyExchange.transfer`.
-  func properties(of image: Int, _ exchange: PropertyExchange) -> [SIMD4<Float>] {
-    let key = "\(kind) \(seed) \(exchange.channels) \(image)"
-    if let cached = images.maskCache.properties.withLock({ $0[key] }) { return cached }
-    let properties = exchange.details(of: region(of: image, channels: exchange.channels)).properties
-    images.maskCache.properties.withLock { $0[key] = properties }
-    return properties
+  /// The appearance of an image's relevant region.
+  func appearance(of image: Int, channels: Int) -> Appearance {
+    let key = "\(kind) \(seed) \(channels) \(image)"
+    if let cached = cache.appearances.withLock({ $0[key] }) { return cached }
+    let (pixels, region) = region(of: image, channels: channels)
+    let appearance = ImageDetails(pixels, width: images.format.width, channels: channels, ignoring: region).appearance
+    cache.appearances.withLock { $0[key] = appearance }
+    return appearance
   }
 
   /// The pixels and the irrelevant region of an image, for `RegionEditor.exchange`.
   func region(of image: Int, channels: Int) -> (pixels: [Float], region: [Bool]) {
-    (images.training.pixels(of: [image], channels: channels).array, irrelevantPixels(of: image))
+    (images.pixels(of: image, channels: channels), irrelevantPixels(of: image))
   }
 
   /// The penalty of each map cell of a training image without augmentation.
   fileprivate func penalties(for image: Int, _ geometry: MapGeometry) -> [Float] {
     let key = PenaltyKey(kind: kind, seed: seed, geometry: geometry)
-    if let cached = images.maskCache.penalties.withLock({ $0[key]?[image] }) { return cached }
-    let cells = penalties(maskOf: source(of: image), in: images.training, for: image, geometry)
-    if cells.count * images.training.count <= Self.maxCachedCells {
-      images.maskCache.penalties.withLock { $0[key, default: [:]][image] = cells }
+    if let cached = cache.penalties.withLock({ $0[key]?[image] }) { return cached }
+    let cells = penalties(maskOf: source(of: image), in: images, for: image, geometry)
+    if cells.count * images.count <= Self.maxCachedCells {
+      cache.penalties.withLock { $0[key, default: [:]][image] = cells }
     }
     return cells
   }
@@ -200,13 +210,8 @@ package struct MitigationMasks {
     case .object: return zip(outside, dataset.mask(of: source)).map { $1 == 0 ? 1 : $0 }
     case .whole: return outside.map { _ in 0 }
     case .shifted:
-      let height = dataset.format.height
-      let width = dataset.format.width
-      return outside.indices.map { pixel in
-        let row = (pixel / width + height - height / 2) % height
-        let column = (pixel % width + width - width / 2) % width
-        return outside[row * width + column]
-      }
+      // Down and to the right, which differs from the opposite direction if a side is odd.
+      return Array(Array(outside.reversed()).shiftedByHalf(width: dataset.format.width).reversed())
     case .half:
       let irrelevant = outside.indices.filter { outside[$0] > 0 }
       for pixel in irrelevant.dropFirst(irrelevant.count / 2) {
@@ -221,9 +226,13 @@ extension ImageFormat {
   fileprivate var pixelGeometry: MapGeometry { MapGeometry(height: height, width: width) }
 }
 
+/// The masks of the images of a batch.
 package struct BatchMasks {
-  private let masks: MitigationMasks
-  private let batch: [Int]
+  let masks: MitigationMasks
+
+  /// The images of the batch.
+  let indices: [Int]
+
   private let augmented: ImageDataset?
 
   /// `nil` if all images have a mask.
@@ -231,25 +240,25 @@ package struct BatchMasks {
 
   fileprivate init(_ masks: MitigationMasks, batch: [Int], augmented: ImageDataset?, hasMask: [Bool]?) {
     self.masks = masks
-    self.batch = batch
+    indices = batch
     self.augmented = augmented
     self.hasMask = hasMask
   }
 
   /// Returns the penalty of each cell of a map: batch x rows x columns.
   package func penalties(_ geometry: MapGeometry) -> Tensor {
-    let cells = batch.enumerated().flatMap { position, image in
+    let cells = indices.enumerated().flatMap { position, image in
       // `augmented` has an image per position in the batch.
       augmented.map { masks.penalties(maskOf: position, in: $0, for: image, geometry) }
         ?? masks.penalties(for: image, geometry)
     }
-    return Tensor([batch.count, geometry.rows.cellCount, geometry.columns.cellCount], cells)
+    return Tensor([indices.count, geometry.rows.cellCount, geometry.columns.cellCount], cells)
   }
 
   /// Whether each pixel is irrelevant according to the mask that the loss uses.
   func irrelevantPixels(at position: Int) -> [Bool] {
-    guard let augmented else { return masks.irrelevantPixels(of: batch[position]) }
-    return masks.pixelPenalties(maskOf: position, in: augmented, for: batch[position])
+    guard let augmented else { return masks.irrelevantPixels(of: indices[position]) }
+    return masks.pixelPenalties(maskOf: position, in: augmented, for: indices[position])
       .map(MitigationMasks.isIrrelevant)
   }
 }

@@ -2,20 +2,26 @@ import DatasetSources
 import Files
 import Foundation
 import Images
+import Synchronization
 
-/// The dataset cache of a process, and the receivers of messages about datasets.
-public struct DatasetEnvironment: Sendable {
+/// Provides prepared datasets: from those that it has opened before, from the machine's cache, or from their files.
+public final class DatasetStore: Sendable {
   /// `nil` to keep datasets in memory, where each process has its own copy.
-  public var cache: DatasetCache?
-
-  /// Whether image files that cannot be read are left out.
-  public var skipsDamagedFiles = false
+  private let cache: DatasetCache?
 
   /// Receives a line of progress from time to time, and `nil` at the end.
-  public var report: @Sendable (String?) -> Void
+  public let report: @Sendable (String?) -> Void
 
   /// Receives a line if the cache cannot be used.
-  public var warn: @Sendable (String) -> Void
+  private let warn: @Sendable (String) -> Void
+
+  private struct Request: Equatable {
+    let settings: DatasetSettings
+    let seed: UInt64
+  }
+
+  /// While they are open, their files remain in the cache. `request` is `nil` for those that were found by digest.
+  private let opened = Mutex<[(dataset: PreparedDataset, request: Request?)]>([])
 
   public init(
     cache: DatasetCache? = nil, report: @escaping @Sendable (String?) -> Void = { _ in },
@@ -26,8 +32,35 @@ public struct DatasetEnvironment: Sendable {
     self.warn = warn
   }
 
+  /// Returns the dataset whose images have this digest, or `nil` if it has not been prepared on this machine.
   public func dataset(digest: String) -> PreparedDataset? {
-    cache?.dataset(digest: digest)
+    if let known = opened.withLock({ $0.first { $0.dataset.digest == digest }?.dataset }) { return known }
+    guard let dataset = cache?.dataset(digest: digest) else { return nil }
+    keep(dataset, for: nil)
+    return dataset
+  }
+
+  /// Returns the dataset with these settings, which is prepared if necessary.
+  /// - Parameter progress: receives a line from time to time. Its errors stop the preparation.
+  /// - Throws: `DatasetError`, and the errors of `progress`.
+  public func dataset(
+    _ settings: DatasetSettings, seed: UInt64, progress: (String) throws -> Void
+  ) throws -> PreparedDataset {
+    let request = Request(settings: settings, seed: seed)
+    if let known = opened.withLock({ $0.first { $0.request == request }?.dataset }) { return known }
+    defer { report(nil) }
+    try progress("Looking for images")
+    let dataset = try settings.prepare(seed: seed, in: self, progress: progress)
+    keep(dataset, for: request)
+    return dataset
+  }
+
+  private func keep(_ dataset: PreparedDataset, for request: Request?) {
+    opened.withLock { opened in
+      // At most one dataset without a file is kept, since only these take memory.
+      opened.removeAll { $0.dataset.path == nil }
+      opened.append((dataset, request))
+    }
   }
 
   /// The dataset with a key, from the cache if possible. Errors of `progress` stop the preparation.
@@ -49,10 +82,13 @@ public struct DatasetEnvironment: Sendable {
   public func dataset(
     digest: String, progress: (String) throws -> Void, remote: RemoteData
   ) throws -> PreparedDataset? {
-    let cached = try fromCache { try $0.dataset(digest: digest, progress: progress, remote: remote) }
-    if let cached { return cached }
-    try Self.checkMemory(for: remote.size, location: "images of the study")
-    return PreparedDataset(file: try remote.contents())
+    var dataset = try fromCache { try $0.dataset(digest: digest, progress: progress, remote: remote) }
+    if dataset == nil {
+      try Self.checkMemory(for: remote.size, location: "images of the study")
+      dataset = PreparedDataset(file: try remote.contents())
+    }
+    if let dataset { keep(dataset, for: nil) }
+    return dataset
   }
 
   /// Returns `nil` if there is no cache, or if it cannot be used.

@@ -1,4 +1,3 @@
-import Images
 import Randomness
 
 /// Exchanges and removes the irrelevant regions of images. Object masks mark the relevant region, so that the rest of
@@ -50,7 +49,8 @@ package struct RegionEditor {
     }
   }
 
-  private func copy(_ source: [Float], to pixels: inout [Float], where region: [Bool]) {
+  /// Replaces a region of an image by the same region of another image.
+  package func copy(_ source: [Float], to pixels: inout [Float], where region: [Bool]) {
     for pixel in region.indices where region[pixel] {
       for value in pixel * channels..<(pixel + 1) * channels {
         pixels[value] = source[value]
@@ -146,5 +146,18 @@ extension ImageDataset {
     guard hasMask[image] else { return false }
     let isInside = format.membership(of: .inside)
     return mask(of: image).contains { !isInside[Int($0)] }
+  }
+}
+
+extension Array {
+  /// The pixels of an image, moved by half of its height and width and wrapped around at its edges. For a region, this
+  /// is a control of the same shape and size.
+  package func shiftedByHalf(width: Int) -> [Element] {
+    let height = count / width
+    return indices.map { pixel in
+      let row = (pixel / width + height / 2) % height
+      let column = (pixel % width + width / 2) % width
+      return self[row * width + column]
+    }
   }
 }

@@ -2,15 +2,17 @@ import Autodiff
 import Foundation
 import Images
 import Kernels
+import Mitigations
 import Networks
 import Randomness
 import Studies
+import StudyTestKit
 import TestKit
 import Testing
 import Training
 
 /// Changes of irrelevant regions, in training and in tests.
-@Suite struct CounterexampleTests {
+@Suite struct BackgroundExchangeTests {
   /// Four gray images of 28 x 28 pixels, two per class. The left column is irrelevant, and its shade encodes the class.
   private static let images: ImageDataset = {
     let format = ImageFormat(
@@ -142,11 +144,14 @@ import Training
       }
     }
 
-    let exchange = PropertyExchange(height: 64, width: 64, channels: 3)
+    func details(_ pixels: [Float]) -> ImageDetails {
+      ImageDetails(pixels, width: 64, channels: 3, ignoring: isOutside)
+    }
+
     for background: Float in [-0.8, 0, 0.8] {
       var pixels = image(-0.1, contrast: 0.3, background: 0.5)
-      let other = exchange.details(of: (image(0.2, contrast: 0.1, background: background), isOutside))
-      exchange.transfer(other.properties, to: &pixels, region: isOutside)
+      let other = details(image(0.2, contrast: 0.1, background: background))
+      details(pixels).draw(with: other.appearance, into: &pixels)
       for channel in 0..<3 {
         // Far from the background, whose colors spread by a few pixels.
         let object = (0..<4096).filter { (20..<44).contains($0 / 64) && (20..<44).contains($0 % 64) }
@@ -218,7 +223,7 @@ import Training
       let set = ImageDataset(
         format: format, intensities: .uint8(pixels), masks: labels, classIndices: (0..<40).map { $0 % 2 })
       let images = TrialImages(ImageSets(training: set, validation: set, test: set))
-      return MitigationMasks(.inside, of: images, seed: 1).meanSquaredRegionDistance(channels: 1, seed: 1)
+      return MitigationMasks(.inside, of: images, seed: 1).meanSquaredRegionDistance(channels: 1)
     }
 
     let one = difference(side: 4, shade: 100)
@@ -255,8 +260,8 @@ import Training
   }
 
   /// Each class has a box in a different corner.
-  @Test func `training with counterexamples cures a shortcut`() throws {
-    func robust(_ heatmap: Mitigation?) throws -> TrialResult {
+  @Test func `training with background exchange cures a shortcut`() throws {
+    func robust(_ heatmap: MitigationSettings?) throws -> TrialResult {
       var trial = TrainingSamples.trial()
       trial.experiment.source = .synthetic(.corner, shortcutStrength: nil)
       trial.experiment.images = ImageCounts(training: 480, validation: 40, test: 40)
@@ -286,7 +291,7 @@ import Training
 
 /// The field `mitigation` of study files.
 @Suite struct ShortcutSettingTests {
-  private func term(_ text: String) throws -> Mitigation? {
+  private func term(_ text: String) throws -> MitigationSettings? {
     let study = try StudyFile.parse(
       text: StudySamples.valid(replacing: "{type: energy, weight: 0.5}", by: text), name: "study.yaml")
     return study.experiments[0].arms[1].mitigation
@@ -302,7 +307,7 @@ import Training
     let all = try #require(
       try term("{type: counterexamples, fill: noise, weight: 0.5, mask: half, mask_fraction: 0.1, start_epoch: 1}"))
     #expect(all.fill == .noise && all.mask == .half && all.maskFraction == 0.1 && all.startEpoch == 1)
-    let again = try JSONDecoder().decode(Mitigation.self, from: JSONEncoder().encode(all))
+    let again = try JSONDecoder().decode(MitigationSettings.self, from: JSONEncoder().encode(all))
     #expect(again == all)
   }
 

@@ -1,0 +1,56 @@
+import Images
+
+/// The words in which reports speak about a dataset.
+public struct DatasetDescription: Sendable, Equatable {
+  /// Such as `lesions, 5 classes, 128 x 128 pixels`.
+  public var title: String
+
+  /// A few sentences.
+  public var explanation: String
+
+  /// The irrelevant region, which may still predict the class, such as `the timestamp`.
+  public var shortcut: String
+
+  /// What the outline of a mask surrounds, such as `the heart`.
+  public var outlinedRegion: String
+
+  /// Where a heatmap should be, such as `in the heart`.
+  public var targetLocation: String
+
+  /// The full names of classes whose names are abbreviations.
+  public var classTitles: [String: String] = [:]
+
+  /// - Parameter isShortcutMarked: whether masks mark the shortcut instead of the relevant region.
+  init(title: String, explanation: String, shortcut: String, isShortcutMarked: Bool) {
+    self.title = title
+    self.explanation = explanation
+    self.shortcut = shortcut
+    outlinedRegion = isShortcutMarked ? shortcut : "the mask"
+    targetLocation = isShortcutMarked ? "outside \(shortcut)" : "inside the mask"
+  }
+}
+
+extension CustomDataset {
+  var description: DatasetDescription {
+    let size = "\(format.height) x \(format.width) pixels"
+    let classes = "\(format.classes.count) classes"
+    let color = format.channels == 3 ? " in color" : ""
+    return DatasetDescription(
+      title: "\(settings.name), \(classes), \(size)",
+      explanation: """
+        Dataset \(settings.name): \(classes) (\(format.classes.joined(separator: ", "))), \(size)\(color). \
+        \(maskExplanation)
+        """,
+      shortcut: format.masksMarkIrrelevantRegion ? "the marked artifact" : "the background",
+      isShortcutMarked: format.masksMarkIrrelevantRegion)
+  }
+
+  private var maskExplanation: String {
+    guard !format.segments.isEmpty else { return "There are no masks." }
+    guard !format.masksMarkIrrelevantRegion else { return "Masks mark an irrelevant artifact." }
+    guard format.hasSoftMasks != true else { return "Masks are soft: their values are weights." }
+    let names = format.segments.filter { $0.region == .inside }.map(\.name)
+    let others = names.count - 10
+    return "Inside the mask: \(names.prefix(10).joined(separator: ", "))\(others > 0 ? " and \(others) more" : "")."
+  }
+}

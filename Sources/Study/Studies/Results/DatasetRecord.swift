@@ -1,0 +1,72 @@
+import Datasets
+import Images
+
+/// What a report says about the user's own images in an experiment. It is stored with the results, so that a report
+/// can be written without the images.
+public struct DatasetRecord: Codable, Sendable, Equatable {
+  public var experiment: String
+
+  /// See `DatasetSummary.grouping`.
+  public var grouping: String?
+
+  public var warnings: [DatasetWarning]
+
+  /// The test images of each fold of a cross-validation, or of the only split.
+  public var folds: [TestImages]
+
+  public init(experiment: String, grouping: String? = nil, warnings: [DatasetWarning] = [], folds: [TestImages] = []) {
+    self.experiment = experiment
+    self.grouping = grouping
+    self.warnings = warnings
+    self.folds = folds
+  }
+}
+
+/// The files, subgroups and patients of test images. Each array has an element per image, or is empty.
+public struct TestImages: Codable, Sendable, Equatable {
+  public var files: [String]
+  public var groups: [String]
+
+  /// See `ImageDataset.patientIndices`.
+  public var patients: [Int]
+
+  public init(files: [String], groups: [String] = [], patients: [Int] = []) {
+    self.files = files
+    self.groups = groups
+    self.patients = patients
+  }
+
+  public init(_ images: ImageDataset) {
+    self.init(
+      files: images.names, groups: images.format.groups == nil ? [] : images.groupNames,
+      patients: images.patientIndices)
+  }
+}
+
+extension Study {
+  /// Returns a record for each experiment on the user's own images.
+  /// - Throws: `DatasetError` or `ImageError` if the images cannot be read or have changed.
+  public func datasetRecords(from store: DatasetStore) throws -> [DatasetRecord] {
+    try experiments.compactMap { experiment in
+      guard let dataset = experiment.source.customDataset else { return nil }
+      let prepared = try dataset.load(from: store)
+      let foldCount = prepared.foldCount ?? 1
+      let folds = (0..<foldCount).map { fold in
+        let test = prepared.sets.fold(fold, of: foldCount).test
+        return TestImages(test.subset(0..<min(test.count, subset?.imagesPerSplit ?? .max)))
+      }
+      return DatasetRecord(
+        experiment: experiment.name, grouping: prepared.summary.grouping, warnings: prepared.summary.warnings,
+        folds: folds)
+    }
+  }
+}
+
+extension [DatasetRecord] {
+  /// The images on which a trial's model is tested; `nil` for demo datasets.
+  package func testImages(of trial: Trial) -> TestImages? {
+    let folds = first { $0.experiment == trial.experiment.name }?.folds ?? []
+    let fold = trial.fold ?? 0
+    return folds.indices.contains(fold) ? folds[fold] : nil
+  }
+}

@@ -1,0 +1,141 @@
+import Files
+import Foundation
+import Images
+
+/// A few test images with the HiResCAM heatmaps of one model for its predicted classes. The worker saves them beside
+/// the weights, so that a report needs neither the model nor the dataset.
+public struct TrialExamples: Sendable, Equatable {
+  public static let fileName = "examples.json"
+
+  /// The reason why an image is shown.
+  public enum Role: String, Codable, Sendable {
+    /// One of the first test images of its class, which all models of a fold have in common.
+    case common
+
+    /// The image with the largest, the median or the smallest fraction of its heatmap inside the mask.
+    case best, median, worst
+
+    /// One of the wrong predictions with the highest probability.
+    case error
+  }
+
+  public struct Example: Sendable, Equatable {
+    public let role: Role
+
+    /// The index among the test images.
+    public let image: Int
+
+    /// In 8 bits, height x width x channels.
+    public let pixels: [UInt8]
+
+    /// height x width.
+    public let mask: [UInt8]
+
+    /// height x width, from 0 to 1.
+    public let heatmap: [Float]
+  }
+
+  public let examples: [Example]
+
+  /// Of at most this many classes, one image is common.
+  private static let maxCommonCount = 8
+
+  /// With few classes, several images of each are common.
+  private static let minCommonCount = 4
+
+  public static let maxErrorCount = 8
+
+  private static let maxCount = maxCommonCount + 3 + maxErrorCount
+
+  /// Chooses the examples of a tested model.
+  /// - Parameter heatmaps: returns the map of each of some test images; `nil` for maps without a positive value.
+  package init(of result: TrialResult, on images: ImageDataset, heatmaps: ([Int]) throws -> [[Float]?]) rethrows {
+    let chosen =
+      Self.commonImages(images).map { (Role.common, $0) } + Self.rankedImages(result)
+      + result.mostConfidentErrors.prefix(Self.maxErrorCount).map { (Role.error, $0.image) }
+    let emptyMap = [Float](repeating: 0, count: images.format.pixelsPerImage)
+    examples = zip(chosen, try heatmaps(chosen.map(\.1))).map { choice, heatmap in
+      let (role, image) = choice
+      return Example(
+        role: role, image: image, pixels: images.bytes(of: image), mask: images.mask(of: image),
+        heatmap: heatmap ?? emptyMap)
+    }
+  }
+
+  /// The first images of each class, preferably those with a mask. The choice does not depend on the model.
+  private static func commonImages(_ images: ImageDataset) -> [Int] {
+    let classes = images.format.classes.indices.prefix(maxCommonCount)
+    let countPerClass = max(minCommonCount / classes.count, 1)
+    return classes.flatMap { classIndex in
+      let members = (0..<images.count).filter { images.classIndices[$0] == classIndex }
+      let masked = members.filter { images.hasMask[$0] }
+      return (masked.isEmpty ? members : masked).prefix(countPerClass)
+    }
+  }
+
+  private static func rankedImages(_ result: TrialResult) -> [(Role, Int)] {
+    let fractions = result.imageMetrics[.hirescam]?.inside ?? []
+    let defined = fractions.enumerated().compactMap { image, fraction in fraction.map { (fraction: $0, image: image) } }
+    let order = defined.filter(\.fraction.isFinite).sorted { $0 < $1 }.map(\.image)
+    guard let worst = order.first, let best = order.last else { return [] }
+    return [(.best, best), (.median, order[(order.count - 1) / 2]), (.worst, worst)]
+  }
+}
+
+extension TrialExamples {
+  private struct Stored: Codable {
+    let role: Role
+    let image: Int
+    let pixels: CompressedBytes
+    let mask: CompressedBytes
+
+    /// The square roots, since the many small values of a heatmap count in its sum.
+    let heatmap: CompressedBytes
+  }
+
+  /// The size in bytes that a file cannot exceed. Compression may add a little, and Base64 adds a third.
+  public static func maxFileSize(for format: ImageFormat) -> Int {
+    maxCount * ((format.valuesPerImage + 2 * format.pixelsPerImage) * 3 / 2 + 500)
+  }
+
+  /// Reads the examples of a trial, which may come from another machine.
+  /// - Throws: `HeatsweepError` if the file is missing, damaged, or for other images.
+  public init(contentsOf url: URL, of trial: Trial) throws {
+    let format = trial.experiment.source.format
+    guard let data = try? Data(contentsOf: url) else { throw HeatsweepError("\(url.path): cannot read the file") }
+    let damaged = HeatsweepError("\(url.path): the file is damaged")
+    guard let stored = try? JSONDecoder().decode([Stored].self, from: data), stored.count <= Self.maxCount else {
+      throw damaged
+    }
+    examples = try stored.map { example in
+      guard (0..<trial.experiment.images.test).contains(example.image),
+        let pixels = example.pixels.bytes(count: format.valuesPerImage, channels: format.channels),
+        let mask = example.mask.bytes(count: format.pixelsPerImage),
+        let roots = example.heatmap.bytes(count: format.pixelsPerImage)
+      else { throw damaged }
+      return Example(
+        role: example.role, image: example.image, pixels: pixels, mask: mask, heatmap: roots.squaredFractions)
+    }
+  }
+
+  package func write(to url: URL, format: ImageFormat) throws {
+    let stored = examples.map { example in
+      Stored(
+        role: example.role, image: example.image, pixels: CompressedBytes(example.pixels, channels: format.channels),
+        mask: CompressedBytes(example.mask), heatmap: CompressedBytes(example.heatmap.squareRootBytes))
+    }
+    let encoder = JSONEncoder()
+    encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+    try DurableFile.write(try encoder.encode(stored), to: url.path)
+  }
+}
+
+extension TrialResult {
+  /// The wrong predictions whose probabilities are stored, by decreasing probability.
+  package var mostConfidentErrors: [(image: Int, probability: Float)] {
+    guard let probabilities else { return [] }
+    let wrong = predictions.indices.prefix(probabilities.imageCount).filter { predictions[$0] != trueClasses[$0] }
+    let errors = wrong.map { (image: $0, probability: Array(probabilities[$0])[predictions[$0]]) }
+    return errors.sorted { ($1.probability, $0.image) < ($0.probability, $1.image) }
+  }
+}

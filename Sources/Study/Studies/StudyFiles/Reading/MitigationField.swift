@@ -1,0 +1,133 @@
+import Attribution
+import Documents
+import Mitigations
+
+extension MitigationSettings {
+  /// Reads the field `mitigation`: one mitigation, a list, or `none`, which overrides an outer setting.
+  static func list(_ field: StudyField) throws -> [MitigationSettings] {
+    guard field.node.list != nil else { return field.node.text == "none" ? [] : [try MitigationSettings(field)] }
+    var list: [MitigationSettings] = []
+    for item in try field.items(expected: "mitigations") {
+      guard item.node.text != "none" else {
+        throw item.error(
+          "all mitigations of a list are applied together; remove `none`, and add an arm with `mitigation: none`")
+      }
+      let settings = try MitigationSettings(item)
+      guard !list.contains(where: { $0.type == settings.type }) else {
+        throw item.error("duplicate mitigation `\(settings.type.name)`; to compare its settings, add an arm for each")
+      }
+      guard settings.weightRange == nil || list.allSatisfy({ $0.weightRange == nil }) else {
+        throw item.error("only the weight of one mitigation can be searched; set `weight` to a number")
+      }
+      list.append(settings)
+    }
+    return list
+  }
+
+  private init(_ field: StudyField) throws {
+    guard field.node.fields != nil else {
+      self = try Self.named(by: field)
+      return
+    }
+    let fields = try field.fields(known: ["type"] + Self.settings.map { $0.name })
+    let typeField = try fields.required("type")
+    // `choice` does not know former names.
+    let type = try MitigationKind(rawValue: typeField.node.text ?? "") ?? typeField.choice(MitigationKind.self)
+    try type.rejectInapplicable(fields)
+    self.init(type)
+    try fields.read(Self.settings, into: &self)
+  }
+
+  /// Reads `recommended`, or the name of a mitigation that has no settings.
+  private static func named(by field: StudyField) throws -> MitigationSettings {
+    let text = field.node.text ?? ""
+    if text == "recommended" { return .recommended }
+    let type = MitigationKind(rawValue: text)
+    if let type, type.weightMeaning == .unused { return MitigationSettings(type) }
+    throw field.error(
+      expected: "`recommended`, `none` or the fields of a mitigation, such as type and weight",
+      suggestion: type == nil
+        ? SpellingSuggestion.text(for: text, among: ["recommended", "none"]) : "; write `{type: \(text)}`")
+  }
+
+  private static let settings: SettingTable<MitigationSettings> = [
+    ("method", { $0.method = try $1.lossMethod() }),
+    ("target_layers", { $0.targetLayers = try $1.items(expected: "layer names").map { try $0.name() } }),
+    ("target_class", { $0.targetClass = try $1.choice(TargetClass.self) }),
+    ("mask", { $0.mask = try $1.choice(MaskKind.self) }),
+    ("weight", { try $0.readWeight($1) }),
+    ("scale", { $0.scalesWeight = try $1.choice(among: ["automatic", "none"]) == "automatic" }),
+    ("fill", { $0.fill = try $1.choice(RegionFill.self) }),
+    ("mask_fraction", { $0.maskFraction = try $1.number(in: StudyLimits.fraction) }),
+    ("start_epoch", { $0.startEpoch = try $1.integer(in: StudyLimits.epochs) }),
+  ]
+
+  /// Reads a number, or a range to search.
+  private mutating func readWeight(_ field: StudyField) throws {
+    if field.node.fields == nil {
+      weight = try field.number(in: StudyLimits.mitigationWeight)
+    } else {
+      let range = try MitigationWeightRange(field)
+      // A placeholder until the weight of a trial is sampled.
+      weight = range.limits[0]
+      weightRange = range
+    }
+    let maximum = weightRange?.limits.max() ?? weight
+    guard type.weightMeaning != .fractionOfImages || maximum <= 1 else {
+      throw field.error(expected: "a fraction of the images from 0 to 1", found: "\(maximum)")
+    }
+  }
+}
+
+extension MitigationKind {
+  fileprivate func rejectInapplicable(_ fields: StudyFields) throws {
+    func reject(_ names: [String], because reason: String) throws {
+      if let field = names.compactMap({ fields[$0] }).first {
+        throw field.error("does not apply to `\(rawValue)`, which \(reason); remove it")
+      }
+    }
+
+    if !usesActivationMaps {
+      try reject(["method", "target_layers", "target_class"], because: "uses no class activation map")
+    }
+    if explainsContrast { try reject(["target_class"], because: "compares the maps of all classes") }
+    if defaultFill == nil { try reject(["fill"], because: "changes no images") }
+    if weightMeaning == .unused {
+      try reject(["mask", "weight", "mask_fraction", "start_epoch"], because: "changes neither images nor loss")
+    }
+    if !penalizesInputGradients { try reject(["scale"], because: "penalizes no input gradients") }
+  }
+}
+
+extension StudyField {
+  fileprivate func lossMethod() throws -> AttributionMethodKind {
+    let method = try choice(AttributionMethodKind.self)
+    guard [.hirescam, .gradcam].contains(method) else {
+      throw error(expected: "a method that losses support, hirescam or gradcam")
+    }
+    return method
+  }
+}
+
+extension MitigationWeightRange {
+  /// Reads `{low: , high: }` or `{values: [...]}`.
+  fileprivate init(_ field: StudyField) throws {
+    let fields = try field.fields(known: ["low", "high", "values"])
+    guard let list = fields["values"] else {
+      // Positive, since weights between the bounds are sampled on a logarithmic scale.
+      let (low, high) = try fields.bounds(in: 1e-9...StudyLimits.mitigationWeight.upperBound)
+      self = .between(low: low, high: high)
+      return
+    }
+    if let field = fields["low"] ?? fields["high"] {
+      throw field.error("cannot be combined with `values`; remove one of them")
+    }
+    var values: [Double] = []
+    for item in try list.items(expected: "numbers") {
+      let value = try item.number(in: StudyLimits.mitigationWeight)
+      guard !values.contains(value) else { throw item.error("duplicate value \(value)") }
+      values.append(value)
+    }
+    self = .values(values)
+  }
+}

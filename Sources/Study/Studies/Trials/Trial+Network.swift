@@ -1,0 +1,46 @@
+import Mitigations
+import Networks
+
+/// The network of a trial, and which of its layers have to run in each training step.
+extension Trial {
+  /// The network of the experiment with the head that the arm's mitigations need.
+  /// - Precondition: the trial has no `rejectionReason`.
+  public var network: Network {
+    arm.mitigations.reduce(experiment.network) { $1.implementation.replacingHead(of: $0) }
+  }
+
+  /// The same network, which knows the first layer that is trained.
+  package var trainedNetwork: Network {
+    var network = network
+    if case .from(let layer) = arm.trainableLayers {
+      network.firstTrainedLayerIndex = network.firstIndex(ofLayer: layer)
+    }
+    return network
+  }
+
+  private var mitigationInputs: Set<MitigationInput> { Set(arm.mitigations.map(\.implementation.input)) }
+
+  /// Whether the outputs of frozen layers can be computed before the training, and are all that the loss needs.
+  package var hasConstantFeatures: Bool {
+    guard arm.trainableLayers != .all, experiment.augmentation == nil else { return false }
+    let needsPixels = !mitigationInputs.isSubset(of: [.nothing, .targetLayers]) && !storesChangedImages
+    return !needsPixels && trainedNetwork.featureLayerIndex != Network.imagesIndex
+  }
+
+  /// Whether a training step needs more than the input of the head.
+  package var trainsOnHeatmaps: Bool { !mitigationInputs.isSubset(of: [.nothing]) && !storesChangedImages }
+
+  /// Whether all epochs use a few changed versions of each image, so that their features are computed once.
+  package var storesChangedImages: Bool {
+    arm.trainableLayers == .head && experiment.augmentation == nil && weights != nil
+      && mitigationInputs.subtracting([.nothing]) == [.changedImages]
+      && arm.mitigations.allSatisfy { $0.startEpoch == nil }
+  }
+
+  /// Whether the tested model is a head that is trained again, with the validation images: in a cross-validation whose
+  /// validation results choose nothing. With masks, the features of further changed images would take too long.
+  package var refitsHead: Bool {
+    fold != nil && arm.trainableLayers == .head && hasConstantFeatures && !arm.comparesEpochs
+      && experiment.source.format.segments.isEmpty
+  }
+}

@@ -1,0 +1,139 @@
+import Attribution
+import Images
+import Networks
+
+/// A training method against shortcuts, as hooks that the trainer calls. All hooks do nothing by default.
+///
+/// If an arm has several mitigations, each hook is called for all of them, in the order of the study file. The trainer
+/// selects the masks, and skips the hooks of batches before `MitigationSettings.startEpoch`. Hooks have no state, and
+/// derive random numbers from the seeds that they get, so that a resumed training gives the same model.
+package protocol Mitigation: Sendable {
+  /// What the hooks need in a training step.
+  var input: MitigationInput { get }
+
+  /// The annotation that the dataset must have; `nil` for none.
+  var requirement: MitigationRequirement? { get }
+
+  /// Returns the first layer that the mitigation does not support, or `nil` if it supports all.
+  func unsupportedLayer(of network: Network) -> String?
+
+  /// Returns the network that is trained, tested and exported, which may compute its logits in another way.
+  func replacingHead(of network: Network) -> Network
+
+  /// Returns new pixels for an image of a batch, or `nil` to leave it unchanged. Called on several threads, and only
+  /// if `input` is `.changedImages`.
+  func changedPixels(of image: BatchImage) -> [Float]?
+
+  /// Returns the term that is added to the loss of each batch, or `nil` for none. Called once per training.
+  func lossTerm(for network: Network, masks: MitigationMasks) -> Objective.WeightedLoss?
+
+  /// Changes the model after its last epoch, before it is tested. Called again if a worker dies meanwhile.
+  func didEndTraining(_ model: inout some RetrainableModel) throws
+}
+
+extension Mitigation {
+  package func unsupportedLayer(of network: Network) -> String? {
+    nil
+  }
+
+  package func replacingHead(of network: Network) -> Network {
+    network
+  }
+
+  package func changedPixels(of image: BatchImage) -> [Float]? {
+    nil
+  }
+
+  package func lossTerm(for network: Network, masks: MitigationMasks) -> Objective.WeightedLoss? {
+    nil
+  }
+
+  package func didEndTraining(_ model: inout some RetrainableModel) throws {}
+}
+
+/// What a mitigation needs in a training step, which decides whether the outputs of frozen layers can be stored.
+package enum MitigationInput: Sendable {
+  case nothing
+
+  /// The activations of the experiment's target layers.
+  case targetLayers
+
+  /// A forward pass from the pixels, such as for input gradients.
+  case allLayers
+
+  /// The images, which `Mitigation.changedPixels(of:)` changes.
+  case changedImages
+}
+
+/// An annotation of a dataset without which a mitigation cannot work.
+package enum MitigationRequirement: Sendable {
+  case masks
+
+  /// Images in which the shortcut is absent or misleads.
+  case counterexamples
+}
+
+/// A training image in a batch.
+package struct BatchImage {
+  /// In `MitigationMasks.images`.
+  package let index: Int
+
+  /// From 0.
+  package let epoch: Int
+
+  package let trialSeed: UInt64
+
+  /// Those of the network's input.
+  package let channels: Int
+
+  /// The masks of all training images, without augmentation.
+  package let masks: MitigationMasks
+
+  /// Whether the image has a mask after its augmentation.
+  package let hasMask: Bool
+
+  /// Returns whether each pixel is irrelevant, after the augmentation.
+  package let irrelevantPixels: () -> [Bool]
+
+  /// Returns height x width x channels, from -1 to 1, after the augmentation and the changes of earlier mitigations.
+  package let pixels: () -> [Float]
+
+  package init(
+    at position: Int, of batch: BatchMasks, epoch: Int, trialSeed: UInt64, channels: Int,
+    pixels: @escaping () -> [Float]
+  ) {
+    index = batch.indices[position]
+    masks = batch.masks
+    hasMask = batch.hasMask?[position] ?? true
+    irrelevantPixels = { batch.irrelevantPixels(at: position) }
+    self.epoch = epoch
+    self.trialSeed = trialSeed
+    self.channels = channels
+    self.pixels = pixels
+  }
+}
+
+/// A model whose training has ended.
+package protocol RetrainableModel {
+  /// The dataset's counterexamples and as many other images of each class; `nil` if it has none.
+  var counterexamples: ImageSets? { get }
+
+  /// Replaces the head by one that is trained from random weights, while all other layers are frozen.
+  mutating func retrainHead(on images: ImageSets, with settings: HeadTraining) throws
+
+  /// Reports a problem that does not stop the trial, in one line.
+  func warn(_ message: String)
+}
+
+/// The settings for training a head with AdamW, on all images at once and with balanced class weights.
+package struct HeadTraining: Sendable {
+  package var learningRate: Double
+  package var weightDecay: Double
+  package var steps: Int
+
+  package init(learningRate: Double, weightDecay: Double, steps: Int) {
+    self.learningRate = learningRate
+    self.weightDecay = weightDecay
+    self.steps = steps
+  }
+}

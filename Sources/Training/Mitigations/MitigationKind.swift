@@ -1,0 +1,87 @@
+import Attribution
+
+/// A type of mitigation: everything that study files and reports say about it, and how it is created.
+public struct MitigationKind: Sendable, Hashable, CaseIterable {
+  /// All types, in the order in which they are listed.
+  public static let allCases = namedLosses.map(MitigationKind.init) + [.backgroundExchange, .lastLayerRetraining]
+
+  /// In study files, such as `right_reasons`.
+  public let name: String
+
+  /// In reports, such as `right-reasons loss`.
+  public let title: String
+
+  /// The method in words, for a methods section.
+  public let definition: String
+
+  /// The publication: authors (year). Title. Journal. `nil` if there is none.
+  public let reference: String?
+
+  package let make: @Sendable (MitigationSettings) -> any Mitigation
+
+  /// The name in earlier versions. Study files may use it, and stored trials do, so that studies can be resumed.
+  package var formerName: String?
+
+  /// The loss that the mitigation adds; `nil` if it adds none.
+  package var loss: (any NamedLoss.Type)?
+
+  package var weightMeaning = WeightMeaning.factor
+
+  /// The default of the field `fill`; `nil` if the mitigation has no such field.
+  package var defaultFill: RegionFill?
+
+  /// The meaning of `MitigationSettings.weight`.
+  package enum WeightMeaning: Sendable {
+    case factor
+
+    /// From 0 to 1.
+    case fractionOfImages
+
+    /// The mitigation changes neither images nor loss, and has no settings.
+    case unused
+  }
+
+  package init(
+    name: String, title: String, definition: String, reference: String? = nil,
+    make: @escaping @Sendable (MitigationSettings) -> any Mitigation
+  ) {
+    self.name = name
+    self.title = title
+    self.definition = definition
+    self.reference = reference
+    self.make = make
+  }
+
+  public var addsLossTerm: Bool { loss != nil }
+
+  public var usesActivationMaps: Bool { loss is any HeatmapLoss.Type }
+
+  public var explainsContrast: Bool { (loss as? any HeatmapLoss.Type)?.explainsContrast ?? false }
+
+  public var penalizesInputGradients: Bool { loss?.weightScaleExponent ?? 0 > 0 }
+
+  public var defaultMethod: AttributionMethodKind { loss?.usesGradCAM == true ? .gradcam : .hirescam }
+
+  public var defaultWeight: Double { loss?.defaultWeight ?? 1 }
+
+  /// See `NamedLoss.needsUniformLastLayer`.
+  public var needsUniformLastLayer: Bool { loss?.needsUniformLastLayer ?? false }
+}
+
+extension MitigationKind: RawRepresentable {
+  /// Returns `nil` for unknown names.
+  public init?(rawValue: String) {
+    guard let kind = Self.allCases.first(where: { $0.name == rawValue || $0.formerName == rawValue }) else {
+      return nil
+    }
+    self = kind
+  }
+
+  public var rawValue: String { name }
+}
+
+extension MitigationKind: Codable {
+  public func encode(to encoder: any Encoder) throws {
+    try (formerName ?? name).encode(to: encoder)
+  }
+}

@@ -1,0 +1,122 @@
+import Attribution
+
+/// The settings of a mitigation: an item of the field `mitigation` in a study file.
+public struct MitigationSettings: Codable, Sendable, Equatable {
+  public var type: MitigationKind
+
+  /// The method of the map that the loss is computed from; ignored unless `MitigationKind.usesActivationMaps`.
+  public var method: AttributionMethodKind
+
+  /// The layers whose maps the loss is averaged over; the experiment's target layers if empty.
+  public var targetLayers: [String] = []
+
+  public var targetClass: TargetClass
+  public var mask: MaskKind
+
+  /// The factor of a term in the loss, or the fraction of the images that are changed.
+  public var weight: Double
+
+  /// The range from which the weight of each trial is sampled; `nil` if all trials have the same weight.
+  public var weightRange: MitigationWeightRange?
+
+  /// Whether the weight is adapted to the dataset; `nil` unless `MitigationKind.penalizesInputGradients`.
+  public var scalesWeight: Bool?
+
+  /// The new content of irrelevant regions; `nil` for mitigations that do not replace them.
+  public var fill: RegionFill?
+
+  /// The fraction of the masks that are used, 0...1; `nil` for all.
+  public var maskFraction: Double?
+
+  /// The number of epochs without the mitigation at first, in which a model can learn the shortcut; `nil` for 0.
+  public var startEpoch: Int?
+
+  public init(
+    type: MitigationKind, method: AttributionMethodKind, targetClass: TargetClass, mask: MaskKind = .inside,
+    weight: Double, fill: RegionFill? = nil
+  ) {
+    self.type = type
+    self.method = method
+    self.targetClass = targetClass
+    self.mask = mask
+    self.weight = weight
+    self.fill = fill
+  }
+
+  /// Creates the default settings of a type.
+  public init(_ type: MitigationKind) {
+    self.init(
+      type: type, method: type.defaultMethod, targetClass: .trueClass, weight: type.defaultWeight,
+      fill: type.defaultFill)
+    scalesWeight = type.penalizesInputGradients ? true : nil
+  }
+
+  /// The most accurate mitigation in comparisons with shortcuts, and one of the cheapest (`cluster/studies/README.md`).
+  public static let recommended = MitigationSettings(.backgroundExchange)
+
+  /// The mitigation with these settings.
+  package var implementation: any Mitigation { type.make(self) }
+
+  /// The method whose maps the loss changes: an activation map or the input gradient; `nil` for other mitigations.
+  public var optimizedMethod: AttributionMethodKind? {
+    if type.usesActivationMaps { return method }
+    return type.penalizesInputGradients ? .inputGradient : nil
+  }
+}
+
+/// The range of mitigation weights that a study searches.
+public enum MitigationWeightRange: Codable, Sendable, Equatable {
+  /// Log-uniform between the bounds.
+  case between(low: Double, high: Double)
+
+  case values([Double])
+
+  /// The bounds or all values.
+  package var limits: [Double] {
+    switch self {
+    case .between(let low, let high): [low, high]
+    case .values(let values): values
+    }
+  }
+}
+
+/// The new content of an irrelevant region in a background exchange.
+public enum RegionFill: String, Codable, Sendable, CaseIterable {
+  /// The irrelevant region of another image, completed by a smooth continuation where the two regions differ.
+  case exchange
+
+  /// The same, and if masks mark objects, the color, contrast and sharpness of the object in a third image.
+  case exchangeAll = "exchange_all"
+
+  case noise
+}
+
+/// The mask that a mitigation uses. All except `inside` and `object` are controls: if a loss improves the model with
+/// such a mask too, the improvement is not due to the information in the image's own mask.
+public enum MaskKind: String, Codable, Sendable, CaseIterable {
+  case inside
+
+  /// The object alone, if masks mark both an object and an artefact. `inside` is then everything except the artefact.
+  case object
+
+  /// The map cells of the image's own mask, in random order.
+  case random
+
+  /// The mask of another training image.
+  case shuffled
+
+  /// A mask of the whole image, so that nothing is irrelevant.
+  case whole
+
+  /// The image's own mask, shifted cyclically by half the height and width.
+  case shifted
+
+  /// The image's own mask and the lower half of the irrelevant region.
+  case half
+}
+
+/// The class whose logit a map explains.
+public enum TargetClass: String, Codable, Sendable, CaseIterable {
+  case trueClass = "true"
+  case predictedClass = "predicted"
+}

@@ -1,0 +1,225 @@
+import Autodiff
+import Foundation
+import Images
+import Kernels
+import Networks
+import Statistics
+import Studies
+
+/// Trains a model for the remaining epochs of its state, and validates it after each.
+///
+/// Errors of a device are thrown before its results are used, since these would look like those of a diverged model.
+struct TrainingLoop {
+  let trial: Trial
+  let images: TrialImages
+  let network: Network
+  private let featureCache: FeatureCache
+  private let isCancelled: () -> Bool
+
+  /// Receives the completed fraction, and a phrase such as `epoch 2/4, loss 0.312`.
+  var reportProgress: (Double, String) -> Void = { _, _ in }
+
+  /// Receives the state after each epoch, from time to time within one, and before the loop is cancelled.
+  var save: (TrainingState) throws -> Void = { _ in }
+
+  var checkpointInterval: Duration = .seconds(30)
+
+  init(trial: Trial, images: TrialImages, featureCache: FeatureCache, isCancelled: @escaping () -> Bool) {
+    self.trial = trial
+    self.images = images
+    self.featureCache = featureCache
+    self.isCancelled = isCancelled
+    network = trial.trainedNetwork
+  }
+
+  /// Returns a loop with other settings and images, which neither reports nor saves its progress.
+  func with(_ trial: Trial, images: ImageSets) -> TrainingLoop {
+    TrainingLoop(
+      trial: trial, images: TrialImages(images, separatingCounterexamples: false), featureCache: featureCache,
+      isCancelled: isCancelled)
+  }
+
+  var evaluator: Evaluator {
+    Evaluator(network: network, classificationLoss: trial.arm.classificationLoss.loss(), isCancelled: isCancelled)
+  }
+
+  /// Throws `TrialTrainer.Cancelled`, `Divergence`, and the errors of `save` and of the device.
+  func run(_ state: inout TrainingState) throws {
+    // A resumed run may need no training images.
+    guard !trial.arm.isComplete(after: state.epochs) else { return }
+    let training = try input(.training, &state, needsHeatmaps: trial.trainsOnHeatmaps)
+    let step = TrainingStep(trial: trial, network: network, images: images, input: training)
+    let validation = try input(.validation, &state, needsHeatmaps: trial.trainsOnHeatmaps)
+    while !trial.arm.isComplete(after: state.epochs) {
+      try trainEpoch(&state, step, validation: validation)
+      try save(state)
+    }
+  }
+
+  /// The images of a split, with the outputs of frozen layers if these are the same in every epoch.
+  func input(_ split: DatasetSplit, _ state: inout TrainingState, needsHeatmaps: Bool) throws -> ModelInput {
+    guard trial.hasConstantFeatures else { return images.input(split) }
+    let start = ContinuousClock.now
+    defer { state.featureSeconds += (ContinuousClock.now - start) / .seconds(1) }
+    let fraction = Double(state.epochs.count) / Double(trial.arm.epochs)
+
+    func progress(_ text: String?) throws {
+      if isCancelled() { throw TrialTrainer.Cancelled() }
+      if let text { reportProgress(fraction, text) }
+    }
+
+    let isShared = trial.weights != nil
+    let forHead = !needsHeatmaps && trial.arm.trainableLayers == .head
+    guard forHead && split == .training && trial.storesChangedImages else {
+      return images.input(
+        split,
+        features: try featureCache.features(
+          of: split, in: images, network: network, parameters: state.parameters, isShared: isShared, forHead: forHead,
+          progress: progress))
+    }
+    let (source, indices) = TrainingStep.changedImages(for: trial, network: network, images: images)
+    let features = try featureCache.features(
+      of: source, in: images, network: network, parameters: state.parameters, isShared: isShared, forHead: true,
+      progress: progress)
+    return images.input(split, features: features.selecting(indices))
+  }
+
+  /// Trains for one epoch, or the rest of an interrupted one, and validates the model.
+  private func trainEpoch(_ state: inout TrainingState, _ step: TrainingStep, validation: ModelInput) throws {
+    var epoch = startEpoch(&state)
+    let previouslyCompleted = epoch.progress.completedBatches
+    try trainBatches(&epoch, &state, step)
+    try checkWeights(state)
+    let validationStart = ContinuousClock.now
+    do {
+      let result = try validate(state, validation, after: epoch.progress)
+      state.epochs.append(result)
+    } catch let cancelled as TrialTrainer.Cancelled {
+      // With all batches completed, the resumed run starts with the validation.
+      if epoch.progress.completedBatches > previouslyCompleted { try saveCheckpoint(&epoch, &state) }
+      throw cancelled
+    }
+    state.currentEpoch = nil
+    if trial.arm.keep == .best, trial.arm.keptEpoch(of: state.epochs) == state.epochs.count - 1 {
+      state.bestParameters = state.evaluatedParameters
+    }
+    state.trainingSeconds += (validationStart - epoch.scheduler.start) / .seconds(1)
+    state.evaluationSeconds += (ContinuousClock.now - validationStart) / .seconds(1)
+  }
+
+  private func startEpoch(_ state: inout TrainingState) -> RunningEpoch {
+    let scheduler = CheckpointScheduler(minInterval: checkpointInterval)
+    let progress = state.currentEpoch ?? EpochProgress(random: state.random)
+    // In an interrupted epoch, this restores the order of the images.
+    state.random = progress.random
+    let order = state.random.permutation(of: images.training.count)
+    let batches = stride(from: 0, to: order.count, by: trial.arm.batchSize).map {
+      Array(order[$0..<min(order.count, $0 + trial.arm.batchSize)])
+    }
+    return RunningEpoch(
+      title: "epoch \(state.epochs.count + 1)/\(trial.arm.epochs)", batches: batches, progress: progress,
+      scheduler: scheduler)
+  }
+
+  private func trainBatches(
+    _ epoch: inout RunningEpoch, _ state: inout TrainingState, _ step: TrainingStep
+  ) throws {
+    let firstIndex = epoch.progress.completedBatches
+    let completedEpochs = state.epochs.count
+    if firstIndex == 0, let batch = epoch.batches.first {
+      epoch.progress.gradientNorms = try step.gradientNorms(state, batch: batch, epoch: completedEpochs)
+    }
+    for (index, batch) in epoch.batches.enumerated().dropFirst(firstIndex) {
+      let isCancelled = isCancelled()
+      if index > firstIndex, isCancelled || epoch.scheduler.isDue {
+        try readResults(&epoch)
+        try saveCheckpoint(&epoch, &state)
+      }
+      if isCancelled { throw TrialTrainer.Cancelled() }
+      epoch.unreadResults.append(try step.run(&state, batch: batch, epoch: completedEpochs))
+      if index.isMultiple(of: 10) {
+        let loss = try readResults(&epoch)
+        let fraction =
+          (Double(completedEpochs) + Double(index) / Double(epoch.batches.count)) / Double(trial.arm.epochs)
+        reportProgress(fraction, "\(epoch.title), loss \(String(format: "%.3f", loss))")
+      }
+    }
+    try readResults(&epoch)
+  }
+
+  /// Adds the unread results to the epoch's progress. Returns the latest loss.
+  @discardableResult private func readResults(_ epoch: inout RunningEpoch) throws -> Double {
+    let values = epoch.unreadResults.map { $0.read() }
+    try DefaultDevice.current?.throwPendingError()
+    for (result, value) in zip(epoch.unreadResults, values) {
+      guard value.loss.isFinite else {
+        let step = "step \(epoch.progress.completedBatches + 1)/\(epoch.batches.count)"
+        throw Divergence(reason: "the loss is not finite in \(epoch.title), \(step)")
+      }
+      epoch.progress.completedBatches += 1
+      epoch.progress.lossSum += value.loss * Double(result.classes.count)
+      epoch.progress.correctCount += value.correctCount
+    }
+    epoch.unreadResults = []
+    return values.last?.loss ?? 0
+  }
+
+  private func saveCheckpoint(_ epoch: inout RunningEpoch, _ state: inout TrainingState) throws {
+    state.trainingSeconds += (ContinuousClock.now - epoch.scheduler.start) / .seconds(1)
+    state.currentEpoch = epoch.progress
+    try epoch.scheduler.measure { try save(state) }
+  }
+
+  private func checkWeights(_ state: TrainingState) throws {
+    let areFinite = state.parameters.areFinite(trial.arm.updatedParameterNames(of: network))
+    try DefaultDevice.current?.throwPendingError()
+    guard areFinite else { throw Divergence(reason: "a weight is not finite after epoch \(state.epochs.count + 1)") }
+  }
+
+  /// The result of an epoch whose batches are completed.
+  private func validate(
+    _ state: TrainingState, _ input: ModelInput, after progress: EpochProgress
+  ) throws -> EpochResult {
+    let parameters = state.evaluatedParameters
+    let number = state.epochs.count + 1
+    let result = try evaluator.validate(parameters, input)
+    var robustAccuracy: Double?
+    // Models are compared after the last epoch, and epochs if one of them is selected.
+    if number == trial.arm.epochs || trial.arm.comparesEpochs {
+      robustAccuracy = try RobustnessTest(
+        evaluator, parameters, on: input.images, logits: result.logits, seed: trial.imageSeed
+      )?.withMisleadingRegions().accuracy
+    }
+    try DefaultDevice.current?.throwPendingError()
+    // Large finite weights may still overflow in the forward pass.
+    guard result.loss.isFinite else {
+      throw Divergence(reason: "the loss on the validation images is not finite after epoch \(number)")
+    }
+    let imageCount = Double(images.training.count)
+    return EpochResult(
+      trainingLoss: progress.lossSum / imageCount, trainingAccuracy: Double(progress.correctCount) / imageCount,
+      validationLoss: result.loss, validationAccuracy: result.accuracy,
+      balancedAccuracy: result.balancedAccuracy == result.accuracy ? nil : result.balancedAccuracy,
+      robustAccuracy: robustAccuracy, gradientNorms: progress.gradientNorms,
+      temperature: calibrationTemperature(logits: result.logits, classes: input.images.classIndices))
+  }
+}
+
+/// Ends a training whose loss or weights are not finite.
+struct Divergence: Error {
+  /// A clause for `TrialResult.divergence`.
+  let reason: String
+}
+
+/// An epoch whose batches are being trained.
+private struct RunningEpoch {
+  /// Such as `epoch 2/4`.
+  let title: String
+
+  let batches: [[Int]]
+  var progress: EpochProgress
+  var scheduler: CheckpointScheduler
+
+  /// Reading a result waits for the device, so that those of several steps are read at once.
+  var unreadResults: [TrainingStep.Result] = []
+}
