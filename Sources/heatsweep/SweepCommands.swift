@@ -42,8 +42,9 @@ struct RunCommand: ParsableCommand {
   func run() throws {
     try unattended.begin()
     var session = SweepSession(
-      studyRun: try study.load(subset, draft: draft.options, output: output), workers: workers.count, options: options,
-      unattended: unattended)
+      studyRun: try study.load(
+        subset, draft: draft.options, output: output, datasets: options.cache.makeDatasetStore()),
+      workers: workers.count, options: options, unattended: unattended)
     // Folders of photographs grow.
     session.movesOldResults = study.isFolder
     try session.run()
@@ -65,9 +66,8 @@ struct ResumeCommand: ParsableCommand {
 
   func run() throws {
     try unattended.begin()
-    try SweepSession(
-      studyRun: StudyRun(resuming: results.url), workers: workers.count, options: options, unattended: unattended
-    ).run()
+    let studyRun = try StudyRun(resuming: results.url, datasets: options.cache.makeDatasetStore())
+    try SweepSession(studyRun: studyRun, workers: workers.count, options: options, unattended: unattended).run()
   }
 }
 
@@ -112,8 +112,8 @@ struct CoordinatorCommand: ParsableCommand {
         """)
     }
     try SweepSession(
-      studyRun: study.load(subset, output: output), endpoint: endpoint, workers: workers, options: options,
-      unattended: unattended
+      studyRun: study.load(subset, output: output, datasets: options.cache.makeDatasetStore()), endpoint: endpoint,
+      workers: workers, options: options, unattended: unattended
     ).run()
   }
 }
@@ -160,7 +160,8 @@ struct LaunchCommand: ParsableCommand {
       throw ValidationError("--bind: expected tcp://HOST:PORT, found \(endpoint)")
     }
     try SweepSession(
-      studyRun: study.load(subset, output: output), endpoint: endpoint, workers: workers, options: options,
+      studyRun: study.load(subset, output: output, datasets: options.cache.makeDatasetStore()), endpoint: endpoint,
+      workers: workers, options: options,
       hostFile: hostFile, unattended: unattended
     ).run()
   }
@@ -199,7 +200,8 @@ struct RetryCommand: ParsableCommand {
   func run() throws {
     try unattended.begin()
     let session = SweepSession(
-      studyRun: try StudyRun(resuming: results.url), workers: workers.count, options: options, unattended: unattended)
+      studyRun: try StudyRun(resuming: results.url, datasets: options.cache.makeDatasetStore()), workers: workers.count,
+      options: options, unattended: unattended)
     try requeueTrials()
     if !queueOnly { try session.run() }
   }

@@ -66,7 +66,8 @@ struct SweepSession {
     if endpoint != nil { Logger.console.info("listening on \(coordinator.endpoint)") }
     if let url = try dashboard?.open() { Logger.console.info("dashboard: \(url)") }
     logSubset(workers: localWorkers.count)
-    if isFirstRun { logDeviceAndWarnings(localWorkers) }
+    let datasets = try studyRun.recordDatasets()
+    if isFirstRun { logDeviceAndWarnings(localWorkers, datasets) }
     if !isFirstRun, let line = studyRun.noticeOfOtherBuilds(than: build) { Logger.console.notice("\(line)") }
     StudyRegistry().add(directory)
     if isDetached { try leaveTerminal() }
@@ -193,10 +194,10 @@ struct SweepSession {
     }
   }
 
-  private func logDeviceAndWarnings(_ workers: LocalWorkers) {
+  private func logDeviceAndWarnings(_ workers: LocalWorkers, _ datasets: [DatasetRecord]) {
     let warnings =
       [study.powerWarning].compactMap(\.self) + study.modelWarnings.map { "warning: \($0)" }
-      + study.lines(for: study.dataWarnings, in: studyRun.file)
+      + study.lines(for: datasets.warnings, in: studyRun.file)
     for line in [workers.deviceDescription].compactMap(\.self) + warnings {
       Logger.console.info("\(line)")
     }

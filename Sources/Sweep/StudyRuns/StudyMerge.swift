@@ -69,6 +69,8 @@ package struct StudyMerge {
       for (part, trial) in outcomes {
         try copyFiles(of: trial, from: part, to: draft)
       }
+      let datasets = StudyDirectory.datasetsFileName
+      try copyIfPresent(parts[0].url.appending(path: datasets), to: draft.appending(path: datasets))
     } catch {
       throw HeatsweepError(error, at: output.path)
     }
@@ -85,17 +87,16 @@ package struct StudyMerge {
   }
 
   private func copyFiles(of trial: StoredTrial, from part: StudyDirectory, to output: URL) throws {
-    let copies = [
-      (source: part.modelsDirectory.appending(path: trial.id), target: output.appending(path: "models/\(trial.id)")),
-      (
-        source: URL(filePath: StudyLogs(of: part.url).path(ofTrial: trial.id)),
-        target: URL(filePath: StudyLogs(of: output).path(ofTrial: trial.id))
-      ),
-    ]
-    for (source, target) in copies where FileManager.default.fileExists(atPath: source.path) {
-      try target.deletingLastPathComponent().makeDirectory()
-      try FileManager.default.copyItem(at: source, to: target)
-    }
+    try copyIfPresent(part.modelsDirectory.appending(path: trial.id), to: output.appending(path: "models/\(trial.id)"))
+    try copyIfPresent(
+      URL(filePath: StudyLogs(of: part.url).path(ofTrial: trial.id)),
+      to: URL(filePath: StudyLogs(of: output).path(ofTrial: trial.id)))
+  }
+
+  private func copyIfPresent(_ source: URL, to target: URL) throws {
+    guard FileManager.default.fileExists(atPath: source.path) else { return }
+    try target.deletingLastPathComponent().makeDirectory()
+    try FileManager.default.copyItem(at: source, to: target)
   }
 
   /// Keeps the tests on other images that all parts have made.

@@ -1,5 +1,6 @@
 import Cluster
 import Coordination
+import Datasets
 import Documents
 import Files
 import Foundation
@@ -19,14 +20,22 @@ package struct StudyRun: Sendable {
 
   let trials: [Trial]
 
+  /// Provides the images for workers on other machines.
+  private let datasets: DatasetStore
+
   /// The study file, for commands in messages.
   package var file = "STUDY"
 
   /// The numbers of the trials that other shards train; `nil` for the same ones as in the previous run.
   private let otherShards: Set<Int>?
 
-  /// - Parameter text: the contents of the study file.
-  package init(_ study: Study, text: String, directory: URL, shard: Shard? = nil) throws {
+  /// - Parameters:
+  ///   - text: the contents of the study file.
+  ///   - datasets: the store that the study was resolved with.
+  package init(
+    _ study: Study, text: String, directory: URL, shard: Shard? = nil, datasets: DatasetStore = DatasetStore()
+  ) throws {
+    self.datasets = datasets
     self.study = study
     self.directory = directory
     trials = study.trials()
@@ -39,7 +48,8 @@ package struct StudyRun: Sendable {
   /// The study of an output directory, to be resumed.
   /// - Throws: `HeatsweepError` if the directory contains no study, or one of another version; `WeightsError` if
   ///   pretrained weights are missing or have changed.
-  package init(resuming directory: URL) throws {
+  package init(resuming directory: URL, datasets: DatasetStore = DatasetStore()) throws {
+    self.datasets = datasets
     let results = try StudyDirectory(directory)
     var study = results.study
     guard !study.experiments.contains(where: \.isOutdated) else {
@@ -61,6 +71,15 @@ package struct StudyRun: Sendable {
     for trial in trials {
       _ = try cache.weights(for: trial)
     }
+  }
+
+  /// Stores what reports say about the user's own images in the output directory, which must exist, and returns it.
+  /// If the images can no longer be read, the stored records are kept.
+  @discardableResult package func recordDatasets() throws -> [DatasetRecord] {
+    guard let records = try? study.datasetRecords(from: datasets), !records.isEmpty else { return [] }
+    let file = directory.appending(path: StudyDirectory.datasetsFileName)
+    try DurableFile.write(try JSONEncoder.stable.encode(records), to: file.path)
+    return records
   }
 
   /// Sets the options that depend on the study.
@@ -112,7 +131,7 @@ package struct StudyRun: Sendable {
     return { name in
       if let source = images[name] {
         do {
-          return try source.encodedImages()
+          return try source.encodedImages(from: datasets)
         } catch {
           throw HeatsweepError("\(error)")
         }
@@ -150,7 +169,7 @@ package struct StudyRun: Sendable {
     guard let trial = trials.first(where: { $0.id == id }) else { return 0 }
     return switch kind {
     case .checkpoint: trial.maxCheckpointSize
-    case .artifact: trial.maxWeightsFileSize
+    case .artifact: max(trial.maxWeightsFileSize, TrialExamples.maxFileSize(for: trial.experiment.source.format))
     // Limited by `FileSharing.maxBytes` instead.
     case .shared: 0
     }
@@ -173,8 +192,10 @@ package struct StudyRun: Sendable {
     }
     if let reason = result.rejectionReason(for: trial, files: report.artifacts.map(\.publishedName)) { return reason }
     guard let files else { return nil }
-    return report.artifacts.lazy.compactMap {
-      trial.rejectionReason(ofWeightsAt: files.appending(path: $0.name))
+    return report.artifacts.lazy.compactMap { artifact in
+      let file = files.appending(path: artifact.name)
+      guard artifact.publishedName == TrialExamples.fileName else { return trial.rejectionReason(ofWeightsAt: file) }
+      return (try? TrialExamples(contentsOf: file, of: trial)) == nil ? "its example heatmaps are invalid" : nil
     }.first
   }
 

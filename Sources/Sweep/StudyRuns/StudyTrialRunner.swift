@@ -1,4 +1,5 @@
 import Cluster
+import Datasets
 import Files
 import Foundation
 import Kernels
@@ -8,14 +9,17 @@ import Training
 
 /// Decodes and trains trials, which are opaque data to the cluster.
 package struct StudyTrialRunner: TrialRunner {
-  private let imageCache = ImageCache()
+  private let imageCache: ImageCache
   private let weightsCache = WeightsCache()
   private let features: FeatureCache
   private let device: TrainingDevice
   private let build: String
 
   /// - Parameter build: see `CurrentExecutable.buildID`.
-  package init(features: FeatureCache, device: TrainingDevice = .cpu, build: String) {
+  package init(
+    datasets: DatasetStore = DatasetStore(), features: FeatureCache, device: TrainingDevice = .cpu, build: String
+  ) {
+    imageCache = ImageCache(datasets: datasets)
     self.features = features
     self.device = device
     self.build = build
@@ -32,7 +36,9 @@ package struct StudyTrialRunner: TrialRunner {
       trial = trial.applying(sampled)
     }
     if let reason = trial.rejectionReason { throw HeatsweepError("invalid trial: \(reason)") }
-    let (pretrainedWeights, images, imageSeconds): (PretrainedWeights?, TrialImages, Double)
+    let pretrainedWeights: PretrainedWeights?
+    let images: TrialImages
+    let imageSeconds: Double
     do {
       if let set = trial.instructionSet { try InstructionSet.pin(set) }
       pretrainedWeights = try weightsCache.weights(for: trial, remoteData: session.remoteData)
@@ -69,7 +75,7 @@ package struct StudyTrialRunner: TrialRunner {
     result.machine?.build = MachineInfo.shortened(build: build)
     result.hyperparameters = hyperparameters
     // A result without a test evaluation is from training that was not completed, which saves no weights.
-    let artifacts = result.test == nil ? [] : [TrialResult.weightsFileName]
+    let artifacts = result.test == nil ? [] : TrialResult.fileNames
     return TrialOutcome(
       payload: try JSONEncoder.stable.encode(result),
       reproducible: try JSONEncoder.stable.encode(result.reproduciblePart),
