@@ -134,8 +134,8 @@ struct CheckCommand: ParsableCommand {
     commandName: "check", abstract: "Check a study and its datasets without training.",
     discussion: """
       Reads the study file and loads the images of each experiment like a run would. Prints the number of images per \
-      class and split, and warnings, such as duplicates across splits. Writes a page with example images, and a table \
-      of all images.
+      class and split, and warnings, such as duplicates across splits. Prints the plan: arms, trials and estimated time. \
+      Writes a page with example images, and a table of all images.
 
       Images are \(imageFileFormats.map { $0.name }.list("or")) files.
 
@@ -163,7 +163,8 @@ struct CheckCommand: ParsableCommand {
         print("\(line)\n")
       }
     }
-    for warning in study.modelWarnings {
+    print(study.planLines(cores: AvailableCores.count).joined(separator: "\n") + "\n")
+    for warning in study.modelWarnings + study.untrainedValueWarnings {
       print("warning: \(warning)\n")
     }
     print("report: \(page.path)")

@@ -54,9 +54,17 @@ struct RunCommand: ParsableCommand {
 struct ResumeCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "resume", abstract: "Resume a study from its output directory, on this machine.",
-    discussion: "Uses the copy of the study file in the output directory.")
+    discussion: """
+      Uses the copy of the study file in the output directory. Images and weights that were moved together with the \
+      directory are found, and compared with their digests.
+      """)
 
   @OptionGroup var results: ResultsArgument
+
+  @Option(
+    help: .value("folder", "New place of the study's images, or a folder that contains them and its weights."),
+    completion: .directory)
+  var data: String?
 
   @OptionGroup var workers: WorkersOption
 
@@ -66,7 +74,8 @@ struct ResumeCommand: ParsableCommand {
 
   func run() throws {
     try unattended.begin()
-    let studyRun = try StudyRun(resuming: results.url, datasets: options.cache.makeDatasetStore())
+    let studyRun = try StudyRun(
+      resuming: results.url, movedFiles: data.map { URL(filePath: $0) }, datasets: options.cache.makeDatasetStore())
     try SweepSession(studyRun: studyRun, workers: workers.count, options: options, unattended: unattended).run()
   }
 }

@@ -196,7 +196,8 @@ struct SweepSession {
 
   private func logDeviceAndWarnings(_ workers: LocalWorkers, _ datasets: [DatasetRecord]) {
     let warnings =
-      [study.powerWarning].compactMap(\.self) + study.modelWarnings.map { "warning: \($0)" }
+      [study.powerWarning].compactMap(\.self)
+      + (study.modelWarnings + study.untrainedValueWarnings).map { "warning: \($0)" }
       + study.lines(for: datasets.warnings, in: studyRun.file)
     for line in [workers.deviceDescription].compactMap(\.self) + warnings {
       Logger.console.info("\(line)")

@@ -18,6 +18,9 @@ struct TensorBoardDirectory {
   let url: URL
   private let results: StudyDirectory
 
+  /// Those that vary in the study.
+  private let settings: [TrialSetting]
+
   /// For each running trial, by ID, the checkpoint whose epochs were written last.
   private var latestCheckpoints: [String: URL] = [:]
 
@@ -26,7 +29,9 @@ struct TensorBoardDirectory {
     self.url = url ?? results.url.appending(path: "tensorboard")
     self.results = results
     // All trials have hyperparameters with the same names, in the same order.
-    let hyperparameters = results.records.map(\.trial.tensorBoardHyperparameters)
+    let settings = TrialSetting.varying(among: results.records.map(\.trial))
+    self.settings = settings
+    let hyperparameters = results.records.map { $0.trial.tensorBoardHyperparameters(adding: settings) }
     let columns = (hyperparameters.first ?? []).enumerated().map { column, hyperparameter in
       (name: hyperparameter.name, values: hyperparameters.map { $0[column].value }.uniqued())
     }
@@ -59,7 +64,7 @@ struct TensorBoardDirectory {
     guard let epochs = try? latest.epochs(), !epochs.isEmpty else { return }
     let writer = try SummaryWriter(directory: url.appending(path: trial.id), startTime: time)
     // Hyperparameters chosen by a search are only stored in the result.
-    if !trial.arm.learningRate.isChosenBySearch { try writer.addHyperparameters(of: trial, at: time) }
+    if !trial.arm.learningRate.isChosenBySearch { try writer.addHyperparameters(of: trial, settings, at: time) }
     try writer.add(epochs, from: time, to: time)
   }
 
@@ -67,7 +72,7 @@ struct TensorBoardDirectory {
     let start = end - (record.result.map { $0.trainingSeconds + $0.evaluationSeconds } ?? 0)
     let writer = try SummaryWriter(directory: url.appending(path: record.trial.id), startTime: start)
     guard !writer.hasEnded else { return [] }
-    try writer.addHyperparameters(of: record.trial, at: start)
+    try writer.addHyperparameters(of: record.trial, settings, at: start)
     try writer.add(record.result?.epochs ?? [], from: start, to: end)
     var warnings: [String] = []
     var maps: [ClassHeatmap] = []
@@ -94,9 +99,9 @@ struct TensorBoardDirectory {
 }
 
 extension SummaryWriter {
-  fileprivate func addHyperparameters(of trial: Trial, at time: Date) throws {
+  fileprivate func addHyperparameters(of trial: Trial, _ settings: [TrialSetting], at time: Date) throws {
     guard !hasHyperparameters else { return }
-    let hyperparameters = trial.tensorBoardHyperparameters.map { ($0.name, $0.value) }
+    let hyperparameters = trial.tensorBoardHyperparameters(adding: settings).map { ($0.name, $0.value) }
     try addHyperparameters(Dictionary(uniqueKeysWithValues: hyperparameters), wallTime: time)
   }
 
@@ -152,7 +157,23 @@ extension Study {
 }
 
 extension Trial {
-  fileprivate var tensorBoardHyperparameters: [(name: String, value: HyperparameterValue)] {
+  /// The usual hyperparameters, and these settings.
+  fileprivate func tensorBoardHyperparameters(adding settings: [TrialSetting]) -> [(
+    name: String, value: HyperparameterValue
+  )] {
+    let usual = usualHyperparameters
+    return usual
+      + settings.filter { setting in !usual.contains { $0.name == setting.name } }.map { setting in
+        // All values of a hyperparameter have the same type, also if the setting does not apply to a trial.
+        switch setting.value(self) {
+        case .number(let number): (setting.name, .number(number))
+        case .text(let text): (setting.name, .text(text))
+        case nil: (setting.name, setting.isNumeric ? .number(0) : .text("none"))
+        }
+      }
+  }
+
+  private var usualHyperparameters: [(name: String, value: HyperparameterValue)] {
     [
       ("experiment", .text(experiment.name)), ("arm", .text(arm.name)), ("replicate", .number(Double(replicate))),
       // Text, since TensorBoard stores numbers as Float64, which cannot represent all 64-bit seeds.

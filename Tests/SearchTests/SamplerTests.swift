@@ -56,6 +56,12 @@ import Testing
     }
   }
 
+  /// `scipy.stats.qmc.Sobol(16, scramble=False).random(101)[100] * 128`
+  @Test func `all 16 dimensions match SciPy`() {
+    let expected: [Double] = [53, 33, 99, 93, 113, 95, 3, 61, 81, 89, 59, 87, 61, 109, 41, 63]
+    #expect(SobolSampler(dimensions: 16, seed: nil).point(100).map { $0 * 128 } == expected)
+  }
+
   /// The two dimensions are a (0, 2)-sequence: each 2^-a x 2^-b rectangle contains one of 2^(a + b) consecutive points,
   /// with and without scrambling.
   @Test(arguments: [nil, 1, 2, 3]) func `each elementary rectangle contains one point`(seed: UInt64?) {

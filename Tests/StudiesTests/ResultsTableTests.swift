@@ -16,7 +16,7 @@ import Testing
 
   private static let changing = [
     "worker", "attempts", "training_seconds", "evaluation_seconds", "slow_method_seconds", "feature_seconds",
-    "image_seconds", "worker_device", "worker_cpu", "worker_instruction_set", "worker_threads",
+    "image_seconds", "worker_device", "worker_cpu", "worker_instruction_set", "worker_build", "worker_threads",
   ]
 
   @Test func `column names are unique and show which columns depend on the run`() {

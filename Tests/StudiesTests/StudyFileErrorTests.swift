@@ -38,7 +38,8 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
       """
       14: experiments[0].arms[1].trials_per_arm: unknown field; known are name, classification_loss, class_weights, \
       label_smoothing, mitigation, trainable_layers, last_layer_init, batch_norm, optimizer, weight_decay, \
-      learning_rate, lr_multipliers, lr_schedule, max_grad_norm, ema, epochs, patience, keep, batch_size, weights
+      learning_rate, lr_multipliers, lr_schedule, max_grad_norm, ema, epochs, patience, keep, batch_size, model, \
+      target_layers, weights, preprocessing, augmentation
       """
     ),
     ("seed: 7", "[1]: 7", "2: expected a field name, found a list"),
@@ -148,10 +149,10 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     ("epochs: 2", "epochs: 2.5", "4: epochs: expected an integer from 1 to 10000, found `2.5`"),
     ("epochs: 2", "epochs:", "4: epochs: expected an integer from 1 to 10000, found nothing"),
     (
-      "seed: 7", "seed: 7\nweights: [a]",
+      "seed: 7", "seed: 7\nweights: {a: b}",
       """
       3: weights: expected `none`, `random`, the path of a safetensors file, or weights such as timm/resnet18.a1_in1k, \
-      found a list
+      found a mapping
       """
     ),
     (
@@ -161,8 +162,8 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
       found nothing
       """
     ),
-    ("epochs: 2", "epochs: [2]", "4: epochs: expected an integer from 1 to 10000, found a list"),
-    ("epochs: 2", "epochs: {a: 2}", "4: epochs: expected an integer from 1 to 10000, found a mapping"),
+    ("epochs: 2", "epochs: [2, x]", "4: epochs[1]: expected an integer from 1 to 10000, found `x`"),
+    ("epochs: 2", "epochs: {a: 2}", "4: epochs.a: unknown field; known are low, high, sampler"),
     (
       "weight: 0.5", "weight: 0x1p3",
       "14: experiments[0].arms[1].mitigation.weight: expected a number from 0.0 to 1000000.0, found `0x1p3`"

@@ -79,13 +79,6 @@ import Testing
       "7: learning_rate: expected a number from 1e-12 to 10.0, found `0,001`; write `0.001`"
     ),
     (
-      "{sampler: random, low: 1e-4, high: 1e-2}", "[1e-3, 1e-4]",
-      """
-      7: learning_rate: expected a number or the fields of a sampler, such as `{sampler: grid, values: [1e-3, 1e-4]}`, \
-      found a list
-      """
-    ),
-    (
       "epochs: 2", "min_validation_accuracy: 90%",
       "4: min_validation_accuracy: expected a number from 0.0 to 1.0, found `90%`; write `0.9`"
     ),

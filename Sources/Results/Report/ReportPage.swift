@@ -16,7 +16,7 @@ extension StudyReport {
     }
     let conclusions: [Section?] = [
       list("caveats", "Caveats", style: .warning, caveats), try findingSection(maps), externalSection,
-      try classifierSection(maps), answerSection, replicationSection,
+      try classifierSection(maps), answerSection, settingsSection, replicationSection,
     ]
     let evidence: [Section?] = [
       evidenceSection, predictionSection,

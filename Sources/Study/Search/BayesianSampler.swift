@@ -36,7 +36,7 @@ public struct BayesianSampler: Sendable {
 
   private static let candidateCount = 512
 
-  /// - Parameter space: one or two dimensions, as the Sobol sequence supports.
+  /// - Parameter space: up to 16 dimensions, as the Sobol sequence supports.
   public init(space: [SearchDimension], seed: UInt64) {
     self.space = space
     sequence = SobolSampler(dimensions: space.count, seed: seed)
@@ -71,13 +71,22 @@ public struct BayesianSampler: Sendable {
 
   private func likeliestKernel(points: [[Double]], values: [Double]) -> GaussianProcess.Kernel {
     let scales = [0.1, 0.25, 0.6, 1.5]
-    let scalesByDimension: [[Double]] =
-      space.count == 1 ? scales.map { [$0] } : scales.flatMap { a in scales.map { [a, $0] } }
-    let kernels = [1e-4, 0.1].flatMap { noise in
-      scalesByDimension.map { GaussianProcess.Kernel(lengthScales: $0, noise: noise) }
+
+    func likeliest(_ candidates: [[Double]]) -> (scales: [Double], kernel: GaussianProcess.Kernel) {
+      let kernels = [1e-4, 0.1].flatMap { noise in
+        candidates.map { (scales: $0, kernel: GaussianProcess.Kernel(lengthScales: $0, noise: noise)) }
+      }
+      let likelihoods = kernels.map { GaussianProcess(points: points, values: values, kernel: $0.kernel).logLikelihood }
+      return kernels[indexOfMaximum(likelihoods)]
     }
-    let likelihoods = kernels.map { GaussianProcess(points: points, values: values, kernel: $0).logLikelihood }
-    return kernels[indexOfMaximum(likelihoods)]
+
+    guard space.count != 2 else { return likeliest(scales.flatMap { a in scales.map { [a, $0] } }).kernel }
+    // More dimensions have too many combinations, so that their scales are chosen one after the other.
+    var best = likeliest(scales.map { Array(repeating: $0, count: space.count) })
+    for dimension in space.indices where space.count > 1 {
+      best = likeliest(scales.map { best.scales.prefix(dimension) + [$0] + best.scales.dropFirst(dimension + 1) })
+    }
+    return best.kernel
   }
 }
 

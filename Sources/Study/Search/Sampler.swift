@@ -27,6 +27,9 @@ public struct GridSampler {
     axisPositions = space.map(\.gridPositions)
   }
 
+  /// The number of different points.
+  public var count: Int { axisPositions.reduce(1) { $0 * $1.count } }
+
   public func point(_ index: Int) -> [Double] {
     var rest = index
     var point: [Double] = []

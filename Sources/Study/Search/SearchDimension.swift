@@ -5,6 +5,9 @@ public enum SearchDimension: Sendable {
   /// Equal steps are equal ratios, with 0 < low < high.
   case logarithmic(low: Double, high: Double)
 
+  /// Equal steps are equal differences, with low < high.
+  case linear(low: Double, high: Double)
+
   /// At least one, without duplicates. Choice k of m, counted from 0, covers k/m ..< (k + 1)/m and is represented by
   /// the midpoint. `BayesianSampler` assumes that neighbors in the list give similar results.
   case choices([Double])
@@ -13,6 +16,7 @@ public enum SearchDimension: Sendable {
   public func value(at position: Double) -> Double {
     switch self {
     case .logarithmic(let low, let high): geometricInterpolation(from: low, to: high, at: position)
+    case .linear(let low, let high): min(low + (high - low) * position, high)
     case .choices(let choices): choices[Self.choiceIndex(at: position, count: choices.count)]
     }
   }
@@ -22,6 +26,8 @@ public enum SearchDimension: Sendable {
     switch self {
     case .logarithmic(let low, let high):
       low <= value && value <= high ? log(value / low) / log(high / low) : nil
+    case .linear(let low, let high):
+      low <= value && value <= high ? (value - low) / (high - low) : nil
     case .choices(let choices):
       choices.firstIndex(of: value).map { Self.midpoint(ofChoice: $0, count: choices.count) }
     }
@@ -36,7 +42,7 @@ public enum SearchDimension: Sendable {
   /// All choices, or five evenly spaced positions including both ends.
   var gridPositions: [Double] {
     switch self {
-    case .logarithmic: [0, 0.25, 0.5, 0.75, 1]
+    case .logarithmic, .linear: [0, 0.25, 0.5, 0.75, 1]
     case .choices(let choices): choices.indices.map { Self.midpoint(ofChoice: $0, count: choices.count) }
     }
   }

@@ -1,10 +1,10 @@
 import Randomness
 
-/// Sobol sequence in one or two dimensions, whose points cover the unit square evenly (Sobol, 1967).
+/// Sobol sequence in up to 16 dimensions, whose points cover the unit cube evenly (Sobol, 1967).
 ///
 /// A seed applies Owen's nested uniform scrambling (1995, "Randomly permuted (t, m, s)-nets and (t, s)-sequences"):
 /// each binary digit of a coordinate is flipped at random, depending on the more significant digits. The sequence still
-/// covers the square evenly.
+/// covers the cube evenly.
 public struct SobolSampler: Sendable {
   private let dimensions: Int
 
@@ -43,14 +43,32 @@ public struct SobolSampler: Sendable {
 
   private static let bits = 32
 
+  /// From the second dimension on: the inner coefficients of a primitive polynomial, as bits, and the first direction
+  /// numbers, as many as its degree (Joe and Kuo, 2008, "Constructing Sobol sequences with better two-dimensional
+  /// projections").
+  private static let polynomials: [(coefficients: Int, initialNumbers: [UInt32])] = [
+    (0, [1]), (1, [1, 3]), (1, [1, 3, 1]), (2, [1, 1, 1]), (1, [1, 1, 3, 3]), (4, [1, 3, 5, 13]),
+    (2, [1, 1, 5, 5, 17]),
+    (4, [1, 1, 5, 5, 5]), (7, [1, 1, 7, 11, 19]), (11, [1, 1, 5, 1, 1]), (13, [1, 1, 1, 3, 11]),
+    (14, [1, 3, 5, 5, 31]), (1, [1, 3, 3, 9, 7, 49]), (13, [1, 1, 1, 15, 21, 21]), (16, [1, 3, 1, 13, 27, 49]),
+  ]
+
   /// For each dimension, the direction numbers v_1 ... v_32, each multiplied by 2^32: v_k = 2^-k for the first one, and
-  /// v_k = v_(k-1) xor (v_(k-1) >> 1) for the second one, with v_1 = 1/2 (Bratley and Fox, 1988).
+  /// the recurrence of its polynomial for the others (Bratley and Fox, 1988).
   private static let directions: [[UInt32]] = {
     let first: [UInt32] = (1...Self.bits).map { 1 << (Self.bits - $0) }
-    var second = [first[0]]
-    for k in 1..<Self.bits {
-      second.append(second[k - 1] ^ (second[k - 1] >> 1))
+    let others = polynomials.map { coefficients, initialNumbers in
+      let degree = initialNumbers.count
+      var numbers = zip(initialNumbers, first).map { $0 * $1 }
+      for k in degree..<Self.bits {
+        var number = numbers[k - degree] ^ (numbers[k - degree] >> degree)
+        for distance in 1..<degree where (coefficients >> (degree - 1 - distance)) & 1 == 1 {
+          number ^= numbers[k - distance]
+        }
+        numbers.append(number)
+      }
+      return numbers
     }
-    return [first, second]
+    return [first] + others
   }()
 }

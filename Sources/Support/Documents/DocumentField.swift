@@ -191,6 +191,15 @@ extension DocumentField {
   }
 }
 
+extension DocumentField {
+  /// This mapping or list with other values, in the order of its entries or items.
+  package func replacingValues(by values: [DocumentField]) -> DocumentField {
+    let nodes = values.map(\.node)
+    let content: YAMLNode.Content = node.fields.map { .fields(zip($0, nodes).map { ($0.name, $1) }) } ?? .list(nodes)
+    return child(YAMLNode(content: content, line: node.line), path: path, line: line)
+  }
+}
+
 /// The fields of a mapping in a document.
 package struct DocumentFields {
   package let mapping: DocumentField
@@ -201,6 +210,13 @@ package struct DocumentFields {
   /// These fields, and those of an outer mapping that are not set here.
   package func inheriting(_ outer: DocumentFields) -> DocumentFields {
     DocumentFields(mapping: mapping, fields: fields.merging(outer.fields) { inner, _ in inner })
+  }
+
+  /// - Parameter field: `nil` to remove it.
+  package func setting(_ name: String, to field: DocumentField?) -> DocumentFields {
+    var changed = fields
+    changed[name] = field
+    return DocumentFields(mapping: mapping, fields: changed)
   }
 
   package func required(_ name: String) throws -> DocumentField {

@@ -23,7 +23,13 @@ package struct StudyDirectory: Sendable {
     let stored = try StoredStudy(directory: url)
     let name = url.appending(path: StudyStore.fileName).path
     let storedTrials = stored.sweep.trials.compactMap { try? Trial(payload: $0.payload) }
-    study = try StudyFile(text: stored.sweep.studyText, name: name).unresolved.resolvingFiles(from: storedTrials)
+    var written = try StudyFile(text: stored.sweep.studyText, name: name).unresolved
+    if written.hasSweptArms, !storedTrials.isEmpty, storedTrials.allSatisfy({ $0.arm.sweep == nil }) {
+      // The study is from a version whose trials took `values` in turn, even if there were too few trials.
+      let text = stored.sweep.studyText + "\ntrials_per_arm: \(Experiment.defaultTrialsPerArm)\n"
+      written = try StudyFile(text: text, name: name).unresolved
+    }
+    study = FileRelocation(near: url).relocated(written.resolvingFiles(from: storedTrials))
     let trials = study.trials()
     guard trials.count == stored.trials.count else {
       throw HeatsweepError(
@@ -302,4 +308,8 @@ extension TrialRecord {
       trial: result?.hyperparameters.map(trial.applying) ?? trial, state: state, result: result,
       failure: stored.failureReason, worker: stored.worker, attempts: stored.attempts, difference: stored.difference)
   }
+}
+
+extension Study {
+  fileprivate var hasSweptArms: Bool { experiments.flatMap(\.arms).contains { $0.sweep != nil } }
 }

@@ -21,7 +21,7 @@ extension StudyRun {
     do {
       let edit = try StudyEdit(of: stored, to: self)
       try edit.apply()
-      return edit.summary
+      return hasMovedFiles ? "the files of the study were moved, and are unchanged" : edit.summary
     } catch is DecodingError {
       throw StudyDirectory.incompatibleVersion("trials", directory)
     }

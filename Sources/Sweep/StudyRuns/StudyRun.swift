@@ -23,6 +23,9 @@ package struct StudyRun: Sendable {
   /// Provides the images for workers on other machines.
   private let datasets: DatasetStore
 
+  /// Whether the study is resumed with files at other paths than the stored ones.
+  private(set) var hasMovedFiles = false
+
   /// The study file, for commands in messages.
   package var file = "STUDY"
 
@@ -46,9 +49,11 @@ package struct StudyRun: Sendable {
   }
 
   /// The study of an output directory, to be resumed.
+  /// - Parameter movedFiles: the new place of its images and weights; `nil` to look beside the directory if they are
+  ///   missing.
   /// - Throws: `HeatsweepError` if the directory contains no study, or one of another version; `WeightsError` if
   ///   pretrained weights are missing or have changed.
-  package init(resuming directory: URL, datasets: DatasetStore = DatasetStore()) throws {
+  package init(resuming directory: URL, movedFiles: URL? = nil, datasets: DatasetStore = DatasetStore()) throws {
     self.datasets = datasets
     let results = try StudyDirectory(directory)
     var study = results.study
@@ -57,15 +62,21 @@ package struct StudyRun: Sendable {
     }
     // These paths are relative to the study file, whose location is unknown.
     study.external = []
-    self.study = study
+    let relocation = FileRelocation(near: directory, namedFolder: movedFiles)
+    self.study = relocation.relocated(study)
     self.directory = directory
     otherShards = nil
-    sweep = results.stored.sweep
+    let stored = results.stored.sweep
+    let storedTrials: [Trial]
     do {
-      trials = try sweep.trials.map { try Trial(payload: $0.payload) }
+      storedTrials = try stored.trials.map { try Trial(payload: $0.payload) }
     } catch is DecodingError {
       throw StudyDirectory.incompatibleVersion("trials", directory)
     }
+    trials = storedTrials.map(relocation.relocated)
+    hasMovedFiles = trials != storedTrials
+    sweep = hasMovedFiles ? try stored.replacingPayloads(by: trials) : stored
+    try checkImages(movedFrom: storedTrials)
     // Loads the weights only to check them.
     let cache = WeightsCache()
     for trial in trials {
@@ -80,6 +91,28 @@ package struct StudyRun: Sendable {
     let file = directory.appending(path: StudyDirectory.datasetsFileName)
     try DurableFile.write(try JSONEncoder.stable.encode(records), to: file.path)
     return records
+  }
+
+  /// Throws unless the user's own images are available, and those at new paths are the same as before.
+  private func checkImages(movedFrom storedTrials: [Trial]) throws {
+    var checked: Set<String> = []
+    for (trial, stored) in zip(trials, storedTrials) where checked.insert(trial.experiment.name).inserted {
+      guard let dataset = trial.experiment.source.customDataset else { continue }
+      if let path = FileRelocation.missingPath(in: dataset.settings) {
+        guard datasets.dataset(digest: dataset.digest) == nil else { continue }
+        throw HeatsweepError(
+          """
+          \(path): no longer exists; if the images were moved, run: heatsweep resume \
+          \(directory.relativePath.shellWord) --data FOLDER
+          """)
+      }
+      guard trial.experiment.source != stored.experiment.source else { continue }
+      let found = try datasets.dataset(dataset.settings, seed: dataset.seed, progress: datasets.report)
+      guard found.digest == dataset.digest else {
+        throw HeatsweepError(
+          "\(dataset.settings.name): these are not the images of the study; name their new place with --data")
+      }
+    }
   }
 
   /// Sets the options that depend on the study.
@@ -241,6 +274,16 @@ package struct StudyRun: Sendable {
       if let machine = record.result?.machine { matching.usedGPU[record.trial.number] = machine.gpu != nil }
     }
     return matching
+  }
+}
+
+extension Sweep {
+  /// The same sweep with trials that differ only in the paths of their files.
+  fileprivate func replacingPayloads(by moved: [Trial]) throws -> Sweep {
+    let planned = try zip(trials, moved).map {
+      PlannedTrial(id: $0.id, payload: try JSONEncoder.stable.encode($1), identity: $0.identity)
+    }
+    return try Sweep(name: name, studyText: studyText, analysisPlan: analysisPlan, trials: planned)
   }
 }
 

@@ -60,7 +60,7 @@ extension EndToEndTests {
 
 struct TrialOrderTests {
   private func orderedIDs(_ text: String) throws -> [String] {
-    let trials = try StudyFile.parse(text: text, name: "study").trials()
+    let trials = try StudyFile(text: text, name: "study").unresolved.trials()
     return TrialOrder(of: trials).numbers.map { trials[$0].id }
   }
 

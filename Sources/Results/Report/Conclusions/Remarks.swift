@@ -39,7 +39,8 @@ extension StudyReport {
       dataWarnings.map { warning in
         Remark(kind: warning.warning.canOverturnConclusion ? .caveat : .datasetNote, text: study.text(warning))
       },
-      list(.note, [subsetNote, pendingNote]), list(.warning, [unreadableWarning] + cancellationWarnings),
+      list(.note, [subsetNote, pendingNote]),
+      list(.warning, [unreadableWarning] + cancellationWarnings + study.untrainedValueWarnings),
       analysis.experiments.compactMap(exclusionRemark), list(.note, [addedComparisons, removedComparisons]),
       list(.note, changedCriteria), list(.note, [missingMasks]), list(.note, limitations),
     ]

@@ -7,7 +7,9 @@ extension StudyReport {
     if isInterim { return [finding] }
     // The report has the findings of all experiments.
     let others = otherFindings.prefix(3).map { "\($0.experiment): \($0.text)" }
-    let lines = [finding] + caveats.map { "warning: \($0)" } + others + [replicationSummary].compactMap(\.self)
+    let lines =
+      [finding] + caveats.map { "warning: \($0)" } + others + bestConfigurations
+      + [replicationSummary].compactMap(\.self)
     return lines.map(\.withPlainSpaces) + [""] + medianTables
   }
 

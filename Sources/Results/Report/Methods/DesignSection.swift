@@ -94,9 +94,11 @@ extension Experiment {
     // If the arms have different weights, those are settings of the arms.
     let hasCommonWeights = arms.allSatisfy { $0.initialWeights == nil }
     let weights = hasCommonWeights ? weights.map { " with weights \($0.title)" } ?? "" : ""
+    let hasCommonModel = arms.allSatisfy { $0.model == nil }
     return [
-      source.description.title, augmentation.map(\.title),
-      images.title(in: source), model.title + weights, preprocessingTitle, "\(trialsPerArm.counted("trial")) per arm",
+      source.description.title, hasCommonModel ? augmentation.map(\.title) : nil, images.title(in: source),
+      hasCommonModel ? model.title + weights : nil, hasCommonModel ? preprocessingTitle : nil,
+      "\(trialsPerArm.counted("trial")) per arm",
       requiredAccuracy.map { "included with \($0)" } ?? "included regardless of accuracy",
       "heatmaps by \(evaluation.methods.map(\.title).joined(separator: ", "))",
     ].compactMap { $0 }

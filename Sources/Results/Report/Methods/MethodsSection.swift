@@ -41,18 +41,24 @@ extension StudyReport {
   }
 
   private func trainingText(_ arm: Arm, in experiment: Experiment) -> String {
+    let own = arm.model.map { _ in experiment.reduced(to: arm) }
     let details = [
+      own?.model.title, own?.preprocessingTitle, own?.augmentation?.title,
       experiment.weights(of: arm).map { "starting from the pretrained weights \($0.title)" },
-      arm.weightDecay.map { "weight decay \(NumberText.significant($0))" },
+      arm.text(of: .weightDecay).map { "weight decay \($0)" },
       arm.learningRateMultipliers.map { "learning rates multiplied by layer (\($0.title))" },
-      arm.maxGradientNorm.map { "gradients clipped to a norm of \(NumberText.significant($0))" },
-      arm.labelSmoothing.map { "label smoothing of \(NumberText.significant($0)) (Szegedy et al., 2016)" },
-      arm.averageDecay.map { "evaluating an exponential moving average of the weights with decay \($0)" },
+      arm.text(of: .maxGradientNorm).map { "gradients clipped to a norm of \($0)" },
+      arm.text(of: .labelSmoothing).map { "label smoothing of \($0) (Szegedy et al., 2016)" },
+      (arm.rangeText(of: .averageDecay) ?? arm.averageDecay.map { "\($0)" }).map {
+        "evaluating an exponential moving average of the weights with decay \($0)"
+      },
       arm.trainableLayers == .all ? nil : "training only \(arm.trainableLayers.title)",
     ]
-    let rate = "learning rate \(arm.learningRate.title) (schedule: \(arm.learningRateSchedule.title))"
-    let epochs = "\(arm.epochs.counted("epoch"))\(arm.epochSelection)"
-    return ([arm.optimizer.description, rate, epochs, "batch size \(arm.batchSize)"] + details.compactMap(\.self))
+    let schedule = arm.rangeText(of: .learningRateSchedule) ?? arm.learningRateSchedule.title
+    let rate = "learning rate \(arm.learningRate.title) (schedule: \(schedule))"
+    let epochs = (arm.rangeText(of: .epochs).map { "\($0) epochs" } ?? arm.epochs.counted("epoch")) + arm.epochSelection
+    let batchSize = "batch size \(arm.rangeText(of: .batchSize) ?? "\(arm.batchSize)")"
+    return ([arm.optimizer.description, rate, epochs, batchSize] + details.compactMap(\.self))
       .joined(separator: ", ")
   }
 
@@ -131,7 +137,7 @@ extension StudyReport {
 
 extension Arm {
   fileprivate var epochSelection: String {
-    (patience.map { " at most, until \($0.counted("epoch")) brought no higher accuracy on validation images" } ?? "")
+    (text(of: .patience).map { " at most, until \($0) brought no higher accuracy on validation images" } ?? "")
       + (keep == .best ? ", testing the epoch with the highest accuracy on validation images" : "")
   }
 }

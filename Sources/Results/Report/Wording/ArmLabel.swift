@@ -77,7 +77,11 @@ extension Arm {
       return texts.isEmpty ? nil : texts.joined(separator: " + ")
     }
 
+    if let text = rangeText(of: setting) { return text }
     return switch setting {
+    case .model: model?.kind.name
+    case .heatmapLayers: model?.targetLayers?.joined(separator: ", ")
+    case .augmentation: model?.augmentation?.title
     case .classificationLoss: classificationLoss.title
     case .classWeights:
       switch classWeights {
@@ -214,6 +218,7 @@ extension LearningRateSampler {
     switch self {
     case .random(let low, let high): "log-uniform, \(NumberText.scientific(low)) to \(NumberText.scientific(high))"
     case .sobol(let low, let high): "Sobol, \(NumberText.scientific(low)) to \(NumberText.scientific(high))"
+    case .bayesian(let low, let high) where low == high: NumberText.scientific(low)
     case .bayesian(let low, let high):
       "Bayesian search, \(NumberText.scientific(low)) to \(NumberText.scientific(high))"
     case .grid(let values) where values.count == 1: NumberText.scientific(values[0])

@@ -57,6 +57,16 @@ public struct Arm: Codable, Sendable, Equatable {
   /// The decay of the `WeightAverage` that is evaluated and saved; `nil` for the weights of the last step.
   public var averageDecay: Double?
 
+  /// `nil` if all arms have the model, the target layers and the augmentation of the experiment.
+  public var model: ArmModel?
+
+  /// Settings that are sampled for each replicate; `nil` for none. Their properties have the upper bounds, except in the
+  /// arm of a trial.
+  public var ranges: [SettingRange]?
+
+  /// `nil` if the arm has no lists of values in the study file.
+  public var sweep: ArmSweep?
+
   public init(
     name: String, classificationLoss: ClassificationLossKind = .crossEntropy, mitigations: [MitigationSettings] = [],
     trainableLayers: TrainableLayers = .all, optimizer: OptimizerKind = .adam,

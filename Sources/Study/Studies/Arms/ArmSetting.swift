@@ -10,6 +10,8 @@ public enum ArmSetting: CaseIterable, Sendable {
 
   case learningRateMultipliers, learningRateSchedule, maxGradientNorm, averageDecay, epochs, patience, keep, batchSize
 
+  case model, heatmapLayers, augmentation
+
   /// Whether the setting configures the mitigation, and is undefined for arms without one.
   public var requiresMitigation: Bool {
     [.attributionMethod, .targetLayers, .targetClass, .fill, .mask, .startEpoch, .mitigationWeight].contains(self)
@@ -22,7 +24,11 @@ extension Arm {
       mitigations.map(value) == other.mitigations.map(value)
     }
 
+    guard ranges(for: setting) == other.ranges(for: setting) else { return false }
     return switch setting {
+    case .model: model?.kind == other.model?.kind
+    case .heatmapLayers: model?.targetLayers == other.model?.targetLayers
+    case .augmentation: model?.augmentation == other.model?.augmentation
     case .classificationLoss: classificationLoss == other.classificationLoss
     case .classWeights: classWeights == other.classWeights
     case .labelSmoothing: labelSmoothing == other.labelSmoothing

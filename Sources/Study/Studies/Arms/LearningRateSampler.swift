@@ -25,12 +25,9 @@ public enum LearningRateSampler: Codable, Sendable, Equatable {
       self = .grid([try field.number(in: Self.range)])
       return
     }
-    guard field.node.list == nil else {
-      throw field.error(
-        expected: "a number or the fields of a sampler, such as `{sampler: grid, values: [1e-3, 1e-4]}`")
-    }
     let fields = try field.fields(known: ["sampler", "low", "high", "values"])
-    let sampler = try fields.required("sampler").choice(among: ["random", "grid", "sobol", "bayesian"])
+    let defaultSampler = fields["values"] == nil ? "random" : "grid"
+    let sampler = try fields["sampler"]?.choice(among: ["random", "grid", "sobol", "bayesian"]) ?? defaultSampler
     if sampler == "grid" {
       if let field = fields["low"] ?? fields["high"] {
         throw field.error("does not apply to the sampler `grid`; use `values`")

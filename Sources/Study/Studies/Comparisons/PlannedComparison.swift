@@ -24,7 +24,8 @@ public struct PlannedComparison: Codable, Sendable, Hashable {
     let fields = try field.fields(known: ["experiment", "metrics", "reference", "arms"])
     let experiment = try fields["experiment"]?.name(
       expected: "an experiment of the study", among: experiments.map(\.name))
-    let arms = experiments.filter { experiment == nil || $0.name == experiment }.flatMap { $0.arms.map(\.name) }
+    let arms = experiments.filter { experiment == nil || $0.name == experiment }
+      .flatMap { $0.arms.flatMap { [$0.name, $0.baseName] } }.filter { !$0.isEmpty }
     let reference = try fields.required("reference").name(expected: "an arm of the study", among: arms)
     let comparedArms = try fields.required("arms").items(expected: "arms").map { field in
       let name = try field.name(expected: "an arm of the study", among: arms)
@@ -32,9 +33,9 @@ public struct PlannedComparison: Codable, Sendable, Hashable {
       return name
     }
     let comparedExperiments = experiments.filter { candidate in
-      (experiment == nil || candidate.name == experiment) && candidate.arms.contains { $0.name == reference }
+      (experiment == nil || candidate.name == experiment) && !candidate.arms(named: reference).isEmpty
     }
-    for arm in comparedArms where !comparedExperiments.contains(where: { $0.arms.contains { $0.name == arm } }) {
+    for arm in comparedArms where !comparedExperiments.contains(where: { !$0.arms(named: arm).isEmpty }) {
       throw field.error(
         "`\(arm)` and `\(reference)` belong to different experiments; only arms of the same experiment can be compared")
     }
@@ -101,28 +102,45 @@ extension Study {
   /// Without a plan in the study file, the first arm of each experiment is compared with all others.
   public var plannedComparisons: [PlannedComparison] {
     experiments.flatMap { experiment -> [PlannedComparison] in
-      let arms = Set(experiment.arms.map(\.name))
       let planned =
         comparisons.isEmpty
-        ? experiment.arms.dropFirst().flatMap { arm in
-          Self.defaultMetrics(for: experiment.source).map {
-            PlannedComparison(metric: $0, reference: experiment.arms[0].name, arm: arm.name)
-          }
-        }
+        ? experiment.defaultComparisons
         : comparisons.filter { $0.experiment == nil || $0.experiment == experiment.name }
-      return planned.compactMap { comparison in
-        guard arms.contains(comparison.reference), arms.contains(comparison.arm),
-          experiment.evaluates(comparison.metric)
-        else { return nil }
-        var comparison = comparison
-        comparison.experiment = experiment.name
-        return comparison
-      }
+      return planned.filter { experiment.evaluates($0.metric) }.flatMap(experiment.comparisons)
     }
   }
 }
 
 extension Experiment {
+  /// The arm with this name, or all combinations of the arm that has this name in the study file.
+  fileprivate func arms(named name: String) -> [Arm] {
+    arms.first { $0.name == name }.map { [$0] } ?? arms.filter { $0.baseName == name }
+  }
+
+  /// The first arm of the study file against the others or, if it is the only one, its first combination.
+  fileprivate var defaultComparisons: [PlannedComparison] {
+    let baseNames = arms.map(\.baseName).uniqued()
+    let names = baseNames.count > 1 ? baseNames : arms.map(\.name)
+    return names.dropFirst().flatMap { name in
+      Study.defaultMetrics(for: source).map { PlannedComparison(metric: $0, reference: names[0], arm: name) }
+    }
+  }
+
+  /// The comparisons of single arms that a comparison stands for. If it names arms with lists of values, each
+  /// combination is compared with the one that has the same values.
+  fileprivate func comparisons(for planned: PlannedComparison) -> [PlannedComparison] {
+    let references = arms(named: planned.reference)
+    let compared = arms(named: planned.arm)
+    let namesCombination = (references + compared).contains {
+      $0.sweep != nil && ($0.name == planned.reference || $0.name == planned.arm)
+    }
+    return compared.flatMap { arm in
+      references.filter { $0.name != arm.name && (namesCombination || $0.agreesInSweptValues(with: arm)) }.map {
+        PlannedComparison(experiment: name, metric: planned.metric, reference: $0.name, arm: arm.name)
+      }
+    }
+  }
+
   public func evaluates(_ metric: Metric) -> Bool {
     guard metric.isDefined(for: source) else { return false }
     guard let method = metric.method else { return true }
@@ -130,10 +148,10 @@ extension Experiment {
     return evaluation.methods.contains(method) && (!isSlow || evaluation.slowMethodImages > 0)
   }
 
-  /// Whether two arms are matched: trial k has the same seed, learning rate and, if the study searches it, mitigation
-  /// weight in both. Arms with an adaptive search are never matched, since the learning rates depend on the results.
+  /// Whether two arms are matched: trial k has the same seed, learning rate and, if both sample them, other
+  /// settings. Arms with an adaptive search are never matched, since the learning rates depend on the results.
   public func areMatched(_ first: Arm, _ second: Arm) -> Bool {
     first.learningRate == second.learningRate && !first.learningRate.isChosenBySearch
-      && first.mitigationWeightRange == second.mitigationWeightRange
+      && first.mitigationWeightRange == second.mitigationWeightRange && first.hasSameSamples(as: second)
   }
 }

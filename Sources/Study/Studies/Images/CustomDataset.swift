@@ -58,6 +58,10 @@ public struct CustomDataset: Codable, Sendable, Equatable {
       else { throw ImageError("images of \(settings.name): received data in another format") }
       return dataset
     }
+    if !digest.isEmpty, let path = FileRelocation.missingPath(in: settings) {
+      throw ImageError(
+        "\(path): no longer exists; if the images were moved, run: heatsweep resume OUTPUT --data FOLDER")
+    }
     let dataset = try store.dataset(settings, seed: seed, progress: progress)
     guard digest.isEmpty || dataset.digest == digest else {
       throw ImageError(

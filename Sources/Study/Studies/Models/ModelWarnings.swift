@@ -11,7 +11,9 @@ extension Study {
       if let warning, !warnings.contains(warning) { warnings.append(warning) }
     }
 
-    for (experiment, arm) in experiments.flatMap({ experiment in experiment.arms.map { (experiment, $0) } }) {
+    for (experiment, arm) in experiments.flatMap({ experiment in
+      experiment.arms.map { (experiment.reduced(to: $0), $0) }
+    }) {
       add(experiment.zeroMapWarning)
       add(experiment.receptiveFieldWarning(for: arm))
       if arm.mitigations.contains(where: { $0.weight == 0 || $0.maskFraction == 0 }) {

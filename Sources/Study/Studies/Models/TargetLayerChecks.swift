@@ -1,3 +1,4 @@
+import Documents
 import Files
 import Mitigations
 import Networks
@@ -56,6 +57,14 @@ extension Arm {
 extension Experiment {
   /// For each layer whose maps are used, a line with their size and the pixels that a cell sees.
   public var targetLayerDescriptions: [String] {
+    guard arms.contains(where: { $0.model != nil }) else { return layerDescriptions }
+    return arms.flatMap { arm in
+      let experiment = reduced(to: arm)
+      return experiment.layerDescriptions.map { "\(experiment.model.name): \($0)" }
+    }.uniqued()
+  }
+
+  private var layerDescriptions: [String] {
     let network = network
     var layers = network.attributionLayers
     for layer in arms.flatMap(\.mitigations).flatMap(\.targetLayers) where !layers.contains(layer) {

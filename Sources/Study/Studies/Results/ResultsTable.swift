@@ -13,7 +13,7 @@ public struct ResultsTable: Sendable {
     let sorted = records.sorted { $0.trial.number < $1.trial.number }
     let methods = Set(sorted.flatMap(\.trial.experiment.evaluation.methods))
     let columns = ResultsColumn.all(classes: Self.classes(sorted), groups: Self.groups(sorted))
-      .filter { $0.method.map(methods.contains) ?? true }
+      .filter { $0.method.map(methods.contains) ?? true }.addingSettings(of: sorted.map(\.trial))
     let matchIDs = Self.matchIDs(sorted)
     header = columns.map(\.name) + ["match_id"]
     rows = sorted.map { record in columns.map { $0.text(record) ?? "" } + [matchIDs[record.trial.number] ?? ""] }

@@ -82,7 +82,7 @@ public final class HyperparameterSearchService: Sendable {
     for record in records {
       // The answers for a renamed trial were removed, but its result contains the hyperparameters.
       guard let known = answers[record.trial.id] ?? record.result?.hyperparameters,
-        let point = known.point(in: space)
+        let point = known.point(of: trial.arm)
       else { continue }
       if record.hasKnownOutcome {
         // Diverged and failed trials have no value, so that the search avoids their hyperparameters.
@@ -95,7 +95,7 @@ public final class HyperparameterSearchService: Sendable {
     let sampler = BayesianSampler(
       space: space, seed: RandomGenerator.derive(seed, "experiment", trial.experiment.name, "search"))
     return TrialHyperparameters(
-      at: sampler.point(trial.replicate, observed: observed, pending: pending), in: space)
+      at: sampler.point(trial.replicate, observed: observed, pending: pending), of: trial.arm)
   }
 
   private static func save(_ answers: Answers, to file: URL) throws {

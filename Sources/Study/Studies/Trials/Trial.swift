@@ -64,9 +64,7 @@ extension Study {
       // Trials of a subset have the same IDs as in the full study.
       let digits = max(2, "\(fullExperiments[index].trialsPerArm - 1)".count)
       for arm in experiment.arms {
-        var trialExperiment = experiment
-        trialExperiment.arms = [arm]
-        trialExperiment.inputNormalization = experiment.inputNormalization(of: arm)
+        var trialExperiment = experiment.reduced(to: arm)
         for replicate in 0..<experiment.trialsPerArm {
           let suffix = "\(replicate)"
           if let folds = experiment.source.foldCounts {
@@ -79,8 +77,9 @@ extension Study {
             replicate: replicate, learningRate: 0,
             seed: RandomGenerator.derive(seed, "experiment", experiment.name, "training", suffix), imageSeed: imageSeed,
             experiment: trialExperiment, arm: arm, instructionSet: instructionSet, usesGPU: device.usesGPU)
-          trials.append(
-            trial.applying(arm.hyperparameters(replicate: replicate, rateSeed: rateSeed, searchSeed: searchSeed)))
+          let hyperparameters = arm.hyperparameters(replicate: replicate, rateSeed: rateSeed, searchSeed: searchSeed)
+          let sampledValues = arm.sampledValues(replicate: replicate, seed: searchSeed)
+          trials.append(trial.applying(sampledValues).applying(hyperparameters))
         }
       }
     }
@@ -97,6 +96,7 @@ extension Study {
       for (index, arm) in experiment.arms.enumerated() {
         guard let trial = trials.first(where: { $0.arm.name == arm.name }) else { continue }
         experiment.arms[index].initialWeights = trial.arm.initialWeights
+        experiment.arms[index].model = trial.arm.model
         // Their defaults depend on the number of images.
         experiment.arms[index].epochs = trial.arm.epochs
         experiment.arms[index].batchSize = trial.arm.batchSize

@@ -7,27 +7,37 @@ public struct TrialHyperparameters: Codable, Sendable, Equatable {
   /// `nil` if the study does not search it.
   public var mitigationWeight: Double?
 
+  /// The values of the arm's Bayesian ranges, by setting; `nil` if it has none.
+  public var settings: [String: Double]?
+
   public init(learningRate: Double, mitigationWeight: Double?) {
     self.learningRate = learningRate
     self.mitigationWeight = mitigationWeight
   }
 
-  /// - Parameter space: see `Arm.searchSpace`.
-  init(at point: [Double], in space: [SearchDimension]) {
+  /// - Parameter point: in `Arm.searchSpace`.
+  init(at point: [Double], of arm: Arm) {
+    let space = arm.searchSpace
     learningRate = space[0].value(at: point[0])
-    mitigationWeight = space.count > 1 ? space[1].value(at: point[1]) : nil
+    mitigationWeight = arm.mitigationWeightRange.map { _ in space[1].value(at: point[1]) }
+    let ranges = arm.ranges(of: .bayesian)
+    let values = zip(ranges, point.suffix(ranges.count)).map { ($0.setting, $0.value(at: $1)) }
+    settings = values.isEmpty ? nil : Dictionary(uniqueKeysWithValues: values)
   }
 
-  /// The inverse of `init(at:in:)`; `nil` if the space does not contain the values.
-  func point(in space: [SearchDimension]) -> [Double]? {
-    let values = [learningRate] + (mitigationWeight.map { [$0] } ?? [])
+  /// The inverse of `init(at:of:)`; `nil` if the space does not contain the values.
+  func point(of arm: Arm) -> [Double]? {
+    let space = arm.searchSpace
+    let rangeValues = arm.ranges(of: .bayesian).compactMap { settings?[$0.setting] }
+    let values = [learningRate] + (mitigationWeight.map { [$0] } ?? []) + rangeValues
     let point = zip(space, values).compactMap { $0.position(of: $1) }
     return point.count == space.count ? point : nil
   }
 }
 
 extension Arm {
-  /// The dimensions of a search: the learning rate and, if the study searches it, the weight of the mitigation.
+  /// The dimensions of a search: the learning rate, the weight of the mitigation if the study searches it, and the
+  /// Bayesian ranges.
   var searchSpace: [SearchDimension] {
     func between(_ low: Double, _ high: Double) -> SearchDimension {
       // `logarithmic` needs two different bounds.
@@ -40,11 +50,13 @@ extension Arm {
       case .grid(let values): .choices(values.indices.filter { !values[..<$0].contains(values[$0]) }.map { values[$0] })
       case .random(let low, let high), .sobol(let low, let high), .bayesian(let low, let high): between(low, high)
       }
-    return switch mitigationWeightRange {
-    case .between(let low, let high): [rate, between(low, high)]
-    case .values(let values): [rate, .choices(values)]
-    case nil: [rate]
-    }
+    let weight: [SearchDimension] =
+      switch mitigationWeightRange {
+      case .between(let low, let high): [between(low, high)]
+      case .values(let values): [.choices(values)]
+      case nil: []
+      }
+    return [rate] + weight + ranges(of: .bayesian).map(\.dimension)
   }
 
   /// The hyperparameters of one trial. For an adaptive search, those that it would choose if no trial had finished.
@@ -61,13 +73,22 @@ extension Arm {
       case .grid: GridSampler(space: space).point(replicate)
       case .sobol, .bayesian: SobolSampler(dimensions: space.count, seed: searchSeed).point(replicate)
       }
-    return TrialHyperparameters(at: point, in: space)
+    return TrialHyperparameters(at: point, of: self)
   }
 }
 
 extension Trial {
-  public func applying(_ hyperparameters: TrialHyperparameters) -> Trial {
+  /// - Parameter values: by the names of `NumericSetting`s.
+  func applying(_ values: [String: Double]) -> Trial {
     var trial = self
+    for (name, value) in values {
+      NumericSetting(named: name)?.apply(value, &trial)
+    }
+    return trial
+  }
+
+  public func applying(_ hyperparameters: TrialHyperparameters) -> Trial {
+    var trial = applying(hyperparameters.settings ?? [:])
     trial.learningRate = hyperparameters.learningRate
     if let weight = hyperparameters.mitigationWeight,
       let index = arm.mitigations.firstIndex(where: { $0.weightRange != nil })

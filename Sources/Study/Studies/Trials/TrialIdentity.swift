@@ -35,6 +35,11 @@ extension Trial {
     trial.arm.initialWeights = nil
     trial.experiment.weights?.path = ""
     trial.arm.name = ""
+    trial.arm.sweep = nil
+    // The experiment of a trial has the model of its arm.
+    trial.arm.model = nil
+    let searchedRanges = arm.ranges(of: .bayesian)
+    trial.arm.ranges = searchedRanges.isEmpty ? nil : searchedRanges
     // The trial contains the sampled values, unless a search chooses them when the trial begins.
     if !arm.learningRate.isChosenBySearch {
       trial.arm.learningRate = .grid([])

@@ -33,27 +33,28 @@ extension Arm {
     // Unique even if case is ignored, as some file systems do.
     var names: Set<String> = []
     return try field.items(expected: "arms").map { item in
-      let fields = try item.fields(known: ["name"] + fieldNames + ["weights"])
+      let fields = try item.fields(known: ["name"] + fieldNames + ArmFields.modelNames)
       let name = try fields.required("name").name()
       guard names.insert(name.lowercased()).inserted else {
         throw try fields.required("name").error("duplicate arm \(StudyField.quoted(name))")
       }
-      _ = try fields["weights"]?.weightsName()
-      var arm = Arm(name: name)
-      try fields.read(settings, into: &arm)
+      try Experiment.check(fields)
       return fields
     }
   }
 
   /// - Parameters:
-  ///   - fields: its own and inherited fields.
+  ///   - experiment: with the arm's model.
   ///   - network: `nil` if it is unknown, since the files that define it have not been read.
   ///   - isPretrained: whether the network starts from pretrained weights.
-  init(_ fields: StudyFields, in experiment: Experiment, network: Network?, isPretrained: Bool) throws {
+  init(_ armFields: ArmFields, in experiment: Experiment, network: Network?, isPretrained: Bool) throws {
+    let fields = armFields.fields
     let field = fields.mapping
-    self.init(name: try fields.required("name").name())
+    self.init(name: armFields.name)
+    sweep = armFields.sweep
     try fields.read(Self.settings, into: &self)
     setDefaults(except: fields, isPretrained: isPretrained, imageCount: experiment.images.training)
+    try armFields.readRanges(into: &self)
     guard batchSize <= experiment.images.training else {
       throw field.error(
         """

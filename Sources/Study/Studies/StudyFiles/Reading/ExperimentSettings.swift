@@ -10,7 +10,7 @@ extension Experiment {
     ("weights", { _ = try $1.weightsName() }),
     ("preprocessing", { $0.inputNormalization = try InputNormalization($1) }),
     ("images", { $0.images = try ImageCounts($1) }),
-    ("augmentation", { $0.augmentation = try Augmentation($1) }),
+    ("augmentation", { $0.augmentation = try $1.node.text == "none" ? nil : Augmentation($1) }),
     ("trials_per_arm", { $0.trialsPerArm = try $1.integer(in: 1...Study.maxTrials) }),
     ("min_selection_accuracy", { $0.minSelectionAccuracy = try $1.number(in: StudyLimits.fraction) }),
     ("min_validation_accuracy", { $0.minValidationAccuracy = try $1.number(in: StudyLimits.fraction) }),
@@ -21,59 +21,99 @@ extension Experiment {
   static let fieldNames: [String] = settings.map { $0.name } + Arm.fieldNames
   static let sourceFieldNames = ["scenario", "shortcut_strength", "dataset", "data"]
 
+  public static let defaultTrialsPerArm = 3
+
   /// The default settings, with placeholders for the images.
   private static let defaults = Experiment(
     name: "", source: .demo(.synthetic(.size, shortcutStrength: nil)),
-    images: ImageCounts(training: 0, validation: 0, test: 0), model: .compact, trialsPerArm: 3,
+    images: ImageCounts(training: 0, validation: 0, test: 0), model: .compact, trialsPerArm: defaultTrialsPerArm,
     minValidationAccuracy: 0, arms: [])
 
   /// Finds errors in the settings of a study, even if all experiments and arms override them.
   static func check(_ fields: StudyFields) throws {
-    var experiment = defaults
-    var arm = Arm(name: "")
-    try fields.read(settings, into: &experiment)
-    try fields.read(Arm.settings, into: &arm)
+    try fields.check(settings, with: defaults)
+    try fields.check(Arm.settings, with: Arm(name: ""))
   }
 
   /// - Parameters:
   ///   - study: the fields of the study, which the experiment inherits.
   ///   - files: `nil` to read no other files.
   init(_ field: StudyField, in study: StudyFields, seed: UInt64, files: StudyFile.Context?) throws {
-    let directory = files?.directory
     let ownFields = try field.fields(known: ["name"] + Self.sourceFieldNames + Self.fieldNames)
     self = .defaults
     name = try ownFields.required("name").name()
     try Self.check(ownFields)
     let fields = ownFields.inheriting(study)
-    try fields.read(Self.settings, into: &self)
+    try fields.read(Self.settings.filter { !ArmFields.modelNames.contains($0.name) }, into: &self)
     try readImages(ownFields, fields, seed: seed, files: files)
-    let (network, modelWeights) = try readModel(fields, directory: directory)
-    if let network, let error = evaluation.unsupportedMethod(of: network) { throw field.error("evaluation: \(error)") }
-    let armFields = try Arm.list(fields.requiredSetting("arms"))
-    arms = try armFields.map { [experiment = self] ownFields in
-      let allFields = ownFields.inheriting(fields)
-      let isPretrained =
-        switch allFields["weights"]?.node.text ?? "none" {
-        case "none": modelWeights != nil
-        case "random": false
-        default: true
-        }
-      return try Arm(allFields, in: experiment, network: network, isPretrained: isPretrained)
+    try readArms(fields, directory: files?.directory)
+  }
+
+  /// An experiment with the fields `ArmFields.modelNames` of one of its arms.
+  private struct Variant {
+    let experiment: Experiment
+
+    /// `nil` if it depends on files that are not read.
+    let network: Network?
+  }
+
+  private mutating func readArms(_ fields: StudyFields, directory: URL?) throws {
+    let allFields = try ArmFields.all(of: fields)
+    let hasOwnModels = allFields.contains { ["model", "target_layers", "augmentation"].contains(where: $0.overrides) }
+    let hasOwnWeights = allFields.contains { ["model", "weights", "preprocessing"].contains(where: $0.overrides) }
+    // Reading a model or its weights may take seconds.
+    var variants: [[String?]: Variant] = [:]
+
+    func variant(of fields: StudyFields) throws -> Variant {
+      let key = ArmFields.modelNames.map { fields[$0]?.node.flowText }
+      let variant = try variants[key] ?? readVariant(fields, directory: directory)
+      variants[key] = variant
+      return variant
     }
-    // Not without a directory, so that stored studies remain readable.
-    if let network, directory != nil {
-      if let error = network.emptyMapError(ofLayers: targetLayers ?? []) {
-        throw (fields["target_layers"] ?? field).error(error)
+
+    // The experiment's own model need not fit anything if the arms replace it.
+    let commonFields = try hasOwnModels ? allFields[0].fields : ArmFields.firstCombination(of: fields)
+    var common = try variant(of: commonFields).experiment
+    common.arms = try allFields.map { armFields in
+      let variant = try variant(of: armFields.fields)
+      let own = variant.experiment
+      var arm = try Arm(armFields, in: own, network: variant.network, isPretrained: own.weights != nil)
+      // Not without a directory, so that stored studies remain readable.
+      if let network = variant.network, directory != nil, let error = arm.ineffectiveMitigationError(in: network) {
+        throw armFields.fields.mapping.error("mitigation: \(error)")
       }
-      for (arm, ownFields) in zip(arms, armFields) {
-        if let error = arm.ineffectiveMitigationError(in: network) {
-          throw ownFields.mapping.error("mitigation: \(error)")
-        }
+      // If an arm has its own model or weights, those of the others are stated as well.
+      if hasOwnModels {
+        arm.model = ArmModel(kind: own.model, targetLayers: own.targetLayers, augmentation: own.augmentation)
       }
+      if hasOwnWeights {
+        arm.initialWeights = InitialWeights(file: own.weights, inputNormalization: own.inputNormalization)
+      }
+      return arm
     }
-    if let field = fields["preprocessing"], let inputNormalization, let network,
-      !inputNormalization.isValid(channels: network.imageChannels)
-    {
+    self = common
+  }
+
+  private func readVariant(_ fields: StudyFields, directory: URL?) throws -> Variant {
+    var experiment = self
+    try fields.read(Self.settings.filter { ArmFields.modelNames.contains($0.name) }, into: &experiment)
+    let (network, modelWeights) = try experiment.readModel(fields, directory: directory)
+    if let network { try experiment.check(network, fields, readsFiles: directory != nil) }
+    experiment.weights = try WeightsFile.named(
+      by: fields["weights"], for: experiment.model, network, directory: directory, modelWeights: modelWeights)
+    if let network, experiment.inputNormalization == nil {
+      experiment.inputNormalization = experiment.weights?.statedNormalization(for: network)
+    }
+    return Variant(experiment: experiment, network: network)
+  }
+
+  private func check(_ network: Network, _ fields: StudyFields, readsFiles: Bool) throws {
+    if let error = evaluation.unsupportedMethod(of: network) { throw fields.mapping.error("evaluation: \(error)") }
+    // Only with the files, so that stored studies remain readable.
+    if readsFiles, let error = network.emptyMapError(ofLayers: targetLayers ?? []) {
+      throw (fields["target_layers"] ?? fields.mapping).error(error)
+    }
+    if let field = fields["preprocessing"], inputNormalization?.isValid(channels: network.imageChannels) == false {
       throw field.error(
         """
         expected one mean and one standard deviation, or one for each of the \(network.imageChannels) channels of \
@@ -81,7 +121,6 @@ extension Experiment {
         """
       )
     }
-    try readWeights(fields, armFields, network, modelWeights: modelWeights, directory: directory)
   }
 
   private mutating func readImages(
@@ -119,28 +158,6 @@ extension Experiment {
       let advice = field == nil ? ". Set a `size` of at least [32, 32] in `data`, or another `model`" : ""
       throw (field ?? fields.mapping).error(
         "the model does not fit images of \(format.height) x \(format.width) pixels: \(error)\(advice)")
-    }
-  }
-
-  private mutating func readWeights(
-    _ fields: StudyFields, _ armFields: [StudyFields], _ network: Network?, modelWeights: WeightsFile?, directory: URL?
-  ) throws {
-    let model = model
-    let normalization = inputNormalization
-
-    func initialWeights(_ field: StudyField?) throws -> InitialWeights {
-      let file = try WeightsFile.named(by: field, for: model, network, directory: directory, modelWeights: modelWeights)
-      let statedNormalization = network.flatMap { file?.statedNormalization(for: $0) }
-      return InitialWeights(file: file, inputNormalization: normalization ?? statedNormalization)
-    }
-
-    let common = try initialWeights(fields["weights"])
-    weights = common.file
-    inputNormalization = common.inputNormalization
-    // If an arm has its own weights, those of the others are stated as well.
-    guard armFields.contains(where: { $0["weights"] != nil }) else { return }
-    for (index, ownFields) in armFields.enumerated() {
-      arms[index].initialWeights = try ownFields["weights"].map { try initialWeights($0) } ?? common
     }
   }
 }

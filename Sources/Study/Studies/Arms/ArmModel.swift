@@ -1,0 +1,23 @@
+/// The settings of an experiment that its arms override, if they differ in them.
+public struct ArmModel: Codable, Sendable, Equatable {
+  public var kind: ModelKind
+
+  /// `nil` for the network's default.
+  public var targetLayers: [String]?
+
+  public var augmentation: Augmentation?
+}
+
+extension Experiment {
+  /// The experiment with only this arm, and with the arm's model.
+  public func reduced(to arm: Arm) -> Experiment {
+    var experiment = self
+    experiment.arms = [arm]
+    experiment.inputNormalization = inputNormalization(of: arm)
+    guard let model = arm.model else { return experiment }
+    experiment.model = model.kind
+    experiment.targetLayers = model.targetLayers
+    experiment.augmentation = model.augmentation
+    return experiment
+  }
+}

@@ -1,0 +1,29 @@
+/// The origin of an arm that is one combination of the listed values of some settings.
+public struct ArmSweep: Codable, Sendable, Equatable {
+  /// One of the listed values of a setting.
+  public struct Value: Codable, Sendable, Hashable {
+    /// A field of the study file, such as `batch_size` or `mitigation.weight`.
+    public var setting: String
+
+    /// As in the study file.
+    public var text: String
+  }
+
+  /// The name of the arm in the study file; empty if the file has no `arms`.
+  public var baseName: String
+
+  /// At least one.
+  public var values: [Value]
+}
+
+extension Arm {
+  /// The name in the study file, which the arms of all combinations share.
+  public var baseName: String { sweep?.baseName ?? name }
+
+  /// Whether the settings that are swept in both arms have the same values.
+  func agreesInSweptValues(with other: Arm) -> Bool {
+    (sweep?.values ?? []).allSatisfy { value in
+      other.sweep?.values.first { $0.setting == value.setting }.map { $0 == value } ?? true
+    }
+  }
+}

@@ -1,0 +1,86 @@
+import Documents
+import Randomness
+import Search
+
+/// The range from which a setting is sampled for each replicate.
+public struct SettingRange: Codable, Sendable, Equatable {
+  /// See `LearningRateSampler`. `grid` takes five evenly spaced values in turn.
+  public enum Sampler: String, Codable, Sendable, CaseIterable {
+    case random, sobol, grid, bayesian
+  }
+
+  /// The name of a `NumericSetting`.
+  public var setting: String
+
+  public var sampler: Sampler
+  public var low: Double
+  public var high: Double
+
+  /// Logarithmic, unless the range begins at 0.
+  var dimension: SearchDimension {
+    guard low < high else { return .choices([low]) }
+    return low > 0 ? .logarithmic(low: low, high: high) : .linear(low: low, high: high)
+  }
+
+  /// - Parameter position: in 0...1.
+  func value(at position: Double) -> Double {
+    let value = dimension.value(at: position)
+    return NumericSetting(named: setting)?.isInteger == true ? value.rounded() : value
+  }
+}
+
+extension Arm {
+  func ranges(of sampler: SettingRange.Sampler) -> [SettingRange] {
+    (ranges ?? []).filter { $0.sampler == sampler }
+  }
+
+  /// The values of a replicate, by setting, except those that a search chooses. A random or Sobol value does not depend
+  /// on the arm's other settings, so that all arms with the same range have the same value.
+  func sampledValues(replicate: Int, seed: UInt64) -> [String: Double] {
+    var values: [String: Double] = [:]
+    for range in ranges(of: .random) {
+      let sampler = RandomSampler(dimensions: 1, seed: RandomGenerator.derive(seed, range.setting))
+      values[range.setting] = range.value(at: sampler.point(replicate)[0])
+    }
+    for range in ranges(of: .sobol) {
+      // The first two dimensions are those of the learning rate and of the weight that is searched with it.
+      let dimension = 2 + (NumericSetting.all.firstIndex { $0.name == range.setting } ?? 0)
+      let point = SobolSampler(dimensions: dimension + 1, seed: seed).point(replicate)
+      values[range.setting] = range.value(at: point[dimension])
+    }
+    let gridRanges = ranges(of: .grid)
+    for (range, position) in zip(gridRanges, GridSampler(space: gridRanges.map(\.dimension)).point(replicate)) {
+      values[range.setting] = range.value(at: position)
+    }
+    return values
+  }
+
+  /// Whether a replicate has the same values of the settings that both arms sample.
+  func hasSameSamples(as other: Arm) -> Bool {
+    (ranges ?? []).allSatisfy { range in
+      guard let otherRange = other.ranges?.first(where: { $0.setting == range.setting }) else { return true }
+      return range == otherRange && (range.sampler != .grid || ranges(of: .grid) == other.ranges(of: .grid))
+    }
+  }
+
+  /// The number of trials after which all values that are taken in turn were trained.
+  var gridSize: Int {
+    let rangesSize = GridSampler(space: ranges(of: .grid).map(\.dimension)).count
+    guard case .grid = learningRate else { return rangesSize }
+    return max(rangesSize, GridSampler(space: searchSpace).count)
+  }
+}
+
+extension Study {
+  /// A line for each experiment whose arms take more values in turn than they have trials.
+  public var untrainedValueWarnings: [String] {
+    fullExperiments.compactMap { experiment in
+      guard let arm = experiment.arms.max(by: { $0.gridSize < $1.gridSize }), arm.gridSize > experiment.trialsPerArm
+      else { return nil }
+      return """
+        Only \(experiment.trialsPerArm) of the \(arm.gridSize) points in the grid of arm \(arm.name) are trained, one per \
+        trial. Set `trials_per_arm: \(arm.gridSize)`, or write the values as a list.
+        """
+    }.uniqued()
+  }
+}

@@ -1,0 +1,61 @@
+import Foundation
+import Report
+import Studies
+import Testing
+
+/// The effects of swept settings, the best configuration, and trials that were cancelled.
+struct SettingsSectionTests {
+  private static let text = """
+    name: s
+    images: {training: 32, validation: 8, test: 8}
+    experiments: [{name: e, scenario: size}]
+    trials_per_arm: 4
+    batch_size: [8, 16]
+    optimizer: [adamw, sgd]
+    """
+
+  /// Validation accuracy is higher with the batch size 16 and with SGD. Test accuracy ranks the batch sizes the other
+  /// way round.
+  private func report(cancelling id: String? = nil) throws -> StudyReport {
+    let study = try StudyFile(text: Self.text, name: "s.yaml").unresolved
+    let records = study.trials().map { trial in
+      guard trial.id != id else {
+        return TrialRecord(trial: trial, state: .cancelled, result: nil, failure: "too slow", worker: nil, attempts: 1)
+      }
+      let validation = (trial.arm.batchSize == 16 ? 0.7 : 0.5) + (trial.arm.optimizer == .sgd ? 0.1 : 0)
+      let epoch = EpochResult(trainingLoss: 1, trainingAccuracy: 1, validationLoss: 1, validationAccuracy: validation)
+      let test = Evaluation(
+        imageCount: 8, accuracy: trial.arm.batchSize == 16 ? 0.625 : 0.875, loss: 1, mapMetrics: [:])
+      let result = TrialResult(epochs: [epoch], test: test, testByClass: [:])
+      return TrialRecord(trial: trial, state: .done, result: result, failure: nil, worker: "w", attempts: 1)
+    }
+    let versions = SoftwareVersions(heatsweep: "", swift: "", oneDNN: "", zeroMQ: "", sqlite: "", cpuModel: "")
+    return StudyReport(
+      study: study, studyText: Self.text, records: records, images: [], examples: [], versions: versions, resamples: 100
+    )
+  }
+
+  private func plainText(_ report: StudyReport) throws -> String {
+    try report.html().replacing(/<[^>]*>/, with: " ").replacing(/\s+/, with: " ")
+  }
+
+  @Test func `best configuration is chosen by validation images, and shown with its test result`() throws {
+    let line = try #require(try report().summary.first { $0.hasPrefix("Best configuration") })
+    #expect(line.contains("(80.0 %): sgd-batch_size_16."), "\(line)")
+    #expect(line.contains("test accuracy 62.5 % (means of 4 models)"), "\(line)")
+  }
+
+  @Test func `effect of a setting is the difference of means over the other settings`() throws {
+    let text = try plainText(report())
+    #expect(text.contains("batch_size: 8 8 of 8 55.0 % 87.5 %"))
+    #expect(text.contains("batch_size: 16 8 of 8 75.0 % (+20.0) 62.5 % (−25.0)"))
+    #expect(text.contains("optimizer: sgd 8 of 8 70.0 % (+10.0) 75.0 %"))
+  }
+
+  @Test func `cancelled trial is named, and its pair is left out`() throws {
+    let report = try report(cancelling: "e-adamw-batch_size_16-01")
+    #expect(report.warnings.contains { $0.contains("(too slow): e-adamw-batch_size_16-01.") })
+    #expect(try plainText(report).contains("3 matched pairs"))
+    #expect(try !plainText(self.report()).contains("3 matched pairs"))
+  }
+}

@@ -1,0 +1,162 @@
+import Foundation
+import Studies
+import Testing
+
+/// Lists of values and ranges in study files.
+struct SweepTests {
+  private func study(_ fields: String, arms: String? = "[{name: a}]") throws -> Study {
+    let text = """
+      name: s
+      images: {training: 32, validation: 8, test: 8}
+      experiments: [{name: e, scenario: size}]
+      \(fields)
+      \(arms.map { "arms: \($0)" } ?? "")
+      """
+    return try StudyFile(text: text, name: "s.yaml").unresolved
+  }
+
+  private func names(_ study: Study) -> [String] {
+    study.experiments[0].arms.map(\.name)
+  }
+
+  private func values(of field: String, in trials: [Trial]) throws -> [Double] {
+    let setting = try #require(TrialSetting(field: field))
+    return trials.compactMap { setting.value($0).flatMap { Double($0.description) } }
+  }
+
+  @Test func `lists make an arm of each combination, named after its values`() throws {
+    let swept = try study("batch_size: [8, 16]\noptimizer: [adamw, sgd]")
+    #expect(
+      names(swept) == ["a-adamw-batch_size_8", "a-adamw-batch_size_16", "a-sgd-batch_size_8", "a-sgd-batch_size_16"])
+    let last = try #require(swept.experiments[0].arms.last)
+    #expect(last.optimizer == .sgd && last.batchSize == 16)
+    #expect(try names(study("epochs: [1, 2]", arms: nil)) == ["epochs_1", "epochs_2"])
+    let overridden = try study("epochs: [1, 2]", arms: "[{name: a}, {name: b, epochs: 5}]")
+    #expect(names(overridden) == ["a-epochs_1", "a-epochs_2", "b"])
+  }
+
+  @Test(arguments: [
+    ("mitigation: {grid: [none, {type: energy, weight: [1, 2]}]}", ["a-mitigation_none", "a-energy_1", "a-energy_2"]),
+    ("mitigation: {type: [energy, dice], weight: [1]}", ["a-energy-weight_1", "a-dice-weight_1"]),
+    ("mitigation: [{type: energy, weight: [1, 2]}, recommended]", ["a-weight_1", "a-weight_2"]),
+    ("target_layers: {grid: [conv4, [conv4, conv5]]}", ["a-conv4", "a-conv4_conv5"]),
+    ("target_layers: [conv4, conv5]", ["a"]),
+    ("augmentation: {grid: [none, {flip: [horizontal, vertical]}]}", ["a-augmentation_none", "a-horizontal_vertical"]),
+    ("lr_schedule: {decay: [linear, cosine]}", ["a-linear", "a-cosine"]),
+    ("model: [compact, resnet18]", ["a-compact", "a-resnet18"]),
+  ])
+  func `any field can be swept, and its arms train different models`(fields: String, expected: [String]) throws {
+    let swept = try study(fields)
+    #expect(names(swept) == expected)
+    let trials = swept.trials()
+    #expect(Set(trials.map(\.identity)).count == trials.count)
+    #expect(trials.allSatisfy { $0.rejectionReason == nil })
+    #expect(expected.count == 1 || !TrialSetting.varying(among: trials).isEmpty)
+  }
+
+  @Test(arguments: [("batch_size", "4", "16"), ("model", "compact", "resnet18"), ("learning_rate", "0.1", "0.01")])
+  func `trials of a value are those of a study with only this value`(field: String, first: String, second: String)
+    throws
+  {
+    let swept = try study("\(field): [\(first), \(second)]").trials().map(\.identity)
+    let single = try [first, second].flatMap { try study("\(field): \($0)").trials() }.map(\.identity)
+    #expect(swept == single)
+  }
+
+  @Test func `arms have their own models`() throws {
+    let arms = "[{name: small, target_layers: conv4}, {name: large, model: resnet18, preprocessing: imagenet}]"
+    let trials = try study("trials_per_arm: 1", arms: arms).trials()
+    #expect(trials.map(\.network.name) == ["compact", "resnet18"])
+    #expect(trials.map(\.experiment.targetLayers) == [["conv4"], nil])
+    #expect(trials.map(\.experiment.inputNormalization) == [nil, .imagenet])
+    #expect(trials[0].seed == trials[1].seed)
+  }
+
+  @Test func `values are taken in turn, unless the default number of trials would leave some out`() throws {
+    let three = try study("learning_rate: {sampler: grid, values: [0.1, 0.2, 0.3]}")
+    #expect(three.trials().map(\.learningRate) == [0.1, 0.2, 0.3])
+    #expect(three.untrainedValueWarnings == [])
+    let four = "learning_rate: {sampler: grid, values: [0.1, 0.2, 0.3, 0.4]}"
+    #expect(try study(four).trials().map(\.learningRate) == [0.1, 0.2, 0.3, 0.4].flatMap { [$0, $0, $0] })
+    let tooFew = try study(four + "\ntrials_per_arm: 2")
+    #expect(tooFew.trials().map(\.learningRate) == [0.1, 0.2])
+    #expect(tooFew.untrainedValueWarnings.first?.hasPrefix("Only 2 of the 4 points in the grid of arm a") == true)
+  }
+
+  @Test(arguments: ["random", "sobol", "grid"])
+  func `range is sampled per replicate, and matched between arms`(sampler: String) throws {
+    let fields = "trials_per_arm: 5\nweight_decay: {sampler: \(sampler), low: 0.001, high: 1}"
+    let sampled = try study(fields, arms: "[{name: a}, {name: b, optimizer: sgd, epochs: {low: 2, high: 9}}]")
+    let trials = sampled.trials()
+    let decays = try values(of: "weight_decay", in: trials)
+    #expect(decays.prefix(5) == decays.suffix(5))
+    #expect(Set(decays).count == 5 && decays.allSatisfy((0.001...1).contains))
+    let epochs = Set(trials.suffix(5).map(\.arm.epochs))
+    #expect(epochs.count > 1 && epochs.allSatisfy((2...9).contains))
+    let experiment = sampled.experiments[0]
+    #expect(experiment.areMatched(experiment.arms[0], experiment.arms[1]))
+    // A stored study gives the same trials.
+    #expect(sampled.resolvingFiles(from: trials).trials().map(\.identity) == trials.map(\.identity))
+  }
+
+  @Test func `arms with different ranges of a setting are not matched`() throws {
+    let arms = "[{name: a, ema: {low: 0.5, high: 0.9}}, {name: b, ema: {low: 0.6, high: 0.9}}]"
+    let experiment = try study("", arms: arms).experiments[0]
+    #expect(!experiment.areMatched(experiment.arms[0], experiment.arms[1]))
+    #expect(experiment.arms[0].differences(from: experiment.arms[1]) == [.averageDecay])
+  }
+
+  @Test func `ranges within fields are sampled, on a linear scale if they begin at 0`() throws {
+    let fields = """
+      trials_per_arm: 5
+      augmentation: {rotation: {sampler: grid, low: 0, high: 20}}
+      mitigation: {type: energy, weight: {sampler: sobol, low: 1, high: 9}}
+      """
+    let trials = try study(fields).trials()
+    #expect(try values(of: "augmentation.rotation", in: trials) == [0, 5, 10, 15, 20])
+    #expect(try Set(values(of: "mitigation.weight", in: trials)).count == 5)
+  }
+
+  @Test func `adam in a list of optimizers gets no weight decay`() throws {
+    let swept = try study("optimizer: [adam, sgd]\nweight_decay: [0.1, 0.2]")
+    #expect(names(swept) == ["a-adam", "a-sgd-weight_decay_0.1", "a-sgd-weight_decay_0.2"])
+    #expect(swept.experiments[0].arms.map(\.weightDecay) == [nil, 0.1, 0.2])
+  }
+
+  @Test func `combinations are compared with those of the reference that have the same values`() throws {
+    func pairs(_ study: Study) -> [String] {
+      study.plannedComparisons.filter { $0.metric == .testAccuracy }.map { "\($0.reference) \($0.arm)" }
+    }
+
+    let arms = "[{name: a}, {name: b, optimizer: sgd}]"
+    let expected = ["a-epochs_1 b-epochs_1", "a-epochs_2 b-epochs_2"]
+    #expect(try pairs(study("epochs: [1, 2]", arms: arms)) == expected)
+    let planned = "epochs: [1, 2]\ncomparisons: [{reference: a, arms: [b], metrics: [test_accuracy]}]"
+    #expect(try pairs(study(planned, arms: arms)) == expected)
+    let single = planned.replacing("reference: a, arms: [b]", with: "reference: a-epochs_1, arms: [a]")
+    #expect(try pairs(study(single, arms: arms)) == ["a-epochs_1 a-epochs_2"])
+    #expect(try pairs(study("epochs: [1, 2, 3]", arms: nil)) == ["epochs_1 epochs_2", "epochs_1 epochs_3"])
+  }
+
+  @Test(arguments: [
+    ("batch_size: [8, 0]", "s.yaml:4: batch_size[1]: expected an integer from 1 to 1024, found `0`"),
+    ("batch_size: [8, 8]", "s.yaml:4: batch_size[1]: duplicate value `8`; remove it"),
+    ("batch_size: [8, 64]", "batch_size 64 is larger than the 32 training images"),
+    ("epochs: {low: 1.5, high: 3}", "s.yaml:4: epochs.low: expected an integer"),
+    ("ema: {low: 0.9, high: 0.5}", "s.yaml:4: ema.high: expected a number of at least `low`"),
+    ("ema: {low: 0.9}", "s.yaml:4: ema: missing field `high`"),
+    ("epochs: {grid: []}", "s.yaml:4: epochs.grid: expected a list of values, found an empty list"),
+    ("ema: {sampler: bayesian, low: 0.5, high: 0.9}\nlearning_rate: {low: 0.1, high: 1}", "a Bayesian search needs"),
+    ("epochs: \(Array(1...40))\nbatch_size: \(Array(1...30))", "more than 1000 combinations"),
+    ("max_time: {trial: 90}", "s.yaml:4: max_time.trial: expected a time of at least a second with its unit"),
+  ])
+  func `invalid sweeps are reported with field and value`(fields: String, message: String) throws {
+    let error = try #require(throws: StudyFileError.self) { try study(fields) }
+    #expect(error.description.contains(message), "\(error)")
+  }
+
+  @Test func `time limits are read in seconds`() throws {
+    let limits = try study("max_time: {trial: 90s, study: 1.5 h}").maxTime
+    #expect(limits?.trial == 90 && limits?.study == 5400)
+  }
+}
