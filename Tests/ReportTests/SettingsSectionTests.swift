@@ -52,6 +52,12 @@ struct SettingsSectionTests {
     #expect(text.contains("optimizer: sgd 8 of 8 70.0 % (+10.0) 75.0 %"))
   }
 
+  @Test func `long names of arms remain distinct in figures`() {
+    #expect("contrastive-adam-batch_size_16".abbreviatedName(toLength: 15) == "con…-adam-…_16")
+    #expect("contrastive-sgd-batch_size_8".abbreviatedName(toLength: 15) == "cont…-sgd-…ze_8")
+    #expect("a-b-c-d-e-f-g-h-i".abbreviatedName(toLength: 15) == nil)
+  }
+
   @Test func `cancelled trial is named, and its pair is left out`() throws {
     let report = try report(cancelling: "e-adamw-batch_size_16-01")
     #expect(report.warnings.contains { $0.contains("(too slow): e-adamw-batch_size_16-01.") })

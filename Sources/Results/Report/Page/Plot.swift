@@ -145,7 +145,8 @@ struct Plot {
 
   private static func truncated(_ text: String, toWidth width: Double, size: Double) -> String {
     let length = Int(min(width / (size * 0.6), 1e6))
-    return text.count <= length ? text : text.prefix(max(1, length - 1)) + "…"
+    guard text.count > length else { return text }
+    return text.abbreviatedName(toLength: length) ?? text.prefix(max(1, length - 1)) + "…"
   }
 }
 
