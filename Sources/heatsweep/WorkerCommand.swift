@@ -12,8 +12,8 @@ struct WorkerCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "worker", abstract: "Run trials assigned by a coordinator.",
     discussion: """
-      Waits up to ten minutes for the coordinator and its output directory. Exits when the study is finished. On SIGTERM or Ctrl-C, saves a checkpoint and returns the trial to the \
-      coordinator.
+      Waits up to ten minutes for the coordinator and its output directory. Exits when the study is finished. On \
+      SIGTERM or Ctrl-C, saves a checkpoint and returns the trial to the coordinator.
 
       Exit codes: 0 study finished, or stopped by a signal; 1 error; 75 no contact with the coordinator for ten minutes.
       """)

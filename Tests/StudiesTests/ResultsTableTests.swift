@@ -46,6 +46,7 @@ import Testing
     slower.result?.imageSeconds = 96
     slower.result?.machine = MachineInfo(cpu: "a CPU, slow", instructionSet: "avx2", threads: 3)
     slower.result?.machine?.gpu = "a GPU"
+    slower.result?.machine?.build = "0123456789ab"
     let one = row(RecordSamples.done(number: 1))
     let other = row(slower)
     let different = Set(one.keys.filter { one[$0] != other[$0] })

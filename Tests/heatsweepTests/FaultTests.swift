@@ -270,8 +270,8 @@ extension EndToEndTests {
       #expect(!second.errors.contains("Fatal error"))
       #expect(try Data(contentsOf: sandbox.file("\(path).damaged")) == bytes)
       try sandbox.expectMatchesReference()
-      let logs = try FileManager.default.contentsOfDirectory(atPath: sandbox.file("logs").path)
-      let texts = try logs.map { try String(contentsOf: sandbox.file("logs/\($0)"), encoding: .utf8) }
+      let logs = try FileManager.default.contentsOfDirectory(atPath: sandbox.file("logs/trials").path)
+      let texts = try logs.map { try String(contentsOf: sandbox.file("logs/trials/\($0)"), encoding: .utf8) }
       #expect(texts.contains { $0.contains(".damaged and continuing without it") })
     }
   }

@@ -230,7 +230,7 @@ extension EndToEndTests {
       }
       try cluster.run("scancel", first.coordinator)
       try first.waitForJobs()
-      #expect(!sandbox.exists("results.csv"))
+      #expect(!sandbox.hasFinalReport)
       let second = try cluster.submitStudy(workers: 3)
       try second.waitForJobs()
       try sandbox.expectMatchesReference()

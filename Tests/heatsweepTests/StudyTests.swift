@@ -46,7 +46,7 @@ extension EndToEndTests {
       for process in workers {
         try eventually("worker \(process) ends") { WorkerProcess.hasEnded(process) }
       }
-      #expect(!sandbox.exists("results.csv"))
+      #expect(!sandbox.hasFinalReport)
       let second = try sandbox.startStudy()
       #expect(try second.waitForExit() == 0, "\(second.errors)")
       try sandbox.expectMatchesReference()
@@ -64,7 +64,7 @@ extension EndToEndTests {
       let line = try #require(first.errorLines.last)
       #expect(line.hasPrefix("stopped; progress is saved. To resume, run: "))
       #expect(line.hasSuffix("run tiny.yaml --workers 2 --output output"))
-      #expect(!sandbox.exists("results.csv"))
+      #expect(!sandbox.hasFinalReport)
       // The study file is no longer needed.
       try FileManager.default.removeItem(at: sandbox.root.appending(path: "tiny.yaml"))
       let second = try sandbox.run("resume", "output", "--workers", "1")

@@ -8,7 +8,7 @@ import Studies
 /// Estimates how long trials take on this machine, without training them: it measures a forward pass of each network,
 /// and counts the passes that the trials need.
 package struct DurationEstimate {
-  /// The costs of other work, in forward passes per image. Measured with the studies in `cluster/studies`.
+  /// The costs of other work, in forward passes per image. Rough values, which suit the compact network.
   private enum Cost {
     static let trainingStep = 3.5
 

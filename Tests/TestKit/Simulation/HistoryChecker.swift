@@ -53,8 +53,8 @@ public struct HistoryViolation: Error, Equatable, CustomStringConvertible {
     /// Trials are cancelled if and only if a user requests it or they reach a time limit.
     case cancellationsHaveCauses
 
-    /// A worker is told to compute a shared file only if it is not stored and nobody else is working on it, or to verify
-    /// it.
+    /// A worker is told to compute a shared file only if it is not stored and nobody else is working on it, or to
+    /// verify it.
     case sharedFilesAreComputedOnce
   }
 

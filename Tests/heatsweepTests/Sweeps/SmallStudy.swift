@@ -47,6 +47,9 @@ extension StudySandbox {
     (try? String(contentsOf: root.appending(path: path), encoding: .utf8)) ?? ""
   }
 
+  /// Whether there is a report other than those that are written while the study runs.
+  var hasFinalReport: Bool { exists("report.html") && !text("output/report.html").contains("No verdict yet") }
+
   func waitForTraining(of trial: String, in directory: String = "output") throws {
     try eventually("\(trial) is training: \(text("\(directory)/logs/study.log"))") {
       text("\(directory)/logs/trials/\(trial).log").contains(": epoch ")

@@ -60,8 +60,8 @@ public struct Arm: Codable, Sendable, Equatable {
   /// `nil` if all arms have the model, the target layers and the augmentation of the experiment.
   public var model: ArmModel?
 
-  /// Settings that are sampled for each replicate; `nil` for none. Their properties have the upper bounds, except in the
-  /// arm of a trial.
+  /// Settings that are sampled for each replicate; `nil` for none. Their properties have the upper bounds, except in
+  /// the arm of a trial.
   public var ranges: [SettingRange]?
 
   /// `nil` if the arm has no lists of values in the study file.

@@ -78,8 +78,8 @@ extension Study {
       guard let arm = experiment.arms.max(by: { $0.gridSize < $1.gridSize }), arm.gridSize > experiment.trialsPerArm
       else { return nil }
       return """
-        Only \(experiment.trialsPerArm) of the \(arm.gridSize) points in the grid of arm \(arm.name) are trained, one per \
-        trial. Set `trials_per_arm: \(arm.gridSize)`, or write the values as a list.
+        Only \(experiment.trialsPerArm) of the \(arm.gridSize) points in the grid of arm \(arm.name) are trained, \
+        one per trial. Set `trials_per_arm: \(arm.gridSize)`, or write the values as a list.
         """
     }.uniqued()
   }

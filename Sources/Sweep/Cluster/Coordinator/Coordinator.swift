@@ -221,10 +221,11 @@ public final class Coordinator {
       try drainLocalWorkers(error)
       throw error
     }
+    // At once, since the batch jobs of workers that have just exited requeue themselves otherwise.
+    if isComplete, options.endpoint != nil { try EndpointFile(directory: directory).write(.complete) }
     try publishEnd()
     guard isComplete else { return nil }
     files.remove(try store.removeSharedFiles())
-    if options.endpoint != nil { try EndpointFile(directory: directory).write(.complete) }
     return stateMachine.trials.map(\.stored)
   }
 

@@ -63,7 +63,8 @@ extension StudyStatus {
       return "\(attempt.trialID) failed on \(worker.name): \(reason); \(consequence)"
     case .cancelled(let attempt, let reason):
       // The time limit of a study may cancel thousands that have not started.
-      return attempt.number > 0 ? "\(attempt.trialID): \(reason) (\(count))" : nil
+      let isNamed = attempt.number > 0 || reason == CancellationCause.request.description
+      return isNamed ? "\(attempt.trialID): \(reason) (\(count))" : nil
     case .finished(let attempt, let worker, let seconds, let isDiverged):
       let outcome = isDiverged ? "diverged" : "done"
       var progress = count

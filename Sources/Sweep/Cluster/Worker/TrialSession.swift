@@ -88,7 +88,8 @@ public final class TrialSession: Sendable {
   /// Adds a line to the trial's log, which the coordinator keeps, and to the worker's own one.
   public func log(_ line: String) {
     logger.info("\(line)")
-    stateMachineCalls.post { [attempt = assignment.attempt] stateMachine, _ in stateMachine.didLog(attempt, text: line)
+    stateMachineCalls.post { [attempt = assignment.attempt] stateMachine, _ in
+      stateMachine.didLog(attempt, text: line)
     }
   }
 
