@@ -294,7 +294,8 @@ let tests: [Target] = [
   .testTarget(
     name: "ReportTests",
     dependencies: [
-      "Attribution", "Images", "DatasetSources", "Datasets", "Files", "Networks", "Report", "Statistics", "Studies",
+      "Attribution", "Images", "DatasetSources", "Datasets", "Documents", "Files", "Networks", "Report", "Statistics",
+      "Studies",
       "StudyTestKit", "TestKit",
     ]),
   .testTarget(
@@ -329,6 +330,8 @@ let package = Package(
 
 // Some tests compute their expected results themselves.
 for target in package.targets
-where target.type == .test && !["CardiacMRITests", "KernelsTests", "RandomnessTests"].contains(target.name) {
+where target.type == .test
+  && !["CardiacMRITests", "KernelsTests", "RandomnessTests", "StatisticsTests"].contains(target.name)
+{
   target.swiftSettings = fastBuildSettings
 }

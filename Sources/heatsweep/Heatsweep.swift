@@ -24,7 +24,7 @@ import Processes
       CheckCommand.self, RunCommand.self, MasksCommand.self, ShortcutsCommand.self, CounterexamplesCommand.self,
       ResumeCommand.self,
       RetryCommand.self,
-      TestCommand.self, PredictCommand.self, StatusCommand.self, ReportCommand.self, ExplainCommand.self,
+      TestCommand.self, PredictCommand.self, StatusCommand.self, ReportCommand.self,
       CompareCommand.self, ExportCommand.self, DataCommand.self, ModelCommand.self, LaunchCommand.self,
       CoordinatorCommand.self, WorkerCommand.self, KeysCommand.self, DoctorCommand.self, BenchCommand.self,
       HostAgentCommand.self, BundleCommand.self,
@@ -62,6 +62,9 @@ import Processes
       guard !commands.isEmpty, !name.hasPrefix("-"), name != "help" else { return nil }
       let names = commands.map { $0._commandName }
       guard let index = names.firstIndex(of: name) else {
+        if path == "heatsweep", name == "explain" {
+          return "heatsweep: `explain` is now part of `predict`; run: heatsweep predict MODEL IMAGES --heatmaps FOLDER"
+        }
         let isFile = path == "heatsweep" && FileManager.default.fileExists(atPath: name)
         let suggestion =
           isFile

@@ -40,12 +40,12 @@ extension StudyReport.Format: ExpressibleByArgument {}
 
 struct TestCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "test", abstract: "Test all models of a study on new images.",
+    commandName: "test", abstract: "Test all models of a study on an external test set.",
     discussion: """
       Test images that were split from the same collection contain the same shortcuts. Images from another hospital, \
       camera or year show how good models are. They need the same classes: a folder per class, or a table.
 
-      Writes the accuracies beside those on the study's own test images into the report. For an ONNX file, which may \
+      The report's verdict is then based on these images. For an ONNX file, which may \
       be from other programs, prints them.
 
       Examples: heatsweep test photos new-photos
@@ -69,7 +69,7 @@ struct TestCommand: ParsableCommand {
     let results = try StudyDirectory(ofStudy: study)
     try results.test(on: folder) { Logger.console.warning("\($0)") }
     let (report, file, _) = try results.writeReport()
-    print(report.summary.joined(separator: "\n"))
+    print(report.summary(directory: results.url.relativePath).joined(separator: "\n"))
     print("\nreport: \(file.path)")
   }
 

@@ -188,7 +188,7 @@ struct SweepSession {
       for warning in warnings {
         Logger.console.warning("\(warning)")
       }
-      for line in [""] + report.summary + [""] {
+      for line in [""] + report.summary(directory: directory.relativePath, studyFile: studyRun.file) + [""] {
         Logger.console.info("\(line)")
       }
       Logger.console.info("report: \(file.path)")

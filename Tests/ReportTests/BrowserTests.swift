@@ -27,9 +27,9 @@ struct BrowserTests {
   }
 
   /// On a laptop with 1366 x 768 pixels.
-  @Test func `title, heatmaps and plot fit on the first screen`() throws {
-    let others = try [SyntheticStudy(), SyntheticStudy(trials: [4, 4])].map { try $0.report().html() }
-    for page in others + [try Self.page.get()] {
+  @Test func `verdict and next step fit on the first screen`() throws {
+    let patients = PatientStudy(.init(skills: [1, 1, 2, 3, 0.5, 1], externalSkills: [[1, 1, 2, 0, 0.5, 1.2]]))
+    for page in try [SyntheticStudy().report(), patients.report()].map({ try $0.html() }) {
       let inspection = try Inspection(of: page, on: .laptop)
       #expect(
         inspection.headlineBottoms.count == 3 && inspection.headlineBottoms.allSatisfy { $0 < 768 },

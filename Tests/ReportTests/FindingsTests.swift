@@ -61,57 +61,40 @@ import Testing
   @Test func `title states a significant effect`() throws {
     let control = Self.fractions(12, around: 0.37, seed: 1)
     let study = Self.study(control, control.enumerated().map { $1 + 0.46 + 0.001 * Double($0) })
-    #expect(
-      title(study) == "With the heatmap loss, 84 % of the heatmap lies in the heart, up from 38 %.")
+    #expect(title(study) == "“guided” raises the fraction of the heatmap in the heart from 38 % to 84 %.")
     let comparison = try comparison(study)
     #expect(comparison["test"] as? String == "wilcoxon_signed_rank" && comparison["pairs"] as? Int == 12)
     #expect(comparison["is_significant"] as? Bool == true)
     // 2 of the 2^12 assignments of signs.
     let p = try #require(comparison["p"] as? Double)
     #expect(abs(p - 2 / 4096) < 1e-12)
-    let text = try text(study)
-    #expect(
-      text.contains("Difference: +46.6 points (95 % CI +46.3 to +46.8), 12 matched pairs; Wilcoxon signed-rank test, p")
-    )
-    #expect(text.contains("HiResCAM heatmap in the heart. Higher: heatmap loss +46.6 points."), "\(text)")
+    #expect(try text(study).contains("+46.6 points (+46.3 to +46.8)"))
   }
 
-  @Test func `title of an underpowered study states the effect and the sample size`() throws {
+  @Test func `underpowered study states the effect and the models that it needs`() throws {
     let study = Self.study([0.31, 0.36, 0.33, 0.4], [0.79, 0.86, 0.8, 0.9])
-    #expect(
-      title(study)
-        == """
-        With the heatmap loss, 83 % of the heatmap lies in the heart, up from 34 % (in all 4 pairs). 4 matched pairs \
-        are too few to reach significance.
-        """)
-    #expect(try !text(study).contains("differ significantly") && !text(study).contains("significant difference"))
-    let mixed = Self.study([0.31, 0.36, 0.33, 0.4], [0.39, 0.46, 0.3, 0.48])
-    #expect(title(mixed).contains("43 % of the heatmap lies in the heart, up from 34 % (in 3 of 4 pairs)."))
+    #expect(title(study).hasPrefix("Undecided: “guided” leads “control” by 49 points in "), "\(title(study))")
+    #expect(try study.report().mainVerdict().arms.map(\.needs) == ["about 6 models per arm"])
+    #expect(study.report().summary().last?.contains("`trials_per_arm: 6`") == true)
   }
 
-  @Test func `title states a difference that is not significant`() throws {
+  @Test func `small difference is equivalent within the margin`() throws {
     let control = Self.fractions(24, around: 0.31, seed: 3)
     let noise = Self.fractions(24, around: 0, spread: 0.02, seed: 4)
     let study = Self.study(control, zip(control, noise).map { $0 + $1 })
-    #expect(
-      title(study)
-        == """
-        No significant difference with the heatmap loss: 31.1 % of the heatmap lies in the heart, compared with 31.4 %.
-        """
-    )
-    #expect(try text(study).contains("points (95 % CI −"))
+    #expect(title(study) == "Keep “control”: “guided” is equivalent in the fraction of the heatmap in the heart.")
+    var strict = study
+    strict.study.equivalenceMargin = 0.002
+    #expect(try strict.report().mainVerdict().arms.map(\.outcome) == ["undecided"])
+    #expect(try text(study).contains("points (−"))
   }
 
   @Test func `effect that depends on exclusions is not significant`() throws {
     // The remaining models of the guided arm are far better, but half of its trials diverged.
     let control = Self.fractions(16, around: 0.37, seed: 5)
     let study = Self.study(control, control.enumerated().map { $0 % 2 == 0 ? nil : $1 + 0.45 })
-    #expect(
-      title(study)
-        == """
-        8 of 16 models trained with the heatmap loss were excluded. For the other models, 82 % of the heatmap lies in \
-        the heart, up from 37 %. If excluded models count as the worst, the difference is not significant.
-        """)
+    #expect(title(study).hasPrefix("Undecided: “guided” leads “control” by 45 points"))
+    #expect(try study.report().mainVerdict().arms.map(\.needs) == ["fewer excluded models (now 8 of 16)"])
     let comparison = try comparison(study)
     #expect(comparison["pairs"] as? Int == 8 && comparison["is_significant"] as? Bool == true)
     #expect(try #require(comparison["worst_rank_p_holm"] as? Double) > 0.05)
@@ -124,12 +107,8 @@ import Testing
     let study = Self.study(
       control.map { Model(fraction: $0 * 0.95, empty: 15) },
       zip(control, noise).map { Model(fraction: ($0 + $1) * 0.4, empty: 180) })
-    #expect(
-      title(study)
-        == """
-        With the heatmap loss, 10 % of the heatmap lies in the heart, down from 23 %, but only because more heatmaps \
-        are empty (60 % instead of 5 %). Without empty heatmaps, the values are 24.3 % and 24.5 %.
-        """)
+    let needs = try study.report().mainVerdict().arms.map(\.needs)
+    #expect(needs == ["fewer empty heatmaps, which cause the difference"])
   }
 
   @Test func `arm with many empty heatmaps is named beside the finding`() {
@@ -144,19 +123,13 @@ import Testing
     #expect(caveats(emptyCount: 141).map { $0.hasPrefix(start) } == [true])
   }
 
-  @Test func `title includes accuracy, and results include markers without effect`() throws {
-    var study = SyntheticStudy(trials: [12, 12])
-    for index in study.records.indices {
-      study.records[index].result?.test?.accuracy = 0.99 + 0.001 * Double(index % 3)
-      study.records[index].result?.markerInterventions?.outcomes = [
-        .removed: MarkerInterventionResult.Outcome(accuracy: 0.99, flipRate: 0)
-      ]
+  @Test func `title names the cost of an improvement`() throws {
+    var study = SyntheticStudy(trials: [12])
+    for index in study.records.indices where study.records[index].trial.arm.name == "heatmap" {
+      study.records[index].result?.test?.accuracy = 0.9 - 0.001 * Double(index)
     }
-    #expect(title(study).hasSuffix(" Test accuracy changes by less than 1 point."))
-    #expect(
-      try text(study).contains(
-        "Removing, adding or swapping the marker changes no prediction: there is no reliance on the marker to mitigate."
-      ))
+    let sentence = /“heatmap” raises accuracy with a misleading shortcut .*, but lowers test accuracy by \d+ points\./
+    #expect(title(study).wholeMatch(of: sentence) != nil, "\(title(study))")
   }
 
   @Test func `title states accuracies`() throws {
@@ -168,7 +141,7 @@ import Testing
       result.test?.accuracy = (index < 12 ? 0.1 : 0.9) + 0.001 * Double(index % 12)
       study.records[index].result = result
     }
-    #expect(title(study) == "With the heatmap loss, test accuracy is 91 %, up from 11 %.")
+    #expect(title(study) == "Use “guided”: it raises test accuracy from 11 % to 91 %.")
     // A single comparison needs no correction.
     #expect(try text(study).contains("Differences are called significant if p is below 0.05"))
   }

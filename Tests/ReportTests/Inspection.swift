@@ -40,7 +40,7 @@ struct Inspection: Decodable {
 
   var singlePointCharts: [String]
 
-  /// Lower edges of the title and of the first figure's drawings, in pixels.
+  /// Lower edges of the title, the verdict's table and the next step, in pixels.
   var headlineBottoms: [Double]
 
   /// Width by which the first table of the statistical evidence must be scrolled, in pixels.
@@ -117,7 +117,7 @@ struct Inspection: Decodable {
     clippedTexts,
         overlappingTexts, invalidTicks, singlePointCharts, errors, tableOverflow: table ? table.scrollWidth - \#
     table.clientWidth : 0,
-        headlineBottoms: [...document.querySelectorAll("h1, #finding svg.plot")].map((element) => \#
+        headlineBottoms: [...document.querySelectorAll("h1, #verdict, #next")].map((element) => \#
     element.getBoundingClientRect().bottom),
       });
     })()

@@ -19,7 +19,7 @@ import Testing
     let html = try html(study)
     #expect(html.contains("10 of 10 trials pending"))
     #expect(html.contains("No data yet."))
-    #expect(html.contains("There are no models trained with the heatmap loss to compare: 3 pending."))
+    #expect(html.contains("“heatmap” has no models to compare: 3 pending."))
   }
 
   /// Coordinators reject such results, but older versions stored them.
@@ -75,7 +75,7 @@ import Testing
     }
     let html = try html(study)
     #expect(html.contains("6 of 6 trials of arm heatmap excluded (6 diverged). The arm is not compared."))
-    let reason = "There are no models trained with the heatmap loss to compare: 6 diverged."
+    let reason = "“heatmap” has no models to compare: 6 diverged."
     #expect(html.contains(reason))
     let summary = String(decoding: try study.report().summaryJSON(), as: UTF8.self)
     #expect(summary.contains("\"comparisons\" : []") || summary.contains("\"comparisons\" : [\n\n  ]"))
@@ -86,7 +86,7 @@ import Testing
     let html = try html(SyntheticStudy(trials: [5], armNames: ["cce"]))
     #expect(
       html.contains(
-        "Models trained with cross-entropy partly rely on the body around the heart: test accuracy drops from 99\u{A0}%"
+        "Models partly rely on the body around the heart: accuracy falls from 99\u{A0}%"
       ))
     #expect(!html.contains("No comparisons are planned."))
   }
@@ -105,11 +105,9 @@ import Testing
 
   @Test(arguments: [1, 2, 3])
   func `few models per arm are underpowered`(count: Int) throws {
-    let html = try html(SyntheticStudy(trials: [count]))
-    #expect(
-      html.contains("\(count == 1 ? "1 matched pair is" : "\(count) matched pairs are") too few to reach significance.")
-    )
-    #expect(!html.contains("differ significantly") && !html.contains("significant difference"))
+    let report = SyntheticStudy(trials: [count]).report()
+    #expect(report.title.hasPrefix("Undecided: “heatmap” leads “cce” by "), "\(report.title)")
+    #expect(try report.mainVerdict().arms.map(\.needs) == ["about 7 models per arm"])
   }
 
   @Test func `undefined metric is reported`() throws {
@@ -137,7 +135,7 @@ import Testing
       ]
     }
     let html = try html(study)
-    #expect(html.contains("No difference with the heatmap loss: 50\u{A0}% of the heatmap lies in the heart."))
+    #expect(html.contains("Keep “cce”: “heatmap” is "))
     #expect(!html.contains("\"nan\"") && !html.contains("\"inf\""))
   }
 

@@ -32,7 +32,7 @@ import Testing
   /// The statistics are those of `scipy.stats.shapiro` and `scipy.stats.mannwhitneyu`.
   @Test func `table has the published figures beside the study's own`() throws {
     let report = try report(low, high)
-    #expect(report.summary.contains("Replicated: 1 of 1 published result."))
+    #expect(report.summary().contains("Replicated: 1 of 1 published result."))
     let text = try #require(ReportTests.Reader.read(report.html())).text.filter { !$0.isWhitespace }
     let rows = [
       "models 25 → 23 6 → 6", "mean 26.0 % → 79.6 % 33.7 % → 80.0 %", "Shapiro–Wilk p – 0.0029 → 0.89",
@@ -46,8 +46,8 @@ import Testing
 
   @Test func `reversed or missing difference is not replicated`() throws {
     let line = "Replicated: 0 of 1 published result. Not replicated: HiResCAM heatmap in the heart, experiment size."
-    #expect(try report(high, low).summary.contains(line))
-    #expect(try report(low, low.map { $0 + 0.001 }).summary.contains(line))
+    #expect(try report(high, low).summary().contains(line))
+    #expect(try report(low, low.map { $0 + 0.001 }).summary().contains(line))
   }
 
   @Test(arguments: [

@@ -40,7 +40,8 @@ import Testing
     let html = try SyntheticStudy().report().html()
     let page = try #require(Reader.read(html))
     for heading in [
-      "Results", "Statistical evidence", "Figures: experiment size", "Figures: experiment marker", "Study design",
+      "Other experiments", "Images and shortcuts", "Statistical evidence", "Figures: experiment size",
+      "Figures: experiment marker", "Study design",
       "Excluded trials", "Methods and references", "Reproducibility", "Study file",
     ] {
       #expect(page.text.contains(heading), "\(heading)")
@@ -52,14 +53,7 @@ import Testing
     #expect(page.text.contains("10\u{A0}% warm-up, cosine decay"))
     #expect(page.text.contains("worker exited with signal 9"))
     #expect(page.text.contains("the loss is not finite in epoch 2, step 31"))
-    #expect(
-      page.text.contains(
-        """
-        Models partly rely on the body around the heart: test accuracy drops from 99\u{A0}% to 68\u{A0}% if the body \
-        around the heart indicates a wrong class. Training with the heatmap loss raises accuracy in that case to \
-        96\u{A0}%.
-        """
-      ))
+    #expect(page.text.contains("it raises accuracy with a misleading shortcut from 68\u{A0}% to 96\u{A0}%"))
   }
 
   @Test func `page is self-contained and has no scripts`() throws {
@@ -132,6 +126,7 @@ import Testing
     #expect(html.contains("id=\"size-maps\"") && !html.contains("id=\"size-gallery\""))
     for index in study.examples.indices {
       study.examples[index].rank = nil
+      study.examples[index].error = "NOR 90 %"
     }
     let bare = try study.report().html()
     #expect(bare.utf8.count < StudyReport.maxPageBytes)

@@ -81,75 +81,46 @@ import Testing
       try DecoyImages(dataset: "fashion-mnist", hasDecoys: true, folder: nil, images: (200, 100, 100)))
     let study = Self.study(
       source, [("plain", Models(test: 0.41, robust: 0.05)), ("cured", Models(test: 0.81, robust: 0.8))])
-    #expect(
-      title(study)
-        == """
-        Models rely on the patch: accuracy drops from 99 % on validation images to 5 % on test images, where the patch \
-        indicates a wrong class. Training with background exchange raises accuracy in that case to 80 %. Test accuracy \
-        rises from 41 % to 81 %.
-        """
-    )
+    #expect(title(study) == "Use “cured”: it raises accuracy with a misleading shortcut from 5 % to 80 %.")
+    #expect(try cells(study).contains(["99.0 %", "5.1 %", "relies on it"]))
   }
 
-  /// Five of 14 models improve, which is significant only without the correction for multiple comparisons.
-  @Test func `unchanged median is not called a change`() {
-    var study = Self.study(
-      .synthetic(.corner, shortcutStrength: nil), [("plain", Models(robust: 0)), ("guided", Models(robust: 0))],
-      trials: 14)
-    for index in study.records.indices {
-      study.records[index].result?.robustness?.robustAccuracy = index < 23 ? 0 : 0.25
-    }
-    #expect(title(study).hasSuffix("makes no significant difference (0 %)."), "\(title(study))")
+  /// The texts between the tags of the page.
+  private func cells(_ study: SyntheticStudy) throws -> [String] {
+    let page = try study.report().html().replacing("\u{A0}", with: " ")
+    return page.components(separatedBy: "<").map { String($0.drop { $0 != ">" }.dropFirst()) }.filter { !$0.isEmpty }
   }
 
-  @Test func `synthetic markers are a shortcut`() {
-    let study = Self.study(
-      .synthetic(.corner, shortcutStrength: nil), [("plain", Models(robust: 0.02)), ("cured", Models(robust: 0.97))])
-    #expect(
-      title(study)
-        == """
-        Models rely on the marker: test accuracy drops from 98 % to 2 % if the marker indicates a wrong class. \
-        Training with background exchange raises accuracy in that case to 97 %. Test accuracy changes by less than 1 point.
-        """
-    )
+  private func caveats(_ study: SyntheticStudy) -> [String] {
+    study.report().caveats.map { $0.replacing("\u{A0}", with: " ") }.filter { !$0.hasPrefix("The intervals leave out") }
   }
 
-  @Test func `best arm comes first`() throws {
+  @Test func `best arm is recommended`() throws {
     let study = Self.study(
       try Self.stamps(),
       [
-        ("plain", Models(robust: 0.02)), ("twin", Models(robust: 0.02)), ("cured", Models(robust: 0.77)),
-        ("half", Models(robust: 0.4)),
+        ("plain", Models(robust: 0.3)), ("twin", Models(robust: 0.3)), ("cured", Models(robust: 0.77)),
+        ("half", Models(robust: 0.4)), ("harmful", Models(robust: 0.1)),
       ])
-    let title = title(study)
-    #expect(title.hasPrefix("Models rely on the marked artifact: test accuracy drops from 98 % to 2 % if"))
     #expect(
-      title.contains("Training with the energy loss raises accuracy in that case to 77 %, with the mask loss to 40 %."))
-    #expect(title.contains("Training with background exchange makes no significant difference (2 %)."))
-    #expect(try study.report().html().contains("Energy loss: +75.0\u{A0}points"))
+      title(study)
+        == "Use “cured”: it raises accuracy with a misleading shortcut from 30 % to 77 %; “harmful” is 20 points worse."
+    )
+    #expect(try study.report().mainVerdict().arms.map(\.outcome) == ["equivalent", "better", "better", "worse"])
+    #expect(caveats(study).first?.hasPrefix("Models of “cured” partly rely on the marked artifact") == true)
+    // These results have no value for each image.
+    #expect(study.report().caveats.contains { $0.hasPrefix("The intervals leave out the uncertainty from the test") })
   }
 
   @Test func `incomplete masks leave the reliance undetermined`() throws {
     let doubt = Robustness.Doubt.missedShortcut
     let models = Models(robust: 0.95, doubt: doubt)
     let study = Self.study(try Self.stamps(), [("plain", models), ("cured", models)])
-    #expect(
-      title(study)
-        == """
-        Whether models rely on the marked artifact cannot be determined: \(doubt.text). Test accuracy (98 %) does not \
-        reveal it.
-        """
-    )
-    #expect(try !study.report().html().contains("There are no models trained"))
-    // A problem with one arm doesn't affect the other.
-    let half = Self.study(try Self.stamps(), [("plain", Models(robust: 0.02)), ("cured", models)])
-    #expect(title(half).hasPrefix("Models rely on the marked artifact:"))
-    #expect(
-      title(half).hasSuffix(
-        "Whether training with background exchange changes this cannot be determined: \(doubt.text)."))
+    #expect(title(study) == "Keep “plain”: “cured” is equivalent in test accuracy.")
+    #expect(caveats(study) == ["Whether models of “plain” rely on the marked artifact is unknown: \(doubt.text)."])
   }
 
-  @Test func `classes that models neglect come first`() throws {
+  @Test func `classes that models neglect are a caveat`() throws {
     var study = Self.study(try Self.stamps(), [("plain", Models(test: 0.95, robust: 0.99))])
     for index in study.records.indices {
       study.records[index].result?.testByClass = [
@@ -157,12 +128,15 @@ import Testing
         "malignant": Evaluation(imageCount: 5, accuracy: 0, loss: 2, mapMetrics: [:]),
       ]
     }
-    #expect(title(study).hasPrefix("Models recognize no image of malignant."), "\(title(study))")
+    #expect(caveats(study) == ["Models of “plain” recognize only 0 % of the class malignant."])
   }
 
-  @Test func `missing reliance of models that have learned little means nothing`() throws {
-    let study = Self.study(try Self.stamps(), [("plain", Models(test: 0.6, robust: 0.62))])
-    #expect(title(study).contains("cannot be determined: they have learned too little"), "\(title(study))")
+  @Test func `models that have learned little get no conclusion about reliance`() throws {
+    for robust in [0.62, 0.3] {
+      let study = Self.study(try Self.stamps(), [("plain", Models(test: 0.6, robust: robust))])
+      #expect(title(study) == "Test accuracy is 60.1 %.")
+      #expect(caveats(study).first?.hasSuffix("is unknown: their accuracy is only 60 % (chance: 50 %).") == true)
+    }
   }
 
   @Test func `a finding about masks does not cover other shortcuts`() throws {
@@ -173,20 +147,8 @@ import Testing
       study: study.study, studyText: "", records: study.records, images: [], examples: [],
       datasets: [DatasetRecord(experiment: "photos", warnings: [warning])], versions: SyntheticStudy.versions,
       resamples: 100)
-    #expect(
-      report.finding.hasPrefix(
-        """
-        Accuracy on new images cannot be determined: color alone reveals the class. The following covers only the \
-        marked artifact. Models trained with cross-entropy show no reliance on
-        """))
-  }
-
-  @Test func `models that guess leave the reliance undetermined`() throws {
-    let study = Self.study(
-      try Self.stamps(), [("plain", Models(test: 0.5, robust: 0.5)), ("cured", Models(test: 0.5, robust: 0.5))])
-    #expect(
-      title(study).hasPrefix("Whether models rely on the marked artifact cannot be determined: test accuracy is 50."))
-    #expect(title(study).contains("%, as if they guessed."))
+    #expect(report.title.hasPrefix("Models show no reliance on the marked artifact: accuracy is 98 %"))
+    #expect(report.caveats == ["Accuracy on images from elsewhere may be far lower: color alone reveals the class."])
   }
 
   /// All models are tested on the same masks.
@@ -194,40 +156,31 @@ import Testing
     var study = Self.study(try Self.stamps(), [("plain", Models(robust: 0.97)), ("cured", Models(robust: 0.98))])
     let robustness = Robustness(robustAccuracy: nil, doubt: .fewMasks)
     study.records[3].result?.robustness = robustness
-    #expect(!title(study).contains("cannot be determined"), "\(title(study))")
+    #expect(caveats(study).isEmpty)
     for index in study.records.indices {
       study.records[index].result?.robustness = robustness
     }
-    #expect(
-      title(study).hasPrefix("Whether models rely on the marked artifact cannot be determined: too few test images"))
+    #expect(caveats(study).first?.hasSuffix("is unknown: too few test images of a class have a mask.") == true)
   }
 
-  @Test func `reliance on surroundings is told without an accuracy that may be wrong`() throws {
+  @Test func `reliance on surroundings is told with its arm and an upper bound`() throws {
     let source = try Self.photos("", [Segment(value: 1, name: "1", region: .inside)])
-    let doubts: [Robustness.Doubt] = [.decisiveSurroundings, .relatedObjects]
-    let study = Self.study(source, zip(["plain", "cured"], doubts).map { ($0, Models(doubt: $1)) })
-    #expect(
-      title(study)
-        == "Models rely on the background: they misclassify many images in which it indicates a wrong class. "
-        + "Accuracy on images from elsewhere cannot be determined: \(doubts[0].text).")
-  }
-
-  @Test func `ineffective arm makes no significant difference`() throws {
-    let source = try Self.photos("", [Segment(value: 1, name: "1", region: .inside)])
-    let study = Self.study(source, [("plain", Models(robust: 0.3)), ("guided", Models(robust: 0.3))])
-    #expect(
-      title(study)
-        == "Models rely on the background: test accuracy drops from 98 % to 30 % if the background indicates a wrong "
-        + "class. Training with background exchange makes no significant difference (30 %).")
+    var study = Self.study(source, ["plain", "cured"].map { ($0, Models(doubt: .uncheckedObjects)) })
+    for index in study.records.indices {
+      study.records[index].result?.robustness?.maxRobustAccuracy = index < 10 ? 0.25 : 0.96
+    }
+    let cells = try cells(study)
+    #expect(cells.contains(["98.1 %", "at most 25.0 %", "relies on it"]))
+    #expect(cells.contains { $0.hasPrefix("unknown: fewer than 100 images of a class have a mask") })
   }
 
   @Test func `images without masks have no robust accuracy`() throws {
     let source = try Self.photos("", [])
     let study = Self.study(source, [("plain", Models(test: 0.8)), ("other", Models(test: 0.9))])
     #expect(study.study.plannedComparisons.map(\.metric).contains(.robustAccuracy) == false)
-    #expect(title(study).contains("test accuracy is 90 %, up from 80 %."))
+    #expect(title(study) == "Use “other”: it raises test accuracy from 80 % to 90 %.")
     // Nothing is wrong with such images.
-    #expect(study.report().caveats.isEmpty)
+    #expect(caveats(study).isEmpty)
     #expect(try study.report().html().contains("cannot be determined: no image has a mask. To find out, set"))
     #expect(!study.study.plannedComparisons.map(\.metric).contains(.hirescamInside))
   }
@@ -235,89 +188,57 @@ import Testing
   @Test func `undefined metric is distinguished from missing models`() throws {
     var study = Self.study(try Self.stamps(), [("plain", Models()), ("other", Models())])
     study.study.comparisons = [PlannedComparison(metric: .robustAccuracy, reference: "plain", arm: "other")]
-    #expect(
-      title(study)
-        == """
-        Whether models rely on the marked artifact cannot be determined: these test images allow no test with a \
-        misleading shortcut. Test accuracy (98 %) does not reveal it.
-        """)
+    #expect(title(study).hasSuffix("cannot be determined: these test images allow no test with a misleading shortcut."))
     study.study.comparisons = [PlannedComparison(metric: .gradcamInside, reference: "plain", arm: "other")]
-    #expect(
-      title(study)
-        == "Grad-CAM heatmap outside the marked artifact is undefined for models trained with background exchange.")
-  }
-
-  @Test func `underpowered study states the accuracies`() throws {
-    let study = Self.study(
-      try Self.stamps(), [("plain", Models(robust: 0.02)), ("cured", Models(robust: 0.97))], trials: 3)
-    #expect(
-      title(study).hasSuffix(
-        " Training with background exchange gives 97 % (in all 3 pairs). 3 matched pairs are too few to reach significance."
-      ))
+    #expect(title(study) == "No verdict: Grad-CAM heatmap outside the marked artifact is undefined for “other”.")
   }
 
   /// Ten trials per arm are the default.
   @Test func `default comparisons have enough power`() throws {
     let arms = (0..<7).map { (name: "arm\($0)", models: Models(robust: 0.5)) }
-    #expect(Self.study(try Self.stamps(), arms).study.powerWarning == nil)
+    #expect(Self.study(.synthetic(.corner, shortcutStrength: nil), arms).study.powerWarning == nil)
+    // Patients are evidence too, and further trials would repeat folds.
+    #expect(PatientStudy(.init(foldCount: 5, patientCount: 10)).study.powerWarning == nil)
   }
 
   @Test func `finding about heatmaps has a caveat about the shortcut`() throws {
     var study = Self.study(try Self.stamps(), [("plain", Models(robust: 0.02)), ("guided", Models(robust: 0.03))])
     study.study.comparisons = [PlannedComparison(metric: .hirescamInside, reference: "plain", arm: "guided")]
-    let caveats = study.report().caveats.map { $0.replacingOccurrences(of: "\u{A0}", with: " ") }
     #expect(
-      caveats == [
-        "Models trained with background exchange rely on the marked artifact: test accuracy drops from 98 % to 3 % if the "
-          + "marked artifact indicates a wrong class."
+      caveats(study) == [
+        "Models of “plain” rely on the marked artifact: accuracy falls from 98 % to 2 % if it indicates a wrong class."
       ])
   }
 
   /// A missing measurement doesn't mean that there is no shortcut.
   @Test func `finding about accuracy has a caveat if the shortcut was not tested`() throws {
-    var study = Self.study(try Self.stamps(), [("plain", Models()), ("cured", Models())])
-    #expect(title(study).hasPrefix("Whether models rely on the marked artifact cannot be determined:"))
-    #expect(study.report().caveats == [])
+    let study = Self.study(try Self.stamps(), [("plain", Models()), ("cured", Models())])
     #expect(
-      try study.report().html().contains(
-        "Accuracy with a misleading shortcut cannot be determined: these test images allow no test"))
-    study.study.comparisons = [PlannedComparison(metric: .testAccuracy, reference: "plain", arm: "cured")]
-    let caveat = try #require(study.report().caveats.first)
-    #expect(
-      caveat.hasPrefix(
-        "Whether models trained with background exchange rely on the marked artifact cannot be determined:"))
+      caveats(study).first?.hasPrefix("Whether models of “plain” rely on the marked artifact is unknown:") == true)
     // The reference's shortcut is no caveat for the better arm.
-    var cured = Self.study(try Self.stamps(), [("plain", Models(robust: 0.02)), ("cured", Models(robust: 0.97))])
-    cured.study.comparisons = [PlannedComparison(metric: .testAccuracy, reference: "plain", arm: "cured")]
-    for index in cured.records.indices.suffix(10) {
-      cured.records[index].result?.test?.accuracy = 0.995
-    }
-    #expect(cured.report().caveats == [])
+    let cured = Self.study(try Self.stamps(), [("plain", Models(robust: 0.02)), ("cured", Models(robust: 0.97))])
+    #expect(caveats(cured) == [])
   }
 
   @Test func `long run summary includes all experiments`() throws {
-    let lines = SyntheticStudy.evidence(trials: 6).report(resamples: 50).summary
-    for name in ["size", "marker", "weak", "strong", "weights"] {
-      #expect(lines.contains { $0.hasPrefix("\(name), ") })
+    let lines = SyntheticStudy.evidence(trials: 6).report(resamples: 50).summary()
+    for name in ["marker", "weak", "strong", "weights"] {
+      #expect(lines.contains { $0.hasPrefix("\(name): ") })
     }
-    #expect(lines.last?.hasSuffix("more arms in the report") == true)
   }
 
-  @Test func `run summary lists the metrics of the finding`() throws {
+  @Test func `terminal shows the table of the verdict`() throws {
     var study = Self.study(
       try Self.stamps(), [("plain", Models(robust: 0.02)), ("cured", Models(robust: 0.97)), ("lost", Models())])
     for index in study.records.indices where study.records[index].trial.arm.name == "lost" {
       study.records[index].state = .diverged
       study.records[index].result = nil
     }
-    let lines = study.report().summary
-    #expect(
-      lines.suffix(3) == [
-        "median per arm  Accuracy with a misleading shortcut  Test accuracy  models",
-        "plain                                         2.2 %         98.1 %      10",
-        "cured                                        97.2 %         98.1 %      10",
-      ])
-    #expect(!lines.contains { $0.contains("–") })
+    let rows = study.report().summary()[2...5].map { $0.split(separator: #/ {2,}/#).map(String.init) }
+    #expect(rows[0] == ["arm", "Accuracy with a misleading shortcut", "difference (95 % CI)", "verdict", "to decide"])
+    #expect(rows[1] == ["plain", "2.2 %", "reference"])
+    #expect(rows[2] == ["cured", "97.2 %", "+95.0 points (+95.0 to +95.0)", "better"])
+    #expect(rows[3] == ["lost", "–", "–", "undecided", "“lost” has no models to compare: 10 diverged."])
   }
 
   @Test func `accuracies are sorted by intervention`() throws {
@@ -329,12 +250,12 @@ import Testing
       return page.split(separator: "|").map(String.init)
     }
 
-    #expect(try columns().contains(["arm", "misleading", "unchanged"]))
+    #expect(try columns().contains(["arm", "unchanged", "misleading", "conclusion"]))
     for index in study.records.indices {
       study.records[index].result?.robustness?.accuracyRegionRemoved = 0.6
       study.records[index].result?.robustness?.accuracyRegionAdded = 0.5
     }
-    #expect(try columns().contains(["arm", "misleading", "removed", "on all images", "unchanged"]))
+    #expect(try columns().contains(["arm", "unchanged", "misleading", "removed", "on all images"]))
   }
 
   @Test func `serious dataset warnings are caveats`() throws {
@@ -347,8 +268,8 @@ import Testing
       study: study.study, studyText: "", records: study.records, images: [], examples: [],
       datasets: [DatasetRecord(experiment: "photos", warnings: warnings)],
       versions: SyntheticStudy.versions, resamples: 100)
-    #expect(report.caveats == [copies])
-    #expect(report.summary[1] == "warning: \(copies)")
+    #expect(report.caveats.suffix(1) == [copies])
+    #expect(report.summary().contains("warning: \(copies)"))
     let sections = try report.html().components(separatedBy: "<h2>")
     #expect(sections[1].hasPrefix("Caveats") && sections[1].contains(copies))
     let notes = try #require(sections.first { $0.hasPrefix("Dataset notes") })

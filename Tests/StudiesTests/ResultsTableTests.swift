@@ -202,23 +202,26 @@ import Testing
     ]
     record.result?.probabilities = ClassProbabilities([0.5, 0.25, 0.125, 0.125, 0, 0.1, 0.9, 0], classCount: 4)
     let description = DatasetRecord(experiment: "size", folds: [TestImages(files: ["a,b.png", "c.png"])])
-    let table = ImageTable([RecordSamples.pending(number: 0), record], datasets: [description])
+    let table = ImageTable([RecordSamples.pending(number: 0), record], testSets: TestSets(datasets: [description]))
     let others = Metric.Quantity.mapQuantities.dropFirst(10).map(\.rawValue)
     let names = others.map { ",gradcam_" + $0 }.joined()
     let noValues = String(repeating: ",", count: others.count)
     #expect(
       csv(table) == """
-        trial,trial_id,image,file,group,class,predicted,\
+        trial,trial_id,test_set,image,file,patient,group,class,predicted,\
         probability_NOR,probability_DCM,probability_HCM,probability_ARV,\
         gradcam_inside,gradcam_on_fat,gradcam_on_marker,gradcam_outside,gradcam_lift,gradcam_iou,gradcam_pointing,\
         gradcam_wrong_reasons,gradcam_deletion,gradcam_insertion\(names)
-        2,size-heatmap-02,0,"a,b.png",,NOR,NOR,0.5,0.25,0.125,0.125,0.5,0.125,,0.375,2.0,0.25,true,,0.75,1.0\(noValues)
-        2,size-heatmap-02,1,c.png,,DCM,HCM,0.0,0.1,0.9,0.0,,,,,,,,,,\(noValues)
+        2,size-heatmap-02,internal,0,"a,b.png",,,NOR,NOR,0.5,0.25,0.125,0.125,0.5,0.125,,0.375,2.0,0.25,true,\
+        ,0.75,1.0\(noValues)
+        2,size-heatmap-02,internal,1,c.png,,,DCM,HCM,0.0,0.1,0.9,0.0,,,,,,,,,,\(noValues)
 
         """)
   }
 
   @Test func `table without results has only a header`() {
-    #expect(csv(ImageTable([RecordSamples.pending(number: 0)])) == "trial,trial_id,image,file,group,class,predicted\n")
+    #expect(
+      csv(ImageTable([RecordSamples.pending(number: 0)]))
+        == "trial,trial_id,test_set,image,file,patient,group,class,predicted\n")
   }
 }

@@ -40,17 +40,12 @@ extension EndToEndTests {
       let classes = Set(try images.rows.map { $0.cells[try images.index(ofColumn: "class")] })
       #expect(classes == ["NOR", "DCM", "HCM"])
 
-      // A finished study can still be reported after its images were deleted, with pictures as long as the prepared
-      // images are in the cache.
+      // A finished study can still be reported after its images were deleted.
       let again = try sandbox.run("run", "acdc.yaml", "--workers", "2", "--output", "output")
       #expect(again.errors.contains("4/4 trials finished"), "\(again.errors)")
       try FileManager.default.removeItem(at: sandbox.root.appending(path: "acdc"))
-      let cached = try sandbox.run("report", "output")
-      #expect(!cached.errors.contains("warning"), "\(cached.errors)")
       try FileManager.default.removeItem(at: sandbox.root.appending(path: "cache"))
-      let late = try sandbox.run("report", "output")
-      #expect(late.errors.contains("warning: cannot read the images of experiment own: "), "\(late.errors)")
-      #expect(late.errorLines.count == 1)
+      #expect(try sandbox.run("report", "output").errors == "")
     }
 
     /// The class was tossed for each patient, so that models can only recognize patients, which does not help with new
@@ -91,17 +86,40 @@ extension EndToEndTests {
       let run = try sandbox.start(["run", "scans.yaml", "--workers", "2", "--output", "output"])
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(run.errors.contains("All images of a patient are in the same split: 18 patients"), "\(run.errors)")
-      // The interval over the patients contains chance level.
-      let finding = (run.output + run.errors).replacing("\n", with: " ")
-      let match = try #require(
-        finding.firstMatch(of: /of 108 images, each by a model .* between ([\d.]+) % and ([\d.]+) %/), "\(finding)")
-      let lower = Double(match.1) ?? 100
-      let upper = Double(match.2) ?? 0
-      #expect(lower < 50 && upper > 50, "\(finding)")
-      #expect(finding.contains("On 36 new images (new)"), "\(finding)")
+      // The intervals over the patients contain chance level.
+      let summary = run.output + run.errors
+      #expect(summary.contains("The models are not clearly better than guessing: external AUROC"), "\(summary)")
+      #expect(summary.contains("on new, for 6 independent cases"), "\(summary)")
       let images = try CSVTable(path: sandbox.file("images.csv").path)
-      let files = try images.rows.map { $0.cells[try images.index(ofColumn: "file")] }
-      #expect(files.count == 108 && Set(files).count == 108)
+      let bySet = try Dictionary(grouping: images.rows) { $0.cells[try images.index(ofColumn: "test_set")] }
+      let files = try bySet["internal", default: []].map { $0.cells[try images.index(ofColumn: "file")] }
+      #expect(files.count == 108 && Set(files).count == 108 && bySet["new"]?.count == 4 * 36)
+
+      // A copy of the results gives the same report without the images, their cache and the weights.
+      let report = try Data(contentsOf: sandbox.file("report.html"))
+      let copy = try StudySandbox()
+      try FileManager.default.copyItem(at: sandbox.output, to: copy.output)
+      for path in try FileManager.default.subpathsOfDirectory(atPath: copy.output.path) where path.hasSuffix("tensors")
+      {
+        try FileManager.default.removeItem(at: copy.file(path))
+      }
+      try FileManager.default.moveItem(
+        at: sandbox.root.appending(path: "scans"), to: sandbox.root.appending(path: "gone"))
+      #expect(try copy.run("report", "output").errors == "")
+      #expect(try Data(contentsOf: copy.file("report.html")) == report)
+      #expect(String(decoding: report, as: UTF8.self).contains("<figure id=\"scans-maps\""))
+
+      let byPatient = try sandbox.run("predict", "output", "new", "--patients", #"patient\d+"#, "--output", "new.csv")
+      let table = try CSVTable(path: sandbox.root.appending(path: "new.csv").path)
+      let columns = try ["patient", "patient_probability"].map(table.index(ofColumn:))
+      #expect(Set(table.rows.map { row in columns.map { row.cells[$0] } }).count == 6, "\(byPatient.errors)")
+
+      // The study has no masks, so that any pixel that is not 0 is inside.
+      let mask = (0..<32 * 32).map { UInt8($0 < 512 ? 1 : 0) }
+      try PNGWriter.encode(mask, width: 32, height: 32, as: .gray).write(to: sandbox.root.appending(path: "mask.png"))
+      let masked = try sandbox.run(
+        "predict", "output", "new/a/patient28/0.png", "--mask", "mask.png", "--heatmaps", "maps")
+      #expect(masked.errors == "" && masked.output.contains("maps/"), "\(masked.output)\(masked.errors)")
 
       let export = try sandbox.run("model", "export", "output", "--best", "--output", "best.onnx")
       #expect(try export.waitForExit() == 0, "\(export.errors)")
@@ -122,47 +140,44 @@ extension EndToEndTests {
         let accuracy = Double(row["test_accuracy"] ?? "") ?? 0
         #expect(accuracy > 0.9, "\(key)")
       }
-      let test = try sandbox.start([
-        "explain", "output", "--trial", "own-guided-00", "--count", "2", "--output", "explained",
-      ])
-      #expect(try test.waitForExit() == 0, "\(test.errors)")
-      let own = try sandbox.start([
-        "explain", "output", "--trial", "own-guided-00", "--image", "folder/1.png", "--mask", "folder/1-mask.png",
-        "--method", "hirescam", "--method", "occlusion", "--class", "right", "--output", "explained", "--json",
-      ])
-      #expect(try own.waitForExit() == 0 && own.errors == "", "\(own.errors)")
+
+      func predict(_ arguments: String...) throws -> (rows: [Predicted], errors: String) {
+        let run = try sandbox.start(
+          ["predict", "output", "--trial", "own-guided-00", "--output", "rows.json"] + arguments)
+        #expect(try run.waitForExit() == 0, "\(run.errors)")
+        let data = try Data(contentsOf: sandbox.root.appending(path: "rows.json"))
+        return (try JSONDecoder().decode([Predicted].self, from: data), run.errors)
+      }
+
+      #expect(try predict("--count", "2", "--heatmaps", "maps").rows.map(\.heatmaps.count) == [1, 1])
+      let own = try predict(
+        "folder/1.png", "--mask", "folder/1-mask.png", "--method", "hirescam", "--method", "occlusion", "--class",
+        "right",
+        "--heatmaps", "maps")
+      let row = try #require(own.rows.first)
+      #expect(own.errors == "" && row.predicted == "right" && row.file == "folder/1.png")
+      #expect(abs(row.probabilities.values.reduce(0, +) - 1) < 1e-5)
+      #expect(try predict("folder/1.png").rows.map(\.probabilities) == [row.probabilities])
+      #expect(row.heatmaps.map(\.method) == ["hirescam", "occlusion"] && row.heatmaps.contains { $0.overlay != nil })
+      for heatmap in row.heatmaps {
+        #expect(heatmap.explained == "right")
+        guard let overlay = heatmap.overlay, let map = heatmap.map else { continue }
+        #expect(try Data(contentsOf: sandbox.root.appending(path: overlay)).starts(with: [0x89, 0x50, 0x4E, 0x47]))
+        // A header of 128 bytes and 32 x 40 Float32 values.
+        #expect(try Data(contentsOf: sandbox.root.appending(path: map)).count == 128 + 4 * 32 * 40)
+        #expect((0...1).contains(heatmap.metrics["inside"] ?? -1))
+      }
       let wide = try PNGWriter.encode([UInt8](repeating: 9, count: 32 * 200), width: 200, height: 32, as: .gray)
       try wide.write(to: sandbox.root.appending(path: "wide.png"))
-      let odd = try sandbox.run(
-        "explain", "output", "--trial", "own-guided-00", "--trial", "own-plain-00", "--image", "wide.png", "--output",
-        "explained")
       #expect(
-        odd.errors.contains("wide.png: stretched from 32 x 200 pixels to the training images' 32 x 40"))
-      #expect(odd.errorLines.count == 1, "once, however many models: \(odd.errors)")
-      let rows = try JSONDecoder().decode([Explained].self, from: Data(own.output.utf8))
-      #expect(rows.map(\.method) == ["hirescam", "occlusion"])
-      for row in rows {
-        #expect(row.predicted == "right" && row.explained == "right" && row.name == "folder/1.png")
-        #expect(abs(row.probabilities.values.reduce(0, +) - 1) < 1e-5)
-        guard let overlay = row.overlay, let map = row.map else { continue }
-        let files = sandbox.root.appending(path: "explained")
-        let picture = try Data(contentsOf: files.appending(path: overlay))
-        #expect(picture.starts(with: [0x89, 0x50, 0x4E, 0x47]))
-        // A header of 128 bytes and 32 x 40 Float32 values.
-        let bytes = try Data(contentsOf: files.appending(path: map))
-        #expect(bytes.count == 128 + 4 * 32 * 40)
-        #expect(row.inside.map { (0...1).contains($0) } == true)
-      }
-      #expect(rows.contains { $0.overlay != nil })
+        try predict("wide.png").errors.contains("wide.png: stretched from 32 x 200 pixels to the training images'"))
 
       // Images with the same name in different directories have different output files.
       try sandbox.writeFolderCopy()
-      let both = try sandbox.run(
-        "explain", "output", "--trial", "own-guided-00", "--image", "folder/1.png", "copy/1.png",
-        "--method", "occlusion", "--class", "right", "--output", "explained", "--json")
-      let twins = try JSONDecoder().decode([Explained].self, from: Data(both.output.utf8))
-      #expect(twins.map(\.name) == ["folder/1.png", "copy/1.png"])
-      #expect(Set(twins.compactMap(\.map)).count == 2 && twins[0].map == rows[1].map, "\(both.output)")
+      let twins = try predict(
+        "folder/1.png", "copy/1.png", "--method", "occlusion", "--class", "right", "--heatmaps", "maps")
+      #expect(twins.rows.map(\.file) == ["folder/1.png", "copy/1.png"])
+      #expect(Set(twins.rows.compactMap(\.heatmaps[0].map)).count == 2)
     }
 
     @Test func `example study in the README runs`() throws {
@@ -180,15 +195,19 @@ extension EndToEndTests {
       #expect(try sandbox.results().count == 2)
     }
 
-    private struct Explained: Decodable {
-      let name: String
+    private struct Predicted: Decodable {
+      struct Heatmap: Decodable {
+        let method: String
+        let explained: String
+        let overlay: String?
+        let map: String?
+        let metrics: [String: Double]
+      }
+
+      let file: String
       let predicted: String
-      let explained: String
       let probabilities: [String: Double]
-      let method: String
-      let inside: Double?
-      let overlay: String?
-      let map: String?
+      let heatmaps: [Heatmap]
     }
 
     /// The coordinator reads the images once and sends them to workers that cannot access the files, even after its

@@ -29,13 +29,13 @@ extension EndToEndTests {
       for arguments in [
         ["resume", "output"], ["report", "output"],
         ["model", "export", "output", "--trial", key, "--format", "onnx"],
-        ["explain", "output", "--trial", key, "--count", "1", "--output", "explained"],
+        ["predict", "output", "--trial", key, "--count", "1", "--heatmaps", "explained"],
       ] {
         let run = try sandbox.start(arguments)
         #expect(try run.waitForExit() == 0, "\(arguments): \(run.errors)")
       }
       #expect(FileManager.default.fileExists(atPath: sandbox.root.appending(path: "v1.2-\(key).onnx").path))
-      #expect(FileManager.default.fileExists(atPath: sandbox.root.appending(path: "explained/\(key)").path))
+      #expect(FileManager.default.fileExists(atPath: sandbox.root.appending(path: "explained").path))
     }
   }
 }

@@ -105,6 +105,14 @@ package enum Patient: Hashable {
     }
   }
 
+  /// `nil` for an unknown patient.
+  package var name: String? {
+    switch self {
+    case .named(let name), .recognized(let name): name
+    case .unknown: nil
+    }
+  }
+
   package var description: String {
     switch self {
     case .named(let name), .recognized(let name): "patient \(quoted(name))"

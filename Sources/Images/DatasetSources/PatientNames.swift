@@ -15,6 +15,22 @@ public enum PatientRule: Codable, Sendable, Equatable {
     ) { $0 == "none" || !$0.isEmpty && (try? Regex($0)) != nil }
     self = text == "none" ? .none : .pattern(text)
   }
+
+  /// `nil` for `none`.
+  package var pattern: String? {
+    guard case .pattern(let pattern) = self else { return nil }
+    return pattern
+  }
+
+  /// Returns the patient that the pattern finds in each path; `nil` for paths without a match.
+  public func patients(inPaths paths: [String]) -> [String?] {
+    let regex = pattern.flatMap { try? Regex($0) }
+    return paths.map { path in
+      guard let match = regex.flatMap({ path.firstMatch(of: $0) }) else { return nil }
+      let range = match.output.count > 1 ? match.output[1].range : match.range
+      return range.map { String(path[$0]) }
+    }
+  }
 }
 
 /// The parts of an image's path that can name a patient or a series.

@@ -138,6 +138,20 @@ public struct ImageDataset: Sendable {
   /// A number that all images of the same patient or series have in common; empty if all images are independent.
   public var patientIndices: [Int] { metadata.patientIndices }
 
+  /// The patient of each image, or an empty text if it is unknown; empty unless the user has named the patients.
+  public var patientNames: [String] { metadata.patientNames ?? [] }
+
+  /// Sets the patients of the images.
+  /// - Parameters:
+  ///   - keys: for each image, a value that those of the same patient have in common.
+  ///   - names: for each image; `nil` unless the user has named the patients.
+  public mutating func setPatients(_ keys: [some Hashable], names: [String]?) {
+    precondition(keys.count == count && names?.count ?? count == count, "expected one patient per image")
+    let firstImages = Dictionary(zip(keys, keys.indices)) { first, _ in first }
+    metadata.patientIndices = firstImages.count < count ? keys.compactMap { firstImages[$0] } : []
+    metadata.patientNames = names
+  }
+
   /// - Parameters:
   ///   - intensities: count x height x width x channels.
   ///   - masks: count x height x width.

@@ -16,12 +16,15 @@ package struct SplitMetadata: Codable, Sendable {
   package var foldIndices: [Int]
   package var patientIndices: [Int]
 
+  /// `nil` unless the user has named the patients. Empty texts stand for unknown patients.
+  package var patientNames: [String]?
+
   /// `nil` until it is computed.
   package var digest: String?
 
   package init(
     intensityPositions: [Int], maskPositions: [Int], classIndices: [Int], hasMask: [Bool], names: [String],
-    groupIndices: [Int], foldIndices: [Int] = [], patientIndices: [Int] = []
+    groupIndices: [Int], foldIndices: [Int] = [], patientIndices: [Int] = [], patientNames: [String]? = nil
   ) {
     self.intensityPositions = intensityPositions
     self.maskPositions = maskPositions
@@ -31,6 +34,7 @@ package struct SplitMetadata: Codable, Sendable {
     self.groupIndices = groupIndices
     self.foldIndices = foldIndices
     self.patientIndices = patientIndices
+    self.patientNames = patientNames
   }
 
   func subset(_ indices: some Collection<Int>) -> SplitMetadata {
@@ -41,7 +45,8 @@ package struct SplitMetadata: Codable, Sendable {
     return SplitMetadata(
       intensityPositions: selected(intensityPositions), maskPositions: selected(maskPositions),
       classIndices: selected(classIndices), hasMask: selected(hasMask), names: selected(names),
-      groupIndices: selected(groupIndices), foldIndices: selected(foldIndices), patientIndices: selected(patientIndices)
+      groupIndices: selected(groupIndices), foldIndices: selected(foldIndices),
+      patientIndices: selected(patientIndices), patientNames: patientNames.map(selected)
     )
   }
 
@@ -50,7 +55,8 @@ package struct SplitMetadata: Codable, Sendable {
       intensityPositions: intensityPositions + other.intensityPositions,
       maskPositions: maskPositions + other.maskPositions, classIndices: classIndices + other.classIndices,
       hasMask: hasMask + other.hasMask, names: names + other.names, groupIndices: groupIndices + other.groupIndices,
-      foldIndices: foldIndices + other.foldIndices, patientIndices: patientIndices + other.patientIndices)
+      foldIndices: foldIndices + other.foldIndices, patientIndices: patientIndices + other.patientIndices,
+      patientNames: patientNames.map { $0 + (other.patientNames ?? []) })
   }
 
   /// - Parameter pixelsEnd: the position in the file before which all pixels must be.
@@ -65,6 +71,7 @@ package struct SplitMetadata: Codable, Sendable {
       && names.count == classIndices.count && groupIndices.count == (format.groups == nil ? 0 : classIndices.count)
       && groupIndices.allSatisfy { (0..<(format.groups?.count ?? 0)).contains($0) }
       && [foldIndices, patientIndices].allSatisfy { $0.isEmpty || $0.count == classIndices.count }
-      && foldIndices.allSatisfy { $0 >= 0 }
+      && (foldIndices + patientIndices).allSatisfy { $0 >= 0 }
+      && patientNames?.count ?? classIndices.count == classIndices.count
   }
 }

@@ -15,19 +15,26 @@ extension StudyReport {
       HeatmapFigures($0, images: pictures == .none ? [] : images, examples: examples)
     }
     let conclusions: [Section?] = [
-      list("caveats", "Caveats", style: .warning, caveats), try findingSection(maps), externalSection,
-      try classifierSection(maps), answerSection, replicationSection,
+      verdictSection, list("caveats", "Caveats", style: .warning, caveats), nextStepSection, try findingSection(maps),
+      otherVerdictsSection, replicationSection,
     ]
+    let limitations = furtherCaveats + texts(.warning, .note) + pictureNotes(pictures)
     let evidence: [Section?] = [
-      evidenceSection, predictionSection,
-      list("limitations", "Limitations", style: .warning, texts(.warning, .note) + pictureNotes(pictures)),
-      list("dataset-notes", "Dataset notes", texts(.datasetNote)),
+      predictionSection, shortcutSection, evidenceSection,
+      list("limitations", "Limitations", style: .expandedInPrint, limitations),
+      list("dataset-notes", "Dataset notes", style: .expandedInPrint, texts(.datasetNote)),
     ]
     let figures: [Section?] = try maps.enumerated().map { try figureSection(id: "experiment-\($0 + 1)", $1) }
     let methods: [Section?] = [designSection, analysis.exclusionSection, methodsSection, reproducibilitySection]
     return Document(
-      title: finding, overline: overline, subtitle: subtitle ?? "",
+      title: finding, overline: overline, subtitle: subtitle,
       sections: (conclusions + evidence + figures + methods).compactMap(\.self))
+  }
+
+  /// The question that the title answers.
+  private var subtitle: String {
+    let experiment = analysis.experiments.count > 1 ? verdict.map { "Experiment \($0.experiment.name)." } : nil
+    return [study.question.map { "Question: \($0)" }, experiment].compactMap(\.self).joined(separator: " ")
   }
 
   /// "default: 110 trials in 2 experiments, all included".

@@ -35,16 +35,16 @@ public struct StudyReport: Sendable {
   let examples: [ExampleMap]
 
   let dataWarnings: [DataWarning]
-  let externalTests: [ExternalTest]
-
-  /// One per experiment on the user's own images.
-  let datasets: [DatasetRecord]
+  let testSets: TestSets
 
   let versions: SoftwareVersions
 
-  /// The main finding in one to four sentences: title of the report, `finding` in `summary.json`, and the first line in
-  /// the terminal and the dashboard.
-  public private(set) var finding = ""
+  /// That of the experiment that answers the study's question; `nil` without experiments.
+  var verdict: Verdict? { analysis.verdicts.first }
+
+  /// The verdict in one sentence: title of the report, `finding` in `summary.json`, and the first line in the terminal
+  /// and the dashboard.
+  public var finding: String { verdict?.sentence(counts: analysis.counts) ?? "The study has no trials." }
 
   private(set) var remarks: [Remark] = []
 
@@ -57,14 +57,12 @@ public struct StudyReport: Sendable {
     self.study = study
     self.studyText = studyText
     self.analysisPlan = analysisPlan
-    analysis = Analysis(study: study, plan: analysisPlan, records: records, resamples: resamples)
+    testSets = TestSets(datasets: datasets, external: externalTests)
+    analysis = Analysis(study: study, plan: analysisPlan, records: records, testSets: testSets, resamples: resamples)
     self.images = images
     self.examples = examples
-    self.datasets = datasets
     dataWarnings = datasets.warnings
-    self.externalTests = externalTests
     self.versions = versions
-    finding = makeFinding()
     remarks = makeRemarks()
   }
 
@@ -77,8 +75,8 @@ public struct StudyReport: Sendable {
       try DurableFile.write(Data(text.utf8), to: directory.appending(path: name).path)
     }
 
-    try write(ResultsTable(analysis.records).csv, to: "results.csv")
-    let images = ImageTable(analysis.records, datasets: datasets)
+    try write(ResultsTable(analysis.records, external: testSets.external).csv, to: "results.csv")
+    let images = ImageTable(analysis.records, testSets: testSets)
     if !images.isEmpty {
       try DurableFile.write(to: directory.appending(path: "images.csv").path) { append in
         try images.forEachPart { try append(Data($0.utf8)) }

@@ -11,10 +11,13 @@ public struct ClassifierPredictions: Sendable {
     public let byClass: [Estimate?]
   }
 
-  private let classCount: Int
-  private let trueClasses: [Int]
-  private let predictedClasses: [Int]
-  private let probabilities: [Float]
+  public let classCount: Int
+  public let trueClasses: [Int]
+  public let predictedClasses: [Int]
+
+  /// Observations x classes.
+  public let probabilities: [Float]
+
   private let indicesByClass: [[Int]]
 
   /// Returns `nil` if there are no observations, or if a probability is NaN or infinite. Classes are numbered from 0.
@@ -43,13 +46,49 @@ public struct ClassifierPredictions: Sendable {
 
   public var averagePrecision: RankingMetric { rankingMetric(\.averagePrecision) }
 
-  private func rankingMetric(_ metric: (ScoreRanking) -> LinearizedMetric) -> RankingMetric {
-    let metrics = (0..<classCount).map { classIndex in
-      ScoreRanking(
-        scores: trueClasses.indices.map { probabilities[$0 * classCount + classIndex] },
-        isPositive: trueClasses.map { $0 == classIndex }
-      ).map(metric)
+  public var linearizedAUROC: LinearizedMetric? { LinearizedMetric.mean(overallRankings.map(\.auroc)) }
+
+  public var linearizedAveragePrecision: LinearizedMetric? {
+    LinearizedMetric.mean(overallRankings.map(\.averagePrecision))
+  }
+
+  /// Returns the receiver operating characteristic curve of the second class or, with more classes, the mean of their
+  /// curves; `nil` if all observations are of one class.
+  /// - Parameter falsePositiveRates: in ascending order, from 0 to 1.
+  public func truePositiveRates(at falsePositiveRates: [Double]) -> [Double]? {
+    let curves = overallRankings.map { $0.truePositiveRates(at: falsePositiveRates) }
+    guard !curves.isEmpty else { return nil }
+    return falsePositiveRates.indices.map { index in curves.reduce(0) { $0 + $1[index] } / Double(curves.count) }
+  }
+
+  /// Returns one prediction per patient, from the mean probabilities of the patient's observations, and the number of
+  /// each patient. Returns `nil` if the observations of a patient have different classes.
+  public func pooled(byPatient patients: [Int]) -> (predictions: ClassifierPredictions, patients: [Int])? {
+    let groups = Dictionary(grouping: trueClasses.indices) { patients[$0] }.sorted { $0.key < $1.key }
+    guard groups.allSatisfy({ Set($0.value.map { trueClasses[$0] }).count == 1 }) else { return nil }
+    let means = groups.map { _, members in
+      (0..<classCount).map { classIndex in
+        members.reduce(0) { $0 + probabilities[$1 * classCount + classIndex] } / Float(members.count)
+      }
     }
+    let predictions = ClassifierPredictions(
+      classCount: classCount, trueClasses: groups.map { trueClasses[$0.value[0]] },
+      predictedClasses: means.map { mean in mean.indices.max { mean[$0] < mean[$1] } ?? 0 },
+      probabilities: means.flatMap(\.self))
+    return predictions.map { ($0, groups.map(\.key)) }
+  }
+
+  private func ranking(of classIndex: Int) -> ScoreRanking? {
+    ScoreRanking(
+      scores: trueClasses.indices.map { probabilities[$0 * classCount + classIndex] },
+      isPositive: trueClasses.map { $0 == classIndex })
+  }
+
+  /// Those of the classes over which `RankingMetric.overall` is the mean.
+  private var overallRankings: [ScoreRanking] { (classCount == 2 ? 1..<2 : 0..<classCount).compactMap(ranking) }
+
+  private func rankingMetric(_ metric: (ScoreRanking) -> LinearizedMetric) -> RankingMetric {
+    let metrics = (0..<classCount).map { ranking(of: $0).map(metric) }
 
     func estimate(_ metric: LinearizedMetric) -> Estimate {
       metric.estimate(indicesByClass: indicesByClass, range: 0...1)
@@ -65,6 +104,10 @@ public struct ClassifierPredictions: Sendable {
   /// confidence, the probability of the predicted class, over 15 bins of equal width, weighted by their numbers of
   /// observations. With few observations, it is overestimated, since accuracy and confidence also differ by chance.
   public var calibrationError: Estimate {
+    linearizedCalibrationError.estimate(indicesByClass: indicesByClass, range: 0...1)
+  }
+
+  public var linearizedCalibrationError: LinearizedMetric {
     /// For each observation, 1 if the prediction is correct or else 0, minus the confidence.
     var differences: [Double] = []
     var binIndices: [Int] = []
@@ -82,12 +125,16 @@ public struct ClassifierPredictions: Sendable {
     let influences = zip(differences, binIndices).map { difference, binIndex in
       ((sums[binIndex] < 0 ? -difference : difference) - value) / count
     }
-    return LinearizedMetric(value: value, influences: influences).estimate(indicesByClass: indicesByClass, range: 0...1)
+    return LinearizedMetric(value: value, influences: influences)
   }
 
   /// The mean squared difference between the probability of a class and the outcome, 1 for the true class and 0 for
   /// others. With two classes, this is the score of the second class, 0...1. With more, it is their sum, 0...2.
   public var brierScore: Estimate {
+    linearizedBrierScore.estimate(indicesByClass: indicesByClass, range: 0...(classCount == 2 ? 1 : 2))
+  }
+
+  public var linearizedBrierScore: LinearizedMetric {
     let scoredClasses = classCount == 2 ? 1..<2 : 0..<classCount
     let scores: [Double] = trueClasses.indices.map { index in
       var sum = 0.0
@@ -101,6 +148,5 @@ public struct ClassifierPredictions: Sendable {
     let count = Double(scores.count)
     let value = scores.reduce(0, +) / count
     return LinearizedMetric(value: value, influences: scores.map { ($0 - value) / count })
-      .estimate(indicesByClass: indicesByClass, range: 0...(classCount == 2 ? 1 : 2))
   }
 }

@@ -82,35 +82,40 @@ extension NormalDistribution {
   ]
 }
 
+/// The probability that a variable with Student's t distribution is between -t and t: a finite series in the cosine of
+/// atan(t / sqrt(v)) (Abramowitz and Stegun, Handbook of Mathematical Functions, 26.7.3 and 26.7.4).
+func studentTCentralProbability(_ t: Double, degreesOfFreedom: Int) -> Double {
+  let v = Double(degreesOfFreedom)
+  let isOdd = !degreesOfFreedom.isMultiple(of: 2)
+  let squaredCosine = v / (v + t * t)
+  var term = isOdd ? squaredCosine.squareRoot() : 1
+  var sum = 0.0
+  for k in stride(from: isOdd ? 1 : 0, through: degreesOfFreedom - 2, by: 2) {
+    sum += term
+    term *= squaredCosine * Double(k + 1) / Double(k + 2)
+  }
+  let product = t / (v + t * t).squareRoot() * sum
+  return isOdd ? 2 / Double.pi * (atan(t / v.squareRoot()) + product) : product
+}
+
 /// The value that a variable with Student's t distribution exceeds with probability `tail`, which is below one half
 /// (Student, Biometrika 6, 1908).
 package func studentTQuantile(upperTail tail: Double, degreesOfFreedom: Int) -> Double {
-  let v = Double(degreesOfFreedom)
-  let isOdd = !degreesOfFreedom.isMultiple(of: 2)
-
-  /// Probability of a value between -t and t: a finite series in the cosine of atan(t / sqrt(v)) (Abramowitz and
-  /// Stegun, Handbook of Mathematical Functions, 26.7.3 and 26.7.4).
-  func centralProbability(_ t: Double) -> Double {
-    let squaredCosine = v / (v + t * t)
-    var term = isOdd ? squaredCosine.squareRoot() : 1
-    var sum = 0.0
-    for k in stride(from: isOdd ? 1 : 0, through: degreesOfFreedom - 2, by: 2) {
-      sum += term
-      term *= squaredCosine * Double(k + 1) / Double(k + 2)
-    }
-    let product = t / (v + t * t).squareRoot() * sum
-    return isOdd ? 2 / Double.pi * (atan(t / v.squareRoot()) + product) : product
+  func isTooSmall(_ t: Double) -> Bool {
+    studentTCentralProbability(t, degreesOfFreedom: degreesOfFreedom) < 1 - 2 * tail
   }
 
   // Bisection, which ends when no number is between the bounds.
-  var (low, high) = (0.0, 1.0)
-  while centralProbability(high) < 1 - 2 * tail {
-    (low, high) = (high, 2 * high)
+  var low = 0.0
+  var high = 1.0
+  while isTooSmall(high) {
+    low = high
+    high *= 2
   }
   while true {
     let middle = low + (high - low) / 2
     guard low < middle, middle < high else { return middle }
-    if centralProbability(middle) < 1 - 2 * tail {
+    if isTooSmall(middle) {
       low = middle
     } else {
       high = middle

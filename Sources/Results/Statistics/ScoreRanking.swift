@@ -62,6 +62,19 @@ struct ScoreRanking {
       negative: higherPositiveFractions.map { ($0 - value) / negativeCount })
   }
 
+  /// Returns the receiver operating characteristic curve, which is linear within ties.
+  /// - Parameter falsePositiveRates: in ascending order, from 0 to 1.
+  func truePositiveRates(at falsePositiveRates: [Double]) -> [Double] {
+    var remaining = ties[...]
+    return falsePositiveRates.map { rate in
+      let negatives = rate * negativeCount
+      remaining = remaining.drop { $0.higherNegativeCount + $0.negativeCount <= negatives }
+      guard let tie = remaining.first else { return 1 }
+      let fraction = (negatives - tie.higherNegativeCount) / tie.negativeCount
+      return (tie.higherPositiveCount + fraction * tie.positiveCount) / positiveCount
+    }
+  }
+
   /// The mean precision over the positive observations, each at the threshold that just includes it.
   var averagePrecision: LinearizedMetric {
     let includedPositiveCounts = ties.map { $0.higherPositiveCount + $0.positiveCount }

@@ -156,6 +156,8 @@ extension DashboardStudy {
       name: study.name, question: study.question, subset: study.subset?.description,
       experiments: study.experiments.map { experiment in
         let planned = study.plannedComparisons.filter { $0.experiment == experiment.name }.map(\.metric)
+          // The others are computed for the report.
+          .filter(\.scope.isEmpty)
         let source = experiment.source
         let candidates = planned.isEmpty ? Study.defaultMetrics(for: source).filter(experiment.evaluates) : planned
         let metrics = (candidates + [source.accuracyMetric]).uniqued()

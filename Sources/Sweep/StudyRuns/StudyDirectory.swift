@@ -255,17 +255,19 @@ package struct StudyDirectory: Sendable {
   /// the same name.
   /// - Parameter path: a folder with a folder per class or a table, or a table.
   package func test(on path: String, warn: (String) -> Void) throws {
-    let name = URL(fileURLWithPath: path).standardizedFileURL.lastPathComponent
-    var test = ExternalTest(name: name, imageCounts: [:], metrics: [:])
+    // Tables of different datasets often have the same name, so that of their folder is added.
+    let location = URL(fileURLWithPath: path).standardizedFileURL
+    let name = location.pathComponents.suffix(location.hasDirectoryPath ? 1 : 2).joined(separator: "/")
+    var test = ExternalTest(name: name)
     for experiment in study.experiments {
       let models = records.filter { $0.isIncluded && $0.trial.experiment.name == experiment.name }
       guard let first = models.first else { continue }
       let images = try first.trial.experiment.source.preprocessing.labeledImages(at: path, warn: warn)
-      test.imageCounts = Dictionary(grouping: 0..<images.count, by: images.className).mapValues(\.count)
       let trained = try models.map { try TrainedModel($0.trial, weights: weightsFile(of: $0.trial)) }
-      for (record, metrics) in zip(models, TrainedModel.predictionMetrics(of: trained, for: images)) {
-        test.metrics[record.trial.id] = metrics
-      }
+      let probabilities = zip(models.map(\.trial.id), TrainedModel.probabilities(of: trained, for: images))
+      test.add(
+        Dictionary(uniqueKeysWithValues: probabilities), of: experiment, on: TestImages(images),
+        trueClasses: images.classIndices)
     }
     guard !test.metrics.isEmpty else {
       throw HeatsweepError("\(url.path): no trained model is included in the comparisons")

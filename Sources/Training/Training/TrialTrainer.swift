@@ -88,11 +88,10 @@ public struct TrialTrainer {
     let start = ContinuousClock.now
     let tester = Tester(loop.evaluator, parameters, evaluation: trial.experiment.evaluation)
     var result = try tester.run(test, validation: validation, seed: trial.imageSeed)
-    if let accuracy = result.robustness?.robustAccuracy, RelatedObjects.exist(in: images) {
-      let isCorrect = zip(result.trueClasses, result.predictions).map(==)
-      let drop = balancedAccuracy(isCorrect, classes: result.trueClasses) - accuracy
+    if let accuracy = result.robustness?.robustAccuracy, let doubt = RelatedObjects.doubt(about: images) {
       result.robustness?.robustAccuracy = nil
-      result.robustness?.doubt = drop > RelatedObjects.minDrop ? .decisiveSurroundings : .relatedObjects
+      result.robustness?.maxRobustAccuracy = accuracy
+      result.robustness?.doubt = doubt
     }
     let examples = try tester.examples(of: result, test)
     state.evaluationSeconds += (ContinuousClock.now - start) / .seconds(1)

@@ -43,7 +43,8 @@ public struct BilinearUpsampling: Sendable {
     }
     var result = [Float](repeating: 0, count: vertical.count * width)
     for (y, tap) in vertical.enumerated() {
-      let (upper, lower) = (wideRows[tap.first], wideRows[tap.second])
+      let upper = wideRows[tap.first]
+      let lower = wideRows[tap.second]
       for x in 0..<width {
         result[y * width + x] = (1 - tap.weight) * upper[x] + tap.weight * lower[x]
       }

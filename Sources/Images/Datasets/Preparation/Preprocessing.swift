@@ -11,6 +11,15 @@ public struct Preprocessing: Codable, Sendable {
 
   public var width: Int { format.width }
 
+  /// How the patients of the training images were found in their paths; `nil` if the study sets no rule.
+  public var patientRule: PatientRule? { settings.patients }
+
+  /// The name of a column in the table of the training images, or its default name.
+  public func name(of column: TableFormat.Column) -> String {
+    guard case .table(_, let table) = settings.source else { return column.rawValue }
+    return table.columns[column] ?? column.rawValue
+  }
+
   /// The same preprocessing without the location of the training images, for files that leave this machine.
   public var withoutPaths: Preprocessing {
     var preprocessing = self
@@ -83,7 +92,8 @@ public struct Preprocessing: Codable, Sendable {
   ///   - masks: one file per file, or none. Without masks, all slices of a volume are used.
   ///   - warn: receives a line for each file of an unusual size, or whose mask may be misaligned.
   public func images(files: [URL], masks: [URL], warn: (String) -> Void = { _ in }) throws -> ImageDataset {
-    try images(entries(files, masks), hasMasks: !masks.isEmpty, warn: warn)
+    let preprocessing = !masks.isEmpty && format.segments.isEmpty ? withBinaryMasks : self
+    return try preprocessing.images(entries(files, masks), hasMasks: !masks.isEmpty, warn: warn)
   }
 
   /// Prepares all images of another dataset: a folder with a folder per class or a table, or a table.
@@ -110,10 +120,43 @@ public struct Preprocessing: Codable, Sendable {
     }
     var warnings: [String] = []
     // Small images were enlarged for the training as well.
-    let images = try images(entries, hasMasks: false, warnsOfSmallImages: false) { warnings.append($0) }
+    let images = try images(assigningPatients(entries), hasMasks: false, warnsOfSmallImages: false) {
+      warnings.append($0)
+    }
     if let first = warnings.first { warn(first) }
     if warnings.count > 1 { warn("\(path): \(warnings.count - 1) more images have such problems") }
     return images
+  }
+
+  /// Finds the patients of files in their paths, unless a table names them: by the rule of the training images, or by
+  /// names such as `patient07`.
+  private func assigningPatients(_ entries: [(URL, URL?, ManifestEntry)]) -> [(URL, URL?, ManifestEntry)] {
+    guard !entries.contains(where: \.2.patient.isNamed) else { return entries }
+    let paths = entries.map(\.2.name)
+    let patients: [Patient?]
+    if let rule = settings.patients {
+      patients = rule.patients(inPaths: paths).map { $0.map(Patient.named) }
+    } else {
+      patients = entries.map { _, _, entry in
+        let parts = ImageNameParts(path: entry.name, className: entry.label)
+        let key = ImageNameParts.words.lazy.compactMap { word in parts.number(after: word).map { word[0] + $0 } }.first
+        return key.map(Patient.recognized)
+      }
+    }
+    return zip(entries, patients).map { original, patient in
+      var entry = original.2
+      entry.patient = patient ?? entry.patient
+      return (original.0, original.1, entry)
+    }
+  }
+
+  /// The same preprocessing with masks whose nonzero pixels are relevant, for a model that was trained without any.
+  private var withBinaryMasks: Preprocessing {
+    var format = format
+    format.segments = [Segment(value: 255, name: "mask", region: .inside)]
+    var settings = settings
+    settings.maskValues = MaskValues()
+    return Preprocessing(settings, format: format)
   }
 
   private func images(
@@ -136,9 +179,14 @@ public struct Preprocessing: Codable, Sendable {
     var maskValues: [UInt8] = []
     var hasMask: [Bool] = []
     var classIndices: [Int] = []
+    var patients: [Patient] = []
     for (file, mask, entry) in entries {
       var stack = try settings.readStack(entry)
-      stack.masks = stack.masks.map(encoding.normalized)
+      stack.masks = stack.masks.map { masks in
+        // A binary mask may have 1 instead of 255.
+        let isZeroOrOne = encoding == .noisyBinary && masks.allSatisfy { $0.max() ?? 0 <= 1 }
+        return isZeroOrOne ? masks.map { $0.map { $0 * 255 } } : encoding.normalized(masks)
+      }
       if let value = drawnMaskValues?.markedValue { stack.masks = stack.masks?.map { $0.map { $0 == 0 ? 0 : value } } }
       if let warning = sizeWarning(for: stack, includesSmallImages: warnsOfSmallImages) {
         warn("\(file.path): \(warning)")
@@ -168,15 +216,19 @@ public struct Preprocessing: Codable, Sendable {
         // Files that are not part of a dataset have no label.
         classIndices.append(format.classes.firstIndex(of: entry.label) ?? 0)
         names.append(stack.name(of: entry, slice: slice))
+        patients.append(entry.patient)
       }
     }
     var fileFormat = format
     fileFormat.bits = 16
     // Unlike training images, the files are not assigned to subgroups of their class.
     fileFormat.groups = nil
-    return ImageDataset(
+    var images = ImageDataset(
       format: fileFormat, intensities: intensities, masks: maskValues, classIndices: classIndices, hasMask: hasMask,
       names: names)
+    let namesPatients = patients.contains { patient in patient.name.map(Patient.named) == patient }
+    images.setPatients(patients, names: namesPatients ? patients.map { $0.name ?? "" } : nil)
+    return images
   }
 
   /// Warns if resizing to the training images' size stretches the image or enlarges it to more than double.

@@ -42,12 +42,7 @@ struct PatientFinder {
     switch rule {
     case .none?: return nil
     case .pattern(let pattern)?:
-      guard let regex = try? Regex(pattern) else { return nil }
-      let keys = samples.map { sample -> String? in
-        guard let match = sample.path.firstMatch(of: regex) else { return nil }
-        let range = match.output.count > 1 ? match.output[1].range : match.range
-        return range.map { String(sample.path[$0]) }
-      }
+      let keys = PatientRule.pattern(pattern).patients(inPaths: samples.map(\.path))
       return Naming(keys: keys, noun: "patient", place: "expression `\(pattern)`")
     case nil: break
     }

@@ -6,10 +6,14 @@ import Statistics
 
 /// Finds images that show the same: changed copies, and neighboring frames of a video. Candidates by coarse descriptors
 /// are aligned and compared in detail. The correlation is usually 0.8 to 1 for copies that were cropped by at most 10 %
-/// of each side, and at most 0.4 for different objects in the same position, as in chest X-rays.
+/// of each side, and below 0.4 for different objects in the same position, as in chest X-rays.
 struct SimilarImageFinder: Sendable {
   /// The correlation of details in most parts of similar images.
   private static let minCorrelation: Float = 0.6
+
+  /// The same for images that the dataset assigns to different classes or patients. Of many aligned X-rays, some pairs
+  /// exceed `minCorrelation` by chance.
+  private static let minContradictingCorrelation: Float = 0.8
 
   private static let minDescriptorSimilarity: Float = 0.7
 
@@ -31,10 +35,18 @@ struct SimilarImageFinder: Sendable {
       let candidates = candidates(for: index, in: buckets)
       guard !candidates.isEmpty else { return [] }
       let thumbnail = thumbnail(of: index)
-      return candidates.filter { thumbnail.correlation(with: self.thumbnail(of: $0)) >= Self.minCorrelation }
-        .map { (min(index, $0), max(index, $0)) }
+      let similar = candidates.filter { other in
+        thumbnail.correlation(with: self.thumbnail(of: other)) >= minCorrelation(samples[index], samples[other])
+      }
+      return similar.map { (min(index, $0), max(index, $0)) }
     }
     return found.flatMap(\.self).sorted { $0 < $1 }
+  }
+
+  private func minCorrelation(_ first: Sample, _ second: Sample) -> Float {
+    let areOtherPatients = first.patient.isNamed && second.patient.isNamed && first.patient != second.patient
+    return first.classIndex != second.classIndex || areOtherPatients
+      ? Self.minContradictingCorrelation : Self.minCorrelation
   }
 
   private func thumbnail(of index: Int) -> Thumbnail {

@@ -38,6 +38,8 @@ struct DatasetBuilder {
     let splits = splits(seed: seed)
     let firstByPatient = Dictionary(
       images.samples.enumerated().map { ($1.patient, $0) }, uniquingKeysWith: { first, _ in first })
+    // Other patients are only recognized, possibly by identifiers in DICOM files, which must not be displayed.
+    let namesPatients = settings.patients?.pattern != nil || manifest.entries.contains(where: \.patient.isNamed)
     let metadata = splits.map { split in
       let samples = ImageOrder.interleaved(split.balanced).map { images.samples[$0] }
       return SplitMetadata(
@@ -50,7 +52,8 @@ struct DatasetBuilder {
           return samples.map { indexByGroup[$0.group ?? "none"] ?? 0 }
         } ?? [], foldIndices: samples.compactMap(\.fold),
         patientIndices: firstByPatient.count < images.samples.count
-          ? samples.map { firstByPatient[$0.patient] ?? 0 } : [])
+          ? samples.map { firstByPatient[$0.patient] ?? 0 } : [],
+        patientNames: namesPatients ? samples.map { $0.patient.name ?? "" } : nil)
     }
     return DatasetMetadata(format: format, splits: metadata, summary: summary(splits, format))
   }

@@ -21,6 +21,10 @@ public struct ExampleMap: Sendable, Equatable {
   public var experiment: String
   public var arm: String
   public var trialID: String
+
+  /// The index among the model's test images.
+  public var image = 0
+
   public var className: String
   public var format: ImageFormat
 

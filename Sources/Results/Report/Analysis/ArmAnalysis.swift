@@ -12,18 +12,22 @@ struct ArmAnalysis: Sendable {
   let included: [TrialRecord]
 
   let counts: TrialCounts
+  let testSets: TestSets
+  private let source: ImageSource
   private var medians: [Metric: Estimate] = [:]
 
   init(
-    _ arm: Arm, label: ArmLabel, style: ArmStyle, plannedTrials: Int, records: [TrialRecord], metrics: [Metric],
-    resampling: Resampling
+    _ arm: Arm, label: ArmLabel, style: ArmStyle, in experiment: Experiment, records: [TrialRecord], metrics: [Metric],
+    testSets: TestSets, resampling: Resampling
   ) {
+    self.testSets = testSets
+    source = experiment.source
     settings = arm
     self.label = label
     self.style = style
     self.records = records
     included = records.filter(\.isIncluded)
-    counts = TrialCounts(records, planned: plannedTrials)
+    counts = TrialCounts(records, planned: experiment.trialsPerArm)
     for metric in metrics {
       medians[metric] = Estimate(medianOf: values(of: metric), resampling)
     }
@@ -60,6 +64,44 @@ struct ArmAnalysis: Sendable {
     medians[metric]
   }
 
+  /// The included models by a metric, with the influence of each patient.
+  func scores(of metric: Metric) -> ModelScores {
+    testSets.scores(of: doubt(about: metric) == nil ? included : [], by: metric)
+  }
+
+  /// The mean over the included models. Its interval is over the patients if these are known, and otherwise that of a
+  /// single model over its images.
+  func mean(of metric: Metric) -> Estimate? {
+    guard let mean = scores(of: metric).mean(isFraction: metric.quantity.range == 0...1) else { return nil }
+    guard mean.interval == nil, included.count == 1, metric.scope.isEmpty else { return mean }
+    return included[0].result?.predictionMetrics?.overall[metric.quantity] ?? mean
+  }
+
+  /// The mean if patients count as evidence, and otherwise the median.
+  func estimate(of metric: Metric) -> Estimate? {
+    source.countsPatients(in: metric) ? mean(of: metric) : median(of: metric)
+  }
+
+  /// The fraction of empty heatmaps above which the arm's metrics of heatmaps say little. A few, such as those of
+  /// misclassified images, are normal.
+  static let maxEmptyMapFraction = 0.1
+
+  /// Whether the included models may not be representative.
+  var hasManyExclusions: Bool { counts.excluded * 10 > counts.planned }
+
+  /// The classes of which the models recognize at most 5 %, with that fraction. A high accuracy can hide them.
+  var neglectedClasses: [(name: String, sensitivity: Double)] {
+    // In demo datasets, the shortcut may mislead in the test images.
+    guard source.customDataset != nil else { return [] }
+    return source.format.classes.compactMap { name in
+      let evaluations = included.compactMap { $0.result?.testByClass[name] }
+      guard let first = evaluations.first, first.imageCount >= 5,
+        let sensitivity = try? Statistics.mean(evaluations.map(\.accuracy)), sensitivity <= 0.05
+      else { return nil }
+      return (name, sensitivity)
+    }
+  }
+
   /// Values by replicate number, which matching trials share. `nil` for excluded trials and undefined values;
   /// unfinished and unreadable trials are left out.
   func outcomes(_ value: (TrialRecord) -> Double?) -> [Int: Double?] {
@@ -74,6 +116,14 @@ struct ArmAnalysis: Sendable {
     let maps = included.compactMap { $0.result?.test?[method] }
     let images = maps.reduce(0) { $0 + $1.imageCount }
     return images > 0 ? Double(maps.reduce(0) { $0 + $1.emptyCount }) / Double(images) : nil
+  }
+}
+
+extension ImageSource {
+  /// Whether the uncertainty of a metric includes that from the test images. Demo datasets can have any number of
+  /// these, and are compared over models, as in the paper (see `README.md`).
+  func countsPatients(in metric: Metric) -> Bool {
+    customDataset != nil || !metric.scope.isEmpty
   }
 }
 

@@ -1,58 +1,72 @@
 import Statistics
 import Studies
 
-/// Result of a planned comparison of the included models, those that reach the experiment's minimum accuracies. All
+/// A comparison of the included models of two arms, those that reach the experiment's minimum accuracies. All
 /// differences are the arm's value minus the reference's.
 struct ArmComparison: Sendable {
-  /// The raw values are the words for it in findings.
-  enum Verdict: String, CaseIterable, Sendable {
-    /// Significantly higher or lower than the reference, after correction for multiple comparisons.
-    case higher, lower
+  /// Why the comparison is made, which decides how its p-value is corrected.
+  enum Role: Sendable {
+    /// Corrected together with the other planned ones.
+    case planned
 
-    /// Significant only without correction for multiple comparisons.
-    case nominallySignificant = "not significant after correction"
+    /// By another metric than the one that decides. Corrected for all comparisons.
+    case secondary
 
-    case notSignificant = "no significant difference"
+    /// Added to the study when its result was known. Corrected for all comparisons.
+    case exploratory
 
-    /// Too few models to reach significance, whatever the values.
-    case underpowered = "too few models"
+    /// Only a row in the table of the verdict, which has all arms. Corrected for all comparisons and all such rows.
+    case unplanned
+  }
 
-    case notCompared = "not compared"
+  /// The values of both arms and their difference.
+  struct Effect: Sendable {
+    let reference: Double
+    let arm: Double
+
+    /// `nil` if a rank test has no estimate.
+    let difference: Estimate?
+
+    let p: Double
+  }
+
+  enum Test: Sendable {
+    /// Of medians, over the models. Group `a` is the reference, group `b` the arm.
+    case ranks(GroupComparison)
+
+    /// Of means, over patients and models.
+    case pooled(PooledDifference)
   }
 
   let experiment: Experiment
   let metric: Metric
   let arm: ArmAnalysis
   let reference: ArmAnalysis
+  let role: Role
 
-  /// The first planned comparison of the two arms answers the study's question.
-  let isPrimary: Bool
-
-  /// Whether the comparison was added to the study when its result was known.
-  let isExploratory: Bool
+  /// Whether this is the first comparison of the two arms.
+  var isPrimary = false
 
   /// Matched pairs of trials have the same replicate number, and differ only in the arms' settings.
   let isMatched: Bool
 
-  /// Group `a` is the reference, group `b` the arm. `nil` if they couldn't be compared.
-  let statistics: GroupComparison?
+  /// `nil` if the arms couldn't be compared.
+  let test: Test?
 
   /// Why the metric can't be determined from the masks, as a clause; `nil` if it can.
   let doubt: String?
 
-  let differences: [Double]
+  /// A rank test without empty heatmaps, which have no positive value and otherwise count as 0. `nil` if no heatmap is
+  /// empty. Only defined for the fractions of the heatmap inside the mask and on the marker.
+  private(set) var excludingEmptyMaps: GroupComparison?
 
-  /// Like `statistics`, but without empty heatmaps, which have no positive value and count as 0 in `statistics`. `nil`
-  /// if no heatmap is empty. Only defined for the fractions of the heatmap inside the mask and on the marker.
-  let excludingEmptyMaps: GroupComparison?
-
-  /// Comparison of all finished trials, with excluded trials ranked worst. Shows whether an arm only seems better
+  /// A rank test of all finished trials, with excluded trials ranked worst. Shows whether an arm only seems better
   /// because its bad models were excluded. `nil` if there is a `doubt`, if no model has a value, or without finished
   /// trials.
   ///
-  /// Unlike in `statistics`, group `a` is the arm, and matched arms are compared as independent groups: the signed-rank
-  /// test would need the size of the difference between a value and a failure.
-  let worstRank: WorstRankComparison?
+  /// Unlike in `test`, group `a` is the arm, and matched arms are compared as independent groups: the signed-rank test
+  /// would need the size of the difference between a value and a failure.
+  private(set) var worstRank: WorstRankComparison?
 
   /// p-value after Holm's correction for `familySize` comparisons.
   var adjustedP: Double?
@@ -60,39 +74,42 @@ struct ArmComparison: Sendable {
   var adjustedWorstRankP: Double?
   var familySize = 0
 
-  init(
-    experiment: Experiment, metric: Metric, arm: ArmAnalysis, reference: ArmAnalysis, isPrimary: Bool,
-    isExploratory: Bool
-  ) {
+  init(experiment: Experiment, metric: Metric, arm: ArmAnalysis, reference: ArmAnalysis, role: Role) {
     self.experiment = experiment
     self.metric = metric
     self.arm = arm
     self.reference = reference
-    self.isPrimary = isPrimary
-    self.isExploratory = isExploratory
+    self.role = role
     isMatched = experiment.areMatched(arm.settings, reference.settings)
     doubt = arm.doubt(about: metric) ?? reference.doubt(about: metric)
+    guard doubt == nil else {
+      test = nil
+      return
+    }
+    guard !experiment.source.countsPatients(in: metric) else {
+      let difference = PooledDifference(
+        arm.scores(of: metric), minus: reference.scores(of: metric), isMatched: isMatched)
+      test = difference.map(Test.pooled)
+      return
+    }
+    test = Self.rankTest(experiment, arm, reference) { metric.value(of: $0) }.map(Test.ranks)
     let outcomes = [arm, reference].map { group in
       group.outcomes { metric.value(of: $0) }.sorted { $0.key < $1.key }.map(\.value)
     }
-    worstRank =
-      doubt == nil && outcomes.joined().contains { $0 != nil }
-      ? try? worstRankComparison(outcomes[0], outcomes[1], higherIsBetter: metric.quantity.higherIsBetter) : nil
-    let result = doubt == nil ? Self.statistics(experiment, arm, reference) { metric.value(of: $0) } : nil
-    statistics = result?.comparison
-    differences = result?.differences ?? []
-    let hasEmptyMaps = [arm, reference].contains { (metric.method.flatMap($0.emptyMapFraction) ?? 0) > 0 }
-    excludingEmptyMaps =
-      hasEmptyMaps
-      ? Self.statistics(experiment, arm, reference) { record in
-        metric.method.flatMap { record.result?.test?[$0]?.meansExcludingEmpty[metric.quantity] }
-      }?.comparison : nil
+    if outcomes.joined().contains(where: { $0 != nil }) {
+      worstRank = try? worstRankComparison(outcomes[0], outcomes[1], higherIsBetter: metric.quantity.higherIsBetter)
+    }
+    if let method = metric.method, [arm, reference].contains(where: { $0.emptyMapFraction(method) ?? 0 > 0 }) {
+      excludingEmptyMaps = Self.rankTest(experiment, arm, reference) { record in
+        record.result?.test?[method]?.meansExcludingEmpty[metric.quantity]
+      }
+    }
   }
 
   /// As matched pairs if possible; `nil` if one of the arms has no values.
-  static func statistics(
+  static func rankTest(
     _ experiment: Experiment, _ arm: ArmAnalysis, _ reference: ArmAnalysis, by value: (TrialRecord) -> Double?
-  ) -> (comparison: GroupComparison, differences: [Double])? {
+  ) -> GroupComparison? {
     let armOutcomes = arm.outcomes(value)
     let referenceOutcomes = reference.outcomes(value)
     let replicates = experiment.areMatched(arm.settings, reference.settings) ? armOutcomes.keys.sorted() : []
@@ -106,44 +123,70 @@ struct ArmComparison: Sendable {
     }
 
     // All values are finite, so this only fails for an empty group.
-    return (try? compareGroups(values(referenceOutcomes), values(armOutcomes), pairs: pairs)).map {
-      ($0, pairedDifferences(pairs))
+    return try? compareGroups(values(referenceOutcomes), values(armOutcomes), pairs: pairs)
+  }
+
+  /// `nil` unless the test is by ranks.
+  var statistics: GroupComparison? {
+    guard case .ranks(let statistics) = test else { return nil }
+    return statistics
+  }
+
+  /// `nil` unless the test is over patients and models.
+  var pooled: PooledDifference? {
+    guard case .pooled(let difference) = test else { return nil }
+    return difference
+  }
+
+  var effect: Effect? {
+    switch test {
+    case .ranks(let test):
+      Effect(reference: test.medianA ?? 0, arm: test.medianB ?? 0, difference: test.estimate, p: test.p)
+    case .pooled(let test):
+      Effect(
+        reference: test.reference, arm: test.arm,
+        difference: Estimate(value: test.arm - test.reference, interval: test.interval), p: test.p)
+    case nil: nil
     }
   }
 
-  var verdict: Verdict {
-    guard let statistics else { return .notCompared }
-    if isSignificant { return direction > 0 ? .higher : .lower }
-    let smallestP = statistics.smallestPossibleP ?? 0
-    // The smallest possible p-value isn't significant, or isn't significant after correction.
-    if smallestP >= GroupComparison.significanceLevel || statistics.p <= smallestP * (1 + 1e-9) {
-      return .underpowered
+  var isExploratory: Bool { role == .exploratory }
+
+  /// After the correction for multiple comparisons.
+  var isSignificant: Bool {
+    switch test {
+    case .ranks(let test): test.isSignificant(adjustedP: adjustedP ?? 1)
+    // Single models say nothing about their arms.
+    case .pooled(let test): test.modelVariance != nil && adjustedP ?? 1 < GroupComparison.significanceLevel
+    case nil: false
     }
-    return statistics.p < GroupComparison.significanceLevel ? .nominallySignificant : .notSignificant
   }
 
-  var isSignificant: Bool { statistics?.isSignificant(adjustedP: adjustedP ?? 1) ?? false }
-
-  /// Whether the comparison has a result or a reason why the metric can't be determined.
-  var isInformative: Bool { statistics != nil || doubt != nil }
-
-  /// The estimated shift or, if it is 0, the rank-biserial correlation: positive if the arm has higher values.
+  /// The estimated difference or, if it is 0, the rank-biserial correlation: positive if the arm has higher values.
   var direction: Double {
-    guard let statistics else { return 0 }
-    return statistics.shift.flatMap { $0 != 0 ? $0 : nil } ?? statistics.rankBiserial
+    let difference = effect?.difference?.value ?? 0
+    return difference != 0 ? difference : statistics?.rankBiserial ?? 0
   }
 
   /// Improvement over the reference, in the metric's unit; negative if the arm is worse.
   var gain: Double {
-    guard let statistics else { return 0 }
-    let difference = statistics.shift ?? (statistics.medianB ?? 0) - (statistics.medianA ?? 0)
-    let size = abs(difference) * (direction > 0 ? 1 : direction < 0 ? -1 : 0)
-    return metric.quantity.higherIsBetter ? size : -size
+    guard let effect else { return 0 }
+    let difference = effect.difference?.value ?? effect.arm - effect.reference
+    return metric.quantity.higherIsBetter ? difference : -difference
   }
 
-  /// Whether the difference disappears or reverses if excluded trials count as the worst.
+  /// Whether the arm has the better values.
+  var isAhead: Bool { direction != 0 && (direction > 0) == metric.quantity.higherIsBetter }
+
+  /// Whether a significant difference may be due to the exclusion of trials.
   var dependsOnExclusions: Bool {
-    guard isSignificant, let worstRank, worstRank.failuresA.count + worstRank.failuresB.count > 0 else { return false }
+    guard isSignificant else { return false }
+    guard let worstRank else {
+      // A quarter of the models, if the other arm has lost fewer.
+      let (ahead, behind) = isAhead ? (arm, reference) : (reference, arm)
+      return ahead.counts.excluded > behind.counts.excluded && ahead.counts.excluded * 4 >= ahead.counts.finished
+    }
+    guard worstRank.failuresA.count + worstRank.failuresB.count > 0 else { return false }
     return (adjustedWorstRankP ?? 1) >= GroupComparison.significanceLevel || worstRank.rankBiserial * direction <= 0
   }
 
@@ -152,7 +195,4 @@ struct ArmComparison: Sendable {
     guard isSignificant, let excludingEmptyMaps else { return false }
     return excludingEmptyMaps.p >= GroupComparison.significanceLevel || (excludingEmptyMaps.shift ?? 0) * direction <= 0
   }
-
-  /// Whether a quarter of the trials of an arm are excluded, so that findings mention it.
-  var hasManyExclusions: Bool { worstRank.map { max($0.failuresA.rate, $0.failuresB.rate) >= 0.25 } ?? false }
 }

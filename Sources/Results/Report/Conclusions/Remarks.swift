@@ -6,7 +6,7 @@ import Studies
 /// Something that readers must know to judge the findings, in one or two sentences.
 struct Remark {
   enum Kind {
-    /// May invalidate the finding. Shown right below it in all outputs.
+    /// May invalidate the verdict.
     case caveat
 
     /// Finished trials are missing from the comparisons. Also shown in the terminal.
@@ -21,7 +21,15 @@ struct Remark {
 }
 
 extension StudyReport {
-  public var caveats: [String] { texts(.caveat) }
+  private static let maxCaveatCount = 3
+
+  /// The most important ones, which stand right below the verdict.
+  public var caveats: [String] { Array(texts(.caveat).prefix(Self.maxCaveatCount)) }
+
+  /// These are among the limitations.
+  var furtherCaveats: [String] { Array(texts(.caveat).dropFirst(Self.maxCaveatCount)) }
+
+  private var isVerdictExternal: Bool { verdict?.metric.scope.contains(.external) == true }
 
   public var warnings: [String] { texts(.warning) }
 
@@ -35,10 +43,10 @@ extension StudyReport {
     }
 
     let lists: [[Remark]] = [
-      list(.caveat, [shortcutCaveat, emptyMapCaveat, outdatedCaveat, hostCaveat, deviceCaveat, exploratoryCaveat]),
-      dataWarnings.map { warning in
-        Remark(kind: warning.warning.canOverturnConclusion ? .caveat : .datasetNote, text: study.text(warning))
-      },
+      list(.caveat, [harmCaveat, hostCaveat, exploratoryCaveat, neglectedClassCaveat, unknownPatientCaveat]),
+      dataWarnings.flatMap(remarks), list(.caveat, [shortcutCaveat]),
+      list(verdict?.metric.method == nil ? .note : .caveat, [emptyMapCaveat]),
+      list(.caveat, [outdatedCaveat, deviceCaveat]),
       list(.note, [subsetNote, pendingNote]), list(.warning, [unreadableWarning]),
       analysis.experiments.compactMap(exclusionRemark), list(.note, [addedComparisons, removedComparisons]),
       list(.note, changedCriteria), list(.note, [missingMasks]), list(.note, limitations),
@@ -48,20 +56,79 @@ extension StudyReport {
 
   // MARK: Caveats
 
-  /// `nil` if the models show no reliance on the shortcut, or if the finding itself is about it.
-  private var shortcutCaveat: String? {
-    guard let main = mainHeadline, !main.metric.quantity.hasMisleadingShortcut else { return nil }
-    let source = main.experiment.source
-    let metric = Metric.robustAccuracy
-    // If the arm isn't better, readers may choose the reference's models, so these are checked, too.
-    let arms = ([main.lead.arm] + (main.lead.gain > 0 ? [] : [main.lead.reference])).filter { !$0.included.isEmpty }
-    let affected =
-      arms.first { $0.doubt(about: metric) != nil } ?? arms.first { $0.reliesOnShortcut(metric, in: source) }
-    return affected?.shortcutSentence(metric, in: source)
+  /// Every arm that is significantly worse in a comparison that the main table does not show.
+  private var harmCaveat: String? {
+    let harms = analysis.verdicts.enumerated().flatMap { index, verdict in
+      let inTable = index == 0 ? [] : verdict.comparisons(.worse).filter { $0.metric.method == nil }
+      return (inTable + verdict.otherHarms).map {
+        (comparison: $0, place: index == 0 ? "" : "experiment \(verdict.experiment.name), ")
+      }
+    }
+
+    func heading(_ harm: (comparison: ArmComparison, place: String)) -> String {
+      let comparison = harm.comparison
+      let isInternal = isVerdictExternal && !comparison.metric.scope.contains(.external)
+      let metric = (isInternal ? "internal " : "") + comparison.metric.phrase(in: comparison.experiment.source)
+      return "Worse than \(comparison.reference.quotedName) in \(harm.place)\(metric)"
+    }
+
+    let sentences = harms.map(heading).uniqued().map { title in
+      let arms = harms.filter { heading($0) == title }.map {
+        "\($0.comparison.arm.quotedName) by \($0.comparison.amount)"
+      }
+      return "\(title): \(arms.joined(separator: ", "))."
+    }
+    let all = harmsOnSingleTestSets + sentences
+    return all.isEmpty ? nil : all.joined(separator: " ")
   }
 
-  /// A few empty heatmaps, such as those of images that a model misclassifies, are normal.
-  private static let maxEmptyMapFraction = 0.1
+  /// The mean over several external test sets can hide harm on one of them.
+  private var harmsOnSingleTestSets: [String] {
+    guard let verdict else { return [] }
+    return verdict.experiment.comparisonsByExternalTest.filter { _, comparison in
+      comparison.isSignificant && !comparison.isAhead
+    }.map { name, comparison in
+      "On \(name) alone, \(comparison.arm.quotedName) is \(comparison.amount) worse."
+    }
+  }
+
+  private var neglectedClassCaveat: String? {
+    guard let arm = verdict?.chosenArm else { return nil }
+    let classes = arm.neglectedClasses.map { "\(NumberText.percent($0.sensitivity)) of the class \($0.name)" }
+    return classes.enumeration.map { "Models of \(arm.quotedName) recognize only \($0)." }
+  }
+
+  private var unknownPatientCaveat: String? {
+    guard let verdict, verdict.rows.contains(where: { $0.comparison.pooled?.patientCount == 0 }) else { return nil }
+    return """
+      The intervals leave out the uncertainty from the test set, since the results have no value for each image or do \
+      not say which patient it shows.
+      """
+  }
+
+  /// A problem of the study's own images does not affect a verdict on an external test set.
+  private func remarks(about dataWarning: DataWarning) -> [Remark] {
+    let text = study.text(dataWarning)
+    guard dataWarning.warning.canOverturnConclusion, !isVerdictExternal else {
+      return [Remark(kind: .datasetNote, text: text)]
+    }
+    guard let doubt = dataWarning.warning.doubt else { return [Remark(kind: .caveat, text: text)] }
+    let caveat = "Accuracy on images from elsewhere may be far lower: \(doubt)."
+    return [Remark(kind: .caveat, text: caveat), Remark(kind: .datasetNote, text: text)]
+  }
+
+  /// Whether the arm that readers would use relies on the shortcut, unless the verdict says so or settles it.
+  private var shortcutCaveat: String? {
+    guard let verdict, !isVerdictExternal,
+      let reliance = ShortcutReliance(verdict.chosenArm, in: verdict.experiment.source)
+    else { return nil }
+    switch (verdict.answer, reliance.conclusion) {
+    case (.reliance, _), (.guessing, _), (.unfinished, _), (_, .notDetected): return nil
+    default:
+      return reliance.sentence(
+        about: "Models of \(reliance.arm.quotedName)", shortcut: verdict.experiment.source.shortcut)
+    }
+  }
 
   /// Names the arms with many empty heatmaps, of the methods that are shown, compared or optimized.
   private var emptyMapCaveat: String? {
@@ -70,7 +137,8 @@ extension StudyReport {
         let compared = experiment.comparisons.filter { [$0.arm.name, $0.reference.name].contains(arm.name) }
         let methods = [.hirescam] + arm.settings.mitigations.map(\.optimizedMethod) + compared.map(\.metric.method)
         let fractions = methods.compactMap(\.self).map { (method: $0, fraction: arm.emptyMapFraction($0) ?? 0) }
-        guard let worst = fractions.max(by: { $0.fraction < $1.fraction }), worst.fraction > Self.maxEmptyMapFraction
+        guard let worst = fractions.max(by: { $0.fraction < $1.fraction }),
+          worst.fraction > ArmAnalysis.maxEmptyMapFraction
         else { return nil }
         let name = analysis.experiments.count > 1 ? "\(arm.name) of experiment \(experiment.name)" : arm.name
         return "\(NumberText.percent(worst.fraction)) in arm \(name) (\(worst.method.title))"
@@ -111,7 +179,7 @@ extension StudyReport {
   }
 
   private var exploratoryCaveat: String? {
-    guard mainHeadline?.lead.isExploratory == true else { return nil }
+    guard verdict?.rows.contains(where: \.comparison.isExploratory) == true else { return nil }
     return
       "The main comparison was added when its result was known. Such a result can be due to chance: confirm it with "
       + "a new study that has another seed."
@@ -217,7 +285,7 @@ extension StudyReport {
 
   /// Not a caveat, since it applies to every honest collection of images without masks, too.
   private var missingMasks: String? {
-    guard let source = mainExperiment?.source, !source.hasMasks, analysis.counts.included > 0 else { return nil }
+    guard let source = verdict?.experiment.source, !source.hasMasks, analysis.counts.included > 0 else { return nil }
     let text = "Whether models rely on a shortcut cannot be determined: no image has a mask."
     guard case .custom = source else { return text }
     return "\(text) To find out, set `masks`, `annotations` or, for a region that is irrelevant in every image, "
@@ -243,7 +311,7 @@ extension String {
 extension ExperimentAnalysis {
   fileprivate var limitations: [String] {
     var texts: [String] = []
-    for arm in arms where arm.counts.excluded * 10 > arm.counts.planned {
+    for arm in arms where arm.hasManyExclusions {
       texts.append(
         "\(arm.counts.excluded) of \(arm.counts.planned) trials of arm \(arm.name) excluded "
           + "(\(arm.counts.exclusionSummary)). "

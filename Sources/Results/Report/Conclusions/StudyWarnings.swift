@@ -58,8 +58,18 @@ extension Study {
 
   /// If the study has too few trials for any planned comparison to reach significance. Subsets get no warning.
   package var powerWarning: String? {
+    guard subset == nil else { return nil }
+    let compared = experiments.filter { experiment in plannedComparisons.contains { $0.experiment == experiment.name } }
+    let custom = compared.filter { $0.source.customDataset != nil }
+    if let experiment = custom.first(where: { $0.trialsPerArm < 3 }) {
+      return """
+        \(experiment.trialsPerArm.counted("trial")) per arm cannot show how much models scatter. Set `trials_per_arm: \
+        \(experiment.source.foldCount ?? 5)`.
+        """
+    }
+    // The others are compared by ranks, whose p-values have a minimum.
+    guard custom.isEmpty, !compared.isEmpty else { return nil }
     let planned = plannedComparisons
-    guard subset == nil, !planned.isEmpty else { return nil }
 
     func isEnough(_ trialsPerArm: (Experiment) -> Int) -> Bool {
       planned.contains { comparison in

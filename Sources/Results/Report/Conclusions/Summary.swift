@@ -8,6 +8,11 @@ struct Summary: Encodable {
   let study: String
   let question: String?
   let finding: String
+
+  /// The one that `finding` words first.
+  let verdicts: [VerdictSummary]
+
+  let caveats: [String]
   let seed: UInt64
   let bootstrap: Resampling
 
@@ -77,7 +82,7 @@ struct Summary: Encodable {
   }
 
   enum CodingKeys: String, CodingKey {
-    case study, question, finding, seed, bootstrap, subset, trials, groups, comparisons, versions
+    case study, question, finding, verdicts, caveats, seed, bootstrap, subset, trials, groups, comparisons, versions
     case notCompared = "not_compared"
   }
 
@@ -88,6 +93,8 @@ struct Summary: Encodable {
     question = study.question
     seed = study.seed
     finding = report.finding
+    verdicts = analysis.verdicts.map { VerdictSummary($0, counts: analysis.counts) }
+    caveats = report.texts(.caveat)
     bootstrap = analysis.resampling
     trials = analysis.counts
     subset = study.subset.map { subset in
@@ -98,7 +105,7 @@ struct Summary: Encodable {
       return values.compactMapValues(\.self)
     }
     groups = analysis.experiments.flatMap { experiment in experiment.arms.map { ArmSummary(experiment, $0) } }
-    comparisons = analysis.comparisons.filter { $0.statistics != nil }.map { ComparisonSummary(comparison: $0) }
+    comparisons = analysis.comparisons.filter { $0.test != nil }.map { ComparisonSummary(comparison: $0) }
     notCompared = analysis.comparisons.compactMap { comparison in
       comparison.skipReason.map {
         [
@@ -115,7 +122,8 @@ struct Summary: Encodable {
   }
 }
 
-/// A planned comparison: the fields that `heatsweep compare` also writes, and those that only studies have. `a` is the
+/// A comparison: the fields of its test, which for ranks `heatsweep compare` also writes, and those of studies.
+/// `a` is the
 /// reference and `b` the arm. Undefined statistics are null.
 struct ComparisonSummary: Encodable {
   let comparison: ArmComparison
@@ -151,6 +159,23 @@ struct ComparisonSummary: Encodable {
       try container.encode(value, forKey: Key(stringValue: key))
     }
 
+    if let pooled = comparison.pooled {
+      try add("experiment", comparison.experiment.name)
+      try add("metric", metric.name)
+      try add("a", reference.name)
+      try add("b", arm.name)
+      try add("test", "patients_and_models")
+      try add("mean_a", pooled.reference)
+      try add("mean_b", pooled.arm)
+      try add("shift", pooled.arm - pooled.reference)
+      try add("shift_lower", pooled.interval?.lower)
+      try add("shift_upper", pooled.interval?.upper)
+      try add("p", pooled.p)
+      try add("patients", pooled.patientCount)
+      try add("units", pooled.unitCount)
+      try add("patient_variance", pooled.patientVariance)
+      try add("model_variance", pooled.modelVariance)
+    }
     try add("is_primary", comparison.isPrimary)
     try add("is_exploratory", comparison.isExploratory)
     try add("is_significant", comparison.isSignificant)
@@ -163,5 +188,51 @@ struct ComparisonSummary: Encodable {
     try add("excluding_empty_maps", comparison.excludingEmptyMaps)
     try add("worst_rank", comparison.worstRank)
     try add("worst_rank_p_holm", comparison.adjustedWorstRankP)
+  }
+}
+
+/// The verdict of an experiment, with the rows of its table.
+struct VerdictSummary: Encodable {
+  struct Row: Encodable {
+    let arm: String
+    let value: Double?
+    let difference: Double?
+    let lower: Double?
+    let upper: Double?
+
+    /// `better`, `worse`, `equivalent` or `undecided`.
+    let outcome: String
+
+    /// What it would take to decide.
+    let needs: String?
+  }
+
+  let experiment: String
+  let sentence: String
+  let metric: String
+  let reference: String
+  let referenceValue: Double?
+  let margin: Double
+  let arms: [Row]
+
+  enum CodingKeys: String, CodingKey {
+    case experiment, sentence, metric, reference, margin, arms
+    case referenceValue = "reference_value"
+  }
+
+  init(_ verdict: Verdict, counts: TrialCounts) {
+    experiment = verdict.experiment.name
+    sentence = verdict.sentence(counts: counts)
+    metric = verdict.metric.name
+    reference = verdict.reference.name
+    referenceValue = verdict.reference.estimate(of: verdict.metric)?.value
+    margin = verdict.margin
+    arms = verdict.rows.map { row in
+      let difference = row.comparison.effect?.difference
+      return Row(
+        arm: row.comparison.arm.name, value: row.comparison.arm.estimate(of: verdict.metric)?.value,
+        difference: difference?.value, lower: difference?.interval?.lower, upper: difference?.interval?.upper,
+        outcome: row.outcome.word, needs: row.needText)
+    }
   }
 }

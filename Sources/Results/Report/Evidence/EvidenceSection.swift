@@ -12,35 +12,45 @@ extension StudyReport {
       count > 12
       ? .details(summary: "Table of all \(count) comparisons", [.table(comparisonTable)]) : .table(comparisonTable)
     let others = [worstRankTable, effectSizeTable].compactMap(\.self).map { Block.table($0) }
+    let details: [Block] = others.isEmpty ? [] : [.details(summary: "Other tests and effect sizes", others)]
     return Section(
-      id: "evidence", title: "Statistical evidence",
-      blocks: figures + means + [comparisons, .details(summary: "Other tests and effect sizes", others)])
+      id: "evidence", title: "Statistical evidence", style: .expandedInPrint,
+      blocks: figures + means + [comparisons] + details)
   }
 
   /// With the arms in small print, such as "mitigated vs. baseline".
   private func rowHeader(_ comparison: ArmComparison) -> RichText {
     let context = analysis.experiments.count > 1 ? ", experiment \(comparison.experiment.name)" : ""
-    let note = comparison.isExploratory ? ", added later" : ""
+    let note = comparison.isExploratory ? ", added later" : comparison.role == .secondary ? ", secondary" : ""
     return RichText(comparison.title)
       .noting("\(comparison.arm.name) vs. \(comparison.reference.name)\(context)\(note)")
   }
 
   private var comparisonTable: Table {
-    let exploratoryNote = analysis.comparisons.first(where: \.isExploratory).map {
-      " Comparisons that were added when their results were known are corrected for \($0.familySize) comparisons."
+    let others: [(role: ArmComparison.Role, subject: String)] = [
+      (.exploratory, "Comparisons that were added when their results were known"), (.secondary, "Secondary metrics"),
+    ]
+    let notes = others.compactMap { role, subject in
+      analysis.comparisons.first { $0.role == role }.map {
+        " \(subject) are corrected for \($0.familySize) comparisons."
+      }
+    }
+    let averages = analysis.comparisons.compactMap(\.test).map { test in
+      if case .pooled = test { "means" } else { "medians" }
     }
     return Table(
       caption: """
         Planned comparisons of the included models. Small print: 95 % confidence intervals (not corrected) and \
-        p-values after Holm’s correction for \(analysis.familySize.counted("comparison")).\(exploratoryNote ?? "") \
+        p-values after Holm’s correction for \(analysis.familySize.counted("comparison")).\(notes.joined()) \
         Bold: significant.
         """,
       columns: [
-        .text("metric, arm vs. reference"), .number("medians of reference and arm", isHiddenOnPhones: true),
+        .text("metric, arm vs. reference"),
+        .number("\(averages.uniqued().enumeration ?? "values") of reference and arm", isHiddenOnPhones: true),
         .number("difference"), .number("p"), .text("sample", isHiddenOnPhones: true),
       ],
       rows: analysis.comparisons.map { comparison in
-        guard let statistics = comparison.statistics else {
+        guard let effect = comparison.effect else {
           return [rowHeader(comparison), "–", "not compared", "–", RichText(comparison.skipReason ?? "")]
         }
         let unit = comparison.metric.quantity.unit
@@ -51,17 +61,19 @@ extension StudyReport {
         }
 
         return [
-          rowHeader(comparison), RichText("\(unit.text(statistics.medianA)), \(unit.text(statistics.medianB))"),
+          rowHeader(comparison), RichText("\(unit.text(effect.reference)), \(unit.text(effect.arm))"),
           emphasized(difference.value).noting(difference.interval ?? "too few for an interval"),
-          emphasized(NumberText.probability(statistics.p))
+          emphasized(NumberText.probability(effect.p))
             .noting(comparison.adjustedP.map { "corrected \(NumberText.probability($0))" }),
           RichText(comparison.sampleSizes),
         ]
       })
   }
 
-  private var effectSizeTable: Table {
-    Table(
+  /// `nil` without rank tests.
+  private var effectSizeTable: Table? {
+    guard analysis.comparisons.contains(where: { $0.statistics != nil }) else { return nil }
+    return Table(
       caption: "Effect sizes of the planned comparisons.",
       columns: [
         .text("metric and arms"),

@@ -6,24 +6,25 @@ extension ExperimentAnalysis {
   /// comparisons; for single comparisons, the table suffices. Leaves out metrics for which all differences and the ends
   /// of their intervals are 0.
   var forestPlot: Figure? {
-    let compared = comparisons.filter { $0.statistics?.shift != nil }
+    let compared = comparisons.filter { $0.effect?.difference != nil }
     let metrics = compared.filter { !$0.effects.allSatisfy { $0 == 0 } }.map(\.metric).uniqued()
     // If there are more comparisons than metrics, at least one metric has several comparisons.
     guard compared.count(where: { metrics.contains($0.metric) }) > metrics.count else { return nil }
+    let hasIntervals = compared.contains { metrics.contains($0.metric) && $0.effect?.difference?.interval != nil }
+    let intervals = hasIntervals ? ", with 95\u{A0}% confidence intervals (not corrected)" : ""
     return figure(
       "forest-plot", title: "Effects",
       caption: """
-        differences between arms and their references, with 95 % confidence intervals (not corrected). Filled: \
-        significant after correction.
+        differences between arms and their references\(intervals). Filled: significant after correction.
         """,
       panels: metrics.map { metric in panel(metric, compared.filter { $0.metric == metric }) },
       data: DataTable(
         columns: ["metric", "arm", "reference", "shift", "lower", "upper", "p", "p_holm", "n"],
         rows: compared.map { comparison in
-          let statistics = comparison.statistics
+          let effect = comparison.effect
           return [comparison.metric.name, comparison.arm.name, comparison.reference.name]
-            + DataTable.numbers(statistics?.estimate) + [statistics?.p, comparison.adjustedP].map(DataTable.number)
-            + ["\(statistics?.sampleSize ?? 0)"]
+            + DataTable.numbers(effect?.difference) + [effect?.p, comparison.adjustedP].map(DataTable.number)
+            + ["\(comparison.statistics?.sampleSize ?? comparison.pooled?.unitCount ?? 0)"]
         }))
   }
 
@@ -50,9 +51,10 @@ extension ExperimentAnalysis {
       for (index, comparison) in comparisons.enumerated() {
         let y = plot.top + rowHeight * (Double(index) + 0.5)
         plot.rowLabel(comparison.arm, y: y, note: notes[index])
-        Plot.interval(comparison.statistics?.interval, y: y, scale, comparison.arm.style)
+        Plot.interval(comparison.effect?.difference?.interval, y: y, scale, comparison.arm.style)
         comparison.arm.style.mark(
-          x: scale.position(comparison.statistics?.shift ?? 0), y: y, radius: 4.5, filled: comparison.isSignificant,
+          x: scale.position(comparison.effect?.difference?.value ?? 0), y: y, radius: 4.5,
+          filled: comparison.isSignificant,
           title: texts[index])
       }
     }
@@ -62,6 +64,7 @@ extension ExperimentAnalysis {
 extension ArmComparison {
   /// The difference and the ends of its interval.
   fileprivate var effects: [Double] {
-    [statistics?.shift, statistics?.lowerShift, statistics?.upperShift].compactMap(\.self)
+    let difference = effect?.difference
+    return [difference?.value, difference?.interval?.lower, difference?.interval?.upper].compactMap(\.self)
   }
 }

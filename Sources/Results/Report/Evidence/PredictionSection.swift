@@ -2,53 +2,55 @@ import Documents
 import Statistics
 import Studies
 
-/// Tables of `PredictionMetrics`: medians over the included models with their intervals. For an arm with a single
-/// model, its values with their intervals over the test images.
+/// Tables of the metrics of predictions.
 extension StudyReport {
   var predictionSection: Section? {
     let blocks = analysis.experiments.flatMap { experiment -> [Block] in
-      guard let byArm = experiment.predictionsByArm else { return [] }
+      let tables = experiment.predictionsByTestSet
+      guard !tables.isEmpty else { return [] }
       let details = [experiment.predictionsByGroup(analysis.resampling), experiment.predictionsByClass]
       let name = analysis.experiments.count > 1 ? "Experiment \(experiment.name): confusion" : "Confusion"
-      return [
-        .table(byArm),
-        .details(
-          summary: "\(name) matrices and single classes",
-          (details.compactMap(\.self) + experiment.confusionTables).map { .table($0) }),
-      ]
+      let folded = (details.compactMap(\.self) + experiment.confusionTables).map(Block.table)
+      return tables.map(Block.table) + [.details(summary: "\(name) matrices and single classes", folded)]
     }
-    return blocks.isEmpty ? nil : Section(id: "predictions", title: "Classification metrics", blocks: blocks)
+    guard !blocks.isEmpty else { return nil }
+    return Section(id: "predictions", title: "Classification metrics", style: .expandedInPrint, blocks: blocks)
   }
 }
 
 extension ExperimentAnalysis {
   private var trainedArms: [ArmAnalysis] { arms.filter { !$0.included.isEmpty } }
 
-  /// The accuracy and the Brier score are in other tables.
-  fileprivate var predictionsByArm: Table? {
-    let arms = trainedArms
-    let predictionMetrics = Metric.Quantity.predictionQuantities.filter { $0 != .testAccuracy && $0 != .brierScore }
-      .map { Metric($0) }.filter(metrics.contains)
-    guard !predictionMetrics.isEmpty else { return nil }
+  /// External test sets first; each per patient, if patients have several images, and per image.
+  fileprivate var predictionsByTestSet: [Table] {
+    let external = mainReference.testSets.externalTests(of: name).flatMap { test in
+      let arms = arms(on: test)
+      let counts = test.imageCounts.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }.joined(separator: ", ")
+      return [[.external, .patients], .external].compactMap { scope in
+        predictions(of: arms, scope: scope, on: "external test set \(test.name) (images: \(counts))")
+      }
+    }
+    return external + [.patients, []].compactMap { predictions(of: arms, scope: $0, on: "internal test set") }
+  }
+
+  /// Means, so that the columns of a row fit together: sensitivity and specificity give the balanced accuracy.
+  private func predictions(of arms: [ArmAnalysis], scope: Metric.Scope, on testSet: String) -> Table? {
+    let quantities = Metric.Quantity.predictionQuantities.filter { quantity in
+      // The accuracy is in other tables, and so many columns would not fit.
+      quantity != .brierScore && (quantity != .testAccuracy || !scope.isEmpty)
+        && arms.contains { !$0.values(of: Metric(quantity, scope: scope)).isEmpty }
+    }
+    guard !quantities.isEmpty else { return nil }
+    let rows = arms.filter { !$0.included.isEmpty }.map { arm in
+      (arm: arm, means: quantities.map { arm.mean(of: Metric($0, scope: scope)) })
+    }
+    let hasIntervals = rows.contains { $0.means.contains { $0?.interval != nil } }
+    let note = hasIntervals ? " Small print: 95\u{A0}% confidence intervals over the test set." : ""
+    let unit = scope.contains(.patients) ? "patient" : "image"
     return Table(
-      caption: """
-        Experiment \(name): predictions for the test images; medians over the included models. Small print: 95 % \
-        confidence intervals over the \(arms.count > 1 ? "models or, if there is only one, over the images" : "images").
-        """,
-      columns: [.text("arm")] + Table.Column.metrics(predictionMetrics, in: source),
-      rows: arms.map { arm in
-        [.arm(arm)]
-          + predictionMetrics.map { metric -> RichText in
-            var median = arm.median(of: metric)
-            // Without a comparison of arms, the question is how the model does on new images.
-            if arms.count == 1 || arm.included.count == 1 {
-              let estimates = arm.included.compactMap { $0.result?.predictionMetrics?.overall[metric.quantity] }
-                .sorted { $0.value < $1.value }
-              median?.interval = estimates.isEmpty ? nil : estimates[(estimates.count - 1) / 2].interval
-            }
-            return .estimate(median, metric.quantity.unit)
-          }
-      })
+      caption: "Experiment \(name), \(testSet), per \(unit): means of each arm’s models.\(note)",
+      columns: [.text("arm")] + Table.Column.metrics(quantities.map { Metric($0) }, in: source),
+      rows: rows.map { arm, means in [.arm(arm)] + zip(means, quantities).map { .estimate($0, $1.unit) } })
   }
 
   fileprivate func predictionsByGroup(_ resampling: Resampling) -> Table? {
@@ -61,7 +63,7 @@ extension ExperimentAnalysis {
     ) { $0.byGroup[$1] }
   }
 
-  /// With two classes, `predictionsByArm` suffices.
+  /// With two classes, `predictionsByTestSet` suffices.
   fileprivate var predictionsByClass: Table? {
     let classes = source.format.classes
     guard classes.count > 2 else { return nil }

@@ -13,9 +13,9 @@ extension ExperimentAnalysis {
       let reference = reference(for: arm)
       return shown.map { metric in
         let difference = reference.flatMap { reference in
-          ArmComparison.statistics(settings, arm, reference) { metric.value(of: $0) }
+          ArmComparison.rankTest(settings, arm, reference) { metric.value(of: $0) }
         }
-        return Cell(arm: arm, metric: metric, difference: difference?.comparison.estimate)
+        return Cell(arm: arm, metric: metric, difference: difference?.estimate)
       }
     }
     return figure(

@@ -3,9 +3,11 @@ import Studies
 extension StudyReport {
   func figureSection(id: String, _ maps: HeatmapFigures) throws -> Section {
     let experiment = maps.experiment
+    // The first figures of the main experiment stand below the verdict.
+    let isMain = experiment.name == verdict?.experiment.name
     let figures = [
-      // A study with one arm shows these heatmaps in a section of their own.
-      experiment.arms.count > 1 ? try maps.overlays() : nil, try maps.gallery(), experiment.distributions,
+      isMain ? nil : experiment.rocCurves, isMain ? nil : try maps.overlays(), isMain ? nil : try maps.errors(),
+      try maps.gallery(), experiment.distributions,
       experiment.crossAttribution, experiment.markerInterventions, experiment.paretoFront, experiment.mitigationWeights,
       experiment.learningRates, experiment.trainingCurves, experiment.gradientNorms, try maps.samples(),
     ].compactMap(\.self)

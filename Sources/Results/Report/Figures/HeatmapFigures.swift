@@ -1,7 +1,7 @@
 import Images
 import Studies
 
-/// Example images of each class, and heatmaps of each arm's `medianModel`. Figure numbers in comments are those of the
+/// Example images of each class, and heatmaps of one model of each arm. Figure numbers in comments are those of the
 /// paper that heatsweep implements (see `README.md`).
 struct HeatmapFigures {
   let experiment: ExperimentAnalysis
@@ -25,45 +25,50 @@ struct HeatmapFigures {
     self.examples = valid.filter { $0.error == nil && $0.rank == nil }
   }
 
-  /// The heatmaps of the reference and the arm for the same image, whose fractions inside the mask are as close as
-  /// possible to the medians over each arm's models.
-  func sideBySide(_ comparison: ArmComparison) throws -> Panel? {
-    let arms = [comparison.reference, comparison.arm]
-    let medians = arms.map { $0.median(of: .hirescamInside)?.value ?? 0 }
-    let pairs = examples.filter { $0.arm == comparison.arm.name }.compactMap { example in
-      examples.first { $0.arm == comparison.reference.name && $0.className == example.className }.map { [$0, example] }
-    }
+  /// With more, the figure would not fit on a screen.
+  private static let maxImageCount = 4
 
-    func distance(_ pair: [ExampleMap]) -> Double {
-      zip(pair, medians).map { abs(($0.fractionInside ?? 0) - $1) }.reduce(0, +)
-    }
-
-    guard let pair = pairs.min(by: { distance($0) < distance($1) }) else { return nil }
-    let items = try zip(pair, arms).map { example, arm in
-      var item = try Self.item(example)
-      let fraction = experiment.source.hasMasks ? ": \(NumberText.percent(example.fractionInside ?? 0))" : ""
-      item.label = arm.label.title.capitalizedStart + fraction
-      item.description = "\(arm.label.title): \(item.description)"
-      return item
-    }
-    return PictureGrid(
-      title: "Heatmaps of the median models for the same image", format: pair[0].format, items: items, pictureWidth: 262
-    ).panel
-  }
-
-  /// One image of each class with the heatmap of each arm's median model (Figure 1).
+  /// A column with some test images, and one with the heatmaps of each arm for the same images (Figure 1).
   func overlays() throws -> Figure? {
+    let byArm = experiment.arms.map { arm in
+      (arm: arm, maps: Array(examples.filter { $0.arm == arm.name }.prefix(Self.maxImageCount)))
+    }
+    guard let first = byArm.first(where: { !$0.maps.isEmpty })?.maps else { return nil }
+    // An arm that was not tested on these images is left out.
+    let shown = byArm.filter { $0.maps.map(\.pixels) == first.map(\.pixels) }
+
+    func column(_ title: String, _ items: [PictureGrid.Item]) -> Panel {
+      PictureGrid(title: title, format: first[0].format, items: items, columns: 1, pictureWidth: 168).panel
+    }
+
+    let images = try first.map { example in
+      try PictureGrid.Item(
+        example.pixels, example.format, mask: example.mask, label: example.className,
+        description: "test image \(example.image), \(example.className)")
+    }
+    let heatmaps = try shown.map { arm, maps in
+      let items = try maps.map { example in
+        var item = try Self.item(example)
+        item.label = example.fractionInside.map(NumberText.percent) ?? (example.map.contains { $0 > 0 } ? "" : "empty")
+        return item
+      }
+      return column(arm.name, items)
+    }
     let source = experiment.source
-    let outlineNote =
+    let masks =
       source.hasMasks
-      ? ", with the mask’s outline in white and the percentage of the heatmap \(source.targetLocation)" : ""
+      ? " White: \(source.description.outlinedRegion). Below: the percentage of the heatmap \(source.targetLocation)."
+      : ""
+    let model =
+      source.foldCount == nil
+      ? "the arm’s model with the median \(source.hasMasks ? "percentage" : "accuracy")" : "the arm’s model of one fold"
     return experiment.figure(
       "maps", title: "Heatmaps",
       caption: """
-        HiResCAM heatmaps of each arm’s median model for the predicted class (yellow: highest \
-        attribution)\(outlineNote).
+        HiResCAM heatmaps for the predicted class, yellow where it is highest, each by \(model). All arms show the same \
+        images: the first test images of each class, whatever the results.\(masks)
         """,
-      panels: try panels(examples, Self.item), data: Self.data(examples))
+      panels: [column("Image", images)] + heatmaps, data: Self.data(shown.flatMap(\.maps)))
   }
 
   func errors() throws -> Figure? {
@@ -92,7 +97,7 @@ struct HeatmapFigures {
       "gallery", title: "Best, median and worst heatmaps",
       caption: """
         test images with the highest, the median and the lowest fraction of the HiResCAM heatmap \
-        \(experiment.source.targetLocation), for each arm’s median model.
+        \(experiment.source.targetLocation), for one model of each arm.
         """,
       panels: panels(rankedExamples, columns: 3, pictureWidth: 112) { example in
         var item = try Self.item(example)
@@ -163,9 +168,9 @@ struct HeatmapFigures {
 
   private static func data(_ examples: [ExampleMap]) -> DataTable {
     DataTable(
-      columns: ["arm", "trial_id", "rank", "class", "fraction_inside"],
+      columns: ["arm", "trial_id", "image", "rank", "class", "fraction_inside"],
       rows: examples.map {
-        [$0.arm, $0.trialID, $0.rank?.rawValue ?? "", $0.className, DataTable.number($0.fractionInside)]
+        [$0.arm, $0.trialID, "\($0.image)", $0.rank?.rawValue ?? "", $0.className, DataTable.number($0.fractionInside)]
       })
   }
 }

@@ -79,6 +79,7 @@ extension TrialRecord {
         experiment: trial.experiment.name, arm: trial.arm.name, trialID: trial.id,
         className: format.classes[result.trueClasses[example.image]], format: format, pixels: example.pixels,
         mask: example.mask, map: example.heatmap, rank: ExampleMap.Rank(rawValue: example.role.rawValue))
+      map.image = example.image
       if example.role == .error {
         let probability = result.probabilities?[example.image].max().map { Double($0) }
         map.error = "\(format.classes[result.predictions[example.image]]) \(NumberText.percent(probability))"

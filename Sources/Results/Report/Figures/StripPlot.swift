@@ -10,11 +10,11 @@ extension ExperimentAnalysis {
   /// Like Figures 6 and 7 of the paper that heatsweep implements (see `README.md`).
   var distributions: Figure? {
     stripPlots(
-      metrics.filter { $0.quantity.needsMap || $0.quantity == .testAccuracy }, name: "distributions",
+      metrics.filter { $0.quantity.needsMap || $0 == .testAccuracy }, name: "distributions",
       title: "Distributions",
       caption: """
         one point per included model. Heatmap metrics are means of the per-class means over the test images; empty \
-        heatmaps count as 0. Lines: medians with 95 % bootstrap intervals.
+        heatmaps count as 0.
         """)
   }
 
@@ -34,37 +34,35 @@ extension ExperimentAnalysis {
   /// `nil` if no metric varies.
   private func stripPlots(_ metrics: [Metric], name: String, title: String, caption: String) -> Figure? {
     let varying = metrics.filter { metric in Set(arms.flatMap { $0.values(of: metric) }).count > 1 }
-    let group = StripPlot.Group(experiment: self.name, arms: arms)
+    let plots = varying.map { StripPlot(metric: $0, source: source, arms: arms) }
     return figure(
-      name, title: title, caption: caption,
-      panels: varying.map { StripPlot(metric: $0, source: source, groups: [group]).panel },
+      name, title: title, caption: "\(caption) \(StripPlot.legend(of: plots))", panels: plots.map(\.panel),
       data: StripPlot.data(varying, arms))
   }
 }
 
-/// Strip plot of a metric: a point for each included model, and the median with its interval below, by arm.
+/// Strip plot of a metric: a point for each included model, and the arm's average with its interval below.
 struct StripPlot {
-  struct Group {
-    let experiment: String
-    let arms: [ArmAnalysis]
-  }
-
   let metric: Metric
   let source: ImageSource
-
-  /// Several have headings.
-  let groups: [Group]
-
+  let arms: [ArmAnalysis]
   var width = Plot.defaultWidth
 
   private static let rowHeight = 34.0
 
-  private var arms: [ArmAnalysis] { groups.flatMap(\.arms) }
-
-  private var headingHeight: Double { groups.count > 1 ? 22 : 0 }
+  /// A sentence about the lines that some plots of an experiment have.
+  static func legend(of plots: [StripPlot]) -> String {
+    let isPooled = plots.contains { $0.source.countsPatients(in: $0.metric) }
+    let hasIntervals = plots.contains { plot in
+      plot.arms.contains { arm in arm.estimate(of: plot.metric)?.interval.map { $0.lower < $0.upper } == true }
+    }
+    let intervals =
+      hasIntervals ? ", with 95\u{A0}% confidence intervals over the \(isPooled ? "test set" : "models")" : ""
+    return "Lines: \(isPooled ? "means" : "medians")\(intervals)."
+  }
 
   var panel: Panel {
-    let height = Double(arms.count) * Self.rowHeight + Double(groups.count) * headingHeight
+    let height = Double(arms.count) * Self.rowHeight
     let plot = Plot(
       width: width, height: 28 + height + 40, left: Plot.labelMargin(arms, maxWidth: width * 0.4), top: 28, bottom: 40)
     let scale = self.scale(plot)
@@ -72,30 +70,16 @@ struct StripPlot {
     return plot.panel(title: metric.title(in: source), description: description) {
       plot.verticalGrid(scale)
       plot.xAxis(scale, title: scale.isLogarithmic ? "\(title) (log)" : title)
-      rows(scale, plot)
-    }
-  }
-
-  private func rows(_ scale: Scale, _ plot: Plot) -> [Markup] {
-    var top = plot.top
-    var rows: [Markup] = []
-    for group in groups {
-      if groups.count > 1 {
-        let heading = "Experiment \(group.experiment)"
-        rows.append(Plot.text(heading, x: 4, y: top + 16, anchor: "start", style: "axis-title"))
-      }
-      top += headingHeight
-      for arm in group.arms {
-        rows.append(row(arm, top: top, scale, plot))
-        top += Self.rowHeight
+      for (index, arm) in arms.enumerated() {
+        row(arm, top: plot.top + Double(index) * Self.rowHeight, scale, plot)
       }
     }
-    return rows
   }
 
   /// Logarithmic for fractions on the marker or body fat if an arm has less than 1 % of the highest value.
   private func scale(_ plot: Plot) -> Scale {
-    let values = arms.flatMap { $0.values(of: metric) }
+    let intervals = arms.compactMap { $0.estimate(of: metric)?.interval }
+    let values = arms.flatMap { $0.values(of: metric) } + intervals.flatMap { [$0.lower, $0.upper] }
     let quantity = metric.quantity
     let highest = values.max() ?? 0
     let lowestMedian = arms.compactMap { $0.median(of: metric)?.value }.min() ?? highest
@@ -108,10 +92,10 @@ struct StripPlot {
 
   private var description: String {
     arms.map { arm in
-      guard let median = arm.median(of: metric) else { return "\(arm.label.title): no value" }
+      guard let average = arm.estimate(of: metric) else { return "\(arm.label.title): no value" }
       let unit = metric.quantity.unit
-      return "\(arm.label.title): \(arm.values(of: metric).count.counted("model")), median \(unit.text(median.value))"
-        + (unit.text(median.interval).map { " (\($0))" } ?? "")
+      return "\(arm.label.title): \(arm.values(of: metric).count.counted("model")), average \(unit.text(average.value))"
+        + (unit.text(average.interval).map { " (\($0))" } ?? "")
     }.joined(separator: "; ") + "."
   }
 
@@ -127,9 +111,9 @@ struct StripPlot {
           x: positions[index], y: top + 13 + beeswarm.offsets[index], radius: beeswarm.diameter / 2 - 0.2,
           title: "\(record.trial.id): \(metric.quantity.unit.text(values[index]))")
       }
-      if let median = arm.median(of: metric) {
-        let x = scale.position(median.value)
-        Plot.interval(median.interval, y: top + 28, scale, arm.style)
+      if let average = arm.estimate(of: metric) {
+        let x = scale.position(average.value)
+        Plot.interval(average.interval, y: top + 28, scale, arm.style)
         Plot.line(from: (x, top + 24), to: (x, top + 32), style: "median \(arm.style.stroke)")
       }
     }

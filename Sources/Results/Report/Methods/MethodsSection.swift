@@ -7,7 +7,7 @@ import Studies
 /// A methods section for publications, generated from the study file and the tests that were done.
 extension StudyReport {
   var methodsSection: Section {
-    let texts = [models, training, losses, metrics, tests, software].compactMap { $0 }
+    let texts = [models, training, losses, metrics, pooledTests, rankTests, software].compactMap { $0 }
     let references = Reference.all.filter { reference in texts.contains { $0.contains(reference.citation) } }
     return Section(
       id: "methods", title: "Methods and references", style: .expandedInPrint,
@@ -93,7 +93,28 @@ extension StudyReport {
       + "\(quantities.map { $0.definition + Reference.citation($0.reference) }.joined(separator: "; ")).\(maps)"
   }
 
-  private var tests: String? {
+  /// `nil` unless patients count as evidence.
+  private var pooledTests: String? {
+    let pooled = analysis.comparisons.filter { $0.pooled != nil }
+    guard !pooled.isEmpty else { return nil }
+    let folds =
+      pooled.contains { $0.experiment.source.foldCount != nil }
+      ? """
+       In cross-validations, the models of a fold were averaged, and the variance between folds was corrected for \
+      their overlapping training sets (Nadeau and Bengio, 2003).
+      """ : ""
+    return """
+      Arms were compared by the means of their models, paired by patient and, if matched, by model. The variance of a \
+      difference is the sum of that from the patients, by linearization with all images of a patient as one cluster, \
+      and that from the models, as in the multi-bootstrap (Sellam et al., 2022).\(folds) Confidence intervals and \
+      two-sided p-values are from the t distribution with Satterthwaite’s degrees of freedom, and p-values were \
+      adjusted by Holm’s method (Holm, 1979). An arm is called better or worse if the adjusted p is below \
+      \(NumberText.short(GroupComparison.significanceLevel)), and equivalent if the 95\u{A0}% confidence interval is \
+      within ±\(NumberText.short(study.equivalenceMargin * 100)) percentage points.
+      """
+  }
+
+  private var rankTests: String? {
     let statistics = analysis.comparisons.compactMap(\.statistics)
     guard !statistics.isEmpty else { return nil }
     var texts: [String] = []

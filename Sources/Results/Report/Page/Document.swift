@@ -97,7 +97,7 @@ extension RichText: ExpressibleByStringInterpolation {
     RichText(unit.text(estimate?.value)).noting(unit.text(estimate?.interval))
   }
 
-  /// An arm's plot marker, label and, in small print, name in the study file.
+  /// An arm's plot marker, its name in the study file and, in small print, its label.
   static func arm(_ arm: ArmAnalysis) -> RichText {
     let label = arm.label.title
     let name = arm.name
@@ -105,10 +105,14 @@ extension RichText: ExpressibleByStringInterpolation {
       element("svg", ["width": "14", "height": "14", "viewBox": "0 0 14 14", "aria-hidden": "true"]) {
         arm.style.mark(x: 7, y: 7, radius: 4.5, title: label)
       }
-      label
-      if label != name { element("span", ["class": "muted"]) { " \(name)" } }
+      name
+      if label != name { element("span", ["class": "muted"]) { " \(label)" } }
     }
-    return RichText(plain: label == name ? label : "\(label) (\(name))", markup: markup)
+    return RichText(plain: label == name ? name : "\(name) (\(label))", markup: markup)
+  }
+
+  static func outcome(_ outcome: Outcome) -> RichText {
+    RichText(plain: outcome.word, markup: element("strong", ["class": "outcome \(outcome.word)"]) { outcome.word })
   }
 
   static func + (first: RichText, second: RichText) -> RichText {
@@ -181,11 +185,11 @@ struct Panel {
   let content: Markup
 
   func svg(_ attributes: [(String, String)] = []) -> Markup {
-    // The style sheet prints up to three narrow panels side by side, and wide ones alone.
+    // The style sheet prints up to five columns or three narrow panels side by side, and wide ones alone.
     let size = [
       ("viewBox", "0 0 \(NumberText.short(width)) \(NumberText.short(height))"),
       ("width", NumberText.short(width)), ("height", NumberText.short(height)), ("role", "img"),
-      ("class", width > 600 ? "plot wide" : width < 300 ? "plot narrow" : "plot"),
+      ("class", width > 600 ? "plot wide" : width < 200 ? "plot column" : width < 300 ? "plot narrow" : "plot"),
     ]
     return element("svg", attributes: size + attributes) {
       element("title") { title }

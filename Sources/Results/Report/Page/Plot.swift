@@ -116,15 +116,14 @@ struct Plot {
     }
   }
 
-  /// The arm's marker and label, or its name if the label is too long: truncated labels would look the same.
+  /// The arm's marker and name.
   func rowLabel(_ arm: ArmAnalysis, y: Double, note: String? = nil) -> Markup {
-    let fits = Plot.textWidth(arm.label.title, size: 12) <= left - 24
     let middle = note == nil ? y : y - 6
     return group {
       arm.style.mark(x: 9, y: middle, radius: 4, title: arm.name)
       element("text", ["x": "18", "y": NumberText.short(middle + 4), "class": "row-label"]) {
-        Plot.truncated(fits ? arm.label.title : arm.name, toWidth: left - 24, size: 12)
-        element("title") { "\(arm.label.title) (\(arm.name))" }
+        Plot.truncated(arm.name, toWidth: left - 24, size: 12)
+        element("title") { "\(arm.name) (\(arm.label.title))" }
       }
       if let note {
         element("text", ["x": "18", "y": NumberText.short(y + 10), "class": "small tick"]) {
@@ -135,7 +134,7 @@ struct Plot {
   }
 
   static func labelMargin(_ arms: [ArmAnalysis], maxWidth: Double = 136) -> Double {
-    min(max(arms.map { textWidth($0.label.title, size: 12) }.max() ?? 0, 30) + 30, maxWidth)
+    min(max(arms.map { textWidth($0.name, size: 12) }.max() ?? 0, 30) + 30, maxWidth)
   }
 
   /// Upper estimate of a text's width in pixels, in browsers' default fonts.
@@ -194,10 +193,13 @@ extension Figure {
     var width = 0.0
     var keys: [Markup] = []
     for arm in legend {
-      let needed = Plot.textWidth(arm.label.title, size: 12) + 36
-      if x > 8, x + needed > Self.maxWidth { (x, y) = (8, y + 20) }
+      let needed = Plot.textWidth(arm.name, size: 12) + 36
+      if x > 8, x + needed > Self.maxWidth {
+        x = 8
+        y += 20
+      }
       keys.append(arm.style.mark(x: x + 4, y: y - 4, radius: 4.5, title: arm.name))
-      keys.append(Plot.text(arm.label.title, x: x + 14, y: y, anchor: "start", style: "label"))
+      keys.append(Plot.text(arm.name, x: x + 14, y: y, anchor: "start", style: "label"))
       x += needed
       width = max(width, min(x, Self.maxWidth))
     }

@@ -119,7 +119,13 @@ enum StyleSheet {
     .key svg { vertical-align: -2px; margin-right: 6px; }
     td .key .muted, th .key .muted { display: inline; }
     .panels { display: flex; flex-wrap: wrap; gap: 18px 14px; align-items: flex-start; overflow-x: auto; }
-    .finding .panels { gap: 14px 24px; }
+    .finding .panels { gap: 14px 10px; }
+    #verdict table { font-size: 1rem; }
+    #verdict th, #verdict td { padding: 6px 22px 6px 0; }
+    #verdict caption { caption-side: bottom; padding: 8px 0 0; }
+    .outcome.better, .outcome.worse { padding: 1px 8px; border-radius: 4px; color: #ffffff; background: #1a6b3c; }
+    .outcome.worse { background: #b3261e; }
+    .outcome.undecided { font-weight: 500; font-style: italic; }
     .plot { flex: none; max-width: 100%; height: auto; }
     .plot.wide { max-width: none; }
 
@@ -135,7 +141,9 @@ enum StyleSheet {
       table { min-width: 100%; }
       tbody th { min-width: 0; }
       th, td { padding-right: 8px; }
-      td .muted { white-space: normal; }
+      td .muted, #verdict td { white-space: normal; }
+      #verdict table { font-size: 0.875rem; }
+      #verdict th, #verdict td { padding-right: 8px; }
     }
     @page { size: A4; margin: 14mm 13mm; }
     @media print {
@@ -162,6 +170,7 @@ enum StyleSheet {
       .finding .panels { gap: 8px 10px; }
       .plot { max-width: calc(50% - 5px); }
       .plot.narrow { max-width: calc(33.3% - 6px); }
+      .plot.column { max-width: calc(20% - 9px); }
       .plot.wide { max-width: 100%; }
       .table { break-inside: avoid; }
       .table.long { break-inside: auto; }

@@ -7,29 +7,15 @@ struct ArmLabel: Sendable, Equatable {
   /// Noun phrase: "heatmap loss", "cross-entropy".
   let title: String
 
-  /// Phrase that follows "trained": "with the heatmap loss", "without a mitigation".
-  let phrase: String
-
   /// Based on the losses, or on the names if the losses don't distinguish the arms.
   static func labels(for arms: [Arm]) -> [ArmLabel] {
     let terms = arms.flatMap(\.mitigations)
-    let baselineCount = arms.count(where: \.mitigations.isEmpty)
-    let labels = arms.map { arm -> ArmLabel in
-      guard !arm.mitigations.isEmpty else {
-        return baselineCount == 1 && !terms.isEmpty
-          ? ArmLabel(title: "no mitigation", phrase: "without a mitigation")
-          : ArmLabel(title: arm.classificationLoss.title, phrase: "with \(arm.classificationLoss.title)")
-      }
-      let titles = arm.mitigations.map { term in
-        guard terms.count == 1 else { return title(term, among: terms) }
-        return term.type.addsLossTerm ? "heatmap loss" : term.type.title
-      }
-      let phrases = zip(arm.mitigations, titles).map { $0.type.addsLossTerm ? "the \($1)" : $1 }
-      return ArmLabel(title: titles.joined(separator: " + "), phrase: "with \(phrases.joined(separator: " and "))")
+    let hasOneBaseline = arms.count(where: \.mitigations.isEmpty) == 1 && !terms.isEmpty
+    let titles = arms.map { arm in
+      guard !arm.mitigations.isEmpty else { return hasOneBaseline ? "no mitigation" : arm.classificationLoss.title }
+      return arm.mitigations.map { title($0, among: terms) }.joined(separator: " + ")
     }
-    return zip(arms, labels).map { arm, label in
-      labels.count { $0 == label } == 1 ? label : ArmLabel(title: arm.name, phrase: "with configuration “\(arm.name)”")
-    }
+    return zip(arms, titles).map { arm, title in ArmLabel(title: titles.count { $0 == title } == 1 ? title : arm.name) }
   }
 
   /// "energy loss (Grad-CAM, weight 0.3)", with details that aren't the default or that distinguish losses of a type.

@@ -3,30 +3,25 @@ import Studies
 
 extension Metric.Quantity {
   package var unit: MetricUnit { isPercentage ? .fraction : .number }
-
-  var hasMisleadingShortcut: Bool { self == .robustAccuracy || self == .accuracyMarkerSwapped }
-
-  fileprivate func title(in source: ImageSource) -> String {
-    title.replacing("{target}", with: source.targetLocation)
-      + (self == .auroc || self == .sensitivity ? source.positiveClassNote : "")
-  }
 }
 
 extension Metric {
-  /// "HiResCAM heatmap in the heart", "Test accuracy".
+  /// "HiResCAM heatmap in the heart", "Test accuracy", "External AUROC per patient".
   package func title(in source: ImageSource) -> String {
-    (method.map { "\($0.title.capitalizedStart) " } ?? "") + quantity.title(in: source)
+    let isOfSecondClass = quantity == .sensitivity && source.format.classes.count == 2
+    var title = quantity.title.replacing("{target}", with: source.targetLocation)
+    if isOfSecondClass { title += " (\(source.format.classes[1]))" }
+    if let method { return "\(method.title.capitalizedStart) \(title)" }
+    if !scope.isEmpty, quantity == .testAccuracy { title = "Accuracy" }
+    if scope.contains(.external) { title = "External \(title.lowercasedStart)" }
+    return scope.contains(.patients) ? "\(title) per patient" : title
   }
 
-  /// "84 % of the heatmap lies in the heart", "test accuracy is 91 %".
-  func statement(_ value: String, in source: ImageSource) -> String {
-    let heatmap = "heatmap "
-    let quantityTitle = quantity.title(in: source)
-    guard let method, quantityTitle.hasPrefix(heatmap) else {
-      return "\(title(in: source).lowercasedStart) is \(value)"
-    }
-    let name = method == .hirescam ? "" : "\(method.title) "
-    return "\(value) of the \(name)heatmap lies \(quantityTitle.dropFirst(heatmap.count))"
+  /// The metric within a sentence: "test accuracy", "the fraction of the heatmap in the heart".
+  func phrase(in source: ImageSource) -> String {
+    guard let method, quantity.title.hasPrefix("heatmap ") else { return title(in: source).lowercasedStart }
+    let place = quantity.title.replacing("{target}", with: source.targetLocation)
+    return "the fraction of the \(method == .hirescam ? "" : "\(method.title) ")\(place)"
   }
 }
 
@@ -41,9 +36,6 @@ extension String {
 }
 
 extension ImageSource {
-  /// The class to which sensitivity and AUROC refer, in parentheses; empty unless there are two classes.
-  fileprivate var positiveClassNote: String { format.classes.count == 2 ? " (\(format.classes[1]))" : "" }
-
   var hasMasks: Bool { !format.segments.isEmpty }
 
   var shortcut: String { description.shortcut }

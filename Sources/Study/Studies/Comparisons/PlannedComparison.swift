@@ -76,7 +76,7 @@ extension Metric {
     guard let metric = Metric(name: name) else {
       throw field.error(
         expected: "a metric, such as hirescam_inside or test_accuracy",
-        suggestion: SpellingSuggestion.text(for: name, among: Metric.all.map(\.name)))
+        suggestion: SpellingSuggestion.text(for: name, among: (Metric.all + Metric.scoped).map(\.name)))
     }
     self = metric
   }

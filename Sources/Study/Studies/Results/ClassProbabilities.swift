@@ -6,7 +6,7 @@ public struct ClassProbabilities: Sendable, Equatable {
   private static let maxCount = 1_000_000
 
   /// Images x classes.
-  private let values: [Float]
+  let values: [Float]
 
   package let classCount: Int
 

@@ -30,7 +30,11 @@ public struct TestImages: Codable, Sendable, Equatable {
   /// See `ImageDataset.patientIndices`.
   public var patients: [Int]
 
-  public init(files: [String], groups: [String] = [], patients: [Int] = []) {
+  /// See `ImageDataset.patientNames`.
+  public var patientNames: [String]
+
+  public init(files: [String], groups: [String] = [], patients: [Int] = [], patientNames: [String] = []) {
+    self.patientNames = patientNames
     self.files = files
     self.groups = groups
     self.patients = patients
@@ -39,7 +43,7 @@ public struct TestImages: Codable, Sendable, Equatable {
   public init(_ images: ImageDataset) {
     self.init(
       files: images.names, groups: images.format.groups == nil ? [] : images.groupNames,
-      patients: images.patientIndices)
+      patients: images.patientIndices, patientNames: images.patientNames)
   }
 }
 

@@ -1,26 +1,26 @@
 import Attribution
 import Documents
 
-/// The contents of `images.csv`: one row per trial and test image.
+/// The contents of `images.csv`: one row per trial and test image, including those of external test sets.
 public struct ImageTable: Sendable {
   public let header: [String]
   private let records: [TrialRecord]
-  private let datasets: [DatasetRecord]
+  private let testSets: TestSets
   private let classes: [String]
   private let methods: [AttributionMethodKind]
 
-  public init(_ records: some Sequence<TrialRecord>, datasets: [DatasetRecord] = []) {
+  public init(_ records: some Sequence<TrialRecord>, testSets: TestSets = TestSets()) {
     let sorted = records.sorted { $0.trial.number < $1.trial.number }
     let usedMethods = Set(sorted.compactMap(\.result).flatMap(\.imageMetrics.keys))
     self.records = sorted.filter { $0.result?.trueClasses.isEmpty == false }
-    self.datasets = datasets
+    self.testSets = testSets
     classes = ResultsTable.classes(self.records)
     methods = AttributionMethodKind.allCases.filter(usedMethods.contains)
     // Class names keep their case, as in the column `class`. They are numbered if two of them differ only in case.
     let areDistinct = Set(classes.map { $0.uppercased() }).count == classes.count
     let probabilities = classes.enumerated().map { "probability_" + (areDistinct ? "" : "\($0 + 1)_") + $1 }
     header =
-      ["trial", "trial_id", "image", "file", "group", "class", "predicted"] + probabilities
+      ["trial", "trial_id", "test_set", "image", "file", "patient", "group", "class", "predicted"] + probabilities
       + methods.flatMap { method in Metric.Quantity.mapQuantities.map { "\(method.rawValue)_\($0.rawValue)" } }
   }
 
@@ -36,34 +36,43 @@ public struct ImageTable: Sendable {
 
   private func rows(_ record: TrialRecord) -> String {
     guard let result = record.result else { return "" }
-    let experimentClasses = record.trial.experiment.source.format.classes
-    /// For each class of the table, its index in the experiment; `nil` if the experiment does not have the class.
-    let classIndices = classes.map { experimentClasses.firstIndex(of: $0) }
-    let images = datasets.testImages(of: record.trial)
-
-    func className(_ index: Int) -> String {
-      experimentClasses.indices.contains(index) ? experimentClasses[index] : "\(index)"
-    }
-
-    func text(_ texts: [String]?, _ index: Int) -> String {
-      guard let texts, texts.indices.contains(index) else { return "" }
-      return texts[index]
-    }
-
-    return zip(result.trueClasses, result.predictions).enumerated().map { index, classPair -> String in
-      let (trueClass, predictedClass) = classPair
-      let probabilities = Array(result.probabilities?[index] ?? [])
-      var fields = [
-        "\(record.trial.number)", record.trial.id, "\(index)", text(images?.files, index),
-        text(images?.groups, index), className(trueClass), className(predictedClass),
-      ]
-      fields += classIndices.map { classIndex in
-        classIndex.flatMap { $0 < probabilities.count ? "\(probabilities[$0])" : nil } ?? ""
+    let ownImages = testSets.datasets.testImages(of: record.trial)
+    let own = zip(result.trueClasses, result.predictions).enumerated().map { index, classPair in
+      let prediction = predictionFields(
+        of: record.trial, trueClass: classPair.0, predicted: classPair.1, result.probabilities?[index] ?? [])
+      let mapMetrics = methods.flatMap { method in
+        Metric.Quantity.mapQuantities.map { result.imageMetrics[method]?.text($0, image: index) ?? "" }
       }
-      for method in methods {
-        fields += Metric.Quantity.mapQuantities.map { result.imageMetrics[method]?.text($0, image: index) ?? "" }
+      return imageFields(of: record.trial, testSet: "internal", ownImages, index) + prediction + mapMetrics
+    }
+    let noMapMetrics = [String](repeating: "", count: methods.count * Metric.Quantity.mapQuantities.count)
+    let external = testSets.tested(record, scope: .external).flatMap { set in
+      let predictions = set.predictions
+      let count = predictions.classCount
+      return predictions.trueClasses.indices.map { index in
+        let prediction = predictionFields(
+          of: record.trial, trueClass: predictions.trueClasses[index], predicted: predictions.predictedClasses[index],
+          predictions.probabilities[index * count..<(index + 1) * count])
+        return imageFields(of: record.trial, testSet: set.name ?? "", set.images, index) + prediction + noMapMetrics
       }
-      return CSVWriter.line(fields)
-    }.joined()
+    }
+    return (own + external).map(CSVWriter.line).joined()
+  }
+
+  private func imageFields(of trial: Trial, testSet: String, _ images: TestImages?, _ index: Int) -> [String] {
+    let texts = [images?.files, images?.patientNames, images?.groups].map { texts in
+      texts.flatMap { $0.indices.contains(index) ? $0[index] : nil } ?? ""
+    }
+    return ["\(trial.number)", trial.id, testSet, "\(index)"] + texts
+  }
+
+  private func predictionFields(
+    of trial: Trial, trueClass: Int, predicted: Int, _ probabilities: ArraySlice<Float>
+  ) -> [String] {
+    let ownClasses = trial.experiment.source.format.classes
+    let names = [trueClass, predicted].map { ownClasses.indices.contains($0) ? ownClasses[$0] : "\($0)" }
+    let byClass = Dictionary(zip(ownClasses, probabilities)) { first, _ in first }
+    // The table may have classes of other experiments.
+    return names + classes.map { name in byClass[name].map { "\($0)" } ?? "" }
   }
 }

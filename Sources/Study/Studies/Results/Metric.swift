@@ -8,15 +8,35 @@ public struct Metric: Sendable, Hashable {
   /// The method that computes the maps; `nil` for metrics of predictions.
   public let method: AttributionMethodKind?
 
+  public let scope: Scope
+
+  /// What a metric of predictions is computed from, instead of the study's own test images.
+  public struct Scope: OptionSet, Sendable, Hashable {
+    public let rawValue: Int
+
+    public init(rawValue: Int) {
+      self.rawValue = rawValue
+    }
+
+    /// The external test set. With several, the metric is the mean over them.
+    public static let external = Scope(rawValue: 1)
+
+    /// One prediction per patient, from the mean probabilities of the patient's images.
+    public static let patients = Scope(rawValue: 2)
+  }
+
   public init(_ method: AttributionMethodKind, _ quantity: Quantity) {
     precondition(quantity.needsMap, "\(quantity.rawValue) is not a quantity of maps")
     self.method = method
+    scope = []
     self.quantity = quantity
   }
 
-  public init(_ quantity: Quantity) {
+  public init(_ quantity: Quantity, scope: Scope = []) {
+    precondition(scope.isEmpty || Quantity.predictionQuantities.contains(quantity), "expected a metric of predictions")
     precondition(!quantity.needsMap, "\(quantity.rawValue) is a quantity of maps")
     method = nil
+    self.scope = scope
     self.quantity = quantity
   }
 
@@ -29,27 +49,37 @@ public struct Metric: Sendable, Hashable {
   public static let testAccuracy = Metric(.testAccuracy)
   public static let robustAccuracy = Metric(.robustAccuracy)
 
+  /// The metrics of patients and of external test sets.
+  public static let scoped: [Metric] = [Scope.patients, .external, [.external, .patients]].flatMap { scope in
+    Quantity.predictionQuantities.map { Metric($0, scope: scope) }
+  }
+
+  /// The metrics of the study's own test images.
   public static let all: [Metric] =
     Quantity.all.filter { !$0.needsMap }.map { Metric($0) }
     + AttributionMethodKind.allCases.flatMap { method in Quantity.mapQuantities.map { Metric(method, $0) } }
 
-  /// The name in study files, `results.csv` and `summary.json`, such as `hirescam_inside` or `test_accuracy`.
-  public var name: String { (method.map { "\($0.rawValue)_" } ?? "") + quantity.rawValue }
+  /// The name in study files, `results.csv` and `summary.json`, such as `hirescam_inside` or `external_auroc`.
+  public var name: String {
+    guard !scope.isEmpty else { return (method.map { "\($0.rawValue)_" } ?? "") + quantity.rawValue }
+    let prefix = (scope.contains(.external) ? "external_" : "") + (scope.contains(.patients) ? "patient_" : "")
+    return prefix + quantity.nameAfterPrefix
+  }
 
   public init?(name: String) {
     guard let metric = Self.byName[name] else { return nil }
     self = metric
   }
 
-  private static let byName = Dictionary(uniqueKeysWithValues: all.map { ($0.name, $0) })
+  private static let byName = Dictionary(uniqueKeysWithValues: (all + scoped).map { ($0.name, $0) })
 
   /// `nil` if the model was not tested or the metric is undefined for all test images.
   public func value(of record: TrialRecord) -> Double? {
-    record.result.flatMap(value)
+    scope.isEmpty ? record.result.flatMap(value) : record.scopedMetrics[self]
   }
 
   public func value(of result: TrialResult) -> Double? {
-    guard let test = result.test else { return nil }
+    guard scope.isEmpty, let test = result.test else { return nil }
     if let method { return test[method]?.value(of: quantity) }
     let robustness = result.robustness
     let interventions = result.markerInterventions?.outcomes

@@ -57,6 +57,29 @@ public struct PredictionMetrics: Codable, Sendable, Equatable {
 }
 
 extension ClassifierPredictions {
+  /// Returns one of `Quantity.predictionQuantities`, or `nil` if it is undefined.
+  func linearized(_ quantity: Metric.Quantity) -> LinearizedMetric? {
+    func accuracy(ofClass onlyClass: Int? = nil, strata: [Int]? = nil) -> LinearizedMetric? {
+      let outcomes = zip(trueClasses, predictedClasses).map { trueClass, predicted -> Double? in
+        guard trueClass == onlyClass ?? trueClass else { return nil }
+        return trueClass == predicted ? 1 : 0
+      }
+      return LinearizedMetric(meanOf: outcomes, strata: strata)
+    }
+
+    return switch quantity {
+    case .testAccuracy: accuracy()
+    case .balancedAccuracy: accuracy(strata: trueClasses)
+    case .sensitivity: classCount == 2 ? accuracy(ofClass: 1) : nil
+    case .specificity: classCount == 2 ? accuracy(ofClass: 0) : nil
+    case .auroc: linearizedAUROC
+    case .averagePrecision: linearizedAveragePrecision
+    case .calibrationError: linearizedCalibrationError
+    case .brierScore: linearizedBrierScore
+    default: nil
+    }
+  }
+
   /// AUROC and average precision are arguments, since they take long to compute, and the caller needs them too.
   fileprivate func estimates(auroc: Estimate?, averagePrecision: Estimate?) -> PredictionMetrics.Estimates {
     let confusion = self.confusion
@@ -85,17 +108,4 @@ package func balancedAccuracy(_ isCorrect: [Bool], classes: [Int]) -> Double {
   // Sorted, since the order of a dictionary, and thus the rounding of a sum, changes from run to run.
   let accuracies = counts.sorted { $0.key < $1.key }.map { Double($0.value.correct) / Double($0.value.total) }
   return accuracies.reduce(0, +) / Double(accuracies.count)
-}
-
-/// The results of a study's models on a dataset that was used neither for training nor for any decision.
-public struct ExternalTest: Codable, Sendable, Equatable {
-  public var name: String
-  public var imageCounts: [String: Int]
-  public var metrics: [String: PredictionMetrics]
-
-  public init(name: String, imageCounts: [String: Int], metrics: [String: PredictionMetrics]) {
-    self.name = name
-    self.imageCounts = imageCounts
-    self.metrics = metrics
-  }
 }

@@ -21,6 +21,9 @@ extension Quantity {
 
   public var needsMap: Bool { value != nil }
 
+  /// The name after a prefix such as `external_`, which says what is tested.
+  var nameAfterPrefix: String { self == .testAccuracy ? "accuracy" : rawValue }
+
   var needsMask: Bool { needsMap && !isSlow || changesMaskedRegions }
 
   /// The irrelevant regions are known from the masks.

@@ -9,10 +9,12 @@ public struct ResultsTable: Sendable {
   /// The fields of each trial, one per column; empty for undefined values.
   public let rows: [[String]]
 
-  public init(_ records: some Sequence<TrialRecord>) {
+  /// - Parameter external: if there are several, each gets its own columns.
+  public init(_ records: some Sequence<TrialRecord>, external: [ExternalTest] = []) {
     let sorted = records.sorted { $0.trial.number < $1.trial.number }
     let methods = Set(sorted.flatMap(\.trial.experiment.evaluation.methods))
-    let columns = ResultsColumn.all(classes: Self.classes(sorted), groups: Self.groups(sorted))
+    let scoped = ResultsColumn.scoped(of: sorted) + (external.count > 1 ? ResultsColumn.columns(of: external) : [])
+    let columns = ResultsColumn.all(classes: Self.classes(sorted), groups: Self.groups(sorted), scoped: scoped)
       .filter { $0.method.map(methods.contains) ?? true }
     let matchIDs = Self.matchIDs(sorted)
     header = columns.map(\.name) + ["match_id"]
@@ -68,13 +70,13 @@ public struct ResultsColumn: Sendable {
 
 extension ResultsColumn {
   /// If names like `benign_accuracy` clash, classes and subgroups are numbered: `class1_benign_accuracy`.
-  public static func all(classes: [String], groups: [String] = []) -> [ResultsColumn] {
+  public static func all(classes: [String], groups: [String] = [], scoped: [ResultsColumn] = []) -> [ResultsColumn] {
     func columns(withPrefixes classPrefixes: [String], _ groupPrefixes: [String]) -> [ResultsColumn] {
       // Spreadsheet programs show at most 16,384 columns, of which each class takes about forty.
       let described = classes.count > 100 ? [] : classes
       let byClass = zip(described, classPrefixes).flatMap { classColumns(of: $0, prefix: $1) }
       let byGroup = zip(groups, groupPrefixes).flatMap { groupColumns(of: $0, prefix: $1) }
-      return identity + outcome + test + byClass + byGroup + run
+      return identity + outcome + test + scoped + byClass + byGroup + run
     }
 
     let names = classes.map { $0.lowercased() }
@@ -89,6 +91,22 @@ extension ResultsColumn {
       : columns(
         withPrefixes: names.enumerated().map { "class\($0 + 1)_\($1)_" },
         groupNames.enumerated().map { "group\($0 + 1)_\($1)_" })
+  }
+
+  /// The metrics of patients and of external test sets that any model has.
+  fileprivate static func scoped(of records: [TrialRecord]) -> [ResultsColumn] {
+    Metric.scoped.filter { metric in records.contains { metric.value(of: $0) != nil } }.map { metric in
+      ResultsColumn(metric.name, number: { metric.value(of: $0) })
+    }
+  }
+
+  /// Such as `external1_montgomery_auroc`. The numbers keep the names unique.
+  fileprivate static func columns(of tests: [ExternalTest]) -> [ResultsColumn] {
+    tests.enumerated().flatMap { index, test in
+      estimateColumns(Metric.Quantity.predictionQuantities, prefix: "external\(index + 1)_\(test.name.lowercased())_") {
+        test.metrics[$0.trial.id]?.overall
+      }
+    }
   }
 
   private static let identity = [
@@ -151,7 +169,7 @@ extension ResultsColumn {
     _ estimates: @escaping @Sendable (TrialRecord) -> PredictionMetrics.Estimates?
   ) -> [ResultsColumn] {
     quantities.flatMap { quantity in
-      let name = prefix + (quantity == .testAccuracy ? "accuracy" : quantity.rawValue)
+      let name = prefix + quantity.nameAfterPrefix
       return [ResultsColumn(name, number: { estimates($0)?[quantity]?.value })]
         + intervalColumns(name) { estimates($0)?[quantity] }
     }

@@ -6,7 +6,10 @@ public struct Robustness: Codable, Sendable, Equatable {
   public enum Doubt: String, Codable, Sendable {
     case fewMasks, missedArtefacts, hiddenObjects, missedShortcut, relatedObjects
 
-    /// As `relatedObjects`, but misleading surroundings change many predictions.
+    /// Too few masks to rule out `relatedObjects`.
+    case uncheckedObjects
+
+    /// In results of earlier versions: as `relatedObjects`, but misleading surroundings change many predictions.
     case decisiveSurroundings
 
     /// Results of earlier versions contain a text.
@@ -29,6 +32,9 @@ public struct Robustness: Codable, Sendable, Equatable {
       case .relatedObjects, .decisiveSurroundings:
         "objects may also differ with their surroundings, such as in light, sharpness or size, so that exchanging the "
           + "surroundings would remove only a part of the shortcut"
+      case .uncheckedObjects:
+        "fewer than \(Robustness.minMasksPerClass) images of a class have a mask, too few to check that objects do not "
+          + "depend on their surroundings"
       case .other: "the masks do not allow a reliable estimate"
       }
     }
@@ -46,6 +52,16 @@ public struct Robustness: Codable, Sendable, Equatable {
   /// If it is not `nil`, the accuracies above are `nil`.
   public var doubt: Doubt?
 
+  /// The measured `robustAccuracy` if the doubt is only that a part of the shortcut has remained: the true one is at
+  /// most as high.
+  public var maxRobustAccuracy: Double?
+
+  /// For each of the accuracies, whether each test image was classified correctly; `nil` for generated images.
+  public var outcomes: [Metric.Quantity: ImageOutcomes]?
+
+  /// The number of masks that each class needs, so that a relation of objects and surroundings can be seen.
+  public static let minMasksPerClass = 100
+
   /// By class and subgroup, such as `HCM with marker`; empty if there are no subgroups.
   public var accuracyByGroup: [String: Double]
 
@@ -61,8 +77,29 @@ public struct Robustness: Codable, Sendable, Equatable {
   }
 
   package var accuracies: [Double] {
-    [robustAccuracy, accuracyRegionRemoved, accuracyRegionAdded].compactMap(\.self) + accuracyByGroup.values
+    [robustAccuracy, maxRobustAccuracy, accuracyRegionRemoved, accuracyRegionAdded].compactMap(\.self)
+      + accuracyByGroup.values
   }
+}
+
+/// Whether each test image was classified correctly, as one character per image: `1`, `0`, or `-` if it was not tested.
+public struct ImageOutcomes: RawRepresentable, Codable, Sendable, Equatable {
+  public let rawValue: String
+
+  public init(rawValue: String) {
+    self.rawValue = rawValue
+  }
+
+  /// - Parameter isCorrect: for each of `images`, which are indices below `imageCount`.
+  public init(_ isCorrect: [Bool], of images: [Int], imageCount: Int) {
+    var characters = [Character](repeating: "-", count: imageCount)
+    for (image, isCorrect) in zip(images, isCorrect) {
+      characters[image] = isCorrect ? "1" : "0"
+    }
+    rawValue = String(characters)
+  }
+
+  var values: [Double?] { rawValue.map { $0 == "1" ? 1 : $0 == "0" ? 0 : nil } }
 }
 
 /// The causal effect on the predictions if the markers in the test images are removed, added or swapped.

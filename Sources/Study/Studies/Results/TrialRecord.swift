@@ -26,6 +26,9 @@ public struct TrialRecord: Codable, Sendable, Equatable {
   /// How the results of several hosts differ; `nil` if they agree.
   public var difference: String?
 
+  /// The values of `Metric.scoped`, which `TestSets.completing(_:)` adds.
+  public var scopedMetrics: [Metric: Double] = [:]
+
   public init(
     trial: Trial, state: State, result: TrialResult?, failure: String?, worker: String?, attempts: Int,
     difference: String? = nil

@@ -63,6 +63,9 @@ extension TrialResult {
     guard Set(robustness?.accuracyByGroup.keys.map(\.self) ?? []).isSubset(of: names) else {
       return "robustness: unknown class or group"
     }
+    guard robustness?.outcomes?.values.allSatisfy({ $0.rawValue.utf8.count == trueClasses.count }) != false else {
+      return "robustness.outcomes: expected one per test image"
+    }
     let pixelCount = Double(experiment.source.format.height * experiment.source.format.width)
     for metrics in imageMetrics.values {
       if let error = metrics.rejectionReason(imageCount: trueClasses.count, pixelCount: pixelCount) {

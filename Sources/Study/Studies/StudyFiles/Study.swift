@@ -17,6 +17,9 @@ public struct Study: Codable, Sendable, Equatable {
   /// Empty for the default ones (see `plannedComparisons`).
   public var comparisons: [PlannedComparison] = []
 
+  /// Arms count as equivalent if their difference is shown to be smaller, in the unit of `results.csv`.
+  public var equivalenceMargin = 0.03
+
   /// The published results that the study replicates.
   public var published: [PublishedComparison] = []
 

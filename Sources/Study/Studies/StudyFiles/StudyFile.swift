@@ -88,7 +88,8 @@ extension Study {
   init(_ field: StudyField, files: StudyFile.Context?) throws {
     let fields = try field.fields(
       known: [
-        "name", "question", "seed", "experiments", "comparisons", "published", "external", "subset", "instruction_set",
+        "name", "question", "seed", "experiments", "comparisons", "equivalence_margin", "published", "external",
+        "subset", "instruction_set",
         "device",
         "verify",
       ] + Experiment.fieldNames + Experiment.sourceFieldNames)
@@ -133,6 +134,7 @@ extension Study {
       experiments.append(experiment)
     }
     comparisons = try fields["comparisons"].map { try PlannedComparison.list($0, in: experiments) } ?? []
+    equivalenceMargin = try fields["equivalence_margin"]?.number(in: 0.001...0.5) ?? equivalenceMargin
     let publishedItems = try fields["published"]?.items(expected: "published comparisons") ?? []
     published = try publishedItems.map { try PublishedComparison($0, in: experiments) }
     if let field = fields["external"] {

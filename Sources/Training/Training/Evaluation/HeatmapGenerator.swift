@@ -28,20 +28,27 @@ struct HeatmapGenerator {
   /// One map per image; `nil` for maps without a positive value.
   /// - Parameter outputs: those for the images at `indices`, which others may follow. The same applies to `classes`.
   func maps(_ images: ImageDataset, _ indices: [Int], outputs: Network.Outputs, classes: [Int]) -> [UpsampledMap?] {
-    guard !indices.isEmpty else { return [] }
-    let classes = Array(classes.prefix(indices.count))
+    maps(outputs: outputs, classes: Array(classes.prefix(indices.count))) {
+      images.tensor(indices, channels: network.imageChannels)
+    }
+  }
+
+  /// Returns a map for each of `classes`, which belong to the first images of `outputs`.
+  /// - Parameter pixels: returns these images, for methods that need them.
+  func maps(outputs: Network.Outputs, classes: [Int], pixels: () -> Tensor) -> [UpsampledMap?] {
+    guard !classes.isEmpty else { return [] }
     let maps: [Tensor]
     if let method = method as? any ClassActivationMap {
       // Reuses the forward pass of the classification, which may have started from stored features.
       maps = method.maps(of: outputs, classes: classes, isDifferentiable: false)
     } else {
-      maps = [method.map(of: explainer, images.tensor(indices, channels: network.imageChannels), classes: classes)]
+      maps = [method.map(of: explainer, pixels(), classes: classes)]
     }
     let mapsByLayer = zip(maps, upsamplings).map { layerMaps, upsampling in
       let values = layerMaps.array
       let size = layerMaps.shape[1] * layerMaps.shape[2]
-      return (0..<indices.count).map { UpsampledMap(values[$0 * size..<($0 + 1) * size], upsampling: upsampling) }
+      return classes.indices.map { UpsampledMap(values[$0 * size..<($0 + 1) * size], upsampling: upsampling) }
     }
-    return (0..<indices.count).map { position in UpsampledMap(meanOf: mapsByLayer.map { $0[position] }) }
+    return classes.indices.map { position in UpsampledMap(meanOf: mapsByLayer.map { $0[position] }) }
   }
 }

@@ -12,14 +12,8 @@ import Synchronization
 /// one on a sofa. If all dogs are on lawns, a model can tell them from cats by this light, whatever surroundings it
 /// sees.
 package struct RelatedObjects {
-  /// If misleading surroundings reduce the accuracy by more, models rely on them, whatever else they use.
-  static let minDrop = 0.25
-
   /// The fraction of the variance that related properties explain.
   private static let minExplained = 0.1
-
-  /// The number of images of a class that are needed to see a relation.
-  private static let minImages = 100
 
   private static let maxImages = 300
 
@@ -30,21 +24,21 @@ package struct RelatedObjects {
   }
 
   /// The results for the datasets of this process. They are the same for all models.
-  private static let results = Mutex<[String: Bool]>([:])
+  private static let results = Mutex<[String: Robustness.Doubt?]>([:])
 
-  static func exist(in images: TrialImages) -> Bool {
+  static func doubt(about images: TrialImages) -> Robustness.Doubt? {
     // Both are known already: a new digest of all images would take long.
     let digest = images.origin?.sets.digest ?? images.digest
     if let result = results.withLock({ $0[digest] }) { return result }
-    let result = RelatedObjects((images.origin?.sets ?? images.sets).trainingWithAll.training).exist
-    results.withLock { $0[digest] = result }
+    let result = RelatedObjects((images.origin?.sets ?? images.sets).trainingWithAll.training).doubt
+    results.withLock { $0[digest] = .some(result) }
     return result
   }
 
-  /// Whether the surroundings reveal the class and depend on the objects, or the images are too few to tell.
-  package var exist: Bool {
+  /// A doubt if the surroundings reveal the class and depend on the objects, or if the masks are too few to tell.
+  package var doubt: Robustness.Doubt? {
     // Synthetic images, which have no names, differ only in what was planted.
-    guard !images.names.isEmpty, !images.format.masksMarkIrrelevantRegion else { return false }
+    guard !images.names.isEmpty, !images.format.masksMarkIrrelevantRegion else { return nil }
     let chosen = images.format.classes.indices.flatMap { classIndex in
       let members = images.classIndices.indices.filter { images.classIndices[$0] == classIndex && images.hasMask[$0] }
       let count = min(members.count, Self.maxImages)
@@ -54,7 +48,7 @@ package struct RelatedObjects {
     let classes = regions.map(\.classIndex)
     let members = images.format.classes.indices.map { classIndex in classes.indices.filter { classes[$0] == classIndex }
     }
-    guard members.allSatisfy({ $0.count >= Self.minImages }) else { return true }
+    guard members.allSatisfy({ $0.count >= Robustness.minMasksPerClass }) else { return .uncheckedObjects }
 
     func explains(_ inputs: [[Double]], _ values: [Double]) -> Bool {
       let mean = values.reduce(0, +) / Double(values.count)
@@ -67,12 +61,14 @@ package struct RelatedObjects {
       explains(regions.map(\.rest), classes.map { $0 == classIndex ? 1 : 0 })
     }
     // Within a class, since objects of different classes differ anyway.
-    return isRevealed
+    let isRelated =
+      isRevealed
       && members.contains { members in
         regions[0].rest.indices.contains { property in
           explains(members.map { regions[$0].object }, members.map { regions[$0].rest[property] })
         }
       }
+    return isRelated ? .relatedObjects : nil
   }
 
   /// The properties of an object and of its surroundings; `nil` if one of them is tiny.

@@ -56,9 +56,19 @@ package struct RobustnessTest {
     {
       return Robustness(robustAccuracy: nil, doubt: doubt)
     }
-    return Robustness(
+    var robustness = Robustness(
       robustAccuracy: misled.accuracy, accuracyRegionRemoved: isCorrectWithoutArtefact.map(balancedAccuracy),
       accuracyRegionAdded: isCorrectWithArtefact.map(balancedAccuracy))
+    // Generated images, which have no names, are compared over models only.
+    guard !images.names.isEmpty else { return robustness }
+    let isCorrect: [Metric.Quantity: [Bool]?] = [
+      .robustAccuracy: misled.margins.map { $0 > 0 }, .accuracyRegionRemoved: isCorrectWithoutArtefact,
+      .accuracyRegionAdded: isCorrectWithArtefact,
+    ]
+    robustness.outcomes = isCorrect.compactMapValues { outcomes in
+      outcomes.map { ImageOutcomes($0, of: imagesWithKnownRegion, imageCount: images.count) }
+    }
+    return robustness
   }
 
   /// The accuracy if each image gets the irrelevant region of an image of another class, and the margin of each of

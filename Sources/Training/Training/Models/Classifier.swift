@@ -14,23 +14,56 @@ public struct Classifier: Sendable {
   public static let temperatureKey = "temperature"
 
   public let classes: [String]
-  private let network: Network
+  public let network: Network
   private let weights: [(name: String, value: Value)]
-  private let preprocessing: Preprocessing
-  private var statesNormalization = true
+  public let preprocessing: Preprocessing
+
+  /// A line about an assumption that may be wrong; `nil` if the model states all that is needed.
+  public private(set) var warning: String?
 
   /// See `calibrationTemperature`.
   private let temperature: Double
 
   public struct Prediction: Sendable {
-    /// The path of the file, and the index or slice if it contains several images.
-    public let name: String
+    /// The image as the network has seen it. Its name is the path of the file, with the index or slice if the file
+    /// contains several images; a generated image has none.
+    public let image: ImageDataset
 
     public let classIndex: Int
+
+    /// Calibrated, if the model has a temperature.
     public let probabilities: [Double]
 
-    /// The image, and its HiResCAM map, from 0 to 1; `nil` if the map has no positive value or was not requested.
-    public let heatmap: (map: [Float], image: ImageDataset)?
+    /// One per requested method.
+    public let heatmaps: [Heatmap]
+  }
+
+  /// An attribution map that explains the logit of a class for one image.
+  public struct Heatmap: Sendable {
+    public let method: AttributionMethodKind
+    public let classIndex: Int
+
+    /// height x width, from 0 to 1; `nil` if it has no positive value.
+    public let values: [Float]?
+
+    /// Those that the image's mask allows.
+    public let metrics: [Metric.Quantity: Double]
+  }
+
+  /// The heatmaps to compute for each image.
+  public struct HeatmapRequest: Sendable {
+    public var methods: [AttributionMethodKind]
+
+    /// The class to explain; `nil` for the one that the evaluation of a study explains.
+    public var classIndex: Int?
+
+    /// Whether the classes of the images are known.
+    public var hasLabels = false
+
+    public init(methods: [AttributionMethodKind] = [], classIndex: Int? = nil) {
+      self.methods = methods
+      self.classIndex = classIndex
+    }
   }
 
   public init(_ network: Network, _ parameters: Parameters, source: ImageSource, temperature: Double) {
@@ -50,7 +83,7 @@ public struct Classifier: Sendable {
   }
 
   /// Reads a network that `heatsweep model export` or another program wrote.
-  /// - Parameter classes: in the order of the outputs, if the file does not state them; `nil` if they are unknown.
+  /// - Parameter classes: in the order of the outputs, if the file does not state them; `nil` to number them.
   public init(onnx file: URL, classes: @autoclosure () throws -> [String]? = nil) throws {
     let data = try ImportedNetwork.contents(of: file)
     let properties = ONNXMetadata(data).properties
@@ -65,13 +98,12 @@ public struct Classifier: Sendable {
 
     let preprocessing: Preprocessing? = try decoded(Self.preprocessingKey)
     let stated: [String]? = try? decoded("classes")
-    guard let classes = try stated ?? classes() else {
-      throw NetworkError("\(file.relativePath): expected a file written by 'heatsweep model export'")
-    }
+    let known = try stated ?? classes()
     let imported = try ImportedNetwork(
       onnx: data, name: file.relativePath, size: preprocessing.map { (rows: $0.height, columns: $0.width) },
-      defaultSize: (224, 224), classCount: classes.count)
+      defaultSize: (224, 224), classCount: known?.count)
     var network = imported.network
+    let classes = known ?? (0..<network.classCount).map { "\($0)" }
     guard classes.count == network.classCount else {
       throw NetworkError(
         """
@@ -90,7 +122,11 @@ public struct Classifier: Sendable {
       network, Parameters(imported.weights.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }), classes: classes,
       preprocessing: preprocessing ?? Preprocessing(nil, format: format),
       temperature: try decoded(Self.temperatureKey) ?? 1)
-    statesNormalization = preprocessing != nil || normalization != nil
+    guard preprocessing == nil, normalization == nil else { return }
+    warning = """
+      the file does not state how images are normalized; unless as for ImageNet, export the network with a first layer \
+      that does it
+      """
   }
 
   /// The metrics, `nil` if a probability is NaN, and the number of images of each class.
@@ -98,15 +134,8 @@ public struct Classifier: Sendable {
     onImagesAt path: String, warn: (String) -> Void
   ) throws -> (metrics: PredictionMetrics?, imageCounts: [Int]) {
     let images = try preprocessing.labeledImages(at: path, warn: warn)
-    if !statesNormalization {
-      warn(
-        """
-        the file does not state how images are normalized; unless as for ImageNet, export the network with a first \
-        layer that does it
-        """
-      )
-    }
-    let predictions = classify((0..<images.count).map { (images, $0) }, withHeatmaps: false)
+    if let warning { warn(warning) }
+    let predictions = predictions(for: [images])
     return (
       PredictionMetrics(
         trueClasses: images.classIndices, predictedClasses: predictions.map(\.classIndex),
@@ -115,37 +144,33 @@ public struct Classifier: Sendable {
     )
   }
 
-  /// The predictions for the images in each file, or the reason why the file cannot be read.
-  public func predictions(for files: [URL], withHeatmaps: Bool = false) -> [Result<[Prediction], any Error>] {
-    let read = Threads.map(files.count) { index in Result { try preprocessing.images(files: [files[index]], masks: []) }
-    }
-    let images = read.compactMap { try? $0.get() }.flatMap { images in (0..<images.count).map { (images, $0) } }
-    var remaining = classify(images, withHeatmaps: withHeatmaps)[...]
-    return read.map { result in
-      result.map { images in
-        defer { remaining = remaining.dropFirst(images.count) }
-        return Array(remaining.prefix(images.count))
-      }
-    }
-  }
-
-  private func classify(_ images: [(images: ImageDataset, index: Int)], withHeatmaps: Bool) -> [Prediction] {
+  /// Returns the predictions for all images of some datasets, which have the format of `preprocessing`.
+  public func predictions(for datasets: [ImageDataset], heatmaps: HeatmapRequest = HeatmapRequest()) -> [Prediction] {
     let parameters = Parameters(weights.map { ($0.name, Tensor($0.value.shape, $0.value.buffer)) })
-    let generator = withHeatmaps ? HeatmapGenerator(.hirescam, network: network, parameters: parameters) : nil
+    let generators = heatmaps.methods.map { HeatmapGenerator($0, network: network, parameters: parameters) }
+    let images = datasets.flatMap { dataset in (0..<dataset.count).map { dataset.subset([$0]) } }
     return Evaluator.batchRanges(images.count).flatMap { range -> [Prediction] in
       let batch = Array(images[range])
-      let pixels = batch.flatMap { $0.images.tensor([$0.index], channels: network.imageChannels).array }
-      let outputs = network(Tensor(Shape([batch.count] + network.inputShape.sizes), pixels), parameters)
+      let pixels = Tensor(
+        Shape([batch.count] + network.inputShape.sizes), batch.flatMap { $0.pixels(of: 0, for: network) })
+      let outputs = network(pixels, parameters)
       let predicted = outputs.predictedClasses
-      let classCount = classes.count
-      let probabilities = softmax(outputs.logits.detached * Float(1 / temperature)).array.map(Double.init)
-      // This method uses only the outputs, not the images.
-      let maps = generator?.maps(batch[0].images, Array(batch.indices), outputs: outputs, classes: predicted)
+      let probabilities = softmax(outputs.logits.detached * Float(1 / temperature)).array.rows(ofLength: classes.count)
+      let byMethod = generators.map { generator -> [Heatmap] in
+        let explainsTrueClass = heatmaps.hasLabels && generator.kind.type.explainsTrueClass
+        let explained = (explainsTrueClass ? batch.map { $0.classIndices[0] } : predicted).map {
+          heatmaps.classIndex ?? $0
+        }
+        return generator.maps(outputs: outputs, classes: explained) { pixels }.enumerated().map { row, map in
+          Heatmap(
+            method: generator.kind, classIndex: explained[row], values: map?.pixels,
+            metrics: map.map { MaskedHeatmap($0, ImageMasks(batch[row], image: 0)).metrics() } ?? [:])
+        }
+      }
       return batch.enumerated().map { row, image in
         Prediction(
-          name: image.images.names[image.index], classIndex: predicted[row],
-          probabilities: Array(probabilities[row * classCount..<(row + 1) * classCount]),
-          heatmap: maps?[row].map { ($0.pixels, image.images.subset([image.index])) })
+          image: image, classIndex: predicted[row], probabilities: probabilities[row].map(Double.init),
+          heatmaps: byMethod.map { $0[row] })
       }
     }
   }

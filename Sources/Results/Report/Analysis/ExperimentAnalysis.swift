@@ -1,0 +1,162 @@
+import Statistics
+import Studies
+
+/// The arms of an experiment, their comparisons, and the metric by which they are judged.
+struct ExperimentAnalysis: Sendable {
+  let settings: Experiment
+
+  /// At least one.
+  let arms: [ArmAnalysis]
+
+  /// Those with a value.
+  let metrics: [Metric]
+
+  /// The metric that matters most: on the external test set if there is one, else that of the first comparison in the
+  /// study file, else the accuracy with a misleading shortcut if it can be measured, else the accuracy. By default,
+  /// predictions count per patient if patients have several images.
+  private(set) var decidingMetric = Metric.testAccuracy
+
+  /// The arm against which the verdict judges all others.
+  let mainReference: ArmAnalysis
+
+  var comparisons: [ArmComparison] = []
+
+  /// By `decidingMetric`, for the arms that `comparisons` leaves out.
+  var unplannedComparisons: [ArmComparison] = []
+
+  /// - Parameter areDefaults: whether `planned` are the default comparisons, since the study file has none.
+  init(
+    _ experiment: Experiment, arms: [ArmAnalysis], metrics: [Metric], planned: [PlannedComparison], areDefaults: Bool,
+    plan: AnalysisPlan?
+  ) {
+    settings = experiment
+    self.arms = arms
+    self.metrics = metrics.filter { metric in arms.contains { !$0.values(of: metric).isEmpty } }
+    let inTime = planned.filter { plan?.lateAddition(of: $0) == nil }
+    let main = inTime.isEmpty ? planned : inTime
+    mainReference = arms.first { $0.name == main.first?.reference } ?? arms[0]
+    decidingMetric = chooseMetric(planned: areDefaults ? [] : main.map(\.metric))
+
+    // The arms that the study compares are also compared by the deciding metric, which the study may not name.
+    let added = main.filter { $0.reference == mainReference.name }.map { comparison in
+      var comparison = comparison
+      comparison.metric = decidingMetric
+      return comparison
+    }.uniqued().filter { !planned.contains($0) }
+    // Unless the study has chosen its metrics, one decides, and does not pay for the tests of the others.
+    let hasSecondaryMetrics = !added.isEmpty || (areDefaults && source.countsPatients(in: decidingMetric))
+    var pairs: Set<[String]> = []
+    comparisons = (added + planned).compactMap { planned in
+      guard let arm = arms.first(where: { $0.name == planned.arm }),
+        let reference = arms.first(where: { $0.name == planned.reference })
+      else { return nil }
+      let isSecondary = hasSecondaryMetrics && planned.metric != decidingMetric
+      let isLate = plan?.lateAddition(of: planned) != nil || inTime.isEmpty
+      var comparison = ArmComparison(
+        experiment: experiment, metric: planned.metric, arm: arm, reference: reference,
+        role: isLate ? .exploratory : isSecondary ? .secondary : .planned)
+      comparison.isPrimary = pairs.insert([planned.arm, planned.reference]).inserted
+      return comparison
+    }
+    let compared = Set(decidingComparisons.map(\.arm.name) + [mainReference.name])
+    unplannedComparisons = arms.filter { !compared.contains($0.name) }.map { arm in
+      ArmComparison(
+        experiment: experiment, metric: decidingMetric, arm: arm, reference: mainReference, role: .unplanned)
+    }
+  }
+
+  /// - Parameter planned: the metrics that the study file names, in their order.
+  private func chooseMetric(planned: [Metric]) -> Metric {
+    func firstWithValues(_ quantity: Metric.Quantity, _ scopes: [Metric.Scope]) -> Metric? {
+      scopes.map { Metric(quantity, scope: $0) }.first(where: hasValues)
+    }
+
+    if let external = planned.first(where: { $0.scope.contains(.external) }), hasValues(external) { return external }
+    let ofPredictions = planned.first.flatMap { Metric.Quantity.predictionQuantities.contains($0.quantity) ? $0 : nil }
+    let quantity = ofPredictions?.quantity ?? (source.format.classes.count == 2 ? .auroc : .balancedAccuracy)
+    if let external = firstWithValues(quantity, [[.external, .patients], .external]) { return external }
+    if let first = planned.first { return first }
+    let trained = arms.filter { !$0.included.isEmpty }
+    if arms.count > 1, hasValues(.robustAccuracy), trained.allSatisfy({ !$0.values(of: .robustAccuracy).isEmpty }) {
+      return .robustAccuracy
+    }
+    return firstWithValues(source.accuracyMetric.quantity, [.patients]) ?? source.accuracyMetric
+  }
+
+  var name: String { settings.name }
+
+  var source: ImageSource { settings.source }
+
+  func hasValues(_ metric: Metric) -> Bool {
+    arms.contains { !$0.values(of: metric).isEmpty }
+  }
+
+  /// The comparison of each other arm with `mainReference` by `decidingMetric`, in the order of the arms.
+  var decidingComparisons: [ArmComparison] {
+    let all = (comparisons + unplannedComparisons).filter {
+      $0.metric == decidingMetric && $0.reference.name == mainReference.name
+    }
+    return arms.compactMap { arm in all.first { $0.arm.name == arm.name } }
+  }
+
+  /// Of the experiments for which this is highest, the first one answers the study's question.
+  var relevance: Int {
+    if decidingComparisons.contains(where: { $0.role != .unplanned && $0.test != nil }) { return 3 }
+    if !comparisons.isEmpty { return 2 }
+    return arms.contains { !$0.included.isEmpty } ? 1 : 0
+  }
+
+  /// The reference in the arm's first planned comparison, or the experiment's first arm; `nil` for that arm.
+  func reference(for arm: ArmAnalysis) -> ArmAnalysis? {
+    if let planned = comparisons.first(where: { $0.arm.name == arm.name }) { return planned.reference }
+    return arms.first?.name == arm.name ? nil : arms.first
+  }
+
+  /// Planned metrics, those of predictions and, of heatmaps, the fractions inside the mask and on the marker.
+  static func reportedMetrics(_ experiment: Experiment, _ planned: [PlannedComparison]) -> [Metric] {
+    (Metric.all + Metric.scoped).filter { metric in
+      let isReportedByDefault =
+        switch metric.quantity {
+        case .inside: true
+        case .onMarker: metric.method == .hirescam || metric.method == .gradcam
+        case .worstClassAccuracy, .worstGroupAccuracy: false
+        default: !metric.quantity.needsMap
+        }
+      return experiment.evaluates(metric) && (isReportedByDefault || planned.contains { $0.metric == metric })
+    }
+  }
+}
+
+extension ExperimentAnalysis {
+  /// The arms on one external test set, whose metrics are no longer means over several.
+  func arms(on test: ExternalTest) -> [ArmAnalysis] {
+    arms.map { arm in
+      let testSets = arm.testSets.only(test)
+      return ArmAnalysis(
+        arm.settings, label: arm.label, style: arm.style, in: settings, records: testSets.completing(arm.records),
+        metrics: [], testSets: testSets, resampling: Resampling())
+    }
+  }
+
+  /// The deciding comparisons on each external test set, with Bonferroni's correction; empty unless there are several.
+  var comparisonsByExternalTest: [(name: String, comparison: ArmComparison)] {
+    let tests = mainReference.testSets.externalTests(of: name)
+    guard tests.count > 1, decidingMetric.scope.contains(.external) else { return [] }
+    let count = tests.count * (arms.count - 1)
+    return tests.flatMap { test -> [(name: String, comparison: ArmComparison)] in
+      let arms = arms(on: test)
+      guard let reference = arms.first(where: { $0.name == mainReference.name }) else { return [] }
+      // If each patient of this set has one image, the metric per image is that per patient.
+      let metric =
+        reference.values(of: decidingMetric).isEmpty
+        ? Metric(decidingMetric.quantity, scope: .external) : decidingMetric
+      return arms.filter { $0.name != reference.name }.map { arm in
+        var comparison = ArmComparison(
+          experiment: settings, metric: metric, arm: arm, reference: reference, role: .unplanned)
+        comparison.familySize = count
+        comparison.adjustedP = comparison.effect.map { min($0.p * Double(count), 1) }
+        return (test.name, comparison)
+      }
+    }
+  }
+}

@@ -1,0 +1,112 @@
+import Foundation
+import Statistics
+import Studies
+
+/// What a comparison says about an arm.
+enum Outcome: Sendable, Equatable {
+  /// Significantly so, after the correction for multiple comparisons.
+  case better, worse
+
+  /// The whole confidence interval is within the study's margin.
+  case equivalent
+
+  case undecided(Need)
+
+  /// What it would take to decide. Numbers are estimates for a power of 80 %.
+  enum Need: Sendable, Equatable {
+    /// The arms have no values that can be compared.
+    case values
+
+    case remainingTrials
+    case plannedComparison
+    case fewerExclusions
+    case fewerEmptyHeatmaps
+    case modelsPerArm(Int)
+
+    /// A model for each of this many folds.
+    case allFolds(Int)
+
+    case testPatients(Int)
+
+    /// This many times the data, for training and for testing.
+    case moreData(factor: Int)
+  }
+}
+
+extension ArmComparison {
+  /// - Parameter margin: see `Study.equivalenceMargin`.
+  func outcome(margin: Double) -> Outcome {
+    guard let test, let effect else { return .undecided(.values) }
+    guard arm.counts.pending + reference.counts.pending == 0 else { return .undecided(.remainingTrials) }
+    if isSignificant {
+      // Harm counts even if exclusions may have caused it.
+      if dependsOnEmptyMaps { return .undecided(.fewerEmptyHeatmaps) }
+      guard isAhead else { return .worse }
+      return dependsOnExclusions ? .undecided(.fewerExclusions) : .better
+    }
+    let interval = effect.difference?.interval
+    let describesArms = pooled.map { $0.modelVariance != nil } ?? true
+    if let interval, describesArms, -margin < interval.lower, interval.upper < margin { return .equivalent }
+    guard role != .unplanned else { return .undecided(.plannedComparison) }
+    return switch test {
+    case .ranks(let statistics): .undecided(need(statistics, margin: margin))
+    case .pooled(let difference): .undecided(need(difference, margin: margin))
+    }
+  }
+
+  private static let z = -NormalDistribution.quantile(GroupComparison.significanceLevel / 2)
+  private static let zOfPower = NormalDistribution.quantile(0.8)
+
+  /// With fewer models, the scatter of an arm is too uncertain.
+  private static let minModelCount = 5
+
+  /// The variance at which the difference, if it is true, would be significant or be within the margin.
+  private func decisiveVariance(margin: Double) -> Double {
+    let size = abs(gain)
+    let correctedZ = -NormalDistribution.quantile(GroupComparison.significanceLevel / 2 / Double(max(familySize, 1)))
+    let standardError = max(size / (correctedZ + Self.zOfPower), (margin - size) / (Self.z + Self.zOfPower))
+    return standardError * standardError
+  }
+
+  private func need(_ statistics: GroupComparison, margin: Double) -> Outcome.Need {
+    let count = statistics.sampleSize
+    // With fewer models, even the most extreme ranks are not significant. 50 are always enough.
+    let minCount =
+      (1...50).first { count in
+        let p = smallestPossibleP((count, count), isMatched: isMatched) ?? 0
+        return p * Double(max(familySize, 1)) < GroupComparison.significanceLevel
+      } ?? 50
+    let standardError = statistics.interval.map { ($0.upper - $0.lower) / 2 / Self.z } ?? 0
+    let estimate = Double(count) * standardError * standardError / decisiveVariance(margin: margin)
+    return .modelsPerArm(max(roundedUp(estimate), minCount, count + 1))
+  }
+
+  private func need(_ difference: PooledDifference, margin: Double) -> Outcome.Need {
+    let foldCount = experiment.source.foldCount
+    let count = difference.unitCount
+    if let foldCount, count < foldCount { return .allFolds(foldCount) }
+    guard let modelVariance = difference.modelVariance, foldCount != nil || count >= Self.minModelCount else {
+      return .modelsPerArm(Self.minModelCount)
+    }
+    let patientVariance = difference.patientVariance
+    // The result was not decisive, so a smaller variance is needed in any case.
+    let target = min(decisiveVariance(margin: margin), 0.8 * difference.variance)
+    // More of one kind suffices only if the other leaves enough room.
+    let room = 0.7 * target
+    if foldCount == nil, patientVariance < room {
+      return .modelsPerArm(roundedUp(Double(count) * modelVariance / (target - patientVariance)))
+    }
+    if foldCount == nil || metric.scope.contains(.external), modelVariance < room {
+      return .testPatients(roundedUp(Double(difference.patientCount) * patientVariance / (target - modelVariance)))
+    }
+    return .moreData(factor: roundedUp(difference.variance / target))
+  }
+}
+
+/// Rounds up to an integer with two significant digits, of at most a million.
+private func roundedUp(_ value: Double) -> Int {
+  guard value > 1 else { return 1 }
+  let limited = min(value, 1e6)
+  let unit = pow(10, max(log10(limited).rounded(.down) - 1, 0))
+  return Int((limited / unit).rounded(.up) * unit)
+}

@@ -1,0 +1,67 @@
+import Statistics
+import Studies
+
+/// Whether an arm's models rely on the irrelevant region: their accuracy on unchanged images, compared with that if the
+/// region indicates a wrong class.
+struct ShortcutReliance {
+  enum Conclusion: Equatable {
+    /// At most half of the accuracy remains.
+    case strong
+
+    case partial
+
+    /// This doesn't prove that there is no reliance.
+    case notDetected
+
+    /// Such models may show no reliance, or any, although better ones would.
+    case learnedTooLittle(chance: Double)
+
+    /// The masks allow no conclusion. The reason is a clause.
+    case undetermined(reason: String)
+  }
+
+  let arm: ArmAnalysis
+  let accuracy: Double
+
+  /// `nil` if it was not measured. If `isUpperBound`, a part of the shortcut may have remained.
+  let accuracyWhenMisled: Double?
+
+  let isUpperBound: Bool
+  let conclusion: Conclusion
+
+  /// Smaller drops in accuracy may be due to chance.
+  private static let minDrop = 0.1
+
+  /// How far the accuracy must be above chance, from 0 (chance) to 1 (no error), for a conclusion.
+  private static let minLearnedFraction = 0.35
+
+  /// Returns `nil` if the arm has no models or the images have no irrelevant region.
+  init?(_ arm: ArmAnalysis, in source: ImageSource) {
+    guard source.mayHaveIrrelevantRegions, let accuracy = Self.accuracyWithShortcut(arm, source) else { return nil }
+    let doubt = arm.doubt(about: .robustAccuracy)
+    let bounds = arm.included.compactMap { $0.result?.robustness?.maxRobustAccuracy }
+    let misled = doubt == nil ? arm.estimate(of: .robustAccuracy)?.value : try? mean(bounds)
+    let chance = 1 / Double(max(source.format.classes.count, 2))
+    self.arm = arm
+    self.accuracy = accuracy
+    accuracyWhenMisled = misled
+    isUpperBound = doubt != nil
+    if (accuracy - chance) / (1 - chance) <= Self.minLearnedFraction {
+      conclusion = .learnedTooLittle(chance: chance)
+    } else if let misled, accuracy - misled >= Self.minDrop {
+      conclusion = misled <= accuracy / 2 ? .strong : .partial
+    } else {
+      conclusion = doubt.map(Conclusion.undetermined) ?? .notDetected
+    }
+  }
+
+  var isDetected: Bool { conclusion == .strong || conclusion == .partial }
+
+  /// The mean over the classes, like the accuracy with a misleading shortcut.
+  private static func accuracyWithShortcut(_ arm: ArmAnalysis, _ source: ImageSource) -> Double? {
+    guard source.demoDataset?.hasMisleadingTestImages != true else {
+      return try? median(arm.included.compactMap { $0.result?.selectedEpoch?.validationAccuracy }.filter(\.isFinite))
+    }
+    return (arm.estimate(of: Metric(.balancedAccuracy)) ?? arm.estimate(of: .testAccuracy))?.value
+  }
+}

@@ -1,0 +1,133 @@
+import Statistics
+import Studies
+
+/// The answer to an experiment's question. It is decided here, and the page, the terminal and `summary.json` only put
+/// it into words.
+struct Verdict: Sendable {
+  enum Answer {
+    case unfinished
+    case noModels
+
+    /// No arm can be compared with the reference, for the reason of this comparison.
+    case notCompared(ArmComparison)
+
+    /// No arm is clearly better than chance. The value is that of the best one.
+    case guessing(Metric, value: Double, chance: Double)
+
+    /// The result of an experiment with one arm.
+    case accuracy(Estimate)
+
+    /// The result of an experiment with one arm, whose masks allow a conclusion.
+    case reliance(ShortcutReliance)
+
+    /// The best arm. `cost` is a comparison by another metric in which it is worse.
+    case improvement(ArmComparison, cost: ArmComparison?)
+
+    /// No arm is better, but this one is ahead by more than the margin.
+    case possibleImprovement(ArmComparison)
+
+    /// `isCertain` if no arm is undecided.
+    case noImprovement(isCertain: Bool)
+  }
+
+  struct Row {
+    let comparison: ArmComparison
+    let outcome: Outcome
+  }
+
+  let experiment: ExperimentAnalysis
+  let margin: Double
+
+  /// Every arm except the reference, in the order of the study file.
+  let rows: [Row]
+
+  private(set) var answer = Answer.noModels
+
+  var metric: Metric { experiment.decidingMetric }
+
+  var reference: ArmAnalysis { experiment.mainReference }
+
+  /// - Parameter isFinished: whether the study is. Until then, looking at results would make p-values too small.
+  init(_ experiment: ExperimentAnalysis, margin: Double, isFinished: Bool) {
+    self.experiment = experiment
+    self.margin = margin
+    rows = experiment.decidingComparisons.map { comparison in
+      Row(
+        comparison: comparison, outcome: isFinished ? comparison.outcome(margin: margin) : .undecided(.remainingTrials))
+    }
+    answer = isFinished ? decide() : .unfinished
+  }
+
+  /// The comparisons with an outcome, those of the best arms first.
+  func comparisons(_ outcome: Outcome) -> [ArmComparison] {
+    rows.filter { $0.outcome == outcome }.map(\.comparison).sorted { $0.gain > $1.gain }
+  }
+
+  /// The undecided arm that is furthest behind the reference, if by more than the margin.
+  var possibleHarm: ArmComparison? {
+    let undecided = rows.filter { ![.better, .worse, .equivalent].contains($0.outcome) }.map(\.comparison)
+    return undecided.filter { $0.gain < -margin }.min { $0.gain < $1.gain }
+  }
+
+  /// The comparisons by other metrics of predictions in which an arm is worse.
+  var otherHarms: [ArmComparison] {
+    if case .unfinished = answer { return [] }
+    return experiment.comparisons.filter { comparison in
+      let isRow = comparison.metric == metric && comparison.reference.name == reference.name
+      return !isRow && comparison.metric.method == nil && comparison.outcome(margin: margin) == .worse
+    }
+  }
+
+  /// The arm that readers would use.
+  var chosenArm: ArmAnalysis {
+    guard case .improvement(let best, _) = answer else { return reference }
+    return best.arm
+  }
+
+  private func decide() -> Answer {
+    guard experiment.arms.contains(where: { !$0.included.isEmpty }) else { return .noModels }
+    let better = comparisons(.better).map { (comparison: $0, cost: cost(of: $0)) }
+    if let best = better.first(where: { $0.cost == nil }) ?? better.first {
+      return .improvement(best.comparison, cost: best.cost)
+    }
+    if comparisons(.worse).isEmpty, let guessing { return guessing }
+    guard let first = rows.first else { return answerForOneArm }
+    guard rows.contains(where: { $0.comparison.effect != nil }) else { return .notCompared(first.comparison) }
+    let undecided = rows.filter { ![.worse, .equivalent].contains($0.outcome) }.map(\.comparison)
+    if let ahead = undecided.max(by: { $0.gain < $1.gain }), ahead.gain > margin { return .possibleImprovement(ahead) }
+    return .noImprovement(isCertain: undecided.isEmpty)
+  }
+
+  /// `nil` on an external test set: without its shortcut, a model is often less accurate on the study's own images.
+  private func cost(of improvement: ArmComparison) -> ArmComparison? {
+    guard !metric.scope.contains(.external) else { return nil }
+    return otherHarms.first { $0.arm.name == improvement.arm.name && $0.reference.name == reference.name }
+  }
+
+  private var answerForOneArm: Answer {
+    if !metric.scope.contains(.external), let reliance = ShortcutReliance(reference, in: experiment.source),
+      reliance.isDetected || reliance.conclusion == .notDetected
+    {
+      return .reliance(reliance)
+    }
+    return reference.estimate(of: metric).map(Answer.accuracy) ?? .noModels
+  }
+
+  /// `nil` if an arm is better than chance.
+  private var guessing: Answer? {
+    let source = experiment.source
+    guard source.demoDataset?.hasMisleadingTestImages != true else { return nil }
+    let candidates =
+      metric.quantity == .auroc ? [metric] : [Metric(.balancedAccuracy, scope: metric.scope), .testAccuracy]
+    guard let measure = candidates.first(where: experiment.hasValues) else { return nil }
+    let chance = measure.quantity == .auroc ? 0.5 : 1 / Double(max(source.format.classes.count, 2))
+    let estimates = experiment.arms.compactMap { $0.estimate(of: measure) }
+    let isAtChance = estimates.allSatisfy { estimate in
+      // An interval over models does not say how far an accuracy can be from chance on few images.
+      let lower = source.countsPatients(in: measure) ? estimate.interval?.lower : nil
+      return lower ?? estimate.value / 1.1 <= chance
+    }
+    guard isAtChance, let best = estimates.map(\.value).max() else { return nil }
+    return .guessing(measure, value: best, chance: chance)
+  }
+}

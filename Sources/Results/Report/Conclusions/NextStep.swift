@@ -1,0 +1,59 @@
+import Files
+import Studies
+
+/// What readers of a report should do next.
+enum NextStep {
+  case resume
+  case retry
+  case trainMoreModels(perArm: Int)
+  case testExternally
+  case predict(experiment: String?, arm: String)
+  case checkImages
+  case useOwnImages
+
+  init(_ verdict: Verdict, in analysis: Analysis) {
+    let modelCounts = verdict.rows.compactMap { row -> Int? in
+      switch row.outcome {
+      case .undecided(.modelsPerArm(let count)), .undecided(.allFolds(let count)): row.comparison.isAhead ? count : nil
+      default: nil
+      }
+    }
+    let isCustom = verdict.experiment.source.customDataset != nil
+    let experiment = analysis.experiments.count > 1 ? verdict.experiment.name : nil
+    self =
+      switch verdict.answer {
+      case .unfinished: .resume
+      case _ where analysis.counts.failed > 0: .retry
+      case .noModels, .guessing: .checkImages
+      case .possibleImprovement where modelCounts.min() ?? 0 > verdict.experiment.settings.trialsPerArm:
+        .trainMoreModels(perArm: modelCounts.min() ?? 0)
+      case _ where !isCustom: .useOwnImages
+      case _ where !verdict.metric.scope.contains(.external): .testExternally
+      default: .predict(experiment: experiment, arm: verdict.chosenArm.name)
+      }
+  }
+
+  /// The purpose as a phrase, and the command.
+  func text(directory: String, studyFile: String) -> (purpose: String, command: String) {
+    let directory = directory.shellWord
+    return switch self {
+    case .resume: ("unless the study is running, resume it", "heatsweep resume \(directory)")
+    case .retry: ("run the failed trials again", "heatsweep retry \(directory) --failed")
+    case .trainMoreModels(let count):
+      (
+        "set `trials_per_arm: \(count)`, and train the new models",
+        "heatsweep run \(studyFile.shellWord) --output \(directory)"
+      )
+    case .testExternally: ("test on images from another source", "heatsweep test \(directory) FOLDER")
+    case .predict(let experiment, let arm):
+      (
+        "classify new images",
+        "heatsweep predict \(directory) IMAGES" + (experiment.map { " --experiment \($0.shellWord)" } ?? "")
+          + " --arm \(arm.shellWord)"
+      )
+    case .checkImages:
+      ("look at the images and labels as the models see them", "heatsweep check \(studyFile.shellWord)")
+    case .useOwnImages: ("try your own images, in a folder per class", "heatsweep run FOLDER")
+    }
+  }
+}

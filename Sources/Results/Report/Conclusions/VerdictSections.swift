@@ -1,0 +1,83 @@
+import Studies
+
+/// The first two screens of the page, and the verdicts of further experiments.
+extension StudyReport {
+  var verdictSection: Section? {
+    verdict.map { Section(id: "verdict", title: "Verdict", style: .finding, blocks: [.table(VerdictTable($0).table)]) }
+  }
+
+  var nextStepSection: Section? {
+    guard let verdict else { return nil }
+    let next = NextStep(verdict, in: analysis).text(directory: "DIRECTORY", studyFile: "STUDY")
+    let text = RichText.strong("Next") + RichText(", \(next.purpose): ") + .code(next.command)
+    return Section(id: "next", title: "Next step", style: .finding, blocks: [.paragraph(text)])
+  }
+
+  /// The models by the deciding metric, their ROC curves, and their heatmaps or errors.
+  func findingSection(_ maps: [HeatmapFigures]) throws -> Section? {
+    guard let verdict, let maps = maps.first(where: { $0.experiment.name == verdict.experiment.name }) else {
+      return nil
+    }
+    let experiment = verdict.experiment
+    let figures = [experiment.rocCurves, try maps.overlays(), try maps.errors(), modelFigure(verdict)]
+    let confusion = experiment.arms.count == 1 ? experiment.confusionTables : []
+    let blocks = figures.compactMap(\.self).map(Block.figure) + confusion.map(Block.table)
+    return blocks.isEmpty ? nil : Section(id: "main-finding", title: "Main figures", style: .finding, blocks: blocks)
+  }
+
+  /// `nil` unless an arm has several models.
+  private func modelFigure(_ verdict: Verdict) -> Figure? {
+    let metric = verdict.metric
+    let arms = verdict.experiment.arms.filter { !$0.values(of: metric).isEmpty }
+    guard arms.contains(where: { $0.values(of: metric).count > 1 }) else { return nil }
+    let plot = StripPlot(metric: metric, source: verdict.experiment.source, arms: arms, width: 560)
+    return Figure(
+      name: "finding", title: "All models", caption: RichText("Each point is a model. \(StripPlot.legend(of: [plot]))"),
+      panels: [plot.panel], data: StripPlot.data([metric], arms))
+  }
+
+  var otherVerdictsSection: Section? {
+    let blocks = analysis.verdicts.dropFirst().flatMap { verdict -> [Block] in
+      [
+        .heading("Experiment \(verdict.experiment.name)"),
+        .paragraph(.strong(verdict.sentence(counts: analysis.counts))),
+        .table(VerdictTable(verdict).table),
+      ]
+    }
+    return blocks.isEmpty ? nil : Section(id: "other-experiments", title: "Other experiments", blocks: blocks)
+  }
+
+  var shortcutSection: Section {
+    let blocks = analysis.experiments.flatMap { experiment -> [Block] in
+      let heading: [Block] = analysis.experiments.count > 1 ? [.heading("Experiment \(experiment.name)")] : []
+      return heading + [.note(experiment.source.description.explanation)]
+        + [experiment.shortcutTable].compactMap(\.self).map(Block.table)
+    }
+    return Section(id: "shortcuts", title: "Images and shortcuts", style: .expandedInPrint, blocks: blocks)
+  }
+}
+
+extension ExperimentAnalysis {
+  /// Accuracies after interventions on the shortcut; `nil` if the images have no irrelevant region.
+  fileprivate var shortcutTable: Table? {
+    let reliances = arms.compactMap { ShortcutReliance($0, in: source) }
+    guard !reliances.isEmpty else { return nil }
+    let others: [(metric: Metric, title: String)] = [
+      (Metric(.accuracyRegionRemoved), "removed"), (Metric(.accuracyRegionAdded), "on all images"),
+      (Metric(.flipRateMarkerSwapped), "predictions that a swap changes"),
+    ].filter { hasValues($0.metric) }
+    let usual = source.demoDataset?.hasMisleadingTestImages == true ? "as in training (validation images)" : "unchanged"
+    let average = source.countsPatients(in: .robustAccuracy) ? "means" : "medians"
+    return Table(
+      caption: "Experiment \(name): accuracy by the state of \(source.shortcut); \(average) of the models.",
+      columns: [.text("arm"), .number(usual), .number("misleading")]
+        + others.map { .number($0.title, isHiddenOnPhones: true) } + [.text("conclusion")],
+      rows: reliances.map { reliance in
+        let bound = reliance.isUpperBound && reliance.accuracyWhenMisled != nil ? "at most " : ""
+        let values =
+          [NumberText.percent(reliance.accuracy), bound + NumberText.percent(reliance.accuracyWhenMisled)]
+          + others.map { NumberText.percent(reliance.arm.estimate(of: $0.metric)?.value) }
+        return [.arm(reliance.arm)] + (values + [reliance.summary]).map { RichText($0) }
+      })
+  }
+}

@@ -1,0 +1,91 @@
+import Documents
+import Statistics
+import Studies
+
+extension Verdict {
+  static let maxWordCount = 25
+
+  /// The answer in at most `maxWordCount` words: the most detailed wording that fits.
+  /// - Parameter counts: those of the whole study.
+  func sentence(counts: TrialCounts) -> String {
+    let names = [{ (metric: Metric) in metric.phrase(in: experiment.source) }, \.name]
+    let candidates = names.flatMap { wordings(counts: counts, name: $0) }
+    // Each answer has a last wording, which fits with the metric's name in `results.csv`.
+    return candidates.first { $0.split(whereSeparator: \.isWhitespace).count <= Self.maxWordCount }
+      ?? candidates[candidates.count - 1]
+  }
+
+  /// The longest first.
+  private func wordings(counts: TrialCounts, name: (Metric) -> String) -> [String] {
+    let reference = reference.quotedName
+    switch answer {
+    case .unfinished:
+      return ["No verdict yet: \(counts.pending) of \(counts.planned.counted("trial")) pending."]
+    case .noModels:
+      let own = TrialCounts(experiment.arms.flatMap(\.records))
+      return own.included > 0
+        ? ["No model has a value of \(name(metric))."] : ["All trials are excluded: \(own.outcomeSummary)."]
+    case .notCompared(let comparison):
+      let short = "No verdict: no arm can be compared with \(reference) in \(name(metric))."
+      return [comparison.skipReason.map { "No verdict: \($0.lowercasedStart)" } ?? short, short]
+    case .guessing(let metric, let value, let chance):
+      let texts = MetricUnit.fraction.texts(value, chance)
+      let subject = rows.isEmpty ? "The models are not" : "No arm is"
+      let limit = rows.isEmpty ? "" : " at best"
+      return [
+        "\(subject) clearly better than guessing: \(name(metric)) is \(texts.0)\(limit), and chance is \(texts.1)."
+      ]
+    case .accuracy(let estimate):
+      let unit = metric.quantity.unit
+      let start = "\(name(metric).capitalizedStart) is \(unit.text(estimate.value))"
+      return [
+        unit.text(estimate.interval).map { "\(start), with a 95\u{A0}% confidence interval of \($0)." } ?? "\(start)."
+      ]
+    case .reliance(let reliance):
+      return [experiment.source.shortcut, "a shortcut"].map { reliance.sentence(about: "Models", shortcut: $0) }
+    case .improvement(let best, let cost):
+      return endings.flatMap { end in improvements(best, cost, name).map { $0 + end } }
+    case .possibleImprovement(let ahead):
+      let lead = "\(ahead.arm.quotedName) leads \(reference) by \(ahead.amount) in \(name(metric))"
+      let starts = ["Undecided: \(lead), but that may be chance", "Undecided: \(lead)"]
+      // With exclusions or empty heatmaps, chance is not the reason.
+      return endings.flatMap { end in starts.dropFirst(ahead.isSignificant ? 1 : 0).map { $0 + end } }
+    case .noImprovement(let isCertain):
+      let subject = rows.count == 1 ? rows[0].comparison.arm.quotedName : "no other arm"
+      let verb =
+        switch (isCertain, rows.count == 1) {
+        case (true, true): rows[0].outcome == .equivalent ? "is equivalent" : "is \(rows[0].comparison.amount) worse"
+        case (true, false): "is better"
+        case (false, true): possibleHarm.map { "may be \($0.amount) worse" } ?? "is not shown to be better"
+        case (false, false): "is shown to be better"
+        }
+      let start = "Keep \(reference): \(subject) \(verb) in \(name(metric))"
+      return rows.count == 1 ? ["\(start)."] : endings.map { start + $0 }
+    }
+  }
+
+  private func improvements(_ best: ArmComparison, _ cost: ArmComparison?, _ name: (Metric) -> String) -> [String] {
+    func verb(_ comparison: ArmComparison) -> String {
+      "\(comparison.direction > 0 ? "raises" : "lowers") \(name(comparison.metric))"
+    }
+
+    let values = metric.quantity.unit.texts(best.effect?.reference ?? 0, best.effect?.arm ?? 0)
+    let changes = (values.0 == values.1 ? [] : ["from \(values.0) to \(values.1)"]) + ["by \(best.amount)"]
+    let arm = best.arm.quotedName
+    if let cost { return changes.map { "\(arm) \(verb(best)) \($0), but \(verb(cost)) by \(cost.amount)" } }
+    // A heatmap in the right place is no reason to use a model.
+    let subject = metric.method == nil ? "Use \(arm): it" : arm
+    return changes.map { "\(subject) \(verb(best)) \($0)" }
+  }
+
+  /// The end of a sentence, which names or counts the arms that are worse.
+  private var endings: [String] {
+    let worse = comparisons(.worse)
+    guard let worst = worse.last else {
+      return (possibleHarm.map { ["; \($0.arm.quotedName) may be \($0.amount) worse."] } ?? []) + ["."]
+    }
+    let count = "; \(worse.count.counted("arm")) \(worse.count == 1 ? "is" : "are") worse."
+    guard worse.count > 1 else { return ["; \(worst.arm.quotedName) is \(worst.amount) worse.", count] }
+    return ["; \(worse.count) arms are worse, \(worst.arm.quotedName) by \(worst.amount).", count]
+  }
+}

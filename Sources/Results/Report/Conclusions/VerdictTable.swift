@@ -1,0 +1,93 @@
+import Documents
+import Statistics
+import Studies
+
+/// The table of a verdict: every arm against the reference. The page and the terminal show the same cells.
+struct VerdictTable {
+  struct Row {
+    let arm: ArmAnalysis
+    let value: String
+
+    /// With its interval; for the only arm of an experiment, the interval of the value.
+    let difference: String
+
+    let outcome: Outcome?
+    let need: String?
+  }
+
+  private let verdict: Verdict
+  private let rows: [Row]
+
+  init(_ verdict: Verdict) {
+    self.verdict = verdict
+    let unit = verdict.metric.quantity.unit
+    let estimate = verdict.reference.estimate(of: verdict.metric)
+    let first = Row(
+      arm: verdict.reference, value: unit.text(estimate?.value),
+      difference: verdict.rows.isEmpty ? unit.text(estimate?.interval) ?? "–" : "", outcome: nil, need: nil)
+    rows =
+      [first]
+      + verdict.rows.map { row in
+        let arm = row.comparison.arm
+        return Row(
+          arm: arm, value: unit.text(arm.estimate(of: verdict.metric)?.value),
+          difference: row.comparison.difference.text,
+          outcome: row.outcome, need: row.needText)
+      }
+  }
+
+  private var hasComparisons: Bool { rows.count > 1 }
+
+  private var titles: [String] {
+    let start = ["arm", verdict.metric.title(in: verdict.experiment.source)]
+    guard hasComparisons else { return start + ["95\u{A0}% confidence interval"] }
+    return start + ["difference (95\u{A0}% CI)", "verdict"] + (rows.contains { $0.need != nil } ? ["to decide"] : [])
+  }
+
+  /// What the numbers are and what they are based on.
+  var caption: String {
+    let metric = verdict.metric
+    let experiment = verdict.experiment
+    let isPooled = experiment.source.countsPatients(in: metric)
+    let names = verdict.reference.testSets.externalTests(of: experiment.name).map(\.name)
+    let external = metric.scope.contains(.external) ? names.enumeration.map { " on \($0)" } ?? "" : ""
+    let start = "\(isPooled ? "Means" : "Medians") of each arm’s models\(external)"
+    let compared = verdict.rows.map(\.comparison).filter { $0.test != nil }
+    guard let first = compared.first else {
+      let count = isPooled ? verdict.reference.scores(of: metric).patientCount : 0
+      return count > 0 ? "\(start), for \(count.counted(verdict.reference.testedNoun(metric)))." : "\(start)."
+    }
+    let sizes = Set(compared.map(\.sampleSizes)).count == 1 ? first.sampleSizes : "different numbers of models"
+    let sources =
+      switch first.pooled {
+      case let test? where test.patientCount > 0 && test.modelVariance != nil: "the test set and the models"
+      case let test? where test.patientCount > 0: "the test set only"
+      default: "the models"
+      }
+    let unit = metric.quantity.unit
+    let margin = unit == .fraction ? "\(NumberText.short(verdict.margin * 100))\u{A0}points" : "\(verdict.margin)"
+    let familySize = (compared.first { $0.role != .unplanned } ?? first).familySize
+    let correction = familySize > 1 ? ", corrected for \(familySize) comparisons" : ""
+    return """
+      \(start) (\(sizes)). Intervals cover the uncertainty from \(sources). Better, worse: significant\(correction). \
+      Equivalent: the interval is within ±\(margin).
+      """
+  }
+
+  var table: Table {
+    let columns: [Table.Column] = titles.enumerated().map { index, title in
+      [1, 2].contains(index) ? .number(title) : .text(title, isHiddenOnPhones: index == 4)
+    }
+    return Table(
+      caption: RichText(caption), columns: columns,
+      rows: rows.map { row in
+        let outcome = row.outcome.map { RichText.outcome($0) } ?? "reference"
+        return [.arm(row.arm), RichText(row.value), RichText(row.difference), outcome, RichText(row.need ?? "")]
+      })
+  }
+
+  var lines: [String] {
+    let cells = rows.map { [$0.arm.name, $0.value, $0.difference, $0.outcome?.word ?? "reference", $0.need ?? ""] }
+    return TextTable([titles] + cells.map { Array($0.prefix(titles.count)) }, textColumns: titles.count).lines
+  }
+}

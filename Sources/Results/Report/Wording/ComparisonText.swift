@@ -1,0 +1,132 @@
+import Documents
+import Statistics
+import Studies
+
+/// Parts of sentences and tables about a comparison.
+extension ArmComparison {
+  /// "Test accuracy", "HiResCAM heatmap in the heart".
+  var title: String { metric.title(in: experiment.source) }
+
+  var difference: NumberText.Difference {
+    NumberText.difference(effect?.difference?.value, effect?.difference?.interval, metric.quantity.unit)
+  }
+
+  /// The size of the difference without its sign: "12 points", "0.4 points".
+  var amount: String {
+    guard metric.quantity.unit == .fraction else { return NumberText.significant(abs(gain)) }
+    let points = NumberText.significant(abs(gain) * 100)
+    return "\(points)\u{A0}\(points == "1" ? "point" : "points")"
+  }
+
+  /// Why there is no result, as a sentence.
+  var skipReason: String? {
+    guard test == nil else { return nil }
+    if let empty = [arm, reference].first(where: \.included.isEmpty) {
+      return "\(empty.quotedName) has no models to compare: \(empty.counts.outcomeSummary)."
+    }
+    if let doubt { return "\(title) cannot be determined: \(doubt)." }
+    guard let undefined = [arm, reference].first(where: { $0.values(of: metric).isEmpty }) else {
+      return "\(arm.quotedName) and \(reference.quotedName) have no matched models."
+    }
+    return "\(title) is undefined for \(undefined.quotedName)."
+  }
+
+  /// "30 matched pairs", "12 and 10 models", "252 patients, 5 folds".
+  var sampleSizes: String {
+    switch test {
+    case nil: return ""
+    case .ranks(let statistics):
+      if let pairs = statistics.pairs { return pairs.counted("matched pair") }
+      guard statistics.countA != statistics.countB else { return "\(statistics.countA.counted("model")) per arm" }
+      return "\(statistics.countB) and \(statistics.countA) models"
+    case .pooled(let difference):
+      let unit = experiment.source.foldCount != nil ? "fold" : isMatched ? "matched pair" : "model"
+      let models = difference.unitCount.counted(unit)
+      guard difference.patientCount > 0 else { return models }
+      return "\(difference.patientCount.counted(arm.testedNoun(metric))), \(models)"
+    }
+  }
+}
+
+extension ArmAnalysis {
+  var quotedName: String { "“\(name)”" }
+
+  /// What counts as independent in the test set of a metric: "patient", "image", or "group of related images".
+  func testedNoun(_ metric: Metric) -> String {
+    let images = included.prefix(1).flatMap { testSets.tested($0, scope: metric.scope) }.map(\.images)
+    if images.contains(where: { !$0.patientNames.isEmpty }) { return "patient" }
+    return images.contains { !$0.patients.isEmpty } ? "independent case" : "image"
+  }
+}
+
+extension Outcome {
+  var word: String {
+    switch self {
+    case .better: "better"
+    case .worse: "worse"
+    case .equivalent: "equivalent"
+    case .undecided: "undecided"
+    }
+  }
+}
+
+extension Verdict.Row {
+  /// What it would take to decide; `nil` if the comparison is decided.
+  var needText: String? {
+    guard case .undecided(let need) = outcome else { return nil }
+    return switch need {
+    case .values: comparison.skipReason
+    case .remainingTrials: "the remaining trials"
+    case .plannedComparison: "this arm in `comparisons`"
+    case .fewerExclusions:
+      "fewer excluded models (now \(comparison.arm.counts.excluded) of \(comparison.arm.counts.finished))"
+    case .fewerEmptyHeatmaps: "fewer empty heatmaps, which cause the difference"
+    case .modelsPerArm(let count): "about \(count) models per arm"
+    case .allFolds(let count): "a model for each of the \(count) folds"
+    case .testPatients(let count): "a test set of about \(count.counted(comparison.arm.testedNoun(comparison.metric)))"
+    case .moreData(let factor):
+      "about \(factor) times as many images" + (comparison.experiment.source.foldCount == nil ? " and models" : "")
+    }
+  }
+}
+
+extension ShortcutReliance {
+  /// A few words for a table.
+  var summary: String {
+    switch conclusion {
+    case .strong: "relies on it"
+    case .partial: "partly relies on it"
+    case .notDetected: "no reliance found"
+    case .learnedTooLittle(let chance): "unknown: has learned too little (chance: \(NumberText.shortPercent(chance)))"
+    case .undetermined(let reason): "unknown: \(reason)"
+    }
+  }
+
+  /// - Parameter subject: in the plural, such as "Models".
+  func sentence(about subject: String, shortcut: String) -> String {
+    let (usual, misled) = MetricUnit.fraction.texts(accuracy, accuracyWhenMisled ?? accuracy)
+    return switch conclusion {
+    case .strong, .partial:
+      """
+      \(subject) \(conclusion == .strong ? "" : "partly ")rely on \(shortcut): accuracy falls from \(usual) to \(misled) \
+      if it indicates a wrong class.
+      """
+    case .notDetected:
+      "\(subject) show no reliance on \(shortcut): accuracy is \(usual), and \(misled) if it misleads."
+    case .learnedTooLittle(let chance):
+      """
+      Whether \(subject.lowercasedStart) rely on \(shortcut) is unknown: their accuracy is only \(usual) (chance: \
+      \(NumberText.shortPercent(chance))).
+      """
+    case .undetermined(let reason): "Whether \(subject.lowercasedStart) rely on \(shortcut) is unknown: \(reason)."
+    }
+  }
+}
+
+extension [String] {
+  /// "A", "A and B", "A, B and C"; `nil` for an empty list.
+  var enumeration: String? {
+    guard let last else { return nil }
+    return count == 1 ? last : "\(dropLast().joined(separator: ", ")) and \(last)"
+  }
+}

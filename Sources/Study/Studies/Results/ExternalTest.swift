@@ -1,0 +1,61 @@
+/// The results of a study's models on an external test set: images that were used neither for training nor for any
+/// decision.
+public struct ExternalTest: Codable, Sendable, Equatable {
+  public var name: String
+
+  /// By class.
+  public var imageCounts: [String: Int]
+
+  /// By trial ID.
+  public var metrics: [String: PredictionMetrics]
+
+  /// By experiment, since these may have different classes; `nil` in the files of earlier versions.
+  public var predictions: [String: Predictions]?
+
+  /// The predictions of an experiment's models.
+  public struct Predictions: Codable, Sendable, Equatable {
+    public var images: TestImages
+    public var trueClasses: [Int]
+
+    /// By trial ID.
+    public var probabilities: [String: ClassProbabilities] = [:]
+
+    public init(images: TestImages, trueClasses: [Int]) {
+      self.images = images
+      self.trueClasses = trueClasses
+    }
+  }
+
+  public init(name: String) {
+    self.name = name
+    imageCounts = [:]
+    metrics = [:]
+    predictions = [:]
+  }
+
+  /// Adds the results of an experiment's models.
+  /// - Parameter probabilities: by trial ID, images x classes.
+  public mutating func add(
+    _ probabilities: [String: [Float]], of experiment: Experiment, on images: TestImages, trueClasses: [Int]
+  ) {
+    let classes = experiment.source.format.classes
+    var stored = Predictions(images: images, trueClasses: trueClasses)
+    for (id, values) in probabilities {
+      metrics[id] = PredictionMetrics(
+        trueClasses: trueClasses, predictedClasses: values.predictedClasses(classCount: classes.count),
+        probabilities: values, classes: classes, groups: [])
+      stored.probabilities[id] = ClassProbabilities(values, classCount: classes.count)
+    }
+    predictions?[experiment.name] = stored
+    imageCounts.merge(Dictionary(grouping: trueClasses) { classes[$0] }.mapValues(\.count), uniquingKeysWith: max)
+  }
+}
+
+extension [Float] {
+  /// Returns the most probable class of each image, for probabilities of the shape images x classes.
+  func predictedClasses(classCount: Int) -> [Int] {
+    stride(from: 0, to: count, by: classCount).map { start in
+      (0..<classCount).max { self[start + $0] < self[start + $1] } ?? 0
+    }
+  }
+}

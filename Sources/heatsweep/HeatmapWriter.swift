@@ -1,0 +1,54 @@
+import Files
+import Foundation
+import Images
+import Training
+
+/// Writes each heatmap of `heatsweep predict` over its image, as PNG, and as a NumPy array.
+struct HeatmapWriter {
+  let directory: URL
+
+  /// Returns the paths of the two files, or `nil` if the heatmap is empty.
+  func write(
+    _ heatmap: Classifier.Heatmap, of image: ImageDataset, name: String
+  ) throws -> (overlay: String, array: String)? {
+    guard let values = heatmap.values else { return nil }
+    try directory.makeDirectory()
+    let stem = directory.appending(path: "\(Self.fileName(name))-\(heatmap.method.rawValue)")
+    let overlay = stem.appendingPathExtension("png")
+    let array = stem.appendingPathExtension("npy")
+    try DurableFile.write(try Self.overlay(values, image, 0), to: overlay.path)
+    let shape = [image.format.height, image.format.width]
+    try DurableFile.write(NumPyWriter.npy(shape: shape, floats: values), to: array.path)
+    return (overlay.relativePath, array.relativePath)
+  }
+
+  /// The picture of an image with a heatmap, as PNG. Enlarged by the largest integer factor that keeps its shorter side
+  /// within 256 pixels.
+  private static func overlay(_ map: [Float], _ images: ImageDataset, _ index: Int) throws -> Data {
+    let format = images.format
+    let pixels = ImageRenderer.blended(map, on: images.bytes(of: index), channels: format.channels)
+    let scale = max(1, 256 / min(format.height, format.width))
+    let height = format.height * scale
+    let width = format.width * scale
+    var enlarged: [UInt8] = []
+    enlarged.reserveCapacity(height * width * 3)
+    for row in 0..<height {
+      for column in 0..<width {
+        let start = (row / scale * format.width + column / scale) * 3
+        enlarged += pixels[start..<start + 3]
+      }
+    }
+    return try PNGWriter.encode(enlarged, width: width, height: height, as: .rgb)
+  }
+
+  /// A file name for an image. If characters are replaced or left out, a digest keeps the names of different images
+  /// different.
+  private static func fileName(_ name: String) -> String {
+    let maxLength = 100
+    // Otherwise, `../a.png` would become `..-a.png`, a hidden file.
+    let path = name.split(separator: "/").filter { $0 != ".." && $0 != "." }.joined(separator: "/")
+    let safe = String(path.map { $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) ? $0 : "-" })
+    guard safe != name || safe.count > maxLength else { return name }
+    return "\(safe.suffix(maxLength))-\(sha256([Array(name.utf8)]).prefix(8))"
+  }
+}

@@ -1,0 +1,194 @@
+import DatasetSources
+import Datasets
+import Foundation
+import Images
+import Report
+import Statistics
+import Studies
+import StudyTestKit
+
+/// A study on the user's own images, with generated predictions for each test image and without training.
+struct PatientStudy {
+  struct Shape {
+    /// For each arm, by how many standard deviations the scores of the two classes differ.
+    var skills = [1.5, 1.5]
+
+    /// The same for each external test set.
+    var externalSkills: [[Double]] = []
+
+    var foldCount: Int?
+    var trials = 5
+    var patientCount = 300
+    var slicesPerPatient = 1
+    var hasMasks = true
+
+    /// The numbers of the trials that have failed.
+    var failed: Set<Int> = []
+
+    var seed: UInt64 = 1
+  }
+
+  var study: Study
+  var records: [TrialRecord] = []
+  var datasets: [DatasetRecord]
+  var external: [ExternalTest] = []
+  private let shape: Shape
+  private var random: SyntheticStudy.Noise
+
+  private static let classes = ["benign", "malignant"]
+  private static let side = 32
+
+  init(_ shape: Shape) {
+    self.shape = shape
+    random = SyntheticStudy.Noise(state: shape.seed)
+    let foldCount = shape.foldCount ?? 1
+    // Pairs of patients, one of each class, go to the folds in turn.
+    let folds = (0..<foldCount).map { fold in
+      Self.images(of: (0..<shape.patientCount).filter { $0 / 2 % foldCount == fold }, shape)
+    }
+    let counts = folds.map { ImageCounts(training: 100, validation: 20, test: $0.files.count) }
+    let format = ImageFormat(
+      height: Self.side, width: Self.side, classes: Self.classes,
+      segments: shape.hasMasks ? [Segment(value: 1, name: "lesion", region: .inside)] : [])
+    var dataset = CustomDataset(
+      settings: DatasetSettings(source: .folder(path: "scans")), seed: 1, format: format, counts: counts[0], digest: "")
+    dataset.foldCounts = shape.foldCount == nil ? nil : counts
+    let experiment = Experiment(
+      name: "scans", source: .custom(dataset), images: counts[0], model: .compact, trialsPerArm: shape.trials,
+      minValidationAccuracy: 0, arms: shape.skills.indices.map { SyntheticStudy.arm("arm\($0)", guided: $0 > 0) })
+    study = Study(name: "scans", seed: 1, experiments: [experiment])
+    datasets = [DatasetRecord(experiment: "scans", folds: folds)]
+    addRecords(folds)
+    for (index, skills) in shape.externalSkills.enumerated() {
+      addExternalTest("hospital\(index)", skills)
+    }
+  }
+
+  /// A patient's class is the last bit of the number in the name.
+  private static func images(of patients: [Int], _ shape: Shape) -> TestImages {
+    let numbers = patients.flatMap { Array(repeating: $0, count: shape.slicesPerPatient) }
+    return TestImages(
+      files: numbers.indices.map { "\(numbers[$0])-\($0).png" }, patients: shape.slicesPerPatient > 1 ? numbers : [],
+      patientNames: numbers.map { "\($0)" })
+  }
+
+  private static func trueClasses(_ images: TestImages) -> [Int] {
+    images.patientNames.map { (Int($0) ?? 0) % 2 }
+  }
+
+  /// Images x classes. All models find the same patients difficult.
+  private mutating func probabilities(for images: TestImages, skill: Double, difficulties: [Double]) -> [Float] {
+    images.patientNames.flatMap { name -> [Float] in
+      let patient = Int(name) ?? 0
+      let score = skill * (Double(patient % 2) - 0.5) + difficulties[patient] + 0.3 * (random.uniform() - 0.5)
+      let probability = Float(1 / (1 + exp(-score)))
+      return [1 - probability, probability]
+    }
+  }
+
+  private mutating func addRecords(_ folds: [TestImages]) {
+    let difficulties = (0..<shape.patientCount).map { _ in random.normal() }
+    for trial in study.trials() {
+      guard !shape.failed.contains(trial.number) else {
+        records.append(
+          TrialRecord(trial: trial, state: .failed, result: nil, failure: "killed", worker: nil, attempts: 3))
+        continue
+      }
+      let images = folds[trial.fold ?? 0]
+      let classes = Self.trueClasses(images)
+      let values = probabilities(
+        for: images, skill: shape.skills[trial.number / shape.trials], difficulties: difficulties)
+      let predictions = classes.indices.map { values[2 * $0 + 1] > values[2 * $0] ? 1 : 0 }
+      var result = SyntheticStudy.result(inside: 0.3 + 0.1 * random.uniform())
+      if !shape.hasMasks { result.test?.mapMetrics = [:] }
+      result.test?.accuracy = Double(zip(classes, predictions).count { $0 == $1 }) / Double(classes.count)
+      result.trueClasses = classes
+      result.predictions = predictions
+      result.probabilities = ClassProbabilities(values, classCount: 2)
+      result.predictionMetrics = PredictionMetrics(
+        trueClasses: classes, predictedClasses: predictions, probabilities: values, classes: Self.classes, groups: [])
+      records.append(
+        TrialRecord(trial: trial, state: .done, result: result, failure: nil, worker: "local", attempts: 1))
+    }
+  }
+
+  private mutating func addExternalTest(_ name: String, _ skills: [Double]) {
+    let images = Self.images(of: Array(0..<shape.patientCount), shape)
+    let difficulties = (0..<shape.patientCount).map { _ in random.normal() }
+    var byTrial: [String: [Float]] = [:]
+    for trial in records.filter(\.isIncluded).map(\.trial) {
+      byTrial[trial.id] = probabilities(
+        for: images, skill: skills[trial.number / shape.trials], difficulties: difficulties)
+    }
+    guard !byTrial.isEmpty else { return }
+    var test = ExternalTest(name: name)
+    test.add(byTrial, of: study.experiments[0], on: images, trueClasses: Self.trueClasses(images))
+    external.append(test)
+  }
+
+  /// Saves examples as workers do, and writes the report.
+  /// - Returns: the report and its directory, which the caller removes.
+  func write() throws -> (report: StudyReport, directory: URL) {
+    let directory = FileManager.default.temporaryDirectory.appending(path: "patients-\(UUID().uuidString)")
+    let format = study.experiments[0].source.format
+    try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+    for record in records {
+      guard var result = record.result else { continue }
+      // Only the first images are drawn. Their brightness is their fold.
+      let count = min(result.trueClasses.count, 4 * shape.slicesPerPatient)
+      result.probabilities = nil
+      let pixels = [UInt8](repeating: UInt8(40 * (record.trial.fold ?? 0)), count: count * format.pixelsPerImage)
+      let images = ImageDataset(
+        format: format, intensities: .uint8(pixels), masks: pixels.indices.map { $0 % Self.side < 9 ? 1 : 0 },
+        classIndices: Array(result.trueClasses.prefix(count)))
+      let heatmap = [Float](repeating: 1, count: format.pixelsPerImage)
+      let folder = directory.appending(path: record.trial.id)
+      try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+      try TrialExamples(of: result, on: images) { $0.map { _ in heatmap } }
+        .write(to: folder.appending(path: TrialExamples.fileName), format: format)
+    }
+    let report = report(ModelExamples(records: records, study: study, models: directory).maps)
+    try report.write(to: directory)
+    return (report, directory)
+  }
+
+  func report(_ examples: [ExampleMap] = []) -> StudyReport {
+    StudyReport(
+      study: study, studyText: "", records: records, images: [], examples: examples, datasets: datasets,
+      externalTests: external, versions: SyntheticStudy.versions, resamples: 20)
+  }
+}
+
+/// The verdicts in `summary.json`.
+struct VerdictFile: Decodable {
+  struct Verdict: Decodable {
+    let metric: String
+    let reference: String
+    let referenceValue: Double?
+    let margin: Double
+    let arms: [Row]
+  }
+
+  struct Row: Decodable {
+    let arm: String
+    let value: Double?
+    let difference: Double?
+    let lower: Double?
+    let upper: Double?
+    let outcome: String
+    let needs: String?
+  }
+
+  let verdicts: [Verdict]
+}
+
+extension StudyReport {
+  func mainVerdict() throws -> VerdictFile.Verdict {
+    let decoder = JSONDecoder()
+    decoder.keyDecodingStrategy = .convertFromSnakeCase
+    return try decoder.decode(VerdictFile.self, from: summaryJSON()).verdicts[0]
+  }
+
+  /// The first sentence with ordinary spaces.
+  var title: String { finding.replacing("\u{A0}", with: " ") }
+}

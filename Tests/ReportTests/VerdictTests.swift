@@ -1,0 +1,229 @@
+import Documents
+import Foundation
+import Report
+import Studies
+import Testing
+
+/// Verdicts about the user's own images.
+@Suite struct VerdictTests {
+  private func outcomes(_ report: StudyReport) throws -> [String] {
+    try report.mainVerdict().arms.map(\.outcome)
+  }
+
+  @Test func `external test set decides, and harm is named`() throws {
+    let shape = PatientStudy.Shape(skills: [1.5, 1.5, 3], externalSkills: [[1, 1, 0.4]], foldCount: 5)
+    let report = PatientStudy(shape).report()
+    #expect(try report.mainVerdict().metric == "external_auroc")
+    #expect(try outcomes(report) == ["equivalent", "worse"])
+    let sentence = /Keep “arm0”: no other arm is better in external AUROC; “arm2” is \d+ points worse\./
+    #expect(report.title.wholeMatch(of: sentence) != nil, "\(report.title)")
+    #expect(
+      report.summary(directory: "out").last == "Next, classify new images: heatsweep predict out IMAGES --arm arm0")
+  }
+
+  @Test func `many images decide a large difference with few models`() throws {
+    let report = PatientStudy(.init(skills: [0.8, 2], foldCount: 5, patientCount: 640)).report()
+    #expect(report.title.hasPrefix("Use “arm1”: it raises test accuracy from "), "\(report.title)")
+    #expect(report.summary(directory: "out").last?.hasSuffix("heatsweep test out FOLDER") == true)
+  }
+
+  @Test func `slices of few patients decide nothing`() throws {
+    let shape = PatientStudy.Shape(skills: [1.2, 1.7], trials: 20, patientCount: 30, slicesPerPatient: 20)
+    let verdict = try PatientStudy(shape).report().mainVerdict()
+    #expect(verdict.metric == "patient_accuracy" && verdict.arms[0].outcome == "undecided")
+    #expect(verdict.arms[0].needs?.wholeMatch(of: /a test set of about \d+ patients/) != nil, "\(verdict.arms[0])")
+  }
+
+  @Test func `one model per arm decides nothing`() throws {
+    let verdict = try PatientStudy(.init(skills: [0.8, 3], trials: 1)).report().mainVerdict()
+    #expect(verdict.arms.map(\.needs) == ["about 5 models per arm"])
+  }
+
+  @Test func `harm on one of two external test sets is a caveat`() throws {
+    let report = PatientStudy(.init(externalSkills: [[1, 3], [1, 0.5]])).report()
+    #expect(try outcomes(report) == ["better"])
+    #expect(report.caveats.first?.hasPrefix("On hospital1 alone, “arm1” is ") == true, "\(report.caveats)")
+  }
+
+  @Test func `models at chance are called so`() {
+    let report = PatientStudy(.init(skills: [0, 0], seed: 3)).report()
+    #expect(report.title.hasPrefix("No arm is clearly better than guessing"), "\(report.title)")
+  }
+
+  @Test func `external images and patients are in the tables`() throws {
+    let shape = PatientStudy.Shape(externalSkills: [[1, 1]], trials: 2, patientCount: 10, slicesPerPatient: 3)
+    let directory = try PatientStudy(shape).write().directory
+    defer { try? FileManager.default.removeItem(at: directory) }
+    let results = try Table(directory, "results.csv")
+    for column in ["external_auroc", "external_accuracy", "patient_accuracy", "external_patient_auroc"] {
+      #expect(results.rows.allSatisfy { Double($0[column] ?? "") != nil }, "\(column)")
+    }
+    let images = try Table(directory, "images.csv").rows
+    #expect(images.count { $0["test_set"] == "hospital0" } == 4 * 30)
+    #expect(images.allSatisfy { $0["file"]?.hasPrefix("\($0["patient"] ?? "")-") == true })
+  }
+
+  /// 1 to 8 arms, with and without folds, external test sets, masks, slices, skill and failed trials.
+  private static func shape(_ number: Int) -> PatientStudy.Shape {
+    var random = SyntheticStudy.Noise(state: UInt64(number) &* 0x9E37_79B9_7F4A_7C15)
+
+    func choice<Value>(_ values: Value...) -> Value {
+      values[Int(random.uniform() * Double(values.count))]
+    }
+
+    let armCount = 1 + number % 8
+    let isAtChance = number % 7 == 3
+
+    func skills() -> [Double] {
+      (0..<armCount).map { _ in isAtChance ? 0 : choice(0.3, 1.5, 1.5, 1.7, 4) }
+    }
+
+    var shape = PatientStudy.Shape(skills: skills(), seed: UInt64(number))
+    shape.externalSkills = (0..<choice(0, 0, 1, 2)).map { _ in skills() }
+    shape.foldCount = choice(nil, 3, 5)
+    shape.trials = choice(1, 3, 5, 7)
+    shape.slicesPerPatient = choice(1, 1, 3)
+    shape.patientCount = choice(40, 120) / (shape.slicesPerPatient > 1 ? 2 : 1)
+    shape.hasMasks = choice(true, false)
+    let failureRate = choice(0, 0, 0.15, 0.6)
+    shape.failed = Set((0..<armCount * shape.trials).filter { _ in random.uniform() < failureRate })
+    return shape
+  }
+
+  @Test(arguments: 0..<40) func `headline and captions agree with the data`(number: Int) throws {
+    let shape = Self.shape(number)
+    let (report, directory) = try PatientStudy(shape).write()
+    defer { try? FileManager.default.removeItem(at: directory) }
+    try checkVerdict(report, shape, directory)
+    try checkFigures(try report.html(), shape, directory)
+    #expect(report.caveats.count <= 3)
+    #expect(report.summary().first == report.title)
+  }
+
+  private func checkVerdict(_ report: StudyReport, _ shape: PatientStudy.Shape, _ directory: URL) throws {
+    let title = report.title
+    let verdict = try report.mainVerdict()
+    #expect(title.split(separator: " ").count <= 25, "\(title)")
+    #expect(verdict.arms.map(\.arm) == shape.skills.indices.dropFirst().map { "arm\($0)" })
+    guard shape.failed.count < shape.skills.count * shape.trials else { return }
+    let prefix = (shape.externalSkills.isEmpty ? "" : "external_") + (shape.slicesPerPatient > 1 ? "patient_" : "")
+    #expect(
+      verdict.metric == (prefix.isEmpty ? "test_" : prefix) + (shape.externalSkills.isEmpty ? "accuracy" : "auroc"))
+    let images = try Table(directory, "images.csv")
+    let values = [verdict.referenceValue] + verdict.arms.map(\.value)
+    for (arm, value) in values.enumerated() {
+      let expected = images.value(ofArm: "arm\(arm)", shape)
+      #expect(abs((value ?? -1) - (expected ?? -1)) < 1e-6, "arm\(arm)")
+    }
+    for row in verdict.arms {
+      let lower = row.lower ?? -1
+      let upper = row.upper ?? 1
+      switch row.outcome {
+      case "better": #expect(lower > 0)
+      case "worse": #expect(upper < 0)
+      case "equivalent": #expect(lower > -verdict.margin && upper < verdict.margin)
+      default: #expect(row.needs != nil)
+      }
+    }
+    let better = verdict.arms.filter { $0.outcome == "better" }
+    let worse = verdict.arms.filter { $0.outcome == "worse" }
+    if let best = better.max(by: { $0.difference ?? 0 < $1.difference ?? 0 }) {
+      #expect(title.hasPrefix("Use “\(best.arm)”"), "\(title)")
+    } else {
+      #expect(!title.hasPrefix("Use"), "\(title)")
+    }
+    #expect(title.contains(/(is [\d.]+ points?|is|are) worse/) == !worse.isEmpty, "\(title)")
+    if worse.count > 1 { #expect(title.contains("\(worse.count) arms are worse"), "\(title)") }
+    if let match = title.firstMatch(of: /“(\w+)” (?:is|may be|by|leads “arm0” by) ([\d.]+) point/) {
+      let difference = try #require(verdict.arms.first { $0.arm == match.1 }?.difference)
+      #expect(abs(abs(difference) * 100 - (Double(match.2) ?? 0)) <= 0.5, "\(title)")
+    }
+    if title.contains("no other arm is better") {
+      #expect(verdict.arms.allSatisfy { $0.outcome != "undecided" }, "\(title)")
+    }
+    if title.contains("guessing") { #expect(values.allSatisfy { $0 ?? 0 < 0.85 }, "\(title)") }
+  }
+
+  private func checkFigures(_ page: String, _ shape: PatientStudy.Shape, _ directory: URL) throws {
+    let results = try Table(directory, "results.csv").rows
+    for part in page.components(separatedBy: "<figure id=\"").dropFirst() {
+      let name = String(part.prefix { $0 != "\"" })
+      let pieces = part.components(separatedBy: "</figcaption>")[0].components(separatedBy: "<figcaption>")
+      let drawing = pieces[0]
+      let caption = pieces[1].components(separatedBy: "<span class=\"download\"")[0]
+      let data = try Table(directory, "figures/\(name).csv").rows
+      #expect(caption.contains("confidence interval") == drawing.contains("class=\"interval"), "\(name): \(caption)")
+      #expect(!caption.contains("White:") || drawing.contains("class=\"outline"), "\(name)")
+      if caption.contains("Each point is a model") {
+        #expect(data.count == results.count { $0["included"] == "true" })
+        #expect(data.allSatisfy { drawing.contains("<title>\($0["trial_id"] ?? ""): ") })
+      }
+      if caption.contains("same images") {
+        let shown = Dictionary(grouping: data) { $0["arm"] }.values.map { rows in
+          rows.map { "\(Table.fold(ofTrial: $0["trial_id"], shape)) \($0["image"] ?? "")" }
+        }
+        #expect(Set(shown).count == 1, "\(shown)")
+      }
+      if caption.contains("ROC curves") { checkAreas(data, results, shape) }
+    }
+  }
+
+  /// The area under each curve is the arm's AUROC.
+  private func checkAreas(_ points: [[String: String]], _ results: [[String: String]], _ shape: PatientStudy.Shape) {
+    #expect(Set(points.map { $0["test_set"] }).count == 1 + shape.externalSkills.count)
+    for (arm, curve) in Dictionary(grouping: points.filter { $0["test_set"] == "internal" }, by: { $0["arm"] }) {
+      let rates = curve.compactMap { Double($0["true_positive_rate"] ?? "") }
+      let column = shape.slicesPerPatient > 1 ? "patient_auroc" : "auroc"
+      let models = results.filter { $0["arm"] == arm && $0["included"] == "true" }
+      let auroc = Table.meanOverFolds(models.map { ($0["trial_id"], Double($0[column] ?? "") ?? 0) }, shape) ?? 0
+      #expect(abs(rates.reduce(0, +) / Double(rates.count) - auroc) < 0.015, "\(arm ?? "")")
+    }
+  }
+}
+
+/// A CSV file of a report.
+private struct Table {
+  let rows: [[String: String]]
+
+  init(_ directory: URL, _ name: String) throws {
+    let table = try CSVTable(path: directory.appending(path: name).path)
+    rows = table.rows.map { Dictionary(uniqueKeysWithValues: zip(table.columns, $0.cells)) }
+  }
+
+  static func fold(ofTrial id: String?, _ shape: PatientStudy.Shape) -> Int {
+    (Int(id?.suffix(2) ?? "") ?? 0) % (shape.foldCount ?? 1)
+  }
+
+  private static func mean(_ values: [Double]) -> Double {
+    values.reduce(0, +) / Double(values.count)
+  }
+
+  static func meanOverFolds(_ models: [(id: String?, value: Double)], _ shape: PatientStudy.Shape) -> Double? {
+    let folds = Dictionary(grouping: models) { fold(ofTrial: $0.id, shape) }
+    return folds.isEmpty ? nil : mean(folds.values.map { mean($0.map(\.value)) })
+  }
+
+  /// The deciding metric of an arm, computed from the rows of `images.csv`.
+  func value(ofArm arm: String, _ shape: PatientStudy.Shape) -> Double? {
+    let isExternal = !shape.externalSkills.isEmpty
+    let own = rows.filter {
+      $0["trial_id"]?.hasPrefix("scans-\(arm)-") == true && ($0["test_set"] != "internal") == isExternal
+    }
+    let models = Dictionary(grouping: own) { $0["trial_id"] }.map { id, rows -> (String?, Double) in
+      let bySet = Dictionary(grouping: rows) { $0["test_set"] }.values.map { rows -> Double in
+        let scores = ["benign", "malignant"].map { name in
+          Dictionary(grouping: rows.filter { $0["class"] == name }) { $0["patient"] }.values.map { slices in
+            Self.mean(slices.compactMap { Double($0["probability_malignant"] ?? "") })
+          }
+        }
+        let correctCount = scores[0].count { $0 <= 0.5 } + scores[1].count { $0 > 0.5 }
+        let orderedCount = scores[1].reduce(0) { count, positive in count + scores[0].count { $0 < positive } }
+        return isExternal
+          ? Double(orderedCount) / Double(scores[0].count * scores[1].count)
+          : Double(correctCount) / Double(scores[0].count + scores[1].count)
+      }
+      return (id, Self.mean(bySet))
+    }
+    return Self.meanOverFolds(models, shape)
+  }
+}

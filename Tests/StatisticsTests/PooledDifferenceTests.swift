@@ -1,0 +1,149 @@
+import Foundation
+import Randomness
+import Statistics
+import Testing
+
+/// Simulated studies whose truth is known. The tests print the rates that `cluster/studies/README.md` lists.
+@Suite struct PooledDifferenceTests {
+  struct Design: Sendable, CustomTestStringConvertible {
+    var testDescription: String
+    var foldCount: Int?
+    var modelCount = 5
+    var slicesPerPatient = 1
+
+    /// Whether all models of a cross-validation are tested on all patients, as on an external test set.
+    var isExternal = false
+
+    var isMatched = true
+  }
+
+  static let designs = [
+    Design(testDescription: "one split"),
+    Design(testDescription: "5 folds", foldCount: 5),
+    Design(testDescription: "5 folds, twice", foldCount: 5, modelCount: 10),
+    Design(testDescription: "20 slices per patient", slicesPerPatient: 20),
+    Design(testDescription: "5 folds, external test set", foldCount: 5, isExternal: true),
+    Design(testDescription: "one split, 3 models", modelCount: 3),
+    Design(testDescription: "one split, not matched", isMatched: false),
+  ]
+
+  private static let imageCount = 600
+
+  /// 0 unless `SIMULATION_SEED` is set.
+  private static let seed = ProcessInfo.processInfo.environment["SIMULATION_SEED"].flatMap { UInt64($0) } ?? 0
+
+  /// Simulates a study in which the arms disagree on about 15 % of the images.
+  /// - Parameter scatter: the standard deviation of the accuracies of an arm's models.
+  private static func study(
+    _ design: Design, scatter: Double, difference: Double, _ random: inout RandomGenerator
+  ) -> PooledDifference? {
+    let patientCount = imageCount / design.slicesPerPatient
+    // A model is right if a number is below its accuracy. For most patients, all models get the same number.
+    let sharedFraction = difference == 0 ? 0.53 : 0.78
+    let shared = (0..<patientCount).map { _ in random.uniform() < sharedFraction ? random.uniform() : nil }
+    let arms = [0.8 - difference / 2, 0.8 + difference / 2].map { accuracy -> ModelScores in
+      let ofArm = (0..<patientCount).map { _ in random.uniform() }
+      // Overlapping training sets correlate the models of different folds, as Nadeau and Bengio assume. A repeated
+      // fold gives nearly the same model.
+      let correlation = design.foldCount.map { 1 / Double($0) } ?? 0
+      let common = correlation.squareRoot() * random.normal()
+      let offsets = (0..<(design.foldCount ?? design.modelCount)).map { _ in
+        scatter * (common + (1 - correlation).squareRoot() * random.normal())
+      }
+      var byReplicate: [Int: LinearizedMetric] = [:]
+      for replicate in 0..<design.modelCount {
+        let step = design.isExternal ? 1 : design.foldCount ?? 1
+        var patients: [Int] = []
+        var outcomes: [Double?] = []
+        for patient in stride(from: replicate % step, to: patientCount, by: step) {
+          for _ in 0..<design.slicesPerPatient {
+            let number = shared[patient] ?? (random.uniform() < 0.7 ? ofArm[patient] : random.uniform())
+            patients.append(patient)
+            outcomes.append(number < accuracy + offsets[replicate % offsets.count] ? 1 : 0)
+          }
+        }
+        byReplicate[replicate] = LinearizedMetric(meanOf: outcomes)?.clustered(by: patients)
+      }
+      return ModelScores(byReplicate: byReplicate, foldCount: design.foldCount, patientCount: patientCount)
+    }
+    return PooledDifference(arms[1], minus: arms[0], isMatched: design.isMatched)
+  }
+
+  /// The fraction of the studies with a significant difference, and of those whose interval has the true one.
+  private static func rates(
+    _ design: Design, scatter: Double, difference: Double, count: Int
+  ) throws -> (significant: Double, covered: Double) {
+    var random = RandomGenerator(seed: RandomGenerator.derive(seed, design.testDescription, "\(scatter) \(difference)"))
+    var significantCount = 0
+    var coveredCount = 0
+    for _ in 0..<count {
+      let result = try #require(study(design, scatter: scatter, difference: difference, &random))
+      let interval = try #require(result.interval)
+      if result.p < 0.05 { significantCount += 1 }
+      if (interval.lower...interval.upper).contains(difference) { coveredCount += 1 }
+    }
+    return (Double(significantCount) / Double(count), Double(coveredCount) / Double(count))
+  }
+
+  @Test(arguments: designs) func `equal arms are rarely called different`(design: Design) throws {
+    for scatter in [0, 0.02, 0.05] {
+      let rates = try Self.rates(design, scatter: scatter, difference: 0, count: 2000)
+      print("\(design.testDescription), scatter \(scatter): called different in \(rates.significant)")
+      #expect(rates.significant <= 0.07, "scatter \(scatter)")
+      #expect(abs(rates.significant + rates.covered - 1) < 1e-9, "p-values and intervals agree")
+    }
+  }
+
+  @Test(arguments: designs) func `difference of ten points is found and covered`(design: Design) throws {
+    let rates = try Self.rates(design, scatter: 0.01, difference: 0.1, count: 1000)
+    print("\(design.testDescription): power \(rates.significant), coverage \(rates.covered)")
+    // With 20 slices each, there are only 30 patients, of whom four or five tell the arms apart.
+    let hasFewPatients = design.slicesPerPatient > 1
+    #expect(rates.significant >= (hasFewPatients ? 0.2 : 0.75))
+    #expect(rates.covered >= (hasFewPatients ? 0.9 : 0.93))
+  }
+
+  private static func scores(_ values: [Double], foldCount: Int?) -> ModelScores {
+    let metrics = values.map { LinearizedMetric(value: $0, influences: []) }
+    return ModelScores(
+      byReplicate: Dictionary(uniqueKeysWithValues: zip(metrics.indices, metrics)), foldCount: foldCount,
+      patientCount: 0)
+  }
+
+  /// `scipy.stats.ttest_rel`, and the same with the variance multiplied by 1 + 5 / 4.
+  @Test(arguments: [(nil, 0.023606636647), (5, 0.076596704641)] as [(Int?, Double)])
+  func `without patients, the test is the paired or the corrected t-test`(foldCount: Int?, p: Double) throws {
+    let arm = Self.scores([0.82, 0.85, 0.79, 0.88, 0.84], foldCount: foldCount)
+    let reference = Self.scores([0.8, 0.8, 0.78, 0.81, 0.8], foldCount: foldCount)
+    let result = try #require(PooledDifference(arm, minus: reference, isMatched: true))
+    #expect(abs(result.p - p) < 1e-9)
+  }
+
+  @Test func `repeated folds add nothing`() throws {
+    let arm = [0.82, 0.85, 0.79, 0.88, 0.84]
+    let reference = [0.8, 0.8, 0.81, 0.81, 0.85]
+    let results = try [5, 9].map { count in
+      let scores = [arm, reference].map { Self.scores(Array(($0 + $0).prefix(count)), foldCount: 5) }
+      return try #require(PooledDifference(scores[0], minus: scores[1], isMatched: true))
+    }
+    #expect(results[0].p == results[1].p && results[0].interval == results[1].interval)
+  }
+
+  @Test func `arms that agree on few patients are not certain to be equal`() throws {
+    let metric = try #require(LinearizedMetric(meanOf: [Double?](repeating: 1, count: 20)))
+    let scores = ModelScores(byReplicate: [0: metric, 1: metric, 2: metric], foldCount: nil, patientCount: 20)
+    let interval = try #require(PooledDifference(scores, minus: scores, isMatched: true)?.interval)
+    #expect(interval.upper > 0.15 && interval.lower < -0.15)
+    #expect(try #require(scores.mean(isFraction: true)?.interval).lower < 0.85)
+  }
+
+  /// `sklearn.metrics.roc_curve` gives the points (0, 0.5), (0.5, 1) and (1, 1) for these scores, with a tie.
+  @Test func `ROC curve is linear within ties`() throws {
+    let scores: [Float] = [0.9, 0.5, 0.5, 0.1]
+    let predictions = try #require(
+      ClassifierPredictions(
+        classCount: 2, trueClasses: [1, 1, 0, 0], predictedClasses: [1, 0, 0, 0],
+        probabilities: scores.flatMap { [1 - $0, $0] }))
+    #expect(predictions.truePositiveRates(at: [0, 0.25, 0.5, 1]) == [0.5, 0.75, 1, 1])
+  }
+}
