@@ -187,7 +187,7 @@ struct MergeCommand: ParsableCommand {
     for warning in mergeWarnings + reportWarnings {
       Logger.console.warning("\(warning)")
     }
-    print(report.summary.joined(separator: "\n"))
+    print(report.summary(directory: output).joined(separator: "\n"))
     print("\nreport: \(file.path)")
   }
 }

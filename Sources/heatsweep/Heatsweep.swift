@@ -31,7 +31,7 @@ import Processes
       CommandGroup(
         name: "Result", subcommands: [ReportCommand.self, CompareCommand.self, MergeCommand.self, ExportCommand.self]),
       CommandGroup(
-        name: "Model", subcommands: [PredictCommand.self, TestCommand.self, ExplainCommand.self, ModelCommand.self]),
+        name: "Model", subcommands: [PredictCommand.self, TestCommand.self, ModelCommand.self]),
       CommandGroup(
         name: "Shortcut", subcommands: [MasksCommand.self, ShortcutsCommand.self, CounterexamplesCommand.self]),
       CommandGroup(
@@ -72,6 +72,9 @@ import Processes
       guard !commands.isEmpty, !name.hasPrefix("-"), name != "help" else { return nil }
       let names = commands.map { $0._commandName }
       guard let index = names.firstIndex(of: name) else {
+        if path == "heatsweep", name == "explain" {
+          return "heatsweep: `explain` is now part of `predict`; run: heatsweep predict MODEL IMAGES --heatmaps FOLDER"
+        }
         let isFile = path == "heatsweep" && FileManager.default.fileExists(atPath: name)
         let suggestion =
           isFile

@@ -40,7 +40,7 @@ struct SettingsSectionTests {
   }
 
   @Test func `best configuration is chosen by validation images, and shown with its test result`() throws {
-    let line = try #require(try report().summary.first { $0.hasPrefix("Best configuration") })
+    let line = try #require(try report().summary().first { $0.hasPrefix("Best configuration") })
     #expect(line.contains("(80.0 %): sgd-batch_size_16."), "\(line)")
     #expect(line.contains("test accuracy 62.5 % (means of 4 models)"), "\(line)")
   }

@@ -4,11 +4,6 @@ import Studies
 /// The report of a study that goes on. It has figures, but no verdict: whoever tests after each round, and stops at a
 /// significant result, finds differences that do not exist.
 extension StudyReport {
-  var interimFinding: String {
-    let counts = analysis.counts
-    return "No verdict yet: \(counts.planned - counts.pending) of \(counts.planned.counted("trial")) finished."
-  }
-
   /// - Parameter figures: the sections with the figures of each experiment.
   func interimDocument(overline: String, figures: [Section]) -> Document {
     let expanded = figures.map { Section(id: $0.id, title: $0.title, blocks: $0.blocks) }

@@ -109,6 +109,12 @@ package struct StudyMerge {
           return nil
         }
         test.metrics.merge(other.metrics) { own, _ in own }
+        test.predictions?.merge(other.predictions ?? [:]) { own, others in
+          var all = own
+          // Probabilities are stored in the order of the images.
+          if own.images == others.images { all.probabilities.merge(others.probabilities) { first, _ in first } }
+          return all
+        }
       }
       return test
     }
