@@ -31,9 +31,8 @@ struct NoOpWorkerCommand: ParsableCommand {
     options.name = name
     options.identity = identity
     options.isSupervised = supervised
-    _ = try Worker(
-      options: options, runner: NoOpRunner(), log: Logger(label: "bench") { StreamLogHandler.standardError(label: $0) }
-    ).run()
+    let log = Logger(label: "bench") { StreamLogHandler.standardError(label: $0) }
+    _ = try Worker(options: options, runner: NoOpRunner(), log: log).run()
   }
 }
 

@@ -136,10 +136,11 @@ struct SweepOverhead: Encodable {
   }
 
   private static func durableWriteMilliseconds(_ directory: URL) throws -> Double {
-    let times = try (0..<50).map { number in
-      try ContinuousClock().measure {
+    let times = try (0..<50).map { number -> Double in
+      let elapsed = try ContinuousClock().measure {
         try DurableFile.write(Data(repeating: 0, count: 1000), to: directory.appending(path: "flush-\(number)").path)
-      } / .milliseconds(1)
+      }
+      return elapsed / .milliseconds(1)
     }
     return times.sorted()[times.count / 2]
   }

@@ -53,7 +53,10 @@ struct CompareCommand: ParsableCommand {
       throw HeatsweepError("\(file): has no column `arm`; name the column that contains the groups with --group")
     }
     let experiments = try compareExperiments(in: table)
-    if json { return try printJSON(experiments.flatMap(\.self)) }
+    if json {
+      try printJSON(experiments.flatMap(\.self))
+      return
+    }
     let header = [
       "experiment", "a", "b", "n_a", "n_b", "pairs", "median_a", "median_b", "shift", "shift_lower", "shift_upper", "p",
       "p_holm",
@@ -80,8 +83,9 @@ struct CompareCommand: ParsableCommand {
       statistics.p, adjustedP,
     ]
     let countTexts = counts.map { count in count.map { "\($0)" } ?? "" }
-    let numberTexts = numbers.map { number in
-      number.map { format == .text ? String(format: "%.4g", $0) : "\($0)" } ?? ""
+    let numberTexts = numbers.map { number -> String in
+      guard let number else { return "" }
+      return format == .text ? String(format: "%.4g", number) : "\(number)"
     }
     return names + countTexts + numberTexts
   }

@@ -26,7 +26,10 @@ struct StopCommand: ParsableCommand {
     guard try StudyControl(directory: results.url).send(afterRunning ? .stopAfterRunningTrials : .stop) else {
       throw HeatsweepError("\(results.directory): the study is not running; 'heatsweep list' shows those that are")
     }
-    guard !afterRunning else { return print("the study stops when the running trials are finished") }
+    if afterRunning {
+      print("the study stops when the running trials are finished")
+      return
+    }
     while StudyStore.isLocked(results.url) {
       usleep(50_000)
     }
@@ -149,8 +152,14 @@ struct ListCommand: ParsableCommand {
       }
     }
     let entries = all.filter(\.status.isRunning) + all.filter { !$0.status.isRunning }
-    guard !json else { return print(String(decoding: try entries.json(isPretty: true), as: UTF8.self)) }
-    guard !entries.isEmpty else { return Logger.console.info("no studies; start one with 'heatsweep run'") }
+    if json {
+      print(String(decoding: try entries.json(isPretty: true), as: UTF8.self))
+      return
+    }
+    guard !entries.isEmpty else {
+      Logger.console.info("no studies; start one with 'heatsweep run'")
+      return
+    }
     let rows = entries.map { entry in
       let status = entry.status
       let left = status.isRunning ? status.secondsLeft?.formattedDuration ?? "unknown" : ""

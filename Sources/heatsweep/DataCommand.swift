@@ -106,7 +106,8 @@ struct DataFetchCommand: ParsableCommand {
         return directory.appending(path: "usr/share/datasets/\(dataset.name)")
       }
     }
-    let sources = dataset.mirrors + (dataset.debianPackage.map { ["the Debian package \($0)"] } ?? [])
+    var sources = dataset.mirrors
+    if let package = dataset.debianPackage { sources.append("the Debian package \(package)") }
     throw HeatsweepError(
       "\(dataset.name): cannot download it from \(sources.joined(separator: " or ")); to install downloaded files, "
         + "run 'heatsweep data fetch \(dataset.name) --from DIRECTORY'")

@@ -55,12 +55,14 @@ struct DoctorCommand: ParsableCommand {
   var processorChecks: [CheckResult] {
     // `main` has already checked for AVX2.
     let widest = InstructionSet.widest.name
-    let cpu: CheckResult =
-      heatsweep_cpu_has_avx512() != 0 && InstructionSet.widest != .avx512
-      ? .warning(
+    let cpu: CheckResult
+    if heatsweep_cpu_has_avx512() != 0, InstructionSet.widest != .avx512 {
+      cpu = .warning(
         "CPU", "\(Processor.model), limited to \(widest) by HEATSWEEP_MAX_CPU_ISA",
         fix: "unset HEATSWEEP_MAX_CPU_ISA to use AVX-512")
-      : .ok("CPU", "\(Processor.model), \(widest)")
+    } else {
+      cpu = .ok("CPU", "\(Processor.model), \(widest)")
+    }
     let available = AvailableCores.count
     let all = ProcessInfo.processInfo.processorCount
     return [cpu, .ok("cores", available == all ? "\(all)" : "\(available) of \(all)")]
@@ -73,7 +75,8 @@ struct DoctorCommand: ParsableCommand {
       installation = try GPUSearch.run(python: pythonOption.python)
     } catch {
       let message = "\(error); studies use the CPU"
-      return [error.fix.map { CheckResult.warning("GPU", message, fix: $0) } ?? .ok("GPU", message)]
+      guard let fix = error.fix else { return [.ok("GPU", message)] }
+      return [.warning("GPU", message, fix: fix)]
     }
     let pyTorch: CheckResult
     do {
@@ -115,8 +118,10 @@ struct DoctorCommand: ParsableCommand {
   /// In bytes, without swapping.
   private static var availableMemory: Double? {
     let lines = (try? String(contentsOfFile: "/proc/meminfo", encoding: .utf8))?.split(separator: "\n") ?? []
-    let line = lines.first { $0.hasPrefix("MemAvailable:") }?.split(whereSeparator: \.isWhitespace)
-    return line.flatMap { $0.count > 1 ? Double($0[1]) : nil }.map { $0 * 1024 }
+    guard let line = lines.first(where: { $0.hasPrefix("MemAvailable:") }) else { return nil }
+    let words = line.split(whereSeparator: \.isWhitespace)
+    guard words.count > 1, let kilobytes = Double(words[1]) else { return nil }
+    return kilobytes * 1024
   }
 
   private static func formatBytes(_ bytes: Double) -> String {

@@ -64,7 +64,7 @@ struct ModelExportCommand: ParsableCommand {
         """
       )
     }
-    guard best || choice.arm == nil && choice.experiment == nil else {
+    guard best || (choice.arm == nil && choice.experiment == nil) else {
       throw ValidationError("--arm and --experiment select the best model; use them with --best")
     }
   }
@@ -81,11 +81,13 @@ struct ModelExportCommand: ParsableCommand {
     let record = model.record
     let network = model.network
     let parameters = model.parameters
-    let format = format ?? output.flatMap { Format(rawValue: URL(filePath: $0).pathExtension.lowercased()) } ?? .onnx
+    let formatOfOutput = output.flatMap { Format(rawValue: URL(filePath: $0).pathExtension.lowercased()) }
+    let format = format ?? formatOfOutput ?? .onnx
     // Trials of several studies can have the same ID, such as `mri-baseline-00`.
     let study = results.study.name
     let id = record.trial.id
-    let file = URL(filePath: output ?? (id.hasPrefix("\(study)-") ? id : "\(study)-\(id)") + ".\(format.rawValue)")
+    let stem = id.hasPrefix("\(study)-") ? id : "\(study)-\(id)"
+    let file = URL(filePath: output ?? "\(stem).\(format.rawValue)")
     let source = record.trial.experiment.source
     let preprocessing = source.preprocessing
     var metadata = ["study": study, "trial": id, "size": preprocessing.sizeDescription]

@@ -117,8 +117,12 @@ struct StatusCommand: ParsableCommand {
   func run() throws {
     guard watch else {
       let status = try readStatus()
-      return print(
-        json ? String(decoding: try status.json(isPretty: true), as: UTF8.self) : status.lines.joined(separator: "\n"))
+      if json {
+        print(String(decoding: try status.json(isPretty: true), as: UTF8.self))
+      } else {
+        print(status.lines.joined(separator: "\n"))
+      }
+      return
     }
     var statusWatch = StatusWatch(mode: json ? .json : nil)
     try statusWatch.run(from: waitForFirstStatus(), readStatus)

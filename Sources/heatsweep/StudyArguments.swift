@@ -195,8 +195,8 @@ extension StudyDirectory {
     if let advice = ImportedNetwork.exportAdvice(for: path) { throw HeatsweepError("\(path): \(advice)") }
 
     // Not resolved, since the files that the study names may be missing.
-    let output = Self.defaultURL(
-      study: try isFolder.boolValue ? StudyDraft.name(of: url) : StudyFile(path: path).unresolved.name)
+    let name = try isFolder.boolValue ? StudyDraft.name(of: url) : StudyFile(path: path).unresolved.name
+    let output = Self.defaultURL(study: name)
     guard Self.containsStudy(output) else {
       throw HeatsweepError(
         "\(path): has no trained model in \(output.relativePath); to train some, run: heatsweep run \(path.shellWord)")

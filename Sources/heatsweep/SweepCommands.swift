@@ -41,10 +41,9 @@ struct RunCommand: ParsableCommand {
 
   func run() throws {
     try unattended.begin()
-    var session = SweepSession(
-      studyRun: try study.load(
-        subset, draft: draft.options, output: output, datasets: options.cache.makeDatasetStore()),
-      workers: workers.count, options: options, unattended: unattended)
+    let datasets = options.cache.makeDatasetStore()
+    let studyRun = try study.load(subset, draft: draft.options, output: output, datasets: datasets)
+    var session = SweepSession(studyRun: studyRun, workers: workers.count, options: options, unattended: unattended)
     // Folders of photographs grow.
     session.movesOldResults = study.isFolder
     try session.run()
@@ -170,8 +169,7 @@ struct LaunchCommand: ParsableCommand {
     }
     try SweepSession(
       studyRun: study.load(subset, output: output, datasets: options.cache.makeDatasetStore()), endpoint: endpoint,
-      workers: workers, options: options,
-      hostFile: hostFile, unattended: unattended
+      workers: workers, options: options, hostFile: hostFile, unattended: unattended
     ).run()
   }
 }
@@ -219,10 +217,11 @@ struct RetryCommand: ParsableCommand {
     let lock = try StudyStore.lock(results.url)
     defer { withExtendedLifetime(lock) {} }
     let study = try results.read()
-    let trials =
-      try failed
-      ? study.storedTrials.filter { $0.state == .failed }
-      : trial.map { name in
+    let trials: [StoredTrial]
+    if failed {
+      trials = study.storedTrials.filter { $0.state == .failed }
+    } else {
+      trials = try trial.map { name in
         let trial = study.storedTrials[try study.trial(name).trial.number]
         guard trial.state.isFinal else {
           throw HeatsweepError(
@@ -231,6 +230,7 @@ struct RetryCommand: ParsableCommand {
         }
         return trial
       }
+    }
     guard !trials.isEmpty else { throw HeatsweepError("\(results.directory): has no failed trials") }
     try study.retry(trials)
   }

@@ -77,11 +77,10 @@ struct SweepOptions: ParsableArguments {
         description = "training on the CPU: \(message)"
       }
     }
+    var command = [CurrentExecutable.path, "worker", "--threads", "\(threads)"]
+    command += device.workerArguments(setting) + cache.workerArguments
     return LocalWorkers(
-      count: count ?? defaultCount,
-      command: [CurrentExecutable.path, "worker", "--threads", "\(threads)"]
-        + device.workerArguments(setting) + cache.workerArguments, share: share,
-      deviceDescription: count == 0 ? nil : description)
+      count: count ?? defaultCount, command: command, share: share, deviceDescription: count == 0 ? nil : description)
   }
 }
 
@@ -143,7 +142,9 @@ struct CacheOptions: ParsableArguments {
 
   /// Options that give a worker process the same cache.
   var workerArguments: [String] {
-    (cache.map { ["--cache", URL(filePath: $0).path] } ?? []) + ["--cache-limit", "\(cacheLimit)"]
+    var arguments: [String] = []
+    if let cache { arguments += ["--cache", URL(filePath: cache).path] }
+    return arguments + ["--cache-limit", "\(cacheLimit)"]
   }
 
   /// - Parameter warn: called with one line if the cache cannot be used; `nil` to print it.
@@ -159,7 +160,10 @@ struct CacheOptions: ParsableArguments {
   }
 
   /// `nil` if the user has no home directory.
-  var directory: URL? { cache.flatMap { $0.isEmpty ? nil : URL(filePath: $0) } ?? Self.defaultDirectory }
+  var directory: URL? {
+    guard let cache, !cache.isEmpty else { return Self.defaultDirectory }
+    return URL(filePath: cache)
+  }
 
   /// `$HEATSWEEP_CACHE`, or the directory of the XDG base directory specification.
   static var defaultDirectory: URL? {
@@ -209,7 +213,9 @@ struct DeviceOptions: ParsableArguments {
 
   /// Throws `HeatsweepError` if the option contradicts the study file.
   func setting(for study: StudyDevice) throws -> DeviceSetting {
-    guard study != .cpu || device == .auto || device == .cpu, study != .gpu || device != .cpu else {
+    let contradictsCPU = study == .cpu && device != .auto && device != .cpu
+    let contradictsGPU = study == .gpu && device == .cpu
+    if contradictsCPU || contradictsGPU {
       throw HeatsweepError("--device \(device.rawValue): the study file sets `device: \(study.rawValue)`")
     }
     guard device == .auto else { return device }

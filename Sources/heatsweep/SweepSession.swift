@@ -195,11 +195,12 @@ struct SweepSession {
   }
 
   private func logDeviceAndWarnings(_ workers: LocalWorkers, _ datasets: [DatasetRecord]) {
-    let warnings =
-      [study.powerWarning].compactMap(\.self)
-      + (study.modelWarnings + study.untrainedValueWarnings).map { "warning: \($0)" }
-      + study.lines(for: datasets.warnings, in: studyRun.file)
-    for line in [workers.deviceDescription].compactMap(\.self) + warnings {
+    var lines: [String] = []
+    if let description = workers.deviceDescription { lines.append(description) }
+    if let warning = study.powerWarning { lines.append(warning) }
+    lines += (study.modelWarnings + study.untrainedValueWarnings).map { "warning: \($0)" }
+    lines += study.lines(for: datasets.warnings, in: studyRun.file)
+    for line in lines {
       Logger.console.info("\(line)")
     }
   }

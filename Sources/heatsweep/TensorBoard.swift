@@ -69,7 +69,8 @@ struct TensorBoardDirectory {
   }
 
   private mutating func writeResult(_ record: TrialRecord, at end: Date) throws -> [String] {
-    let start = end - (record.result.map { $0.trainingSeconds + $0.evaluationSeconds } ?? 0)
+    let seconds: Double = record.result.map { $0.trainingSeconds + $0.evaluationSeconds } ?? 0
+    let start = end - seconds
     let writer = try SummaryWriter(directory: url.appending(path: record.trial.id), startTime: start)
     guard !writer.hasEnded else { return [] }
     try writer.addHyperparameters(of: record.trial, settings, at: start)
@@ -121,13 +122,15 @@ extension SummaryWriter {
 
 extension EpochResult {
   fileprivate var tensorBoardScalars: [(tag: String, value: Double)] {
-    [
+    var scalars: [(tag: String, value: Double)] = [
       ("loss/training", trainingLoss), ("loss/validation", validationLoss), ("accuracy/training", trainingAccuracy),
       ("accuracy/validation", validationAccuracy),
     ]
-      + (gradientNorms.map {
-        [("gradient_norm/classification", $0.classification), ("gradient_norm/heatmap", $0.heatmap)]
-      } ?? [])
+    if let gradientNorms {
+      scalars.append(("gradient_norm/classification", gradientNorms.classification))
+      scalars.append(("gradient_norm/heatmap", gradientNorms.heatmap))
+    }
+    return scalars
   }
 }
 
@@ -150,7 +153,9 @@ extension Study {
   fileprivate var tensorBoardMetricTags: [String] {
     Metric.all.filter { metric in
       experiments.contains { experiment in
-        metric.isDefined(for: experiment.source) && metric.method.map(experiment.evaluation.methods.contains) ?? true
+        guard metric.isDefined(for: experiment.source) else { return false }
+        guard let method = metric.method else { return true }
+        return experiment.evaluation.methods.contains(method)
       }
     }.map(\.tensorBoardTag)
   }
@@ -158,12 +163,13 @@ extension Study {
 
 extension Trial {
   /// The usual hyperparameters, and these settings.
-  fileprivate func tensorBoardHyperparameters(adding settings: [TrialSetting]) -> [(
-    name: String, value: HyperparameterValue
-  )] {
+  fileprivate func tensorBoardHyperparameters(
+    adding settings: [TrialSetting]
+  ) -> [(name: String, value: HyperparameterValue)] {
     let usual = usualHyperparameters
+    let otherSettings = settings.filter { setting in !usual.contains { $0.name == setting.name } }
     return usual
-      + settings.filter { setting in !usual.contains { $0.name == setting.name } }.map { setting in
+      + otherSettings.map { setting in
         // All values of a hyperparameter have the same type, also if the setting does not apply to a trial.
         switch setting.value(self) {
         case .number(let number): (setting.name, .number(number))

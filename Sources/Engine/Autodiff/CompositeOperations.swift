@@ -22,8 +22,8 @@ extension Tensor {
   public func maximum(axes: [Int]) -> Tensor {
     let otherAxes = otherAxes(than: axes)
     let rowCount = otherAxes.reduce(1) { $0 * shape[$1] }
-    return permuted(otherAxes + axes).reshaped([rowCount, shape.count / max(1, rowCount)]).maximumOfRows()
-      .reshaped(shape.withSizeOne(at: axes))
+    let rows = permuted(otherAxes + axes).reshaped([rowCount, shape.count / max(1, rowCount)])
+    return rows.maximumOfRows().reshaped(shape.withSizeOne(at: axes))
   }
 
   /// The maximum of each row, that is, over all axes except the first. The gradient goes to the first of equal maxima.

@@ -15,7 +15,8 @@ public func gradient(
     seed.shape == output.shape, "a cotangent of shape \(seed.shape) does not fit an output of \(output.shape)")
   let targets = Set(variables.map(ObjectIdentifier.init))
   var cotangents = [ObjectIdentifier(output): isDifferentiable ? seed : seed.detached]
-  for (tensor, needsGradient) in path(from: output, to: targets, excluding: Set(constants.map(ObjectIdentifier.init))) {
+  let excluded = Set(constants.map(ObjectIdentifier.init))
+  for (tensor, needsGradient) in path(from: output, to: targets, excluding: excluded) {
     let id = ObjectIdentifier(tensor)
     guard let origin = tensor.origin, needsGradient.contains(true) else { continue }
     // The cotangents of the variables are kept; the others are consumed, so that their memory can be reused.
@@ -65,8 +66,8 @@ private func path(
   var dependent: Set<ObjectIdentifier> = []
   var path: [(tensor: Tensor, needsGradient: [Bool])] = []
   for tensor in tensors {
-    let needsGradient =
-      tensor.requiresGradient ? (tensor.origin?.inputs ?? []).map { dependent.contains(ObjectIdentifier($0)) } : []
+    let inputs: [Tensor] = tensor.origin?.inputs ?? []
+    let needsGradient = tensor.requiresGradient ? inputs.map { dependent.contains(ObjectIdentifier($0)) } : []
     guard targets.contains(ObjectIdentifier(tensor)) || needsGradient.contains(true) else { continue }
     dependent.insert(ObjectIdentifier(tensor))
     path.append((tensor, needsGradient))

@@ -42,10 +42,8 @@ public final class Tensor {
   }
 
   public convenience init(repeating value: Float, _ shape: Shape) {
-    self.init(
-      shape,
-      DefaultDevice.current?.buffer(repeating: value, count: shape.count)
-        ?? Buffer(repeating: value, count: shape.count))
+    let deviceBuffer = DefaultDevice.current?.buffer(repeating: value, count: shape.count)
+    self.init(shape, deviceBuffer ?? Buffer(repeating: value, count: shape.count))
   }
 
   public var shape: Shape { value.shape }

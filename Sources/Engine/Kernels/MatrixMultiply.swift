@@ -156,13 +156,13 @@ public enum DenseProduct {
   ) -> Buffer {
     precondition(
       a.count == batch * rows * inner && b.count == batch * inner * columns, "matrix sizes do not match their buffers")
-    precondition(
-      bias.map { $0.count == columns && batch == 1 && !aTransposed } ?? true, "a bias needs a single product")
+    if let bias { precondition(bias.count == columns && batch == 1 && !aTransposed, "a bias needs a single product") }
     if let device = commonDevice(a, b) {
       let product = device.matrixProduct(
         a, isTransposed: aTransposed, b, isTransposed: bTransposed, batch: batch, rows: rows, columns: columns,
         inner: inner)
-      return bias.map { device.apply(.add, to: product, $0) } ?? product
+      guard let bias else { return product }
+      return device.apply(.add, to: product, bias)
     }
     guard inner > 0 else { return Buffer(repeating: 0, count: batch * rows * columns) }
     let result = Buffer(uninitialized: batch * rows * columns)

@@ -52,8 +52,9 @@ public enum MaxPooling {
   ) -> (values: Buffer, indices: Indices) {
     if let device = input.device {
       // 1, or -1 for channels with a negative scale, whose smallest inputs become the largest.
-      let signs = scale.map {
-        device.apply(.affine(scale: -2, offset: 1), to: device.apply(.isBetween(-.greatestFiniteMagnitude, 0), to: $0))
+      let signs = scale.map { scale -> Buffer in
+        let isNegative = device.apply(.isBetween(-.greatestFiniteMagnitude, 0), to: scale)
+        return device.apply(.affine(scale: -2, offset: 1), to: isNegative)
       }
 
       func signed(_ x: Buffer) -> Buffer {
@@ -109,9 +110,8 @@ public enum MaxPooling {
       let maximumIndex = access.load(indices.pointer + offset)
       var value = Lanes.zero
       for tap in taps {
-        value.replace(
-          with: access.load(input.pointer + tap.sourceOffset + channel), where: maximumIndex .== Float(tap.elementIndex)
-        )
+        let isMaximum = maximumIndex .== Float(tap.elementIndex)
+        value.replace(with: access.load(input.pointer + tap.sourceOffset + channel), where: isMaximum)
       }
       access.store(value, to: result.pointer + offset)
     }
@@ -177,7 +177,8 @@ extension MaxPooling {
   ) {
     let input = (shape.height, shape.width)
     let output = (shape.outputHeight, shape.outputWidth)
-    let ((height, width), (sourceHeight, sourceWidth)) = isTransposed ? (input, output) : (output, input)
+    let (height, width) = isTransposed ? input : output
+    let (sourceHeight, sourceWidth) = isTransposed ? output : input
     let rowTaps = WindowTaps(shape.window.rows, size: shape.height, isTransposed: isTransposed)
     let columnTaps = WindowTaps(shape.window.columns, size: shape.width, isTransposed: isTransposed)
     let channels = shape.channels
@@ -199,7 +200,7 @@ extension MaxPooling {
             }
             let offset = (row * width + x) * channels
             let pixelTaps = UnsafeBufferPointer(rebasing: taps[..<count])
-            visitChannels(channels) { body(offset + $0, pixelTaps, $0, $1) }
+            visitChannels(channels) { channel, access in body(offset + channel, pixelTaps, channel, access) }
           }
         }
       }

@@ -28,9 +28,11 @@ enum ConstantFolding {
     switch op.opType {
     case "Shape", "Size": return [shape(of: first.sizes, op)]
     case "Cast":
-      // 1, 10, 11 and 16 are the floating-point types.
-      return op.integer("to").map {
-        [[1, 10, 11, 16].contains($0) ? first.asFloats : first.asIntegers(isBoolean: $0 == 9)]
+      guard let target = op.integer("to") else { return nil }
+      switch Onnx_TensorProto.DataType(rawValue: target) {
+      case .float, .float16, .double, .bfloat16: return [first.asFloats]
+      case .bool: return [first.asIntegers(isBoolean: true)]
+      default: return [first.asIntegers(isBoolean: false)]
       }
     case "ConstantOfShape":
       let sizes = try checked(first.integers)
@@ -43,18 +45,18 @@ enum ConstantFolding {
       else { return nil }
       guard abs((end - start) / step) <= Double(maxCount) else { throw tooLarge }
       let values = Array(stride(from: start, to: end, by: step))
-      return [
-        first.floats.isEmpty
-          ? Constant(sizes: [values.count], integers: values.map { Int(exactly: $0) ?? 0 })
-          : Constant(sizes: [values.count], floats: values.map(Float.init))
-      ]
+      if first.floats.isEmpty {
+        return [Constant(sizes: [values.count], integers: values.map { Int(exactly: $0) ?? 0 })]
+      }
+      return [Constant(sizes: [values.count], floats: values.map(Float.init))]
     case "Where":
       guard others.count == 2, first.floats.isEmpty,
         let sizes = Shape.broadcast([first.sizes, others[0].sizes, others[1].sizes])
       else { return nil }
       let choice = try first.expanded(to: sizes).integers
       let both = joined(try others[0].expanded(to: sizes), try others[1].expanded(to: sizes))
-      return [both.elements(at: choice.enumerated().map { $1 != 0 ? $0 : choice.count + $0 }, sizes: sizes)]
+      let positions = choice.enumerated().map { index, condition in condition != 0 ? index : choice.count + index }
+      return [both.elements(at: positions, sizes: sizes)]
     case "Concat":
       guard let axis = op.integer("axis") else { return nil }
       let constants = withCommonType(([first] + others).filter { $0.count > 0 })
@@ -75,7 +77,9 @@ enum ConstantFolding {
     guard op.opType == "Shape" else { return Constant(sizes: [], integers: [sizes.reduce(1, *)]) }
 
     func position(_ name: String, default value: Int) -> Int {
-      op.integer(name).map { min(max($0 < 0 ? $0 &+ sizes.count : $0, 0), sizes.count) } ?? value
+      guard let index = op.integer(name) else { return value }
+      let fromStart = index < 0 ? index &+ sizes.count : index
+      return min(max(fromStart, 0), sizes.count)
     }
 
     let start = position("start", default: 0)
@@ -98,9 +102,17 @@ enum ConstantFolding {
     if op.opType == "Not" { return Constant(sizes: x.sizes, integers: x.integers.map { $0 == 0 ? 1 : 0 }) }
     if op.opType == "Neg", x.floats.isEmpty { return Constant(sizes: x.sizes, integers: x.integers.map { 0 &- $0 }) }
     let functions: [String: (Float) -> Float] = [
-      "Sqrt": { $0.squareRoot() }, "Ceil": { $0.rounded(.up) }, "Floor": { $0.rounded(.down) },
-      "Round": { $0.rounded(.toNearestOrEven) }, "Neg": { -$0 }, "Abs": { abs($0) }, "Exp": { exp($0) },
-      "Log": { log($0) }, "Sin": { sin($0) }, "Cos": { cos($0) }, "Reciprocal": { 1 / $0 },
+      "Sqrt": { $0.squareRoot() },
+      "Ceil": { $0.rounded(.up) },
+      "Floor": { $0.rounded(.down) },
+      "Round": { $0.rounded(.toNearestOrEven) },
+      "Neg": { -$0 },
+      "Abs": { abs($0) },
+      "Exp": { exp($0) },
+      "Log": { log($0) },
+      "Sin": { sin($0) },
+      "Cos": { cos($0) },
+      "Reciprocal": { 1 / $0 },
     ]
     guard !x.floats.isEmpty, let function = functions[op.opType] else { return nil }
     return Constant(sizes: x.sizes, floats: x.floats.map(function))
@@ -153,9 +165,8 @@ enum ConstantFolding {
     if a.floats.isEmpty, b.floats.isEmpty, let function = integerFunctions[op.opType] {
       return Constant(sizes: sizes, integers: zip(a.integers, b.integers).map(function))
     }
-    return functions[op.opType].map {
-      Constant(sizes: sizes, floats: zip(a.asFloats.floats, b.asFloats.floats).map($0))
-    }
+    guard let function = functions[op.opType] else { return nil }
+    return Constant(sizes: sizes, floats: zip(a.asFloats.floats, b.asFloats.floats).map(function))
   }
 
   private static func concatenated(_ constants: [Constant], axis: Int) throws -> Constant {
@@ -209,9 +220,7 @@ enum ConstantFolding {
   /// Returns x with the elements or slices at the given indices replaced.
   private static func scattered(_ x: Constant, at indices: Constant, _ updates: Constant) throws -> Constant {
     let depth = indices.sizes.last ?? 0
-    guard (1...max(1, x.sizes.count)).contains(depth), x.sizes.count >= depth else {
-      throw NetworkError("ScatterND has invalid indices")
-    }
+    guard depth >= 1, depth <= x.sizes.count else { throw NetworkError("ScatterND has invalid indices") }
     let length = x.sizes[depth...].reduce(1, *)
     var positions = Array(0..<x.count)
     for (index, target) in try indices.positions(in: Array(x.sizes[..<depth])).enumerated() {
@@ -280,13 +289,19 @@ extension ONNXConstant {
 
   fileprivate func expanded(to target: [Int]) throws -> Self {
     guard target != sizes else { return self }
-    return try StridedView(contiguous: sizes).expanded(to: target).map { try elements(of: $0) } ?? self
+    guard let view = StridedView(contiguous: sizes).expanded(to: target) else { return self }
+    return try elements(of: view)
   }
 }
 
 extension Shape {
   /// By NumPy's broadcasting rules.
   static func broadcast(_ sizes: [[Int]]) -> [Int]? {
-    sizes.reduce(Optional.some([])) { common, next in common.flatMap { broadcast(Shape($0), Shape(next))?.sizes } }
+    var common = Shape.scalar
+    for next in sizes {
+      guard let combined = broadcast(common, Shape(next)) else { return nil }
+      common = combined
+    }
+    return common.sizes
   }
 }

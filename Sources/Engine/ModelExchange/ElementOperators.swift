@@ -42,11 +42,10 @@ extension ONNXImporter {
     _ op: ONNXFile.Operator
   ) throws -> LayerView {
     let neutral: Float? = [.add: 0, .subtract: 0, .multiply: 1, .divide: 1][function]
-    if constant.constant.count == 1, !constant.isTrainable, constant.constant.asFloats.floats[0] == neutral,
-      constant.constant.sizes.count <= value.sizes.count, !isFirst || function == .add || function == .multiply
-    {
-      return value
-    }
+    let isFixedNumber = constant.constant.count == 1 && !constant.isTrainable
+    let isNeutral = isFixedNumber && constant.constant.asFloats.floats[0] == neutral
+    let isCommutative = function == .add || function == .multiply
+    if isNeutral, constant.constant.sizes.count <= value.sizes.count, !isFirst || isCommutative { return value }
     let (aligned, parameter, tensor) = try aligned(value, with: constant, op)
     let index = try add(
       name(of: op), Arithmetic(function, constant: parameter, isConstantFirst: isFirst), [aligned.layer],
@@ -106,7 +105,7 @@ extension ONNXImporter {
       aligned = repeated.transposed(axes)
     }
     guard let aligned else { throw mismatch(main.sizes, other.sizes) }
-    let distinct = zip(aligned.sizes, aligned.strides).map { $1 == 0 ? 1 : $0 }
+    let distinct = zip(aligned.sizes, aligned.strides).map { size, stride in stride == 0 ? 1 : size }
     return (main, StridedView(offset: aligned.offset, sizes: distinct, strides: aligned.strides))
   }
 
@@ -280,10 +279,12 @@ extension ONNXImporter {
     case ("cubic", "half_pixel"), ("cubic", "pytorch_half_pixel"): method = .cubic
     default: throw NetworkError("the mode `\(mode)` with `\(positions)` is not supported")
     }
-    for (name, value) in [
-      ("antialias", ONNXOperator.Attribute.integer(0)), ("exclude_outside", .integer(0)),
+    let supportedValues: [(String, ONNXOperator.Attribute)] = [
+      ("antialias", .integer(0)),
+      ("exclude_outside", .integer(0)),
       ("cubic_coeff_a", .float(-0.75)),
-    ] {
+    ]
+    for (name, value) in supportedValues {
       if let found = op.attributes[name], found != value { throw NetworkError("`\(name)` \(found) is not supported") }
     }
     let index = try add(

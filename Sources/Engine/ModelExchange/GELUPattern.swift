@@ -40,8 +40,8 @@ struct GELUPattern {
 
   /// Returns the index of the last operator of the pattern, and the name of x, for the index of an `Erf`.
   private func match(at index: Int) -> (last: Int, input: String)? {
-    guard let scaled = operators[index].inputs.first.flatMap({ producers[$0] }).map({ operators[$0] }),
-      let (x, factor) = scaling(scaled), abs(factor - 0.707_106_8) < 1e-5,
+    guard let scaled = operators[index].inputs.first, let producer = producers[scaled],
+      let (x, factor) = scaling(operators[producer]), abs(factor - 0.707_106_8) < 1e-5,
       let sum = soleConsumer(of: index), operators[sum].opType == "Add", constant(of: operators[sum])?.value == 1
     else { return nil }
     // The remaining factors are x and 1/2, in any order.

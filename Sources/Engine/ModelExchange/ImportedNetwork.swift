@@ -75,9 +75,11 @@ public struct ImportedNetwork {
       return try body()
     } catch let error as NetworkError {
       // Names in the file can contain line breaks and terminal escape sequences.
-      let line = error.description.unicodeScalars.map {
-        $0.properties.generalCategory == .control || $0.properties.generalCategory == .lineSeparator
-          ? $0.escaped(asASCII: true) : String($0)
+      let line = error.description.unicodeScalars.map { scalar -> String in
+        switch scalar.properties.generalCategory {
+        case .control, .lineSeparator: scalar.escaped(asASCII: true)
+        default: String(scalar)
+        }
       }
       throw NetworkError("\(name): \(line.joined())")
     }

@@ -63,8 +63,9 @@ struct LayerView {
 
   /// The axes from the outermost to the innermost in memory.
   var memoryOrder: [Int] {
-    view.sizes.indices.filter { view.sizes[$0] == 1 }
-      + view.sizes.indices.filter { view.sizes[$0] > 1 }.sorted { view.strides[$0] > view.strides[$1] }
+    let unitAxes = view.sizes.indices.filter { view.sizes[$0] == 1 }
+    let longerAxes = view.sizes.indices.filter { view.sizes[$0] > 1 }
+    return unitAxes + longerAxes.sorted { view.strides[$0] > view.strides[$1] }
   }
 
   /// The axes in the order in which the elements are best stored: their order in memory if the view contains the whole
@@ -98,9 +99,8 @@ struct ImportedConstant {
   init(_ constant: ONNXConstant, initializer: String? = nil) {
     self.constant = constant
     let isGenerated = initializer.map { $0.contains(":") || $0.starts(with: /val_|const_|\//) } ?? true
-    isTrainable =
-      initializer != nil && !constant.floats.isEmpty && !(isGenerated && constant.count == 1)
-      && !Self.isMask(constant.floats)
+    let isGeneratedNumber = isGenerated && constant.count == 1
+    isTrainable = initializer != nil && !constant.floats.isEmpty && !isGeneratedNumber && !Self.isMask(constant.floats)
     parameter = isGenerated ? nil : initializer.map { ($0, constant.sizes) }
   }
 
@@ -117,7 +117,11 @@ struct ImportedConstant {
     }
   }
 
-  var aliases: [String] { parameter.map { [$0.name.split(separator: ".").dropLast().joined(separator: ".")] } ?? [] }
+  var aliases: [String] {
+    guard let parameter else { return [] }
+    let module: String = parameter.name.split(separator: ".").dropLast().joined(separator: ".")
+    return [module]
+  }
 
   /// - Parameter isInOrder: whether the elements have the same order as in the file.
   func declared(shape: [Int], isInOrder: Bool) -> ConstantParameter {

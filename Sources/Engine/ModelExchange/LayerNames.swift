@@ -52,12 +52,13 @@ struct LayerNames {
   func name(of op: ONNXFile.Operator) -> String {
     let kind = op.opType.lowercased()
     let weight = op.inputs.dropFirst().first { $0.hasSuffix(".weight") }.map { String($0.dropLast(".weight".count)) }
-    guard let module = op.module else { return op.name.isEmpty ? weight ?? kind : op.name }
+    guard let module = op.module else { return op.name.isEmpty ? (weight ?? kind) : op.name }
     if hasWeights(op) {
       let moduleName = module.isEmpty ? kind : module
       return weightedCounts[module] == 1 ? moduleName : weight ?? moduleName
     }
     guard !module.isEmpty else { return kind }
-    return weightedCounts[module] == nil && otherCounts[module, default: 0] < 2 ? module : "\(module).\(kind)"
+    let isOnlyLayer = weightedCounts[module] == nil && otherCounts[module, default: 0] < 2
+    return isOnlyLayer ? module : "\(module).\(kind)"
   }
 }

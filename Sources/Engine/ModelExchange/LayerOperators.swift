@@ -99,8 +99,9 @@ extension ONNXImporter {
     let sizes = value.sizes
     let blocks = StridedView.matchingAxes(value.view.sizes, sizes)
     // Copies the elements in the order of the tensor, except that the group of axes with the innermost one comes last.
-    let last = blocks.firstIndex { block in value.unreshaped.innermostAxis.map(block.source.contains) ?? false }
-    let order = blocks.indices.filter { $0 != last } + (last.map { [$0] } ?? [])
+    let last = value.unreshaped.innermostAxis.flatMap { axis in blocks.firstIndex { $0.source.contains(axis) } }
+    var order: [Int] = blocks.indices.filter { $0 != last }
+    if let last { order.append(last) }
     let copied = value.with(view: value.view.transposed(order.flatMap { Array(blocks[$0].source) }))
     let axes = order.flatMap { Array(blocks[$0].target) }.filter { $0 > 0 || sizes[0] > 1 }
     let shape = axes.map { sizes[$0] }
@@ -236,9 +237,11 @@ extension ONNXImporter {
       operation = Interpolation(rows: sizes[2], columns: sizes[3], .area)
     } else {
       let window = try window(of: op, over: shape(of: layer))
-      operation =
-        op.opType == "MaxPool"
-        ? MaxPool(window) : AveragePool(window, countsPadding: op.integer("count_include_pad") == 1)
+      if op.opType == "MaxPool" {
+        operation = MaxPool(window)
+      } else {
+        operation = AveragePool(window, countsPadding: op.integer("count_include_pad") == 1)
+      }
     }
     let index = try add(name(of: op), operation, [layer])
     return output(of: index)

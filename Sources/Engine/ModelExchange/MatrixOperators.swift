@@ -120,7 +120,8 @@ extension ONNXImporter {
     let kernel = ONNXConstant(sizes: matrix.sizes, floats: matrix.floats.map { $0 * alpha })
     guard inputs.count > 2, case .constant(let c)? = inputs[2] else {
       let result = try dense(op, a, kernel: kernel)
-      return inputs.count > 2 && inputs[2] != nil ? try combine(.add, .layer(result), inputs[2], op) : result
+      guard let addend = inputs.value(2) else { return result }
+      return try combine(.add, .layer(result), addend, op)
     }
     let values = c.constant.floats.map { $0 * beta }
     let units = kernel.sizes[0]
@@ -143,16 +144,17 @@ extension ONNXImporter {
     let reference = inputs.lazy.compactMap { $0?.layerView?.layer }.first ?? 0
     let operands = try inputs.map { try tensor($0, reference, op) }
     // An ellipsis stands for the axes that have no letter. They are named by digits, which are aligned at the end.
-    let omitted = zip(terms, operands).map { $1.sizes.count - $0.replacing("...", with: "").count }.max() ?? 0
+    let omittedCounts: [Int] = zip(terms, operands).map { term, value in
+      value.sizes.count - term.replacing("...", with: "").count
+    }
+    let omitted = omittedCounts.max() ?? 0
     guard (0...9).contains(omitted) else { throw unsupported }
 
     func labels(_ term: Substring, _ count: Int) -> [Character] {
       Array(term.replacing("...", with: String("0123456789".prefix(omitted).suffix(max(0, count)))))
     }
 
-    let named = zip(terms, operands).map { term, value in
-      labels(term, value.sizes.count - term.replacing("...", with: "").count)
-    }
+    let named = zip(terms, omittedCounts).map { term, omittedCount in labels(term, omittedCount) }
     let result = labels(sides[1], omitted)
     var sizes: [Character: Int] = [:]
     for (labels, value) in zip(named, operands) {
@@ -175,10 +177,9 @@ extension ONNXImporter {
     func matrices(_ index: Int, _ rows: [Character], _ columns: [Character]) throws -> LayerView {
       let axes = (batch + rows + columns).compactMap { named[index].firstIndex(of: $0) }
       let value = try resolved(operands[index])
-      return try resolved(
-        value.with(view: value.view.transposed(axes)).reshaped(
-          to: batch.map { value.sizes[named[index].firstIndex(of: $0) ?? 0] } + [count(rows), count(columns)],
-          name: name(of: op)))
+      let transposed = value.with(view: value.view.transposed(axes))
+      let batchSizes = batch.map { value.sizes[named[index].firstIndex(of: $0) ?? 0] }
+      return try resolved(transposed.reshaped(to: batchSizes + [count(rows), count(columns)], name: name(of: op)))
     }
 
     let product = try multiply(op, .layer(try matrices(0, free[0], inner)), .layer(try matrices(1, inner, free[1])))

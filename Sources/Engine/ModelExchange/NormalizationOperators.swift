@@ -13,9 +13,9 @@ extension ONNXImporter {
       throw NetworkError("expected a scale and a shift for each of \(count) elements")
     }
     return try withMergedAxes(axis..<value.sizes.count, of: value, op) { importer, value in
-      value.with(
-        layer: try importer.add(
-          importer.name(of: op), LayerNormalization(epsilon: epsilon), [value.layer], weights: weights))
+      let operation = LayerNormalization(epsilon: epsilon)
+      let index = try importer.add(importer.name(of: op), operation, [value.layer], weights: weights)
+      return value.with(layer: index)
     }
   }
 
@@ -73,7 +73,8 @@ extension ONNXImporter {
     {
       scales = zip(scales, factor).map { $0 * $1 }
       let addend = mergeNext("Add", into: &last, count: channels, axis: 3) ?? shifts.map { _ in 0 }
-      shifts = zip(zip(shifts, factor).map { $0 * $1 }, addend).map { $0 + $1 }
+      let scaledShifts: [Float] = zip(shifts, factor).map { $0 * $1 }
+      shifts = zip(scaledShifts, addend).map { $0 + $1 }
     }
     let index = try add(
       name(of: op), GroupNormalization(groups: sizes[1], epsilon: epsilon), [try self.image(image, op)],

@@ -83,11 +83,10 @@ struct ONNXFile {
     guard !outputs.isEmpty else { throw NetworkError("the model has no output") }
     // An output without values per image is the index of a class.
     let counts = outputs.map { $0.sizes.count < 2 ? 0 : $0.sizes.dropFirst().reduce(1, &*) }
-    let index =
-      counts.firstIndex { $0 == classCount } ?? outputs.firstIndex { $0.name == "logits" }
-      // A single value is the probability of the second class.
-      ?? (classCount == 2 ? counts.firstIndex(of: 1) : nil)
-    if let index { return outputs[index].name }
+    if let classCount, let index = counts.firstIndex(of: classCount) { return outputs[index].name }
+    if outputs.contains(where: { $0.name == "logits" }) { return "logits" }
+    // A single value is the probability of the second class.
+    if classCount == 2, let index = counts.firstIndex(of: 1) { return outputs[index].name }
     guard outputs.count > 1, let classCount else { return outputs[0].name }
     let list = zip(outputs, counts).map { "`\($0.name)` (\($1))" }.joined(separator: ", ")
     throw NetworkError(

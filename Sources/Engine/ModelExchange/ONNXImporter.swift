@@ -86,8 +86,9 @@ struct ONNXImporter {
     batch = max(1, inputs[0].sizes.first ?? 1)
     layerNames = LayerNames(file)
     network = Network(name: name, inputShape: shape)
-    values = file.constants.reduce(into: [:]) {
-      $0[$1.key] = .constant(ImportedConstant($1.value, initializer: $1.key))
+    values = [:]
+    for (initializer, constant) in file.constants {
+      values[initializer] = .constant(ImportedConstant(constant, initializer: initializer))
     }
     var images = LayerView(shape, layer: Network.imagesIndex)
     if file.hasChannelsLast { images.view = images.view.transposed([0, 2, 3, 1]) }
@@ -127,8 +128,12 @@ struct ONNXImporter {
 
   /// Imports all operators that the output depends on, since files can have more outputs, such as `activations`.
   private mutating func importLayers() throws {
-    let producers = Dictionary(
-      operators.enumerated().flatMap { index, op in op.outputs.map { ($0, index) } }, uniquingKeysWith: { $1 })
+    var producers: [String: Int] = [:]
+    for (index, op) in operators.enumerated() {
+      for output in op.outputs {
+        producers[output] = index
+      }
+    }
     // Skips a final softmax or sigmoid, which are part of the loss here. Operators that keep its values can follow it.
     var output = file.output
     var name = file.output

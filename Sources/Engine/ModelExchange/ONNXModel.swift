@@ -23,9 +23,8 @@ public struct ONNXModel {
       channels.
       """
     // The lowest possible version, since many programs cannot read new ones.
-    let version =
-      network.layers.flatMap { $0.operation.onnxOperators(for: $0.inputShapes, .channelsFirst) }.map(\.opsetVersion)
-      .max() ?? 17
+    let operators = network.layers.flatMap { $0.operation.onnxOperators(for: $0.inputShapes, .channelsFirst) }
+    let version = operators.map(\.opsetVersion).max() ?? 17
     var model = Onnx_ModelProto()
     // Opset 21 needs IR version 10.
     model.irVersion = version > 17 ? 10 : 8
@@ -34,10 +33,14 @@ public struct ONNXModel {
     model.opsetImport = [.with { $0.version = Int64(version) }]
     model.graph = ONNXGraph(network, parameters, preprocessing: preprocessing).message
     let names = (try? JSONEncoder().encode(classNames)) ?? Data()
-    let properties = [
-      "classes": String(decoding: names, as: UTF8.self), "preprocessing": preprocessing,
-      "attribution_layer": network.attributionLayers.joined(separator: ", "), "model": network.name,
-    ].merging(InputNormalization.inception.metadata) { own, _ in own }.merging(metadata) { own, _ in own }
+    var properties: [String: String] = [
+      "classes": String(decoding: names, as: UTF8.self),
+      "preprocessing": preprocessing,
+      "attribution_layer": network.attributionLayers.joined(separator: ", "),
+      "model": network.name,
+    ]
+    properties.merge(InputNormalization.inception.metadata) { own, _ in own }
+    properties.merge(metadata) { own, _ in own }
     model.metadataProps = .init(properties)
     message = model
     name = network.name
@@ -114,10 +117,12 @@ private struct ONNXGraph {
           } else {
             op.takesInputs ? inputs : []
           }
-        let parameters = (op.parameters?.map { weights[$0] } ?? (step == 0 ? weights : [])) + constants
-        previousOutput = addOperator(
-          op.opType, op.startsWithParameters ? parameters + source : source + parameters,
-          to: step == operators.count - 1 ? outputName(index) : "\(layer.name)/step\(step)", op.attributes, name: name)
+        let defaultWeights: [String] = step == 0 ? weights : []
+        let usedWeights: [String] = op.parameters?.map { weights[$0] } ?? defaultWeights
+        let parameters = usedWeights + constants
+        let operands = op.startsWithParameters ? parameters + source : source + parameters
+        let output = step == operators.count - 1 ? outputName(index) : "\(layer.name)/step\(step)"
+        previousOutput = addOperator(op.opType, operands, to: output, op.attributes, name: name)
       }
       if index == attributionIndex, isImage == false, let grid = layer.grid {
         addImage(

@@ -64,7 +64,9 @@ struct Rearranging {
     /// Returns the elements as a view; `nil` if they are not evenly spaced.
     fileprivate func view(of source: StridedView) -> StridedView? {
       guard let source = source.reshaped(to: sizes), let first = indices.integers.first else { return nil }
-      let steps = zip(indices.sizes, Shape(indices.sizes).strides).map { $0 > 1 ? indices.integers[$1] - first : 0 }
+      let steps = zip(indices.sizes, Shape(indices.sizes).strides).map { size, indexStride in
+        size > 1 ? indices.integers[indexStride] - first : 0
+      }
       guard steps.allSatisfy({ $0 >= 0 }),
         StridedView(offset: first, sizes: indices.sizes, strides: steps).indices == indices.integers
       else { return nil }
@@ -83,13 +85,15 @@ struct Rearranging {
       guard values.map(\.count) == [1, 1, 1, 1], values[3][0] < 0 else { return nil }
       let axis = try op.axis(values[2][0], rank: sizes.count)
       let size = sizes[axis]
+      let start = values[0][0]
       let end = values[1][0]
+      let step = values[3][0]
 
       func position(_ index: Int) -> Int {
         min(max(index < 0 ? index &+ size : index, -1), size - 1)
       }
 
-      let indices = Array(stride(from: position(values[0][0]), to: end < -size ? -1 : position(end), by: values[3][0]))
+      let indices = Array(stride(from: position(start), to: end < -size ? -1 : position(end), by: step))
       return Selection(sizes: sizes, axis: axis, indices: ONNXConstant(sizes: [indices.count], integers: indices))
     }
     let hasSeveralAxes = op.opType == "GatherND"
@@ -102,10 +106,9 @@ struct Rearranging {
     let end = first + (hasSeveralAxes ? indices.sizes.last ?? 0 : 1)
     guard first < end, end <= sizes.count else { throw invalid("the indices") }
     let positions = try indices.positions(in: Array(sizes[first..<end]))
-    return Selection(
-      sizes: Array(sizes[..<first]) + [sizes[first..<end].reduce(1, *)] + Array(sizes[end...]), axis: first,
-      indices: ONNXConstant(
-        sizes: hasSeveralAxes ? Array(indices.sizes.dropLast()) : indices.sizes, integers: positions))
+    let mergedSizes: [Int] = Array(sizes[..<first]) + [sizes[first..<end].reduce(1, *)] + Array(sizes[end...])
+    let indexSizes = hasSeveralAxes ? Array(indices.sizes.dropLast()) : indices.sizes
+    return Selection(sizes: mergedSizes, axis: first, indices: ONNXConstant(sizes: indexSizes, integers: positions))
   }
 
   /// Returns the elements of a `Tile` operator, with an axis of repetitions before each axis, and its sizes.
@@ -114,11 +117,10 @@ struct Rearranging {
       return nil
     }
     let sizes = try ConstantFolding.checked(zip(view.sizes, try ConstantFolding.checked(repeats)).map { $0 * $1 })
-    return (
-      StridedView(
-        offset: view.offset, sizes: zip(repeats, view.sizes).flatMap { [$0, $1] },
-        strides: view.strides.flatMap { [0, $0] }), sizes
-    )
+    let elements = StridedView(
+      offset: view.offset, sizes: zip(repeats, view.sizes).flatMap { [$0, $1] },
+      strides: view.strides.flatMap { [0, $0] })
+    return (elements, sizes)
   }
 
   /// Returns the sizes for one image if the operator keeps the order; `batch` is the number in the file.

@@ -107,8 +107,8 @@ public struct SGD: Optimizer {
 public func norm(of tensors: [Tensor]) -> Double {
   // Only the sums are copied from a device, all at once.
   let squares = tensors.map { PerChannel.sumOfProducts($0.buffer, $0.buffer, channels: $0.shape.sizes.last ?? 1) }
-  return Indexing.concatenate(squares, rowLengths: squares.map(\.count)).array.reduce(0.0) { $0 + Double($1) }
-    .squareRoot()
+  let sums = Indexing.concatenate(squares, rowLengths: squares.map(\.count)).array
+  return sums.reduce(0.0) { $0 + Double($1) }.squareRoot()
 }
 
 /// Scales gradients so that their norm together is at most `maxNorm`, as `torch.nn.utils.clip_grad_norm_`.

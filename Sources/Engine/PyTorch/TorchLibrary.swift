@@ -130,8 +130,9 @@ final class TorchLibrary: @unchecked Sendable {
   var describesErrors: Bool { lastError != nil }
 
   var errorMessage: String {
-    lastError?().map { String(cString: $0).split(whereSeparator: \.isNewline).first.map(String.init) ?? "" }
-      ?? "PyTorch reported an error"
+    guard let message = lastError?() else { return "PyTorch reported an error" }
+    let lines = String(cString: message).split(whereSeparator: \.isNewline)
+    return String(lines.first ?? "")
   }
 
   /// Lets PyTorch use as many CPU threads as heatsweep's own kernels.

@@ -68,9 +68,8 @@ public struct DatasetSettings: Codable, Sendable, Equatable {
   private static let fieldNames =
     DatasetSource.fieldNames + [
       "slices", "frames", "classes", "positive", "masks", "soft_masks", "counterexamples", "annotations", "ignore",
-      "relevant",
-      "irrelevant", "regions", "spacing", "crop", "size", "resolution", "intensities", "color", "patients", "split",
-      "balance",
+      "relevant", "irrelevant", "regions", "spacing", "crop", "size", "resolution", "intensities", "color", "patients",
+      "split", "balance",
     ]
 
   /// - Parameter directory: the base of relative paths; `nil` to keep paths as written, without looking for files.

@@ -56,10 +56,12 @@ public enum DatasetSource: Codable, Sendable, Equatable {
       self = .table(
         path: try field.path(directory, expected: "a CSV file"), format: try TableFormat(fields, directory: directory))
     case "npz":
-      self = .archive(
-        path: try field.path(directory, expected: "a NumPy archive (.npz)"),
-        names: try fields["arrays"].map { try ArrayNames($0) { try $0.text(expected: "an array name", where: isPath) } }
-          ?? ArrayNames())
+      let path = try field.path(directory, expected: "a NumPy archive (.npz)")
+      var names = ArrayNames()
+      if let arrays = fields["arrays"] {
+        names = try ArrayNames(arrays) { try $0.text(expected: "an array name", where: isPath) }
+      }
+      self = .archive(path: path, names: names)
     case "npy":
       let names = try ArrayNames(field) { try $0.path(directory, expected: "a NumPy array (.npy)") }
       guard names.images != nil else { throw field.error("missing field `images`") }
@@ -152,8 +154,8 @@ extension DocumentField {
     let path = try text(expected: "the path of \(expected)", where: isPath)
     guard let directory else { return path }
     let expanded = UserDirectory.expandingTilde(in: path)
-    let url = (expanded.hasPrefix("/") ? URL(fileURLWithPath: expanded) : directory.appendingPathComponent(path))
-      .standardizedFileURL
+    let absolute = expanded.hasPrefix("/") ? URL(fileURLWithPath: expanded) : directory.appendingPathComponent(path)
+    let url = absolute.standardizedFileURL
     var foundDirectory: ObjCBool = false
     guard FileManager.default.fileExists(atPath: url.path, isDirectory: &foundDirectory) else {
       throw error("file not found: \(Self.sanitized(url.path.unicodeScalars))")

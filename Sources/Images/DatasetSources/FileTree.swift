@@ -18,7 +18,12 @@ package struct FileTree {
   package private(set) var files: [String] = []
 
   /// Without hidden files, which macOS adds to archives, for example.
-  var visibleFiles: [String] { files.filter { !($0.split(separator: "/").last?.hasPrefix(".") ?? true) } }
+  var visibleFiles: [String] {
+    files.filter { path in
+      guard let name = path.split(separator: "/").last else { return false }
+      return !name.hasPrefix(".")
+    }
+  }
 
   private(set) var emptyFolders: [String] = []
   private let skipsUnreadable: Bool

@@ -73,7 +73,7 @@ struct FolderLayout {
         for cells in text.split(whereSeparator: \.isNewline).map({ $0.split(separator: "\t") }) where cells.count > 1 {
           listedClasses[image.neighbor(cells[0])] = String(cells[1])
         }
-      } else if file.lowercased().hasSuffix(".txt") && settings.annotations == nil
+      } else if (file.lowercased().hasSuffix(".txt") && settings.annotations == nil)
         || !AnnotationFiles.hasExtension(file)
       {
         // Annotations are often beside the images, but texts have many other purposes.
@@ -117,8 +117,8 @@ struct FolderLayout {
     }
     return candidates.filter { candidate in
       images.contains { image in
-        image.folders.first == candidate
-          && image.folders.dropFirst().first.map { $0 != candidate && names.contains($0) } == true
+        guard image.folders.first == candidate, let subfolder = image.folders.dropFirst().first else { return false }
+        return subfolder != candidate && names.contains(subfolder)
       }
     }
   }
@@ -142,10 +142,13 @@ struct FolderLayout {
     let names = Set(images.compactMap { $0.folders.dropFirst(level).first })
     // Few patients have images of a rare class, but most classes have those of several patients.
     let sharedCount = outerNames.values.count { $0.count > 1 }
-    return names.count > outerNames.count && names.allSatisfy(ImageNameParts.isPatient(folder:))
-      && settings.classes?.contains { names.contains($0[...]) } != true
-      && ClassName.allowedCount.contains(outerNames.count) && 2 * sharedCount > outerNames.count
+    let areMostShared = 2 * sharedCount > outerNames.count
+    guard names.count > outerNames.count, names.allSatisfy(ImageNameParts.isPatient(folder:)) else { return false }
+    let includesListedClass = settings.classes?.contains { names.contains($0[...]) } == true
+    let canSubfoldersBeClasses =
+      ClassName.allowedCount.contains(outerNames.count)
       && !outerNames.keys.allSatisfy(ImageNameParts.isPatient(folder:))
+    return !includesListedClass && areMostShared && canSubfoldersBeClasses
   }
 
   /// Rejects folders of patients without folders of classes, which would become the classes.
@@ -167,7 +170,8 @@ struct FolderLayout {
     }
     var splits = splitFolders(level: 0)
     // The positions of the class and the split among an image's folders.
-    var (classLevel, splitLevel) = splits.isEmpty ? (0, 1) : (1, 0)
+    var classLevel = splits.isEmpty ? 0 : 1
+    var splitLevel = splits.isEmpty ? 1 : 0
     if splits.isEmpty {
       splits = splitFolders(level: splitLevel)
       // Other subfolders of class folders have no meaning.
@@ -184,10 +188,9 @@ struct FolderLayout {
     func position(_ image: Image) -> (label: String, split: DatasetSplit?)? {
       let split = image.folders.dropFirst(splitLevel).first.flatMap { splits[$0] }
       guard splits.isEmpty || split != nil else { return nil }
-      let label =
-        image.folders.dropFirst(classLevel).first.map { String($0) }
-        ?? listedClasses[image.neighbor(image.name)]
-      return label.map { ($0, split) }
+      if let classFolder = image.folders.dropFirst(classLevel).first { return (String(classFolder), split) }
+      guard let label = listedClasses[image.neighbor(image.name)] else { return nil }
+      return (label, split)
     }
 
     var entries: [ManifestEntry] = []
@@ -339,14 +342,11 @@ struct FolderLayout {
     guard classes.count < 2 else { return }
     let expected = "a folder per class with images, such as \(path)/cat and \(path)/dog"
     guard let name = classes.first else {
+      guard hasOtherImages else { throw DatasetError(path, expected: expected, found: "no images") }
       throw DatasetError(
         path, expected: expected,
-        found: hasOtherImages
-          ? """
-          images that are not in folders. Move them, list them in a `table`, or set `annotations` if they define the \
-          classes
-          """
-          : "no images")
+        found: "images that are not in folders. Move them, list them in a `table`, or set `annotations` if they define "
+          + "the classes")
     }
     // Unpacked archives often have an outer folder, which contains the class folders.
     let innerFolders = Set(images.filter { $0.folders.count > 1 && $0.folders[0] == name }.map { $0.folders[1] })

@@ -33,7 +33,8 @@ extension DatasetSettings {
     let numbers = Set(labels.compactMap(decimalNumber))
     let missing = labels.subtracting(classes ?? []).filter { label in
       // Beside 0 and 1, as in CheXpert, -1 means uncertain or unlabeled.
-      Self.missingValues.contains(label.lowercased()) || decimalNumber(label) == -1 && numbers.isSuperset(of: [0, 1])
+      let isUncertain = decimalNumber(label) == -1 && numbers.isSuperset(of: [0, 1])
+      return Self.missingValues.contains(label.lowercased()) || isUncertain
     }
     let images = manifest.entries.filter { missing.contains($0.label) }
     guard let first = images.first else { return }
@@ -46,9 +47,8 @@ extension DatasetSettings {
     var spellings: [String: String] = [:]
     for label in labels.sorted() {
       let words = label.lowercased().split { $0.isWhitespace || $0 == "_" || $0 == "-" }.joined(separator: " ")
-      guard let other = spellings.updateValue(label, forKey: decimalNumber(label).map { "\($0)" } ?? words) else {
-        continue
-      }
+      let normalized = decimalNumber(label).map { "\($0)" } ?? words
+      guard let other = spellings.updateValue(label, forKey: normalized) else { continue }
       throw DatasetError(
         source.path,
         """

@@ -200,7 +200,7 @@ package struct RunLengths: Hashable, Sendable {
       let runEnd = min(ends[run], end)
       if !run.isMultiple(of: 2), position < runEnd { rows.append(position - start..<runEnd - start) }
       position = runEnd
-      run = run + 1
+      run += 1
     }
     return rows
   }

@@ -81,7 +81,8 @@ public struct MaskValues: Codable, Sendable, Equatable {
     guard let field = fields["regions"] ?? fields["relevant"],
       let duplicate = all.first(where: { value in all.count { $0 == value } > 1 })
     else { return }
-    throw field.error("\(name(of: duplicate).map(quoted) ?? "mask value \(duplicate)") is in two regions")
+    let subject = name(of: duplicate).map(quoted) ?? "mask value \(duplicate)"
+    throw field.error("\(subject) is in two regions")
   }
 
   /// The name that stands for a mask value in the study file or the annotations; `nil` if it has none.
@@ -143,7 +144,8 @@ struct MaskValueParser {
     for item in items {
       let value = try value(item)
       guard !values.contains(value) else {
-        throw item.error("duplicate " + (parsedLabels.contains { $0.value == value } ? "name" : "mask value \(value)"))
+        let isNamed = parsedLabels.contains { $0.value == value }
+        throw item.error(isNamed ? "duplicate name" : "duplicate mask value \(value)")
       }
       values.append(value)
     }
@@ -159,7 +161,7 @@ struct MaskValueParser {
       return UInt8(try item.integer(in: 1...255))
     }
     let isColor = text.wholeMatch(of: /#[0-9a-fA-F]{6}/) != nil
-    guard isColor || hasMaskFolder && !text.isEmpty else {
+    guard isColor || (hasMaskFolder && !text.isEmpty) else {
       throw item.error(
         expected: "a mask value from 1 to 255, a color such as \"#ff0000\" or, with `annotations`, a category")
     }

@@ -148,7 +148,8 @@ package final class ImageArray: Sendable, Hashable {
     let shape = array.shape
     let expected =
       "a numeric array, images x rows x columns" + (allowsColor ? " or images x rows x columns x 1 or 3" : "")
-    let isValid = shape.count == 3 || shape.count == 4 && (shape[3] == 1 || shape[3] == 3 && allowsColor)
+    let allowedChannels = allowsColor ? [1, 3] : [1]
+    let isValid = shape.count == 3 || (shape.count == 4 && allowedChannels.contains(shape[3]))
     guard !array.isString, isValid, shape[0] >= 1 else {
       throw DatasetError(location, expected: expected, found: array.contents)
     }

@@ -12,7 +12,7 @@ public enum PatientRule: Codable, Sendable, Equatable {
   package init(_ field: DocumentField) throws {
     let text = try field.text(
       expected: "`none`, or a regular expression that finds the patient in the path of an image, such as `p\\d+`"
-    ) { $0 == "none" || !$0.isEmpty && (try? Regex($0)) != nil }
+    ) { $0 == "none" || (!$0.isEmpty && (try? Regex($0)) != nil) }
     self = text == "none" ? .none : .pattern(text)
   }
 
@@ -75,16 +75,19 @@ package struct ImageNameParts {
   /// Whether a folder has the name of a patient, such as `patient07`, `p07` or `007`, and not that of a class.
   static func isPatient(folder: Substring) -> Bool {
     let number = folder.drop { !$0.isNumber }
-    return ImageNameParts(path: String(folder), className: "").namesPatient
-      || folder.count - number.count <= 2 && number.count > 1 && number.allSatisfy(\.isNumber)
+    let prefixLength = folder.count - number.count
+    let isNumbered = prefixLength <= 2 && number.count > 1 && number.allSatisfy(\.isNumber)
+    return ImageNameParts(path: String(folder), className: "").namesPatient || isNumbered
   }
 
   package var numbers: [String] { parts.filter { $0.contains(where: \.isNumber) } }
 
   /// Equal for names that differ only in their letters and digits.
   package var form: String {
-    "\(folderCount)"
-      + parts.map { $0.allSatisfy(\.isNumber) ? "0" : $0.contains(where: \.isNumber) ? "a0" : "a" }.joined(
-        separator: "-")
+    let kinds = parts.map { part -> String in
+      if part.allSatisfy(\.isNumber) { return "0" }
+      return part.contains(where: \.isNumber) ? "a0" : "a"
+    }
+    return "\(folderCount)" + kinds.joined(separator: "-")
   }
 }

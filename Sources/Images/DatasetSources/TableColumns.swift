@@ -99,10 +99,10 @@ package struct TableColumns {
     let details =
       found.count == missing.count
       ? "did you mean \(found.map(quoted).joined(separator: " and "))?" : "the table has \(Self.list(names))."
+    let noun = missing.count > 1 ? "columns" : "column"
+    let missingNames = missing.map { quoted($0.rawValue) }.joined(separator: " and ")
     return DatasetError(
-      path,
-      "missing column\(missing.count > 1 ? "s" : "") " + missing.map { quoted($0.rawValue) }.joined(separator: " and ")
-        + "; \(details) Set `columns: {\(assignments.joined(separator: ", "))}`")
+      path, "missing \(noun) \(missingNames); \(details) Set `columns: {\(assignments.joined(separator: ", "))}`")
   }
 
   package static func list(_ names: [String]) -> String {
@@ -141,7 +141,8 @@ extension CSVTable {
     guard format.columns[.label] == nil, TableColumns.suggestion(for: .label, among: columns) == nil else { return }
 
     func isMember(_ cell: String) -> Bool? {
-      decimalNumber(trimmed(cell)).flatMap { $0 == 0 || $0 == 1 ? $0 == 1 : nil }
+      guard let number = decimalNumber(trimmed(cell)), number == 0 || number == 1 else { return nil }
+      return number == 1
     }
 
     let classes = columns.indices.filter { column in
@@ -155,7 +156,10 @@ extension CSVTable {
       rows.allSatisfy({ row in classes.count { isMember(row.cells[$0]) == true } == 1 })
     else { return }
     let names = classes.map { columns[$0] }
-    join(classes, into: .label) { cells in cells.firstIndex { isMember($0) == true }.map { names[$0] } ?? "" }
+    join(classes, into: .label) { cells in
+      guard let index = cells.firstIndex(where: { isMember($0) == true }) else { return "" }
+      return names[index]
+    }
   }
 
   /// Adds a column for others, which lose their names.

@@ -35,14 +35,20 @@ package struct TableLayout {
       throw DatasetError(path, expected: "at most \(DatasetManifest.maxImages) rows", found: "\(table.rows.count)")
     }
     let folder =
-      format.root.map { DatasetFolder(URL(fileURLWithPath: $0), followsLinks: true) }
-      ?? DatasetFolder(
-        URL(fileURLWithPath: path).deletingLastPathComponent(),
-        advice: "To allow it, set `root` to the folder where the table's paths begin")
+      if let root = format.root {
+        DatasetFolder(URL(fileURLWithPath: root), followsLinks: true)
+      } else {
+        DatasetFolder(
+          URL(fileURLWithPath: path).deletingLastPathComponent(),
+          advice: "To allow it, set `root` to the folder where the table's paths begin")
+      }
     files = TableFileFinder(folder)
-    let rows = table.rows
-    splits =
-      columns[.split].map { index in DatasetSplit.splits(named: Set(rows.map { trimmed($0.cells[index]) })) } ?? [:]
+    if let index = columns[.split] {
+      let names = table.rows.map { trimmed($0.cells[index]) }
+      splits = DatasetSplit.splits(named: Set(names))
+    } else {
+      splits = [:]
+    }
   }
 
   private static func read(_ path: String, _ format: TableFormat) throws -> (CSVTable, TableColumns) {
@@ -191,7 +197,10 @@ package struct TableLayout {
     let others = rowsByFile[entry.pixels] ?? []
     // A row without a slice number selects slices by the settings. The selection could include the slice of another
     // row.
-    let same = others.first { [entry.slice, nil].contains(entries[$0.index].slice) || entry.slice == nil }
+    let same = others.first { other in
+      let otherSlice = entries[other.index].slice
+      return entry.slice == nil || otherSlice == nil || otherSlice == entry.slice
+    }
     if let same {
       guard entries[same.index].addObjects(of: entry) else {
         throw DatasetError(entry.location, "the image is already listed in line \(same.line)")

@@ -179,9 +179,9 @@ extension DatasetSummary {
 
   private var propertiesText: String {
     guard !properties.isEmpty else { return "" }
-    let rows = properties.map { result in
-      [result.property, percent(result.accuracy)]
-        + (result.interval.map { ["\(percent($0.lower)) to \(percent($0.upper))"] } ?? [""])
+    let rows = properties.map { result -> [String] in
+      let interval = result.interval.map { "\(percent($0.lower)) to \(percent($0.upper))" } ?? ""
+      return [result.property, percent(result.accuracy), interval]
     }
     let chance = ["chance", percent(1 / Double(classes.count)), ""]
     return TextTable([["Class predicted by", "accuracy", "95 % interval"]] + rows + [chance]).description
@@ -189,8 +189,9 @@ extension DatasetSummary {
 
   private var areasText: String {
     guard insideFractions.contains(where: { $0 != nil }) else { return "" }
-    let rows = zip(classes, insideFractions).map { name, spread in
-      [name] + (spread.map { [$0.minimum, $0.median, $0.maximum].map(percent) } ?? ["-", "-", "-"])
+    let rows = zip(classes, insideFractions).map { name, spread -> [String] in
+      guard let spread else { return [name, "-", "-", "-"] }
+      return [name, percent(spread.minimum), percent(spread.median), percent(spread.maximum)]
     }
     return TextTable([["Relevant area", "min", "median", "max"]] + rows).description
   }

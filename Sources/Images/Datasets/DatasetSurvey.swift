@@ -111,7 +111,8 @@ public struct DatasetSurvey: Sendable {
       names.flatMap { ["\(folder)/\($0)", "\(parent)/\($0)"] }
       + ["\(folder)_masks", "\(folder)-masks", "\(folder).json"]
     let existing = paths.filter { FileManager.default.fileExists(atPath: $0) }
-    return (existing + (hasAnnotations(folder) ? [folder] : [])).map { path in
+    let candidatePaths = hasAnnotations(folder) ? existing + [folder] : existing
+    return candidatePaths.map { path in
       var candidate = settings
       // A folder such as `labels` contains masks or, for example, files of YOLO.
       let files = path == folder ? [] : (try? FileTree(below: URL(fileURLWithPath: path)).files) ?? []

@@ -27,9 +27,9 @@ extension ImageDataset {
       intensities.withUnsafeBytes { bytes in
         for index in 0..<count {
           let range = valueRange(of: index)
-          body(
-            UnsafeRawBufferPointer(rebasing: bytes[range.lowerBound * bytesPerValue..<range.upperBound * bytesPerValue])
-          )
+          let start = range.lowerBound * bytesPerValue
+          let end = range.upperBound * bytesPerValue
+          body(UnsafeRawBufferPointer(rebasing: bytes[start..<end]))
         }
       }
     }

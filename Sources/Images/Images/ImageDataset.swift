@@ -146,7 +146,7 @@ public struct ImageDataset: Sendable {
   ///   - keys: for each image, a value that those of the same patient have in common.
   ///   - names: for each image; `nil` unless the user has named the patients.
   public mutating func setPatients(_ keys: [some Hashable], names: [String]?) {
-    precondition(keys.count == count && names?.count ?? count == count, "expected one patient per image")
+    precondition(keys.count == count && (names?.count ?? count) == count, "expected one patient per image")
     let firstImages = Dictionary(zip(keys, keys.indices)) { first, _ in first }
     metadata.patientIndices = firstImages.count < count ? keys.compactMap { firstImages[$0] } : []
     metadata.patientNames = names

@@ -7,7 +7,11 @@ public enum DatasetSplit: String, Codable, Sendable, CaseIterable {
 
   /// In a cross-validation that begins with this fold.
   public init(fold number: Int) {
-    self = number == 0 ? .test : number == 1 ? .validation : .training
+    switch number {
+    case 0: self = .test
+    case 1: self = .validation
+    default: self = .training
+    }
   }
 }
 
@@ -106,12 +110,12 @@ public struct ImageSets: Sendable {
       origin ?? Origin(self, fold: 0, [.training: Array(0..<end), .test: Array(end..<images.count)])
     let positions = DatasetSplit.allCases.flatMap { origin.positions[$0] ?? [] }
     var sets = ImageSets(training: images.subset(first), validation: images.subset(second), test: test)
-    sets.origin = Origin(
-      origin.sets, fold: origin.fold,
-      [
-        .training: first.map { positions[$0] }, .validation: second.map { positions[$0] },
-        .test: origin.positions[.test] ?? [],
-      ])
+    let selectedPositions: [DatasetSplit: [Int]] = [
+      .training: first.map { positions[$0] },
+      .validation: second.map { positions[$0] },
+      .test: origin.positions[.test] ?? [],
+    ]
+    sets.origin = Origin(origin.sets, fold: origin.fold, selectedPositions)
     return sets
   }
 

@@ -112,10 +112,10 @@ public enum Intensities: Sendable {
     if bits == 8 {
       self = .uint8(bytes)
     } else {
-      self = .uint16(
-        (0..<bytes.count / 2).map { index -> UInt16 in
-          UInt16(bytes[2 * index]) | UInt16(bytes[2 * index + 1]) << 8
-        })
+      let values = (0..<bytes.count / 2).map { index -> UInt16 in
+        UInt16(bytes[2 * index]) | (UInt16(bytes[2 * index + 1]) << 8)
+      }
+      self = .uint16(values)
     }
   }
 

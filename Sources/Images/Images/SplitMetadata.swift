@@ -65,13 +65,17 @@ package struct SplitMetadata: Codable, Sendable {
       positions.count == classIndices.count && positions.allSatisfy { $0 >= 0 && $0 <= pixelsEnd - size }
     }
 
-    return areValid(intensityPositions, size: format.valuesPerImage * format.bits / 8)
-      && areValid(maskPositions, size: format.pixelsPerImage)
-      && classIndices.allSatisfy(format.classes.indices.contains) && hasMask.count == classIndices.count
-      && names.count == classIndices.count && groupIndices.count == (format.groups == nil ? 0 : classIndices.count)
-      && groupIndices.allSatisfy { (0..<(format.groups?.count ?? 0)).contains($0) }
-      && [foldIndices, patientIndices].allSatisfy { $0.isEmpty || $0.count == classIndices.count }
+    guard areValid(intensityPositions, size: format.valuesPerImage * format.bits / 8),
+      areValid(maskPositions, size: format.pixelsPerImage)
+    else { return false }
+    let count = classIndices.count
+    guard hasMask.count == count, names.count == count, (patientNames?.count ?? count) == count,
+      groupIndices.count == (format.groups == nil ? 0 : count),
+      [foldIndices, patientIndices].allSatisfy({ $0.isEmpty || $0.count == count })
+    else { return false }
+    let groupCount = format.groups?.count ?? 0
+    return classIndices.allSatisfy(format.classes.indices.contains)
+      && groupIndices.allSatisfy { (0..<groupCount).contains($0) }
       && (foldIndices + patientIndices).allSatisfy { $0 >= 0 }
-      && patientNames?.count ?? classIndices.count == classIndices.count
   }
 }

@@ -106,18 +106,18 @@ struct DataSection {
 
   private var counts: Table {
     let classes = item.source.format.classes
+    let numberTitles = classes + ["total", "without mask", "mask area"]
+    let rows = item.sets.splits.map { name, images -> [RichText] in
+      let fractions = (0..<images.count).filter { images.hasMask[$0] }.map { images.maskFraction(of: $0) }
+      let classCounts = classes.indices.map { index in images.classIndices.count { $0 == index } }
+      let counts = classCounts + [images.count, images.hasMask.count { !$0 }]
+      let maskArea = NumberText.percent(try? median(fractions))
+      let texts: [String] = [name] + counts.map { "\($0)" } + [maskArea]
+      return texts.map { RichText($0) }
+    }
     return Table(
       caption: "Number of images by split and class, and median fraction of the area inside the mask.",
-      columns: [.text("split")] + classes.map { .number($0) } + [
-        .number("total"), .number("without mask"), .number("mask area"),
-      ],
-      rows: item.sets.splits.map { name, images in
-        let fractions = (0..<images.count).filter { images.hasMask[$0] }.map { images.maskFraction(of: $0) }
-        let counts =
-          classes.indices.map { index in images.classIndices.count { $0 == index } }
-          + [images.count, images.hasMask.count { !$0 }]
-        return ([name] + counts.map { "\($0)" } + [NumberText.percent(try? median(fractions))]).map { RichText($0) }
-      })
+      columns: [.text("split")] + numberTitles.map { .number($0) }, rows: rows)
   }
 
   private func figure(_ split: String, _ images: ImageDataset) throws -> Figure? {

@@ -62,15 +62,16 @@ private func interval(
   let bias = NormalDistribution.quantile(Double(doubledCountBelow) / Double(2 * sorted.count))
   guard bias.isFinite, let acceleration = acceleration(jackknife) else { return nil }
   let z = -NormalDistribution.quantile((1 - confidence) / 2)
-  let denominators = (1 - acceleration * (bias - z), 1 - acceleration * (bias + z))
-  guard denominators.0 > 0, denominators.1 > 0 else { return nil }
+  let lowerDenominator = 1 - acceleration * (bias - z)
+  let upperDenominator = 1 - acceleration * (bias + z)
+  guard lowerDenominator > 0, upperDenominator > 0 else { return nil }
 
   func end(_ numerator: Double, _ denominator: Double) -> Double {
     quantile(sorted: sorted, NormalDistribution.upperTail(-(bias + numerator / denominator)))
   }
 
   return ConfidenceInterval(
-    lower: end(bias - z, denominators.0), upper: end(bias + z, denominators.1), confidence: confidence)
+    lower: end(bias - z, lowerDenominator), upper: end(bias + z, upperDenominator), confidence: confidence)
 }
 
 /// Rate of change of the standard error with the statistic: one sixth of the skewness of the influence values U,

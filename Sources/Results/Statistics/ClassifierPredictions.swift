@@ -71,9 +71,9 @@ public struct ClassifierPredictions: Sendable {
         members.reduce(0) { $0 + probabilities[$1 * classCount + classIndex] } / Float(members.count)
       }
     }
+    let likeliestClasses = means.map { mean in mean.indices.max { mean[$0] < mean[$1] } ?? 0 }
     let predictions = ClassifierPredictions(
-      classCount: classCount, trueClasses: groups.map { trueClasses[$0.value[0]] },
-      predictedClasses: means.map { mean in mean.indices.max { mean[$0] < mean[$1] } ?? 0 },
+      classCount: classCount, trueClasses: groups.map { trueClasses[$0.value[0]] }, predictedClasses: likeliestClasses,
       probabilities: means.flatMap(\.self))
     return predictions.map { ($0, groups.map(\.key)) }
   }

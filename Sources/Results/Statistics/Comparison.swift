@@ -153,7 +153,8 @@ public struct GroupComparison: Codable, Sendable, Equatable {
 
   /// The smallest p-value that the test can reach with this sample size; `nil` if it is negligible.
   public var smallestPossibleP: Double? {
-    Statistics.smallestPossibleP(pairs.map { ($0, $0) } ?? (countA, countB), isMatched: pairs != nil)
+    guard let pairs else { return Statistics.smallestPossibleP((countA, countB), isMatched: false) }
+    return Statistics.smallestPossibleP((pairs, pairs), isMatched: true)
   }
 
   /// The level of significance in all outputs of the program.
@@ -161,7 +162,9 @@ public struct GroupComparison: Codable, Sendable, Equatable {
 
   /// The interval must exclude 0 as well: with many ties, it can contain 0 although the p-value is small.
   public func isSignificant(adjustedP: Double) -> Bool {
-    adjustedP < Self.significanceLevel && interval.map { $0.lower > 0 || $0.upper < 0 } ?? true
+    guard adjustedP < Self.significanceLevel else { return false }
+    guard let interval else { return true }
+    return interval.lower > 0 || interval.upper < 0
   }
 }
 
@@ -172,7 +175,8 @@ public func smallestPossibleP(_ counts: (Int, Int), isMatched: Bool) -> Double? 
   let larger = max(counts.0, counts.1)
   // Of the 2^n equally likely ways to assign signs to n differences, two are the most extreme.
   if isMatched { return smaller <= 50 ? 2 / Double(1 << smaller) : nil }
-  guard smaller > 0, smaller <= 8 else { return smaller == 0 ? 1 : nil }
+  if smaller == 0 { return 1 }
+  guard (1...8).contains(smaller) else { return nil }
   // Of the equally likely ways to assign the pooled values to the groups, two are the most extreme.
   return (1...smaller).reduce(2) { $0 * Double($1) / Double(larger + $1) }
 }

@@ -18,7 +18,10 @@ public struct ConfusionMatrix: Sendable {
 
   // Rates with Wilson's intervals; `nil` without observations.
 
-  public var accuracy: Estimate? { rate(counts.indices.reduce(0) { $0 + counts[$1][$1] }, of: observationCount) }
+  public var accuracy: Estimate? {
+    let correctCount = counts.indices.reduce(0) { $0 + counts[$1][$1] }
+    return rate(correctCount, of: observationCount)
+  }
 
   /// The fraction of the observations of a class that are recognized, also called recall.
   public func sensitivity(of classIndex: Int) -> Estimate? {
@@ -29,7 +32,8 @@ public struct ConfusionMatrix: Sendable {
   public func specificity(of classIndex: Int) -> Estimate? {
     let others = counts.indices.filter { $0 != classIndex }
     let otherCount = others.reduce(0) { $0 + observationCount(of: $1) }
-    return rate(otherCount - others.reduce(0) { $0 + counts[$1][classIndex] }, of: otherCount)
+    let mistakenCount = others.reduce(0) { $0 + counts[$1][classIndex] }
+    return rate(otherCount - mistakenCount, of: otherCount)
   }
 
   /// The mean sensitivity over the classes that have observations; `nil` unless there are at least two.

@@ -78,7 +78,8 @@ public func hodgesLehmannShift(_ a: [Double], _ b: [Double], confidence: Double 
 private func criticalRank(of count: Int, confidence: Double, lowerTail: (Int) -> Double) -> Int {
   // A tail equal to the limit may exceed it by rounding.
   let limit = (1 - confidence) / 2 * (1 + 1e-12)
-  var (low, high) = (0, count / 2)
+  var low = 0
+  var high = count / 2
   while low < high {
     let middle = (low + high + 1) / 2
     if lowerTail(middle - 1) <= limit {

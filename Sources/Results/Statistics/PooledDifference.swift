@@ -115,10 +115,12 @@ public struct PooledDifference: Sendable {
 
     let unitCount = min(armUnits.count, referenceUnits.count)
     self.unitCount = unitCount
-    let samples =
-      isPaired
-      ? [zip(armUnits, referenceUnits).map { $0.value - $1.value }]
-      : [armUnits, referenceUnits].map { $0.map(\.value) }
+    let samples: [[Double]]
+    if isPaired {
+      samples = [zip(armUnits, referenceUnits).map { $0.value - $1.value }]
+    } else {
+      samples = [armUnits.map(\.value), referenceUnits.map(\.value)]
+    }
     let overlap = arm.foldCount.map { 1 / Double($0 - 1) } ?? 0
     let modelVariance =
       unitCount < 2 ? nil : samples.reduce(0) { $0 + sampleVariance($1) * (1 / Double($1.count) + overlap) }

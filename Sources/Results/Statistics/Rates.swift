@@ -84,9 +84,9 @@ public func clusteredRate(_ rates: [Double], trialsPerCluster: Int) throws -> Es
   // The variance of the mean of the clusters. It is unknown for a single cluster, and 0 if all clusters are equal.
   let variance = count > 1 ? squares / (count - 1) / count : 0
   let effectiveCount = variance > 0 ? mean * (1 - mean) / variance : count
-  return Estimate(
-    value: mean,
-    interval: wilsonInterval(mean, observations: min(max(effectiveCount, count), count * Double(trialsPerCluster))))
+  let trialCount = count * Double(trialsPerCluster)
+  let limitedCount = min(max(effectiveCount, count), trialCount)
+  return Estimate(value: mean, interval: wilsonInterval(mean, observations: limitedCount))
 }
 
 /// Estimates the rate of an event among observations in clusters of any size, such as the images of patients.

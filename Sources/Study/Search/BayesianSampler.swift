@@ -80,11 +80,19 @@ public struct BayesianSampler: Sendable {
       return kernels[indexOfMaximum(likelihoods)]
     }
 
-    guard space.count != 2 else { return likeliest(scales.flatMap { a in scales.map { [a, $0] } }).kernel }
+    if space.count == 2 {
+      let pairs = scales.flatMap { first in scales.map { second in [first, second] } }
+      return likeliest(pairs).kernel
+    }
     // More dimensions have too many combinations, so that their scales are chosen one after the other.
     var best = likeliest(scales.map { Array(repeating: $0, count: space.count) })
     for dimension in space.indices where space.count > 1 {
-      best = likeliest(scales.map { best.scales.prefix(dimension) + [$0] + best.scales.dropFirst(dimension + 1) })
+      let candidates = scales.map { scale -> [Double] in
+        var candidate = best.scales
+        candidate[dimension] = scale
+        return candidate
+      }
+      best = likeliest(candidates)
     }
     return best.kernel
   }

@@ -25,7 +25,10 @@ public struct SobolSampler: Sendable {
       for (bit, number) in Self.directions[dimension].enumerated() where (gray >> bit) & 1 == 1 {
         digits ^= number
       }
-      if let seed { digits = scrambled(digits, key: SplitMix64.mix(SplitMix64.mix(seed) &+ UInt64(dimension))) }
+      if let seed {
+        let key = SplitMix64.mix(SplitMix64.mix(seed) &+ UInt64(dimension))
+        digits = scrambled(digits, key: key)
+      }
       return Double(digits) * 0x1p-32
     }
   }
@@ -47,10 +50,21 @@ public struct SobolSampler: Sendable {
   /// numbers, as many as its degree (Joe and Kuo, 2008, "Constructing Sobol sequences with better two-dimensional
   /// projections").
   private static let polynomials: [(coefficients: Int, initialNumbers: [UInt32])] = [
-    (0, [1]), (1, [1, 3]), (1, [1, 3, 1]), (2, [1, 1, 1]), (1, [1, 1, 3, 3]), (4, [1, 3, 5, 13]),
+    (0, [1]),
+    (1, [1, 3]),
+    (1, [1, 3, 1]),
+    (2, [1, 1, 1]),
+    (1, [1, 1, 3, 3]),
+    (4, [1, 3, 5, 13]),
     (2, [1, 1, 5, 5, 17]),
-    (4, [1, 1, 5, 5, 5]), (7, [1, 1, 7, 11, 19]), (11, [1, 1, 5, 1, 1]), (13, [1, 1, 1, 3, 11]),
-    (14, [1, 3, 5, 5, 31]), (1, [1, 3, 3, 9, 7, 49]), (13, [1, 1, 1, 15, 21, 21]), (16, [1, 3, 1, 13, 27, 49]),
+    (4, [1, 1, 5, 5, 5]),
+    (7, [1, 1, 7, 11, 19]),
+    (11, [1, 1, 5, 1, 1]),
+    (13, [1, 1, 1, 3, 11]),
+    (14, [1, 3, 5, 5, 31]),
+    (1, [1, 3, 3, 9, 7, 49]),
+    (13, [1, 1, 1, 15, 21, 21]),
+    (16, [1, 3, 1, 13, 27, 49]),
   ]
 
   /// For each dimension, the direction numbers v_1 ... v_32, each multiplied by 2^32: v_k = 2^-k for the first one, and

@@ -1,11 +1,11 @@
 /// The character that separates the cells of a table.
-enum CSVDelimiter: UInt8, CaseIterable {
-  case comma = 0x2C
-  case semicolon = 0x3B
-  case tab = 0x09
+enum CSVDelimiter: CaseIterable {
+  case comma
+  case semicolon
+  case tab
 
   /// Any number of spaces and tabs.
-  case spaces = 0x20
+  case spaces
 
   private static let sampleSize = 20
 
@@ -24,9 +24,21 @@ enum CSVDelimiter: UInt8, CaseIterable {
     let withoutSpaces = candidates.filter { $0.delimiter != .spaces }
     let consistent = withoutSpaces.filter(\.isConsistent)
     // If no delimiter fits all rows, the most likely delimiter gives the most helpful error.
-    self =
-      (consistent.isEmpty ? withoutSpaces : consistent).max { $0.columns < $1.columns }?.delimiter
-      ?? candidates.first(where: \.isConsistent)?.delimiter ?? .comma
+    let preferred = consistent.isEmpty ? withoutSpaces : consistent
+    if let widest = preferred.max(by: { $0.columns < $1.columns }) {
+      self = widest.delimiter
+    } else {
+      self = candidates.first(where: \.isConsistent)?.delimiter ?? .comma
+    }
+  }
+
+  var byte: UInt8 {
+    switch self {
+    case .comma: UInt8(ascii: ",")
+    case .semicolon: UInt8(ascii: ";")
+    case .tab: UInt8(ascii: "\t")
+    case .spaces: UInt8(ascii: " ")
+    }
   }
 
   var description: String {
@@ -133,13 +145,17 @@ struct CSVParser {
   }
 
   private func isCellEnd(_ byte: UInt8) -> Bool {
-    byte == delimiter.rawValue || byte == Self.lineFeed || byte == Self.carriageReturn
-      || delimiter == .spaces && byte == Self.tab
+    byte == delimiter.byte || byte == Self.lineFeed || byte == Self.carriageReturn
+      || (delimiter == .spaces && byte == Self.tab)
+  }
+
+  private func isSpace(_ byte: UInt8) -> Bool {
+    byte == Self.space || (delimiter == .spaces && byte == Self.tab)
   }
 
   /// Skips spaces, and tabs if they belong to the delimiter.
   private mutating func skipSpaces() {
-    while position < bytes.count, bytes[position] == Self.space || delimiter == .spaces && bytes[position] == Self.tab {
+    while position < bytes.count, isSpace(bytes[position]) {
       position += 1
     }
   }
@@ -148,7 +164,7 @@ struct CSVParser {
   private mutating func consumeDelimiter() -> Bool {
     guard position < bytes.count, isCellEnd(bytes[position]) else { return false }
     guard delimiter == .spaces else {
-      guard bytes[position] == delimiter.rawValue else { return false }
+      guard bytes[position] == delimiter.byte else { return false }
       position += 1
       return true
     }

@@ -54,9 +54,8 @@ package struct CSVTable: Equatable, Sendable {
     guard let index = columns.firstIndex(of: name) else {
       let suggestion = SpellingSuggestion.text(for: name, among: columns)
       let others = columns.count > 20 ? " and \(columns.count - 20) more" : ""
-      let found =
-        suggestion.isEmpty
-        ? columns.prefix(20).map(CSVError.quoted).joined(separator: ", ") + others : "none" + suggestion
+      let existing = columns.prefix(20).map(CSVError.quoted).joined(separator: ", ") + others
+      let found = suggestion.isEmpty ? existing : "none" + suggestion
       throw CSVError(file: file, expected: "a column named \(CSVError.quoted(name))", found: found)
     }
     return index
@@ -83,7 +82,10 @@ package struct CSVError: Error, Equatable, CustomStringConvertible, LocalizedErr
   }
 
   package var location: String {
-    file + (line.map { " line \($0)" } ?? "") + (column.map { ": column \(Self.quoted($0))" } ?? "")
+    var location = file
+    if let line { location += " line \(line)" }
+    if let column { location += ": column \(Self.quoted(column))" }
+    return location
   }
 
   package var description: String { "\(location): expected \(expected), found \(found)" }

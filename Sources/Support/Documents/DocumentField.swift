@@ -168,10 +168,10 @@ extension DocumentField {
   /// The fields of a mapping; any name that is not in `known` is an error.
   package func fields(known: [String]) throws -> DocumentFields {
     guard node.fields != nil else {
+      let names = known.prefix(15).joined(separator: ", ")
+      let ellipsis = known.count > 15 ? ", ..." : ""
       throw error(
-        expected:
-          "a mapping with the fields \(known.prefix(15).joined(separator: ", "))\(known.count > 15 ? ", ..." : "")",
-        suggestion: mappingSuggestion(known: known))
+        expected: "a mapping with the fields \(names)\(ellipsis)", suggestion: mappingSuggestion(known: known))
     }
     var fields: [String: DocumentField] = [:]
     for (key, value) in try entries(expected: "fields") {

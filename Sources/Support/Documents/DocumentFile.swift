@@ -27,9 +27,8 @@ package enum DocumentFile {
     // Reading a device or a pipe might never end.
     guard attributes[.type] as? FileAttributeType == .typeRegular else {
       let isDirectory = attributes[.type] as? FileAttributeType == .typeDirectory
-      throw DocumentError(
-        file: path,
-        "expected \(expected), found \(isDirectory ? "a directory" : "something that is not a regular file")")
+      let found = isDirectory ? "a directory" : "something that is not a regular file"
+      throw DocumentError(file: path, "expected \(expected), found \(found)")
     }
     guard let size = attributes[.size] as? NSNumber, size.intValue <= maxBytes else {
       throw DocumentError(file: path, "expected at most \(maxBytes) bytes, found a larger file")
@@ -53,7 +52,8 @@ package enum DocumentFile {
 
     let name = missing.lastPathComponent
     let nearest = SpellingSuggestion.nearest(to: stem(name), among: names.map(stem)) ?? stem(name)
-    return names.sorted().first { $0 != name && stem($0) == nearest }.map { "; did you mean `\($0)`?" } ?? ""
+    guard let similar = names.sorted().first(where: { $0 != name && stem($0) == nearest }) else { return "" }
+    return "; did you mean `\(similar)`?"
   }
 
   private static func readErrorDescription(_ error: any Error) -> String {
@@ -72,7 +72,10 @@ extension DocumentField {
   /// Parses YAML.
   package init(document text: String, file: String, expected: String) throws {
     // Every alias begins with an asterisk. Asterisks in comment lines do not count.
-    let lines = text.split(whereSeparator: \.isNewline).filter { !$0.drop { $0 == " " || $0 == "\t" }.hasPrefix("#") }
+    let lines = text.split(whereSeparator: \.isNewline).filter { line in
+      let unindented = line.drop { $0 == " " || $0 == "\t" }
+      return !unindented.hasPrefix("#")
+    }
     guard lines.lazy.flatMap(\.utf8).count(where: { $0 == UInt8(ascii: "*") }) <= Self.maxAliases else {
       throw DocumentError(file: file, "expected at most \(Self.maxAliases) aliases (`*`), found more")
     }

@@ -18,8 +18,10 @@ package enum TextEncoding: String, Sendable {
     }
     let hasMark = bytes.starts(with: [0xFF, 0xFE]) || bytes.starts(with: [0xFE, 0xFF])
     // Without a byte order mark, a zero beside the first character shows that each character has two bytes.
-    let isLittleEndian = hasMark ? bytes[0] == 0xFF : bytes.count > 1 && bytes[0] != 0 && bytes[1] == 0
-    if hasMark || isLittleEndian || bytes.count > 1 && bytes[0] == 0 && bytes[1] != 0 {
+    let isOnlyFirstZero = bytes.count > 1 && bytes[0] == 0 && bytes[1] != 0
+    let isOnlySecondZero = bytes.count > 1 && bytes[0] != 0 && bytes[1] == 0
+    if hasMark || isOnlyFirstZero || isOnlySecondZero {
+      let isLittleEndian = hasMark ? bytes[0] == 0xFF : isOnlySecondZero
       let units = stride(from: hasMark ? 2 : 0, to: bytes.count - 1, by: 2).map { index in
         let (low, high) = isLittleEndian ? (bytes[index], bytes[index + 1]) : (bytes[index + 1], bytes[index])
         return UInt16(high) << 8 | UInt16(low)
@@ -30,7 +32,8 @@ package enum TextEncoding: String, Sendable {
       return (Array(text.utf8), .utf16)
     }
     if String(validating: bytes, as: UTF8.self) != nil {
-      return (bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? Array(bytes.dropFirst(3)) : bytes, .utf8)
+      let hasUTF8Mark = bytes.starts(with: "\u{FEFF}".utf8)
+      return (hasUTF8Mark ? Array(bytes.dropFirst(3)) : bytes, .utf8)
     }
     return (try utf8(windows1252: bytes, file: file), .windows1252)
   }

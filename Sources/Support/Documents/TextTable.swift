@@ -12,7 +12,8 @@ package struct TextTable: CustomStringConvertible {
         return column < textColumns ? row[column] + padding : padding + row[column]
       }
       let line = cells.joined(separator: "  ")
-      return String(line[..<(line.lastIndex { $0 != " " }.map(line.index(after:)) ?? line.startIndex)])
+      guard let lastVisible = line.lastIndex(where: { $0 != " " }) else { return "" }
+      return String(line[...lastVisible])
     }
   }
 

@@ -7,9 +7,10 @@ package enum YAMLText {
       scalar.properties.isAlphabetic || ("0"..."9").contains(scalar)
     }
 
-    let isPlain =
-      scalars.first.map { isWord($0) || $0 == "/" || $0 == "." || $0 == "_" } == true && scalars.last != " "
-      && scalars.allSatisfy { isWord($0) || " ._/-+()".unicodeScalars.contains($0) }
+    guard let first = scalars.first else { return quoted(text) }
+    let hasPlainStart = isWord(first) || "/._".unicodeScalars.contains(first)
+    let hasPlainCharacters = scalars.allSatisfy { isWord($0) || " ._/-+()".unicodeScalars.contains($0) }
+    let isPlain = hasPlainStart && hasPlainCharacters && scalars.last != " "
     return isPlain ? text : quoted(text)
   }
 
@@ -37,7 +38,8 @@ extension YAMLNode {
       return text.isEmpty || Double(text) != nil ? text : YAMLText.scalar(text)
     case .list(let items): return "[\(items.map(\.flowText).joined(separator: ", "))]"
     case .fields(let fields):
-      return "{\(fields.map { "\($0.name.flowText): \($0.value.flowText)" }.joined(separator: ", "))}"
+      let entries = fields.map { "\($0.name.flowText): \($0.value.flowText)" }
+      return "{\(entries.joined(separator: ", "))}"
     }
   }
 }

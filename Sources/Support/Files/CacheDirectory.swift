@@ -88,6 +88,8 @@ package struct CacheDirectory: Sendable {
 
 extension CocoaError {
   fileprivate var underlyingErrno: Int32? {
-    (underlying as? POSIXError)?.code.rawValue ?? (userInfo[NSUnderlyingErrorKey] as? NSError).map { Int32($0.code) }
+    if let error = underlying as? POSIXError { return error.code.rawValue }
+    guard let error = userInfo[NSUnderlyingErrorKey] as? NSError else { return nil }
+    return Int32(error.code)
   }
 }

@@ -12,7 +12,9 @@ public protocol HashFunction {
 }
 
 extension HashFunction {
-  public var hexDigest: String { digest.map { String($0 >> 4, radix: 16) + String($0 & 15, radix: 16) }.joined() }
+  public var hexDigest: String {
+    digest.map { byte in String(byte / 16, radix: 16) + String(byte % 16, radix: 16) }.joined()
+  }
 
   public mutating func update(_ text: String) {
     var text = text

@@ -52,8 +52,8 @@ public enum DurableFile {
 
   /// Removes files of processes that were killed, and those that are still being written: their `write` then fails.
   public static func removeTemporaryFiles(in directory: String) {
-    for name in (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
-    where name.hasPrefix(".") && name.hasSuffix(".partial") {
+    let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
+    for name in names where name.hasPrefix(".") && name.hasSuffix(".partial") {
       try? FileManager.default.removeItem(atPath: "\(directory)/\(name)")
     }
   }

@@ -126,8 +126,9 @@ package enum LogTail {
     guard let file = FileHandle(forReadingAtPath: path), let size = try? file.seekToEnd() else { return [] }
     try? file.seek(toOffset: size > 8192 ? size - 8192 : 0)
     let bytes = (try? file.readToEnd()) ?? Data()
-    return String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline).suffix(count).map {
-      String($0.unicodeScalars.map { $0.properties.generalCategory == .control ? " " : Character($0) })
+    let lines = String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline)
+    return lines.suffix(count).map { line in
+      String(line.unicodeScalars.map { $0.properties.generalCategory == .control ? " " : Character($0) })
     }
   }
 

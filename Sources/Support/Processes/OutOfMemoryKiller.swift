@@ -11,7 +11,8 @@ package enum OutOfMemoryKiller {
 
   /// - Parameter statistics: lines such as `oom_kill 3`.
   package static func killCount(in statistics: String) -> Int {
-    statistics.split(separator: "\n").lazy.map { $0.split(separator: " ") }
-      .first { $0.first == "oom_kill" }?.last.flatMap { Int($0) } ?? 0
+    let lines = statistics.split(separator: "\n").map { $0.split(separator: " ") }
+    guard let words = lines.first(where: { $0.first == "oom_kill" }), let count = words.last else { return 0 }
+    return Int(count) ?? 0
   }
 }

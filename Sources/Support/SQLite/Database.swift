@@ -98,7 +98,11 @@ package final class Database {
     let names = (0..<sqlite3_column_count(statement)).map { String(cString: sqlite3_column_name(statement, $0)) }
     while true {
       let code = sqlite3_step(statement)
-      guard code == SQLITE_ROW else { return try check(code == SQLITE_DONE ? SQLITE_OK : code) }
+      if code == SQLITE_DONE { return }
+      guard code == SQLITE_ROW else {
+        try check(code)
+        return
+      }
       try body(Row(names: names, values: names.indices.map { Self.value(statement, Int32($0)) }))
     }
   }
@@ -126,10 +130,9 @@ package final class Database {
       case .integer(let number): sqlite3_bind_int64(statement, index, number)
       case .real(let number): sqlite3_bind_double(statement, index, number)
       case .text(let text): sqlite3_bind_text(statement, index, text, Int32(text.utf8.count), transient)
+      case .blob(let data) where data.isEmpty: sqlite3_bind_zeroblob(statement, index, 0)
       case .blob(let data):
-        data.isEmpty
-          ? sqlite3_bind_zeroblob(statement, index, 0)
-          : data.withUnsafeBytes { sqlite3_bind_blob64(statement, index, $0.baseAddress, UInt64($0.count), transient) }
+        data.withUnsafeBytes { sqlite3_bind_blob64(statement, index, $0.baseAddress, UInt64($0.count), transient) }
       }
     try check(code)
   }

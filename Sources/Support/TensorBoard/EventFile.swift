@@ -118,11 +118,22 @@ enum TFRecord {
 /// CRC-32C, with Castagnoli's polynomial (RFC 3720, section 12.1).
 enum CRC32C {
   private static let table: [UInt32] = (0..<256).map { byte in
-    (0..<8).reduce(UInt32(byte)) { value, _ in value >> 1 ^ (value & 1 == 1 ? 0x82F6_3B78 : 0) }
+    var remainder = UInt32(byte)
+    for _ in 0..<8 {
+      let isOdd = remainder & 1 == 1
+      remainder >>= 1
+      if isOdd { remainder ^= 0x82F6_3B78 }
+    }
+    return remainder
   }
 
   static func checksum(_ bytes: some Sequence<UInt8>) -> UInt32 {
-    ~bytes.reduce(~0) { $0 >> 8 ^ table[Int(UInt8(truncatingIfNeeded: $0) ^ $1)] }
+    var remainder = UInt32.max
+    for byte in bytes {
+      let index = UInt8(truncatingIfNeeded: remainder) ^ byte
+      remainder = (remainder >> 8) ^ table[Int(index)]
+    }
+    return ~remainder
   }
 
   /// As stored: rotated and with an offset, since a CRC of data that contains its own CRC would be degenerate.

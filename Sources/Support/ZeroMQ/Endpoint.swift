@@ -26,13 +26,13 @@ public struct Endpoint: Sendable, Equatable, CustomStringConvertible {
     }
 
     if text.hasPrefix("ipc://") {
-      let path = String(text.dropFirst(6))
+      let path = String(text.dropFirst("ipc://".count))
       guard (1...Self.maxPathLength).contains(path.utf8.count) else {
         throw invalid("a path of at most \(Self.maxPathLength) bytes after ipc://")
       }
       transport = .ipc(path: path)
     } else if text.hasPrefix("tcp://") {
-      let address = text.dropFirst(6)
+      let address = text.dropFirst("tcp://".count)
       guard let colon = address.lastIndex(of: ":"), colon != address.startIndex else {
         throw invalid("tcp://HOST:PORT")
       }

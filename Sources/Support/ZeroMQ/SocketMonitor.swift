@@ -87,12 +87,8 @@ public final class SocketMonitor {
   /// A frame has a 16-bit event number and a 32-bit value in native byte order.
   private static func event(_ frame: Data) -> Event? {
     guard frame.count == 6 else { return nil }
-    let (number, value) = frame.withUnsafeBytes { bytes in
-      (
-        Int32(bytes.loadUnaligned(fromByteOffset: 0, as: UInt16.self)),
-        bytes.loadUnaligned(fromByteOffset: 2, as: Int32.self)
-      )
-    }
+    let number = Int32(frame.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: 0, as: UInt16.self) })
+    let value = frame.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: 2, as: Int32.self) }
     return switch number {
     case ZMQ_EVENT_ACCEPTED: .accepted(descriptor: value, address: address(ofPeerAt: value))
     case ZMQ_EVENT_DISCONNECTED: .disconnected(descriptor: value)
@@ -111,9 +107,9 @@ public final class SocketMonitor {
     var text = [CChar](repeating: 0, count: Int(NI_MAXHOST))
     let code = withUnsafeMutablePointer(to: &storage) { pointer in
       // `sockaddr_storage` may be accessed as a socket address of any family.
-      pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { address in
-        getpeername(descriptor, address, &size) == 0
-          ? getnameinfo(address, size, &text, socklen_t(text.count), nil, 0, NI_NUMERICHOST) : -1
+      pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { address -> Int32 in
+        guard getpeername(descriptor, address, &size) == 0 else { return -1 }
+        return getnameinfo(address, size, &text, socklen_t(text.count), nil, 0, NI_NUMERICHOST)
       }
     }
     guard code == 0 else { return nil }

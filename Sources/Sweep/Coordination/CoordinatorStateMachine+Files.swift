@@ -34,7 +34,7 @@ public struct Upload: Sendable, Equatable {
   fileprivate var receiver: ChunkReceiver?
 
   /// If so, the digest of the file is being verified.
-  fileprivate var isComplete: Bool { offer.isInSharedDirectory || receiver?.isComplete ?? false }
+  fileprivate var isComplete: Bool { offer.isInSharedDirectory || receiver?.isComplete == true }
 }
 
 /// Files are sent in chunks, each after a request: checkpoints and artifacts by workers, images, pretrained weights and

@@ -17,7 +17,8 @@ extension CoordinatorStateMachine {
 
   private func hasRoom(forSharedBytes size: Int) -> Bool {
     let usedBytes = sharedFiles.values.reduce(0) { $0 + $1.file.size }
-    return sharedFiles.count < Self.maxSharedFiles && usedBytes + size <= configuration.fileSharing?.maxBytes ?? 0
+    let maxBytes = configuration.fileSharing?.maxBytes ?? 0
+    return sharedFiles.count < Self.maxSharedFiles && usedBytes + size <= maxBytes
   }
 
   mutating func handle(_ query: SharedFileQuery, from identity: PeerIdentity) {
@@ -79,7 +80,10 @@ extension CoordinatorStateMachine {
     guard let worker = workers[identity], !workers.isUnreliable(worker.domain),
       needsUpload(ofShared: offer, from: worker)
     else { return false }
-    let isVerified = configuration.fileSharing?.isVerified.map { sharedFiles.isEmpty || $0(offer.file.name) } ?? false
+    var isVerified = false
+    if let isSelected = configuration.fileSharing?.isVerified {
+      isVerified = sharedFiles.isEmpty || isSelected(offer.file.name)
+    }
     store(SharedFile(file: offer.file, domain: worker.domain, state: isVerified ? .awaitingVerification : .trusted))
     return true
   }

@@ -115,9 +115,9 @@ extension CoordinatorStateMachine {
 
   /// Whether a result is being verified, or could be. Requires that all trials are finished.
   var canVerify: Bool {
-    configuration.verification != nil
-      && (workers.contains { $0.trialNumber != nil }
-        || trials.contains { $0.isWaitingForOtherDomain && workers.isExpected(where: $0.isNew) })
+    guard configuration.verification != nil else { return false }
+    if workers.contains(where: { $0.trialNumber != nil }) { return true }
+    return trials.contains { $0.isWaitingForOtherDomain && workers.isExpected(where: $0.isNew) }
   }
 
   /// Once no other trial is left, assigns trials that make no progress to idle workers as well (speculative execution,
@@ -137,7 +137,9 @@ extension CoordinatorStateMachine {
     let otherHost = workers.firstWaiting { $0.domain != owner.domain && $0.usesGPU == owner.usesGPU }
     if owner.isSuspect || isStalled {
       let worker = otherHost ?? workers.firstWaiting { $0.usesGPU == owner.usesGPU }
-      return worker.map { ($0, "\(owner.hello.name) \(owner.isSuspect ? "does not respond" : "makes no progress")") }
+      guard let worker else { return nil }
+      let problem = owner.isSuspect ? "does not respond" : "makes no progress"
+      return (worker, "\(owner.hello.name) \(problem)")
     }
     // A slow trial would not be faster on the same host.
     guard let otherHost else { return nil }
@@ -260,7 +262,7 @@ extension CoordinatorStateMachine {
     let isResumed = trials[number].stored.comparedResults.contains {
       $0.summary.isEmpty && $0.attempt < attempt && $0.domain != worker.domain
     }
-    let isCompared = trials[number].needsVerification || verification.trialNumbers.contains(number) && !isResumed
+    let isCompared = trials[number].needsVerification || (verification.trialNumbers.contains(number) && !isResumed)
     guard let summary = isCompared ? verification.summary(report, worker.hello) : Data() else { return nil }
     let result = ComparedResult(attempt: attempt, domain: worker.domain, summary: summary)
     let outcome = verification.outcome(of: trials[number].stored.comparedResults + [result])
@@ -472,7 +474,7 @@ extension CoordinatorStateMachine {
     failed.avoidsFailedDomains = true
     // After a restart, the worker of the latest attempt may not have reconnected yet.
     let isAwaited = trial.state == .leased && trial.leases.isEmpty && attempt.number != trial.stored.attempts
-    if isFinal || failed.leases.isEmpty && !isAwaited {
+    if isFinal || (failed.leases.isEmpty && !isAwaited) {
       failed.state = isFinal ? .failed : .backoff
       failed.requeueTime = now + timing.failureBackoff.delay(forAttempt: failures - 1)
     }

@@ -57,8 +57,10 @@ extension CoordinatorStateMachine {
     guard hello.build == configuration.build else {
       return mismatch("build", hello.build.prefix(12), configuration.build.prefix(12))
     }
-    return configuration.deviceMatching.requiresGPU && hello.gpu == nil
-      ? "the worker has no GPU, and the study file sets `device: gpu`" : nil
+    if configuration.deviceMatching.requiresGPU, hello.gpu == nil {
+      return "the worker has no GPU, and the study file sets `device: gpu`"
+    }
+    return nil
   }
 
   private mutating func markAlive(_ identity: PeerIdentity) {
@@ -164,7 +166,11 @@ extension CoordinatorStateMachine {
       if now >= worker.nextHeartbeat {
         workers.update(worker.identity) { $0.nextHeartbeat = nextHeartbeat }
         // A drain request may be lost, so it is repeated.
-        send(drainReason.map { .drain(Reason($0)) } ?? .heartbeat, to: worker.identity)
+        if let drainReason {
+          send(.drain(Reason(drainReason)), to: worker.identity)
+        } else {
+          send(.heartbeat, to: worker.identity)
+        }
       }
     }
   }

@@ -135,8 +135,9 @@ public struct CoordinatorStateMachine: Sendable {
 
   /// Whether every trial is finished, and no result remains to be verified.
   public var isComplete: Bool {
+    if hasAnnouncedCompletion { return true }
     // By index, since iterating would copy every trial.
-    hasAnnouncedCompletion || order[finishedPrefixLength...].allSatisfy { trials[$0].state.isFinal } && !canVerify
+    return order[finishedPrefixLength...].allSatisfy { trials[$0].state.isFinal } && !canVerify
   }
 
   /// - Parameter now: a monotonic time; only differences matter.

@@ -56,7 +56,8 @@ public struct FileOffer: MessageBody, Equatable {
   /// Names of artifacts end in the digest, names of checkpoints do not. Shared files are named by their keys.
   var hasValidName: Bool {
     guard kind != .shared else { return file.name.isDigest && !isInSharedDirectory }
-    return (file.publishedName != file.name) == (kind == .artifact)
+    let endsInDigest = file.publishedName != file.name
+    return endsInDigest == (kind == .artifact)
   }
 
   var isValid: Bool { attempt.isValid && file.isValid }
@@ -160,6 +161,6 @@ public struct DataInfo: MessageBody, Equatable {
   }
 
   var isValid: Bool {
-    name.isPrintable() && digest?.isDigest ?? true && (0...MessageLimits.fileSize).contains(size ?? 0)
+    name.isPrintable() && (digest?.isDigest ?? true) && (0...MessageLimits.fileSize).contains(size ?? 0)
   }
 }

@@ -29,7 +29,8 @@ public enum MessageCodec {
     let encoder = JSONEncoder()
     encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
     let frames = [Data("\(magic) \(protocolVersion) \(message.kind)".utf8), try encoder.encode(message.body)]
-    return message.payload.map { frames + [$0] } ?? frames
+    guard let payload = message.payload else { return frames }
+    return frames + [payload]
   }
 
   private static func decode<M: Message>(_ frames: [Data]) throws -> M {
@@ -87,7 +88,7 @@ struct Envelope {
     let words = String(decoding: frames[0], as: UTF8.self).split(separator: " ", omittingEmptySubsequences: false)
     // Only lowercase letters and hyphens, because unknown kinds are quoted in error messages.
     guard words.count == 3, words[0] == MessageCodec.magic,
-      words[2].utf8.allSatisfy({ 97...122 ~= $0 || $0 == UInt8(ascii: "-") })
+      words[2].utf8.allSatisfy({ (UInt8(ascii: "a")...UInt8(ascii: "z")).contains($0) || $0 == UInt8(ascii: "-") })
     else { throw MalformedMessage("invalid header") }
     kind = String(words[2])
     // `hello` and `reject` are accepted from every version, to reject workers with a reason.

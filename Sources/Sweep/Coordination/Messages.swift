@@ -208,7 +208,7 @@ public struct Hello: MessageBody, Equatable {
   var isValid: Bool {
     let texts = [build, name, host, machineID, gpu ?? "", instructionSet ?? ""]
     return texts.allSatisfy { $0.isPrintable() } && (1...4096).contains(threads) && status.isValid
-      && MessageLimits.numberRange ~= pid && crash?.isValid ?? true
+      && MessageLimits.numberRange ~= pid && (crash?.isValid ?? true)
   }
 }
 

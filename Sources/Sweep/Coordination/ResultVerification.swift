@@ -46,7 +46,10 @@ public struct ResultVerification: Sendable {
       results.map(\.domain.name).joined(separator: " and ")
     }
 
-    let confirmed = results.first { result in 2 * results.count { agree(result, $0) } > results.count }
+    let confirmed = results.first { result in
+      let agreeingCount = results.count { agree(result, $0) }
+      return 2 * agreeingCount > results.count
+    }
     guard results.count > 1, let reference = confirmed ?? results.first else {
       return Outcome(needsOtherHost: !results.isEmpty)
     }

@@ -55,16 +55,18 @@ public struct ScheduledTrial: Sendable, Equatable {
 
   /// Whether the trial waits for a host on which it has neither failed nor been trained.
   var isWaitingForOtherDomain: Bool {
-    state == .pending && avoidsFailedDomains && !stored.domainsWithFailures.isEmpty
-      || needsVerification && leases.isEmpty
+    let awaitsRetry = state == .pending && avoidsFailedDomains && !stored.domainsWithFailures.isEmpty
+    let awaitsVerification = needsVerification && leases.isEmpty
+    return awaitsRetry || awaitsVerification
   }
 
   /// Whether the worker is on a host that has neither failed the trial nor returned a result. A failed trial keeps its
   /// kind of device.
   func isNew(to worker: WorkerEntry) -> Bool {
     let results = stored.comparedResults.filter { !$0.summary.isEmpty }
-    return !(stored.domainsWithFailures + results.map(\.domain)).contains(worker.domain)
-      && (needsVerification || (usesGPU ?? worker.usesGPU) == worker.usesGPU)
+    let usedDomains = stored.domainsWithFailures + results.map(\.domain)
+    let hasMatchingDevice = usesGPU == nil || usesGPU == worker.usesGPU
+    return !usedDomains.contains(worker.domain) && (needsVerification || hasMatchingDevice)
   }
 
   mutating func beginAttempt() {

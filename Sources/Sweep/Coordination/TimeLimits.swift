@@ -13,5 +13,8 @@ public struct TimeLimits: Sendable, Equatable {
   }
 
   /// The causes for which trials stay cancelled when a study is resumed with these limits. All others run again.
-  public var lastingCauses: [CancellationCause] { [.request] + (trial.map { [.trialTimeLimit($0)] } ?? []) }
+  public var lastingCauses: [CancellationCause] {
+    guard let trial else { return [.request] }
+    return [.request, .trialTimeLimit(trial)]
+  }
 }

@@ -18,7 +18,7 @@ public struct WorkerStatus: MessageBody, Equatable {
     self.attempt = attempt
   }
 
-  var isValid: Bool { MessageLimits.numberRange ~= requestNumber && attempt?.isValid ?? true }
+  var isValid: Bool { MessageLimits.numberRange ~= requestNumber && (attempt?.isValid ?? true) }
 }
 
 /// Assigns a trial to a worker.
@@ -135,10 +135,12 @@ public struct ResultReport: PayloadBody, Equatable {
   }
 
   var isValid: Bool {
-    attempt.isValid && MessageLimits.numberRange ~= requestNumber && digest.isPrintable()
+    if let payloadFile {
+      guard payload.isEmpty, payloadFile.isValid, payloadFile.size <= MessageLimits.payloadSize else { return false }
+    }
+    return attempt.isValid && MessageLimits.numberRange ~= requestNumber && digest.isPrintable()
       && artifacts.count <= StoredTrial.maxArtifacts && artifacts.allSatisfy(\.isValid)
       && payload.count <= MessageLimits.inlinePayloadSize
-      && payloadFile.map { payload.isEmpty && $0.isValid && $0.size <= MessageLimits.payloadSize } ?? true
   }
 
   /// The message to send, without a large payload. `digest` computes a BLAKE2b digest.

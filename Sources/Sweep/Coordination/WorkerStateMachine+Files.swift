@@ -17,7 +17,10 @@ extension WorkerStateMachine {
   public mutating func withdraw(_ offer: FileOffer, at now: Duration) -> [WorkerAction] {
     guard uploads.current == offer, offer.kind != .artifact else { return [] }
     uploads.advance()
-    return (offer.kind == .shared ? [.sharedFileDelivered] : []) + (isRegistered ? sendDueTransfers(at: now) : [])
+    var actions: [WorkerAction] = []
+    if offer.kind == .shared { actions.append(.sharedFileDelivered) }
+    if isRegistered { actions += sendDueTransfers(at: now) }
+    return actions
   }
 
   /// `offset` is the size of the part that an interrupted download has received, less than the size of the file.

@@ -18,9 +18,9 @@ public struct PeerIdentity: Sendable, Hashable, Comparable, CustomStringConverti
   }
 
   public var description: String {
-    bytes.allSatisfy { (0x21...0x7E).contains($0) }
-      ? String(decoding: bytes, as: UTF8.self)
-      : bytes.map { String($0 >> 4, radix: 16) + String($0 & 15, radix: 16) }.joined()
+    let visibleCharacters = UInt8(ascii: "!")...UInt8(ascii: "~")
+    if bytes.allSatisfy({ visibleCharacters.contains($0) }) { return String(decoding: bytes, as: UTF8.self) }
+    return bytes.map { String($0 >> 4, radix: 16) + String($0 & 15, radix: 16) }.joined()
   }
 }
 
@@ -138,8 +138,8 @@ public struct WorkerTable: Sendable, Sequence {
 
   /// The number of trials that the workers with each key hold.
   var trialCounts: [String: Int] {
-    entries.values.reduce(into: [:]) {
-      if $1.trialNumber != nil { $0[$1.domain.keyName, default: 0] += 1 }
+    entries.values.reduce(into: [:]) { counts, worker in
+      if worker.trialNumber != nil { counts[worker.domain.keyName, default: 0] += 1 }
     }
   }
 
@@ -226,11 +226,13 @@ extension WorkerTable {
 
   /// Whether a domain gets no trials now. After failures, always `false` if there is no other domain.
   func isQuarantined(_ domain: FailureDomain) -> Bool {
-    isUnreliable(domain) || isSuspicious(domain) && hasAlternative(to: domain)
+    isUnreliable(domain) || (isSuspicious(domain) && hasAlternative(to: domain))
   }
 
   private func isSuspicious(_ domain: FailureDomain) -> Bool {
-    isUnreliable(domain) || quarantineEnds[domain].map { now < $0 } ?? false
+    if isUnreliable(domain) { return true }
+    guard let quarantineEnd = quarantineEnds[domain] else { return false }
+    return now < quarantineEnd
   }
 
   private func hasAlternative(to domain: FailureDomain) -> Bool {

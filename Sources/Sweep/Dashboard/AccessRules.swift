@@ -44,10 +44,10 @@ package struct AccessRules: Sendable {
     let cookies = request.headers["cookie", default: []].flatMap { field -> [Substring] in
       field.split(separator: ";").map { $0.drop { $0 == " " } }
     }
-    if cookies.contains(where: { $0.hasPrefix("\(cookieName)=") && token.matches($0.dropFirst(cookieName.count + 1)) })
-    {
-      return (path, false)
+    let hasValidCookie = cookies.contains { cookie in
+      cookie.hasPrefix("\(cookieName)=") && token.matches(cookie.dropFirst(cookieName.count + 1))
     }
+    if hasValidCookie { return (path, false) }
     throw HTTPError(
       status: 401, reason: "missing or wrong token: open the full address that heatsweep printed at the start")
   }
@@ -76,8 +76,8 @@ package struct AccessToken: Sendable, Equatable {
   }
 
   package init?(_ text: String) {
-    guard text.utf8.count == 64, text.utf8.allSatisfy({ (0x30...0x39).contains($0) || (0x61...0x66).contains($0) })
-    else { return nil }
+    let hexadecimalDigits = "0123456789abcdef".utf8
+    guard text.utf8.count == 64, text.utf8.allSatisfy({ hexadecimalDigits.contains($0) }) else { return nil }
     self.text = text
   }
 
@@ -107,13 +107,16 @@ package struct WebAddress: Sendable, Equatable, CustomStringConvertible {
       HeatsweepError("--web \(text): expected \(expected)")
     }
 
-    let colon = text.lastIndex(of: ":")
-    let digits = colon.map { text[text.index(after: $0)...] } ?? text[...]
-    guard !digits.isEmpty, digits.utf8.allSatisfy({ (0x30...0x39).contains($0) }) else {
+    var host = "127.0.0.1"
+    var digits = text[...]
+    if let colon = text.lastIndex(of: ":") {
+      host = String(text[..<colon])
+      digits = text[text.index(after: colon)...]
+    }
+    guard !digits.isEmpty, digits.utf8.allSatisfy({ "0123456789".utf8.contains($0) }) else {
       throw invalid("PORT or ADDRESS:PORT")
     }
     guard let port = Int(digits), (0...65535).contains(port) else { throw invalid("a port between 0 and 65535") }
-    let host = colon.map { String(text[..<$0]) } ?? "127.0.0.1"
     guard host == "localhost" || Self.isIPv4(host) else {
       throw invalid("an IPv4 address or localhost before the port")
     }
@@ -127,7 +130,7 @@ package struct WebAddress: Sendable, Equatable, CustomStringConvertible {
 
   /// Whether a host always stands for this machine (127.0.0.0/8, RFC 6890). Any other name may resolve to any address.
   static func isLoopback(_ host: String) -> Bool {
-    host.lowercased() == "localhost" || isIPv4(host) && host.hasPrefix("127.")
+    host.lowercased() == "localhost" || (isIPv4(host) && host.hasPrefix("127."))
   }
 
   private static func isIPv4(_ text: String) -> Bool {

@@ -35,7 +35,10 @@ package final class DashboardObserver: StudyObserver {
     let study = DashboardStudy(results.study)
     server.open(study, token: token, reportStyle: StudyReport.style, logs: StudyLogs(of: directory))
     trialWatcher = StudyWatcher(directory) { [server] in
-      { changes, _ in server.publish(.trials(changes.map { DashboardTrial(results.record(of: $0), $0, in: study) })) }
+      return { changes, _ in
+        let trials = changes.map { DashboardTrial(results.record(of: $0), $0, in: study) }
+        server.publish(.trials(trials))
+      }
     }
     // On a thread of its own, since rendering heatmaps may take long while all cores are training.
     heatmapWatcher = StudyWatcher(directory) { [server, heatmapProvider] in
@@ -135,13 +138,12 @@ package struct HeatmapRenderer {
     let trial = record.trial
     // Files that cannot be read are skipped; the report lists them.
     let heatmaps = (try? heatmapProvider?(trial) ?? ClassHeatmap.all(of: record, in: results.modelsDirectory)) ?? []
-    server.publish(
-      .heatmaps(
-        heatmaps.map {
-          DashboardHeatmap(
-            trial: trial.id, experiment: trial.experiment.name, arm: trial.arm.name, className: $0.className,
-            fractionInside: $0.fractionInside, width: $0.format.width, height: $0.format.height, png: $0.png)
-        }))
+    let dashboardHeatmaps = heatmaps.map {
+      DashboardHeatmap(
+        trial: trial.id, experiment: trial.experiment.name, arm: trial.arm.name, className: $0.className,
+        fractionInside: $0.fractionInside, width: $0.format.width, height: $0.format.height, png: $0.png)
+    }
+    server.publish(.heatmaps(dashboardHeatmaps))
   }
 }
 
@@ -152,28 +154,24 @@ extension DashboardStudy {
   /// A study with the colors of the report and, per experiment, the metrics of the planned comparisons or the default
   /// metrics.
   init(_ study: Study) {
-    self.init(
-      name: study.name, question: study.question, subset: study.subset?.description,
-      experiments: study.experiments.map { experiment in
-        let planned = study.plannedComparisons.filter { $0.experiment == experiment.name }.map(\.metric)
-          // The others are computed for the report.
-          .filter(\.scope.isEmpty)
-        let source = experiment.source
-        let candidates = planned.isEmpty ? Study.defaultMetrics(for: source).filter(experiment.evaluates) : planned
-        let metrics = (candidates + [source.accuracyMetric]).uniqued()
-        return Experiment(
-          name: experiment.name,
-          arms: experiment.arms.enumerated().map { index, arm in
-            func color(_ palette: Palette) -> String {
-              palette.arms[index % palette.arms.count].css
-            }
+    let experiments: [Experiment] = study.experiments.map { experiment in
+      let planned = study.plannedComparisons.filter { $0.experiment == experiment.name }.map(\.metric)
+        // The others are computed for the report.
+        .filter(\.scope.isEmpty)
+      let source = experiment.source
+      let candidates = planned.isEmpty ? Study.defaultMetrics(for: source).filter(experiment.evaluates) : planned
+      let shown = (candidates + [source.accuracyMetric]).uniqued().prefix(Self.maxMetrics)
+      let metrics: [Metric] = shown.map { Metric(name: $0.name, title: $0.title(in: source)) }
+      let arms: [Arm] = experiment.arms.enumerated().map { index, arm in
+        func color(_ palette: Palette) -> String {
+          palette.arms[index % palette.arms.count].css
+        }
 
-            return Arm(name: arm.name, lightColor: color(.light), darkColor: color(.dark))
-          },
-          metrics: metrics.prefix(Self.maxMetrics).map {
-            Metric(name: $0.name, title: $0.title(in: experiment.source))
-          })
-      })
+        return Arm(name: arm.name, lightColor: color(.light), darkColor: color(.dark))
+      }
+      return Experiment(name: experiment.name, arms: arms, metrics: metrics)
+    }
+    self.init(name: study.name, question: study.question, subset: study.subset?.description, experiments: experiments)
   }
 }
 

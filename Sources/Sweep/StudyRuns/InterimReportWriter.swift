@@ -56,9 +56,10 @@ package final class InterimReportWriter: StudyObserver, Sendable {
   }
 
   private func finishedRounds(_ states: [TrialState]) -> Int {
-    let trials = zip(replicates, states)
-    let unfinished = Set(trials.filter { !$0.1.isFinal }.map(\.0))
-    return Set(trials.filter { $0.1 == .done }.map(\.0)).subtracting(unfinished).count
+    let trials = zip(replicates, states).map { (replicate: $0, state: $1) }
+    let unfinished = Set(trials.filter { !$0.state.isFinal }.map(\.replicate))
+    let withResults = Set(trials.filter { $0.state == .done }.map(\.replicate))
+    return withResults.subtracting(unfinished).count
   }
 
   private func write(isFirst: Bool) {

@@ -203,14 +203,12 @@ package struct StudyDirectory: Sendable {
     }
     // If the masks do not allow a reliable estimate of the robust accuracy, models are compared by their accuracy.
     let hasDoubt = models.contains { $0.result?.robustness?.doubt != nil }
-    let best = models.compactMap { record in
-      record.result?.selectedEpoch.map { epoch in
-        var epoch = epoch
-        if hasDoubt { epoch.robustAccuracy = nil }
-        return (record: record, epoch: epoch)
-      }
-    }.max { $0.epoch.isWorse(than: $1.epoch) }
-    guard let best else {
+    let candidates = models.compactMap { record -> (record: TrialRecord, epoch: EpochResult)? in
+      guard var epoch = record.result?.selectedEpoch else { return nil }
+      if hasDoubt { epoch.robustAccuracy = nil }
+      return (record: record, epoch: epoch)
+    }
+    guard let best = candidates.max(by: { $0.epoch.isWorse(than: $1.epoch) }) else {
       throw HeatsweepError("\(url.path): no trained model is included in the comparisons; choose one with --trial")
     }
     return best

@@ -33,12 +33,10 @@ extension StudyRun {
     guard let storedStudy = StudyDirectory.parse(stored.studyText), storedStudy.name == study.name,
       storedStudy.subset?.imagesPerSplit != study.subset?.imagesPerSplit
     else { return }
+    let found = storedStudy.subset.map { "a subset (\($0.description))" } ?? "the full study"
+    let expected = study.subset?.description ?? "the full study"
     throw HeatsweepError(
-      """
-      \(directory.path): contains results of \
-      \(storedStudy.subset.map { "a subset (\($0.description))" } ?? "the full study"), not of \
-      \(study.subset?.description ?? "the full study"); choose another directory with --output
-      """)
+      "\(directory.path): contains results of \(found), not of \(expected); choose another directory with --output")
   }
 }
 
@@ -125,16 +123,15 @@ package struct StudyEdit {
     }
     guard let first = arms.first else { return nil }
     let subject = arms.count == 1 ? "arm \(first) has" : "arm \(first) and \(arms.count - 1) more have"
-    let choice =
-      changes.contains("seed")
-      ? "restore the seed, or choose another directory with --output"
-      : """
-      restore the settings, or give \(arms.count == 1 ? "the arm a new name" : "the arms new names") to train them \
-      beside the old results
-      """
-    return Conflict(
-      changes: changes, message: "\(subject) results with other settings: \(changes.joined(separator: ", ")); \(choice)"
-    )
+    let choice: String
+    if changes.contains("seed") {
+      choice = "restore the seed, or choose another directory with --output"
+    } else {
+      let renaming = arms.count == 1 ? "give the arm a new name" : "give the arms new names"
+      choice = "restore the settings, or \(renaming) to train them beside the old results"
+    }
+    let message = "\(subject) results with other settings: \(changes.joined(separator: ", ")); \(choice)"
+    return Conflict(changes: changes, message: message)
   }
 
   fileprivate var summary: String {
@@ -143,9 +140,8 @@ package struct StudyEdit {
       (newCount, "new"), (evaluations.count, "evaluated again"),
       (matching.omittedNumbers.count, "left out of the report, with their results kept"),
     ].filter { $0.0 > 0 }.map { "\($0) \($1)" }
-    return "the study file has changed: "
-      + (counts.isEmpty
-        ? "no trials are affected" : "\(edited.trials.count) trials, \(counts.joined(separator: ", "))")
+    guard !counts.isEmpty else { return "the study file has changed: no trials are affected" }
+    return "the study file has changed: \(edited.trials.count) trials, \(counts.joined(separator: ", "))"
   }
 
   fileprivate func apply() throws {
@@ -155,10 +151,10 @@ package struct StudyEdit {
     // killed in between.
     let checkpoints = try makeCheckpoints()
     if !checkpoints.isEmpty { try store.retry(Array(checkpoints.keys), checkpoints: checkpoints) }
-    try store.update(
-      to: Sweep(
-        name: edited.study.name, studyText: edited.sweep.studyText,
-        analysisPlan: try JSONEncoder.stable.encode(updatedPlan()), trials: edited.sweep.trials), matching)
+    let plan = try JSONEncoder.stable.encode(updatedPlan())
+    let sweep = try Sweep(
+      name: edited.study.name, studyText: edited.sweep.studyText, analysisPlan: plan, trials: edited.sweep.trials)
+    try store.update(to: sweep, matching)
   }
 
   /// Checkpoints from which finished models are evaluated again, by the numbers of the stored trials.
@@ -210,7 +206,8 @@ package struct StudyEdit {
       })
     var plan = try JSONDecoder().decode(AnalysisPlan.self, from: stored.sweep.analysisPlan)
     plan.update(
-      to: edited.study, newName: { newNames[[$0, $1]] ?? $1 }, hasResults: { armsWithResults.contains([$0, $1]) },
+      to: edited.study, newName: { experiment, arm in newNames[[experiment, arm]] ?? arm },
+      hasResults: { experiment, arm in armsWithResults.contains([experiment, arm]) },
       time: Date().timeIntervalSince1970)
     return plan
   }

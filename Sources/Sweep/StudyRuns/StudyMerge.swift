@@ -57,7 +57,8 @@ package struct StudyMerge {
   /// Creates an output directory with the outcome of each trial from the first part that has one; results come first.
   /// - Returns: warnings for the user.
   package func write(to output: URL) throws -> [String] {
-    guard (try? FileManager.default.contentsOfDirectory(atPath: output.path))?.isEmpty != false else {
+    let existingFiles = (try? FileManager.default.contentsOfDirectory(atPath: output.path)) ?? []
+    guard existingFiles.isEmpty else {
       throw HeatsweepError("\(output.path): is not empty; choose a new directory with --output")
     }
     // The directory gets its name when it is complete.

@@ -144,7 +144,8 @@ package struct GPUSlots: Sendable {
   private func maxWorkers(on gpu: TorchInstallation.GPU, usedSlots: [Int]) -> Int {
     // The next workers may train smaller models.
     if usedSlots.isEmpty { unlink(path(gpu, "limit")) }
-    return (try? String(contentsOfFile: path(gpu, "limit"), encoding: .utf8)).flatMap { Int($0) } ?? Self.maxSlots
+    guard let limit = try? String(contentsOfFile: path(gpu, "limit"), encoding: .utf8) else { return Self.maxSlots }
+    return Int(limit) ?? Self.maxSlots
   }
 
   private func usedSlots(of gpu: TorchInstallation.GPU) -> [Int] {

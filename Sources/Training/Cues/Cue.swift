@@ -72,7 +72,8 @@ package struct CueEffect: Codable, Sendable, Equatable {
   /// A mean over all images would hide a cue that decides about a rare class, or that changes only one class.
   package var mostAffectedClass: (index: Int, exchanged: Estimate, elsewhere: Estimate)? {
     var classes: [(index: Int, exchanged: Estimate, elsewhere: Estimate)] = []
-    for case (let index, (let exchanged?, let elsewhere?)) in zip(exchanged.byClass, elsewhere.byClass).enumerated() {
+    for (index, estimates) in zip(exchanged.byClass, elsewhere.byClass).enumerated() {
+      guard let exchanged = estimates.0, let elsewhere = estimates.1 else { continue }
       classes.append((index, exchanged, elsewhere))
     }
     return classes.max { $0.exchanged.value - $0.elsewhere.value < $1.exchanged.value - $1.elsewhere.value }

@@ -50,14 +50,13 @@ package struct CueMeasurement {
     let excesses = zip(exchanged.byClass, elsewhere.byClass).map { ($0?.value ?? 0) - ($1?.value ?? 0) }
     guard excesses.contains(where: { $0 >= minExcess }) else { return nil }
     let removed = try changes(marked) { .remove(regions[$0]) }
+    let frequencies: [Double] = images.format.classes.indices.map { classIndex in
+      let ofClass = regions.indices.filter { images.classIndices[$0] == classIndex }
+      return Double(ofClass.count { regions[$0].contains(true) }) / Double(max(ofClass.count, 1))
+    }
     return CueEffect(
-      imageCount: images.count, modelCount: ensemble.models.count,
-      frequencies: images.format.classes.indices.map { classIndex in
-        let ofClass = regions.indices.filter { images.classIndices[$0] == classIndex }
-        return Double(ofClass.count { regions[$0].contains(true) }) / Double(max(ofClass.count, 1))
-      },
-      exchanged: exchanged, elsewhere: elsewhere, removed: try rate(removed),
-      added: try added(regions, marked))
+      imageCount: images.count, modelCount: ensemble.models.count, frequencies: frequencies, exchanged: exchanged,
+      elsewhere: elsewhere, removed: try rate(removed), added: try added(regions, marked))
   }
 
   private func rate(_ values: [Double]) throws -> CueEffect.Rate {
@@ -65,12 +64,12 @@ package struct CueMeasurement {
       try clusteredRate(rates, trialsPerCluster: ensemble.models.count)
     }
 
-    return CueEffect.Rate(
-      overall: try estimate(values),
-      byClass: try images.format.classes.indices.map { classIndex in
-        let ofClass = values.indices.filter { images.classIndices[$0] == classIndex }.map { values[$0] }
-        return ofClass.isEmpty ? nil : try estimate(ofClass)
-      })
+    let overall = try estimate(values)
+    let byClass = try images.format.classes.indices.map { classIndex -> Estimate? in
+      let ofClass = values.indices.filter { images.classIndices[$0] == classIndex }.map { values[$0] }
+      return ofClass.isEmpty ? nil : try estimate(ofClass)
+    }
+    return CueEffect.Rate(overall: overall, byClass: byClass)
   }
 
   /// Replaces a region of some images by the same region of images of other classes.
@@ -88,11 +87,11 @@ package struct CueMeasurement {
     let changed = sources.indices.filter { sources[$0] != nil }
     guard !changed.isEmpty else { return nil }
     let targets = sources.map { source in source.map { images.classIndices[$0] } }
-    return try rate(
-      changes(changed, to: targets) { image in
-        let source = sources[image] ?? image
-        return .paste(regions[source], from: source)
-      })
+    let fractions = try changes(changed, to: targets) { image in
+      let source = sources[image] ?? image
+      return .paste(regions[source], from: source)
+    }
+    return try rate(fractions)
   }
 
   /// For each image, the fraction of predictions that change; 0 for those that are not in `changed`.

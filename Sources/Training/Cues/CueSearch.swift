@@ -62,7 +62,8 @@ package struct CueSearch {
       found.append(Cue(number: 0, group: group, effect: effect))
     }
     let firstNumber = (MaskFiles.cueNumbers(in: images.format).max() ?? 0) + 1
-    return found.sorted { $0.effect.excess > $1.effect.excess }.prefix(Self.maxCues).enumerated().map { index, cue in
+    let strongest = found.sorted { $0.effect.excess > $1.effect.excess }.prefix(Self.maxCues)
+    return strongest.enumerated().map { index, cue in
       var cue = cue
       cue.number = firstNumber + index
       return cue

@@ -58,7 +58,7 @@ public struct MitigationKind: Sendable, Hashable, CaseIterable {
 
   public var explainsContrast: Bool { (loss as? any HeatmapLoss.Type)?.explainsContrast ?? false }
 
-  public var penalizesInputGradients: Bool { loss?.weightScaleExponent ?? 0 > 0 }
+  public var penalizesInputGradients: Bool { (loss?.weightScaleExponent ?? 0) > 0 }
 
   public var defaultMethod: AttributionMethodKind { loss?.usesGradCAM == true ? .gradcam : .hirescam }
 

@@ -150,7 +150,12 @@ package struct MitigationMasks: Sendable {
       let pixels = images.pixels(of: image, channels: channels)
       var exchanged = pixels
       editor.exchange(&exchanged, region: irrelevantPixels(of: image), with: region(of: other, channels: channels))
-      return zip(pixels, exchanged).reduce(0) { $0 + Double(($1.0 - $1.1) * ($1.0 - $1.1)) }
+      var sum = 0.0
+      for (before, after) in zip(pixels, exchanged) {
+        let difference = before - after
+        sum += Double(difference * difference)
+      }
+      return sum
     }
     let mean = squaredDistances.reduce(0, +) / Double(max(1, squaredDistances.count))
     return mean > 0 ? mean : 1
@@ -211,7 +216,8 @@ package struct MitigationMasks: Sendable {
     case .whole: return outside.map { _ in 0 }
     case .shifted:
       // Down and to the right, which differs from the opposite direction if a side is odd.
-      return Array(Array(outside.reversed()).shiftedByHalf(width: dataset.format.width).reversed())
+      let rotated = Array(outside.reversed())
+      return Array(rotated.shiftedByHalf(width: dataset.format.width).reversed())
     case .half:
       let irrelevant = outside.indices.filter { outside[$0] > 0 }
       for pixel in irrelevant.dropFirst(irrelevant.count / 2) {
@@ -247,10 +253,10 @@ package struct BatchMasks {
 
   /// Returns the penalty of each cell of a map: batch x rows x columns.
   package func penalties(_ geometry: MapGeometry) -> Tensor {
-    let cells = indices.enumerated().flatMap { position, image in
+    let cells = indices.enumerated().flatMap { position, image -> [Float] in
+      guard let augmented else { return masks.penalties(for: image, geometry) }
       // `augmented` has an image per position in the batch.
-      augmented.map { masks.penalties(maskOf: position, in: $0, for: image, geometry) }
-        ?? masks.penalties(for: image, geometry)
+      return masks.penalties(maskOf: position, in: augmented, for: image, geometry)
     }
     return Tensor([indices.count, geometry.rows.cellCount, geometry.columns.cellCount], cells)
   }

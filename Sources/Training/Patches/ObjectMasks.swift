@@ -62,7 +62,8 @@ package struct ObjectMasks: Sendable {
     }
     if !clicks.isEmpty {
       // The first clicks change good masks little, and thirty suffice to teach something else.
-      let weight = (marksObjects ? max(300 / Double(clicks.count), 10) : 2) / Double(examples.count)
+      let totalWeight: Double = marksObjects ? max(300 / Double(clicks.count), 10) : 2
+      let weight = totalWeight / Double(examples.count)
       for index in examples.indices {
         examples[index].weight = weight
       }
@@ -137,8 +138,8 @@ extension [Bool] {
           (isInImage: column > 0, pixel: pixel - 1),
           (isInImage: column < size.columns - 1, pixel: pixel + 1),
         ]
-        for (isInImage, neighbor) in neighbors where isInImage && !isVisited[neighbor] && self[neighbor] == self[start]
-        {
+        for (isInImage, neighbor) in neighbors where isInImage {
+          guard !isVisited[neighbor], self[neighbor] == self[start] else { continue }
           isVisited[neighbor] = true
           region.append(neighbor)
         }

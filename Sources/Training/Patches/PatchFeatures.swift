@@ -67,7 +67,8 @@ extension PatchFeatures {
     for number in stride(from: 0, to: batches.count, by: step) {
       let (split, images) = batches[number]
       sampled[number] = try transformer.features(split, images)
-      for (image, values) in zip(images, withAttention ? transformer.attention(split, images) : []) {
+      guard withAttention else { continue }
+      for (image, values) in zip(images, transformer.attention(split, images)) {
         attention[sets.position(split, image)] = values
       }
     }
@@ -150,9 +151,8 @@ private struct PatchTransformer {
   private static func size(for size: PixelSize) -> PixelSize {
     let sides = [size.rows, size.columns].map(Double.init)
     let scale = imageSide / (sides[0] * sides[1]).squareRoot()
-    guard scale > 1.2 || !size.rows.isMultiple(of: patchSide) || !size.columns.isMultiple(of: patchSide) else {
-      return size
-    }
+    let hasWholePatches = size.rows.isMultiple(of: patchSide) && size.columns.isMultiple(of: patchSide)
+    guard scale > 1.2 || !hasWholePatches else { return size }
     let patches = sides.map { max(Int(($0 * max(scale, 1) / Double(patchSide)).rounded()), 4) }
     return PixelSize(rows: patches[0] * patchSide, columns: patches[1] * patchSide)
   }

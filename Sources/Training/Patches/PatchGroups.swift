@@ -158,8 +158,8 @@ extension [UInt8] {
     indices.map { patch in
       let (row, column) = (patch / columns % rows, patch % columns)
       var counts = [Int](repeating: 0, count: 256)
-      for (down, right) in [(-1, 0), (1, 0), (0, -1), (0, 1)]
-      where (0..<rows).contains(row + down) && (0..<columns).contains(column + right) {
+      for (down, right) in [(-1, 0), (1, 0), (0, -1), (0, 1)] {
+        guard (0..<rows).contains(row + down), (0..<columns).contains(column + right) else { continue }
         counts[Int(self[patch + down * columns + right])] += 1
       }
       guard counts[Int(self[patch])] == 0 else { return self[patch] }

@@ -71,11 +71,10 @@ struct TrainingLoop {
     let isShared = trial.weights != nil
     let forHead = !needsHeatmaps && trial.arm.trainableLayers == .head
     guard forHead && split == .training && trial.storesChangedImages else {
-      return images.input(
-        split,
-        features: try featureCache.features(
-          of: split, in: images, network: network, parameters: state.parameters, isShared: isShared, forHead: forHead,
-          progress: progress))
+      let features = try featureCache.features(
+        of: split, in: images, network: network, parameters: state.parameters, isShared: isShared, forHead: forHead,
+        progress: progress)
+      return images.input(split, features: features)
     }
     let (source, indices) = TrainingStep.changedImages(for: trial, network: network, images: images)
     let features = try featureCache.features(
@@ -186,9 +185,8 @@ struct TrainingLoop {
     var robustAccuracy: Double?
     // Models are compared after the last epoch, and epochs if one of them is selected.
     if number == trial.arm.epochs || trial.arm.comparesEpochs {
-      robustAccuracy = try RobustnessTest(
-        evaluator, parameters, on: input.images, logits: result.logits, seed: trial.imageSeed
-      )?.withMisleadingRegions().accuracy
+      let test = RobustnessTest(evaluator, parameters, on: input.images, logits: result.logits, seed: trial.imageSeed)
+      robustAccuracy = try test?.withMisleadingRegions().accuracy
     }
     try DefaultDevice.current?.throwPendingError()
     // Large finite weights may still overflow in the forward pass.

@@ -44,14 +44,13 @@ struct TrainingStep {
     versionCount = trial.storesChangedImages ? Self.storedVersionCount(imageCount: trainingImages.count) : 1
     trainableNames = arm.trainableLayers.parameterNames(of: network)
     learningRateFactors = arm.learningRateMultipliers?.factors(for: network) ?? [:]
-    deviceAugmentation =
-      input.resident == nil
-      ? nil
-      : augmentation.map {
-        DeviceAugmentation(
-          $0, valuesPerImage: images.training.format.pixelsPerImage * network.imageChannels,
-          bits: images.training.format.bits, seed: RandomGenerator.derive(trial.seed, "noise"))
-      }
+    if input.resident != nil, let augmentation = trial.experiment.augmentation {
+      deviceAugmentation = DeviceAugmentation(
+        augmentation, valuesPerImage: images.training.format.pixelsPerImage * network.imageChannels,
+        bits: images.training.format.bits, seed: RandomGenerator.derive(trial.seed, "noise"))
+    } else {
+      deviceAugmentation = nil
+    }
     let classWeights = arm.classWeights?.values(
       classIndices: trainingImages.classIndices, classCount: trainingImages.format.classes.count)
     classificationLoss = arm.classificationLoss.loss(
@@ -139,7 +138,8 @@ struct TrainingStep {
     let mode = TrainingMode(
       seed: RandomGenerator.derive(trial.seed, "step", "\(step)"), freezesBatchNorm: arm.batchNorm == .frozen)
     let indices = augmented == nil ? inputIndices(of: batch, epoch: epoch) : Array(batch.indices)
-    let outputs = try (augmented.map { ModelInput($0) } ?? input).outputs(
+    let batchInput = augmented.map { ModelInput($0) } ?? input
+    let outputs = try batchInput.outputs(
       of: network, parameters, indices, layers: objective.layers, needsInputGradients: objective.needsInputGradients,
       training: mode
     ) { pixels in
@@ -157,7 +157,8 @@ struct TrainingStep {
 
   /// The indices of a batch in `input`, which may have several versions of all images, one after the other.
   private func inputIndices(of batch: [Int], epoch: Int) -> [Int] {
-    batch.map { $0 + epoch % versionCount * trainingImages.count }
+    let version = epoch % versionCount
+    return batch.map { $0 + version * trainingImages.count }
   }
 
   /// Returns images with the random transforms of the images of a batch; `nil` without augmentation.

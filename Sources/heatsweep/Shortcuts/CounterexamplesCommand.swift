@@ -57,7 +57,8 @@ struct CounterexamplesCommand: ParsableCommand {
     }
     let pictures = try misclassified(records)
     guard !pictures.isEmpty else {
-      return print("No test image is classified wrongly. Use images from elsewhere: --counterexamples FOLDER")
+      print("No test image is classified wrongly. Use images from elsewhere: --counterexamples FOLDER")
+      return
     }
     let folder = URL(filePath: "heatsweep-counterexamples-\(original.name)")
     let chosen = Mutex<Set<Int>>([])
@@ -72,10 +73,11 @@ struct CounterexamplesCommand: ParsableCommand {
         return Dictionary(grouping: chosen) { pictures[$0].className }.mapValues(\.count)
       }
       let text = source.format.classes.map { "\(counts[$0] ?? 0) of \($0)" }.joined(separator: ", ")
-      guard fields["finish"] == nil || source.format.classes.allSatisfy({ counts[$0] ?? 0 >= Self.minPerClass }) else {
+      guard fields["finish"] != nil else { return text }
+      guard source.format.classes.allSatisfy({ counts[$0, default: 0] >= Self.minPerClass }) else {
         throw HTTPError(status: 400, reason: "choose at least \(Self.minPerClass) of each class; so far \(text)")
       }
-      return fields["finish"] == nil ? text : "heatsweep writes a study. The terminal shows how to continue."
+      return "heatsweep writes a study. The terminal shows how to continue."
     }
     // Without the choice of an earlier run.
     try? FileManager.default.removeItem(at: folder)

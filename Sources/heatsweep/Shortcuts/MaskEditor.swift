@@ -137,16 +137,16 @@ final class MaskEditor: Sendable {
   private func html(isServed: Bool) throws -> String {
     let (first, clickCount) = state.withLock { ($0.firstPicture, $0.clicks.count) }
     let format = sets.training.format
+    let shown: [PageData.Picture] = try zip(pictures(from: first), outlines()).map { picture, outline in
+      let images = sets[picture.split]
+      let name = images.names.isEmpty ? "" : ": \(images.names[picture.index])"
+      return PageData.Picture(
+        label: images.className(of: picture.index) + name,
+        source: try ImageRenderer.imageDataURI(images.bytes(of: picture.index), format), outline: outline)
+    }
     let data = PageData(
       study: directory.lastPathComponent, command: command, width: format.width, height: format.height,
-      isServed: isServed, marksObjects: marksObjects, clickCount: clickCount,
-      pictures: try zip(pictures(from: first), outlines()).map { picture, outline in
-        let images = sets[picture.split]
-        let name = images.names.isEmpty ? "" : ": \(images.names[picture.index])"
-        return PageData.Picture(
-          label: images.className(of: picture.index) + name,
-          source: try ImageRenderer.imageDataURI(images.bytes(of: picture.index), format), outline: outline)
-      })
+      isServed: isServed, marksObjects: marksObjects, clickCount: clickCount, pictures: shown)
     return EditorPage.masks.html(data: try embeddableJSON(data))
   }
 }

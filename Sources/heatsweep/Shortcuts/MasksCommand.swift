@@ -105,11 +105,12 @@ struct MasksCommand: ParsableCommand {
   }
 
   private var command: String {
-    let options = [("--experiment", experiment), ("--output", output), ("--size", size == 224 ? nil : "\(size)")]
-    return
-      (["heatsweep", "masks", study.study] + (irrelevant ? ["--irrelevant"] : [])
-      + options.flatMap { name, value in value.map { [name, $0] } ?? [] })
-      .map(\.shellWord).joined(separator: " ")
+    var words = ["heatsweep", "masks", study.study]
+    if irrelevant { words.append("--irrelevant") }
+    if let experiment { words += ["--experiment", experiment] }
+    if let output { words += ["--output", output] }
+    if size != 224 { words += ["--size", "\(size)"] }
+    return words.map(\.shellWord).joined(separator: " ")
   }
 
   /// The images in the size from which masks are made, and their files; see `DatasetSettings.imageFiles`.
@@ -126,7 +127,10 @@ struct MasksCommand: ParsableCommand {
     let format = trial.experiment.source.format
     let scale = Double(size) / Double(format.pixelsPerImage).squareRoot()
     // Whole patches of 14 x 14 pixels.
-    let sides = [format.height, format.width].map { min(max(Int((Double($0) * scale / 14).rounded()), 4) * 14, 504) }
+    let sides = [format.height, format.width].map { side -> Int in
+      let patchCount = Int((Double(side) * scale / 14).rounded())
+      return min(max(patchCount, 4) * 14, 504)
+    }
     if case .custom = trial.experiment.source, sides != [format.height, format.width] {
       trial = try read(.resized(PixelSize(rows: sides[0], columns: sides[1])))
     }

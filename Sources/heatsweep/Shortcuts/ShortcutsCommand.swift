@@ -79,15 +79,20 @@ struct ShortcutsCommand: ParsableCommand {
       cues = try CueEditor(cues, examined.sets, directory).edit(at: try WebAddress(web))
     }
     try directory.write(cues, examined.sets)
-    guard cues.cues.contains(where: { $0.isIrrelevant }) else { return printSummary(cues, directory) }
+    guard cues.cues.contains(where: { $0.isIrrelevant }) else {
+      printSummary(cues, directory)
+      return
+    }
     try ShortcutCure(study: original, examined: examined, directory: directory).write(cues)
   }
 
   /// The command without decisions, to be run again.
   private var command: String {
-    let options = [("--models", models), ("--arm", arm), ("--experiment", experiment), ("--output", output)]
-    let words =
-      ["heatsweep", "shortcuts", study.study] + options.flatMap { name, value in value.map { [name, $0] } ?? [] }
+    var words = ["heatsweep", "shortcuts", study.study]
+    if let models { words += ["--models", models] }
+    if let arm { words += ["--arm", arm] }
+    if let experiment { words += ["--experiment", experiment] }
+    if let output { words += ["--output", output] }
     return words.map(\.shellWord).joined(separator: " ")
   }
 
@@ -118,7 +123,10 @@ struct ShortcutsCommand: ParsableCommand {
   }
 
   private func printSummary(_ file: CueFile, _ directory: CueDirectory) {
-    if let remark = file.remark { return print(remark) }
+    if let remark = file.remark {
+      print(remark)
+      return
+    }
     print("Cues that the predictions of \(file.models.count.counted("model")) depend on:\n")
     let rows = file.cues.compactMap { cue in
       cue.effect.mostAffectedClass.map { index, exchanged, elsewhere in
@@ -194,8 +202,7 @@ struct ShortcutsCommand: ParsableCommand {
     try output.makeDirectory()
     let session = SweepSession(
       studyRun: try StudyRun(resolved, text: text, directory: output, datasets: datasets), workers: workers.count,
-      options: options,
-      printsConclusion: false)
+      options: options, printsConclusion: false)
     try session.run()
   }
 }

@@ -22,7 +22,7 @@ public struct ContextualDecomposition {
   /// Returns the name and operation of the first layer that has no decomposition rule, or `nil` if the network can be
   /// decomposed.
   public static func unsupportedLayer(of network: Network) -> String? {
-    network.layers.first { layer in
+    let unsupported = network.layers.first { layer in
       switch layer.operation {
       case is Convolution, is Dense, is MaxPool, is AveragePool, is Reshaping, is Dropout, is Concatenation,
         is BatchNormalization:
@@ -31,7 +31,9 @@ public struct ContextualDecomposition {
       case let arithmetic as Arithmetic: arithmetic != .add
       default: true
       }
-    }.map { "`\($0.name)` (\($0.operation.summary))" }
+    }
+    guard let unsupported else { return nil }
+    return "`\(unsupported.name)` (\(unsupported.operation.summary))"
   }
 
   /// Computes the contributions of the region (batch x height x width x 1, between 0 and 1) and of the rest. The
@@ -44,8 +46,8 @@ public struct ContextualDecomposition {
     var results = [-1: (inside, images - inside)]
     for (index, layer) in network.layers.enumerated() {
       let inputs = layer.inputs.compactMap { results[$0] }
-      results[index] = decompose(
-        layer.operation, inputs.map(\.0), inputs.map(\.1), layer.parameterDeclarations.map { parameters[$0.name] })
+      let weights = layer.parameterDeclarations.map { parameters[$0.name] }
+      results[index] = decompose(layer.operation, inputs.map(\.0), inputs.map(\.1), weights)
     }
     guard let logits = results[network.layers.count - 1] else { preconditionFailure("\(network.name) has no layers") }
     return logits
@@ -61,13 +63,12 @@ public struct ContextualDecomposition {
     switch operation {
     case var convolution as Convolution:
       convolution.hasBias = false
-      return distributeBias(
-        weights.count > 1 ? weights[1] : nil, apply(convolution, region, [weights[0]]),
-        apply(convolution, rest, [weights[0]]))
+      let bias = weights.count > 1 ? weights[1] : nil
+      return distributeBias(bias, apply(convolution, region, [weights[0]]), apply(convolution, rest, [weights[0]]))
     case var dense as Dense:
       dense.hasBias = false
-      return distributeBias(
-        weights.count > 1 ? weights[1] : nil, apply(dense, region, [weights[0]]), apply(dense, rest, [weights[0]]))
+      let bias = weights.count > 1 ? weights[1] : nil
+      return distributeBias(bias, apply(dense, region, [weights[0]]), apply(dense, rest, [weights[0]]))
     case let normalization as BatchNormalization:
       let (factor, offset) = normalization.affine(from: weights)
       return distributeBias(offset, region[0] * factor, rest[0] * factor)

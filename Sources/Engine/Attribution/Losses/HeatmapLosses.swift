@@ -101,9 +101,8 @@ public struct L1Loss: HeatmapLoss {
     let difference = relu(map) - inside * maximum.reshaped([map.shape[0], 1])
     // The larger of `inside` and `outside`: the largest possible |h - M| of a cell.
     let worst = inside + relu(outside - inside)
-    return SafeRatio.of(
-      (relu(difference) + relu(-difference)).mean(axes: [1]), over: maximum, worst: worst.mean(axes: [1]), map: map,
-      outside: outside)
+    let numerator = abs(difference).mean(axes: [1])
+    return SafeRatio.of(numerator, over: maximum, worst: worst.mean(axes: [1]), map: map, outside: outside)
   }
 }
 
@@ -126,9 +125,9 @@ public struct DiceLoss: HeatmapLoss {
     let maximum = map.maximumOfRows()
     // The numerator and the denominator of (sum(h (1 - M)) + sum((1 - h) M)) / (sum(h) + sum(M)), times max(R).
     let numerator = (positive * outside + (maximum.reshaped([map.shape[0], 1]) - positive) * inside).sum(axes: [1])
-    return SafeRatio.of(
-      numerator, over: positive.sum(axes: [1]) + maximum * inside.sum(axes: [1]),
-      worst: Tensor(repeating: 1, [map.shape[0]]), map: map, outside: outside)
+    let denominator = positive.sum(axes: [1]) + maximum * inside.sum(axes: [1])
+    let worst = Tensor(repeating: 1, [map.shape[0]])
+    return SafeRatio.of(numerator, over: denominator, worst: worst, map: map, outside: outside)
   }
 }
 

@@ -56,7 +56,8 @@ public struct Objective: Sendable {
     let losses = zip(terms, batches).filter { term, _ in term.weight != 0 }.map { term, batch in
       term.loss(batch, classification, classificationLoss) * Float(term.weight)
     }
-    return losses.first.map { losses.dropFirst().reduce($0, +) }
+    guard let first = losses.first else { return nil }
+    return losses.dropFirst().reduce(first, +)
   }
 }
 

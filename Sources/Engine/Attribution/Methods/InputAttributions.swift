@@ -90,7 +90,9 @@ enum GaussLegendre {
     var previous = 1.0
     var current = x
     for n in stride(from: 2, through: degree, by: 1) {
-      (previous, current) = (current, (Double(2 * n - 1) * x * current - Double(n - 1) * previous) / Double(n))
+      let next = (Double(2 * n - 1) * x * current - Double(n - 1) * previous) / Double(n)
+      previous = current
+      current = next
     }
     return (current, Double(degree) * (previous - x * current) / (1 - x * x))
   }

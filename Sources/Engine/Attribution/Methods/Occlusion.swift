@@ -52,7 +52,10 @@ public struct Occlusion: AttributionMethod {
   private func spans(of length: Int) -> [Range<Int>] {
     let remaining = max(0, length - window)
     let count = (remaining + stride - 1) / stride + 1
-    return (0..<count).map { $0 * stride..<min($0 * stride + window, length) }
+    return (0..<count).map { index in
+      let start = index * stride
+      return start..<min(start + window, length)
+    }
   }
 
   private func hiding(_ pixelIndices: [Int], of images: Tensor) -> Tensor {

@@ -20,7 +20,8 @@ extension Quantity {
   ) { heatmap in
     let fractions = heatmap.fractions
     guard let inside = fractions.inside else { return nil }
-    return heatmap.map == nil ? 0 : max(0, 1 - inside - (fractions.onFat ?? 0) - (fractions.onMarker ?? 0))
+    guard heatmap.map != nil else { return 0 }
+    return max(0, 1 - inside - (fractions.onFat ?? 0) - (fractions.onMarker ?? 0))
   }
 
   /// 1 for a constant heatmap.

@@ -53,7 +53,12 @@ public struct MaskedHeatmap {
       region.map { map?.fraction(in: $0) ?? 0 }
     }
 
-    let inside = masks.weights.map { map?.fraction(weightedBy: $0) ?? 0 } ?? fraction(in: masks.inside)
+    let inside: Double?
+    if let weights = masks.weights {
+      inside = map?.fraction(weightedBy: weights) ?? 0
+    } else {
+      inside = fraction(in: masks.inside)
+    }
     fractions = (inside, fraction(in: masks.fat), fraction(in: masks.marker))
   }
 }

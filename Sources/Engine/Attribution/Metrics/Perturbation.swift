@@ -21,7 +21,10 @@ public struct PerturbationCurve {
     let width = first.shape[1]
     let channels = first.shape[2]
     precondition(map.count == height * width, "a map has a value for each pixel")
-    let order = map.indices.sorted { (map[$0], $1) > (map[$1], $0) }
+    let order = map.indices.sorted { left, right in
+      if map[left] != map[right] { return map[left] > map[right] }
+      return left < right
+    }
     let target = last.array
     var current = first.array
     var changedCount = 0

@@ -23,6 +23,7 @@ extension Quantity {
       threshold -= 1
       highestCount += counts[threshold]
     }
-    return Double(zip(levels, inside).count { $0 >= threshold && $1 }) / Double(maskSize)
+    let insideCount = zip(levels, inside).count { level, isInside in level >= threshold && isInside }
+    return Double(insideCount) / Double(maskSize)
   }
 }

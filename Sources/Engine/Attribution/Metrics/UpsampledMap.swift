@@ -28,7 +28,12 @@ public struct UpsampledMap: Sendable {
   public func fraction(weightedBy weights: [Float]) -> Double {
     precondition(pixels.count == weights.count, "a region has a weight for each pixel")
     let total = pixels.reduce(0) { $0 + Double($1) }
-    return total > 0 ? zip(pixels, weights).reduce(0) { $0 + Double($1.0 * $1.1) } / total : 0
+    guard total > 0 else { return 0 }
+    var inside = 0.0
+    for (value, weight) in zip(pixels, weights) {
+      inside += Double(value * weight)
+    }
+    return inside / total
   }
 
   /// The fraction of the map in a region, a Boolean per pixel.

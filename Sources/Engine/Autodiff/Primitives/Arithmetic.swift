@@ -91,7 +91,8 @@ public func matrixProduct(
   let products = DenseProduct.multiply(
     a.buffer, isTransposed: transposesLeft, b.buffer, isTransposed: transposesRight, batch: batch.reduce(1, *),
     rows: rows, columns: columns, inner: inner, bias: bias?.buffer)
-  let inputs = [a, b] + (bias.map { [$0] } ?? [])
+  var inputs = [a, b]
+  if let bias { inputs.append(bias) }
   return recorded(Shape(batch + [rows, columns]), products, from: inputs) { cotangent, inputs, _, needsGradient in
     let a = inputs[0]
     let b = inputs[1]

@@ -56,7 +56,9 @@ extension Tensor {
     if let residual { precondition(residual.shape == shape, "\(residual.shape) cannot be added to \(shape)") }
     let values = PerChannel.affine(
       buffer, scale: scale.buffer, offset: offset.buffer, adding: residual?.buffer, appliesRelu: true)
-    return ChannelAffineRelu().record(shape, values, from: [self, scale, offset] + (residual.map { [$0] } ?? []))
+    var inputs: [Tensor] = [self, scale, offset]
+    if let residual { inputs.append(residual) }
+    return ChannelAffineRelu().record(shape, values, from: inputs)
   }
 
   /// Computes batch normalization on a device, optionally plus a residual and followed by ReLU. With `channelAffine`,
@@ -72,8 +74,9 @@ extension Tensor {
     if let residual { values = device.apply(.add, to: values, residual.buffer) }
     if appliesRelu { values = device.apply(.relu, to: values) }
     let rule = Normalization(device: device, epsilon: epsilon, appliesRelu: appliesRelu)
-    let inputs = [self, scale, shift, moments.mean, moments.variance]
-    return rule.record(shape, values, from: inputs + (residual.map { [$0] } ?? []))
+    var inputs: [Tensor] = [self, scale, shift, moments.mean, moments.variance]
+    if let residual { inputs.append(residual) }
+    return rule.record(shape, values, from: inputs)
   }
 
   /// The mean and the variance over all pixels, each of shape [channels].
@@ -92,7 +95,8 @@ extension Tensor {
 private func channelAffineCotangents(_ cotangent: Tensor, inputs: [Tensor], needsGradient: [Bool]) -> [Tensor?] {
   [
     needsGradient[0] ? cotangent.channelScaled(by: inputs[1]) : nil,
-    needsGradient[1] ? channelDotProduct(cotangent, inputs[0]) : nil, needsGradient[2] ? channelSum(cotangent) : nil,
+    needsGradient[1] ? channelDotProduct(cotangent, inputs[0]) : nil,
+    needsGradient[2] ? channelSum(cotangent) : nil,
   ]
 }
 
@@ -152,7 +156,8 @@ private struct Normalization: DerivativeRule {
 
   func pullback(_ cotangent: Tensor, inputs: [Tensor], output: Tensor, needsGradient: [Bool]) -> [Tensor?] {
     let passed = appliesRelu ? gated(cotangent, by: output.buffer) : cotangent
-    return cotangents(passed, inputs, needsGradient) + (inputs.count > 5 ? [passed] : [])
+    let hasResidual = inputs.count > 5
+    return cotangents(passed, inputs, needsGradient) + (hasResidual ? [passed] : [])
   }
 
   private func cotangents(_ cotangent: Tensor, _ inputs: [Tensor], _ needsGradient: [Bool]) -> [Tensor?] {
@@ -188,16 +193,16 @@ private struct Normalization: DerivativeRule {
 /// The derivative of max(x * scale + offset + residual, 0); the residual is optional.
 private struct ChannelAffineRelu: DerivativeRule {
   func pullback(_ cotangent: consuming Tensor, inputs: [Tensor], output: Tensor, needsGradient: [Bool]) -> [Tensor?] {
+    let hasResidual = inputs.count > 3
     // One pass over memory computes the gradients of x, scale and offset if they are not differentiated again.
     if !needsGradient[..<3].contains(false), !cotangent.requiresGradient, !inputs.contains(where: \.requiresGradient) {
       let (x, scale, offset, residual) = PerChannel.affineReluGradient(
         takeBuffer(of: cotangent), output: output.buffer, x: inputs[0].buffer, scale: inputs[1].buffer,
         needsAddendGradient: needsGradient.count > 3 && needsGradient[3])
       return [Tensor(inputs[0].shape, x), Tensor(inputs[1].shape, scale), Tensor(inputs[2].shape, offset)]
-        + (inputs.count > 3 ? [residual.map { Tensor(output.shape, $0) }] : [])
+        + (hasResidual ? [residual.map { Tensor(output.shape, $0) }] : [])
     }
     let passed = gated(cotangent, by: output.buffer)
-    return channelAffineCotangents(passed, inputs: inputs, needsGradient: needsGradient)
-      + (inputs.count > 3 ? [passed] : [])
+    return channelAffineCotangents(passed, inputs: inputs, needsGradient: needsGradient) + (hasResidual ? [passed] : [])
   }
 }

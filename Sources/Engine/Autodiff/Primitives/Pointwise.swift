@@ -6,8 +6,11 @@ import Kernels
 /// Vectorized only for tensors with more than two axes, for the reason given for `sigmoid`.
 public func exp(_ x: Tensor) -> Tensor {
   let values =
-    x.shape.rank > 2
-    ? ElementWise.exp(x.buffer) : ElementWise.mapScalars(x.buffer, as: .exponential) { Foundation.exp($0) }
+    if x.shape.rank > 2 {
+      ElementWise.exp(x.buffer)
+    } else {
+      ElementWise.mapScalars(x.buffer, as: .exponential) { Foundation.exp($0) }
+    }
   return x.result(values) { cotangent, _, output in cotangent * output }
 }
 
@@ -21,8 +24,11 @@ public func log(_ x: Tensor) -> Tensor {
 /// Tensors with more axes, such as images, use a vectorized one that may differ in the last bits.
 public func sigmoid(_ x: Tensor) -> Tensor {
   let values =
-    x.shape.rank > 2
-    ? ElementWise.sigmoid(x.buffer) : ElementWise.mapScalars(x.buffer, as: .sigmoid) { 1 / (1 + Foundation.exp(-$0)) }
+    if x.shape.rank > 2 {
+      ElementWise.sigmoid(x.buffer)
+    } else {
+      ElementWise.mapScalars(x.buffer, as: .sigmoid) { 1 / (1 + Foundation.exp(-$0)) }
+    }
   return x.result(values) { cotangent, _, output in cotangent * (output - output * output) }
 }
 

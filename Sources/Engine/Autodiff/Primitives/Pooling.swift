@@ -23,7 +23,8 @@ private func findMaxima(
   let shape = PoolingShape(
     batch: x.shape[0], height: x.shape[1], width: x.shape[2], channels: x.shape[3], window: window)
   let (values, maxima) = MaxPooling.maximum(x.buffer, shape: shape, scale: scale?.buffer)
-  return (x.result(values, shape.outputShape) { cotangent, _, _ in unpooled(cotangent, at: maxima) }, maxima)
+  let output = x.result(values, shape.outputShape) { cotangent, _, _ in unpooled(cotangent, at: maxima) }
+  return (output, maxima)
 }
 
 /// Max-pooling per channel. Padding is never the maximum. The default window drops an odd last row or column.

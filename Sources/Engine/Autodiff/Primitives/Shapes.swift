@@ -16,7 +16,8 @@ extension Tensor {
     guard let view = StridedView(contiguous: target.sizes).expanded(to: shape.sizes) else {
       preconditionFailure("\(shape) does not sum to \(target)")
     }
-    return result(Indexing.sum(buffer, view, to: target), target) { cotangent, x, _ in cotangent.broadcast(to: x.shape)
+    return result(Indexing.sum(buffer, view, to: target), target) { cotangent, x, _ in
+      cotangent.broadcast(to: x.shape)
     }
   }
 

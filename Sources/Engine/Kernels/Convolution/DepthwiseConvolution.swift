@@ -28,7 +28,8 @@ enum DepthwiseConvolution {
   ) {
     let input = (shape.height, shape.width)
     let output = (shape.outputHeight, shape.outputWidth)
-    let ((height, width), (sourceHeight, sourceWidth)) = isTransposed ? (input, output) : (output, input)
+    let (height, width) = isTransposed ? input : output
+    let (sourceHeight, sourceWidth) = isTransposed ? output : input
     let channels = shape.inputChannels
     let weightRowLength = shape.window.columns.size * shape.inputChannels
     let rowTaps = WindowTaps(shape.window.rows, size: shape.height, isTransposed: isTransposed)
@@ -91,9 +92,10 @@ enum DepthwiseConvolution {
     let sums = Buffer(repeating: 0, count: shape.batch * shape.weightCount)
     let rowTaps = WindowTaps(shape.window.rows, size: shape.height, isTransposed: false)
     // Where each column of the window is over the image, not over padding.
-    let columnPositions = (0..<columns.size).map { column in
+    let columnPositions = (0..<columns.size).map { column -> Range<Int> in
       let inside = (0..<shape.outputWidth).filter { (0..<shape.width).contains(columns.pixel(at: $0, element: column)) }
-      return (inside.first ?? 0)..<(inside.last ?? -1) + 1
+      guard let first = inside.first, let last = inside.last else { return 0..<0 }
+      return first..<last + 1
     }
     Threads.parallelFor(shape.batch) { images in
       for image in images {
@@ -162,7 +164,7 @@ private struct PixelTile {
     var column = 0
     while column < width {
       let sourceStep = column + 2 < width ? step(after: column) : nil
-      let isWide = sourceStep.map { $0 == step(after: column + 1) } ?? false
+      let isWide = sourceStep != nil && sourceStep == step(after: column + 1)
       tiles.append(PixelTile(column: column, isWide: isWide, sourceStep: sourceStep ?? 0))
       column += isWide ? 3 : 1
     }

@@ -120,7 +120,9 @@ enum Im2colConvolution {
       return batch * height * band / bandCount..<batch * height * (band + 1) / bandCount
     }
     let (image, part) = band.quotientAndRemainder(dividingBy: bandsPerImage)
-    return image * height + height * part / bandsPerImage..<image * height + height * (part + 1) / bandsPerImage
+    let start = image * height + height * part / bandsPerImage
+    let end = image * height + height * (part + 1) / bandsPerImage
+    return start..<end
   }
 
   static func inputGradient(
@@ -145,7 +147,8 @@ enum Im2colConvolution {
       if let poolingIndices {
         let pooling = poolingIndices.shape
         let scattered = Buffer(repeating: 0, count: 2 * rowStride)
-        for pair in images.lowerBound * (pooling.height / 2)..<images.upperBound * (pooling.height / 2) {
+        let pairsPerImage = pooling.height / 2
+        for pair in images.lowerBound * pairsPerImage..<images.upperBound * pairsPerImage {
           let offset = pair * pooling.outputWidth * pooling.channels
           let first = pooling.upperRow(ofPair: pair)
           MaxPooling.scatterRowPair(

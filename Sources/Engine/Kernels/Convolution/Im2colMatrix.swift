@@ -36,9 +36,9 @@ struct Im2colMatrix {
     groupOutputs = shape.outputChannels / shape.groups
     let axis = shape.window.columns
     paddedRowLength = (shape.width + axis.paddingBefore + axis.paddingAfter) * groupInputs
-    isImplicit =
-      !holdsGradient && shape.groups == 1 && axis.dilation == 1 && axis.size * groupInputs >= 8
-      && groupOutputs.isMultiple(of: panelWidth) && depth * groupOutputs <= maxSmallMatrixSize
+    let hasLongRuns = axis.dilation == 1 && axis.size * groupInputs >= 8
+    let fitsMicrokernels = groupOutputs.isMultiple(of: panelWidth) && depth * groupOutputs <= maxSmallMatrixSize
+    isImplicit = !holdsGradient && shape.groups == 1 && hasLongRuns && fitsMicrokernels
     storage = Buffer(repeating: 0, count: isImplicit ? 0 : rows * shape.outputWidth * depth)
     paddedRows = Buffer(repeating: 0, count: (isImplicit ? shape.window.rows.size : 1) * paddedRowLength)
   }
@@ -239,6 +239,7 @@ struct Im2colMatrix {
   private func imageRowOffset(_ row: Int, windowRow: Int) -> Int? {
     let (image, position) = row.quotientAndRemainder(dividingBy: shape.outputHeight)
     let y = shape.window.rows.pixel(at: position, element: windowRow)
-    return y >= 0 && y < shape.height ? (image * shape.height + y) * shape.width * shape.inputChannels : nil
+    guard y >= 0, y < shape.height else { return nil }
+    return (image * shape.height + y) * shape.width * shape.inputChannels
   }
 }

@@ -103,7 +103,10 @@ struct ImagePatches {
     for index in 0..<positions.count {
       body(index, image, row, column)
       column += 1
-      if column == columns.count { (row, column) = (row + 1, 0) }
+      if column == columns.count {
+        row += 1
+        column = 0
+      }
       if row == rows.count {
         image += 1
         row = 0

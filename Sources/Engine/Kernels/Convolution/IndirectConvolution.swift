@@ -83,7 +83,10 @@ enum IndirectConvolution {
     into result: UnsafeMutablePointer<Float>
   ) {
     // If the stride exceeds the window, some pixels are never under it.
-    guard patches.elementCount > 0 else { return result.update(repeating: 0, count: positions.count * resultChannels) }
+    guard patches.elementCount > 0 else {
+      result.update(repeating: 0, count: positions.count * resultChannels)
+      return
+    }
     patches.withOffsets(ofElements: 0..<patches.elementCount, at: positions) { offsets in
       // A product covers several elements, or some of the channels of one element.
       let elementsPerProduct = max(1, maxInnerSize / patches.channels)
@@ -100,7 +103,7 @@ enum IndirectConvolution {
                 packedWeights.pointer + (element * patches.channels + channel) * panelWidth, rowStride: panelWidth,
                 panelStride: patches.elementCount * patches.channels * panelWidth),
               into: .init(result, rowStride: resultChannels, panelStride: panelWidth),
-              accumulates: element + channel > 0))
+              accumulates: element > 0 || channel > 0))
         }
       }
     }

@@ -104,8 +104,11 @@ struct WindowTaps {
       for element in 0..<axis.size {
         let pixel = axis.pixel(at: position, element: element)
         guard pixel >= 0, pixel < size else { continue }
-        taps[isTransposed ? pixel : position].append(
-          Tap(elementIndex: element, sourceIndex: isTransposed ? position : pixel))
+        if isTransposed {
+          taps[pixel].append(Tap(elementIndex: element, sourceIndex: position))
+        } else {
+          taps[position].append(Tap(elementIndex: element, sourceIndex: pixel))
+        }
       }
     }
     self.taps = taps

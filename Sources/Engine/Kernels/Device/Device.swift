@@ -174,10 +174,11 @@ public enum ElementIndices: Sendable {
 
   /// Stores indices where a buffer has its elements.
   public init(_ values: [Int], for buffer: Buffer) {
-    self =
-      buffer.device.map {
-        .deviceMemory($0.indices(copying: values), in: IndexedAxis(size: buffer.count), count: values.count)
-      } ?? .mainMemory(values)
+    if let device = buffer.device {
+      self = .deviceMemory(device.indices(copying: values), in: IndexedAxis(size: buffer.count), count: values.count)
+    } else {
+      self = .mainMemory(values)
+    }
   }
 
   public var count: Int {

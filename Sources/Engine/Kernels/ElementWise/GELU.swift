@@ -32,7 +32,8 @@ extension ElementWise {
       let exponent = device.apply(.affine(scale: -0.5, offset: 0), to: device.apply(.multiply, to: x, x))
       value = device.apply(.multiply, to: value, device.apply(.exponential, to: exponent))
     }
-    return factor.map { device.apply(.multiply, to: value, $0) } ?? value
+    guard let factor else { return value }
+    return device.apply(.multiply, to: value, factor)
   }
 
   /// The polynomial p by which the density φ is multiplied in the derivatives from the second one on, highest power

@@ -38,14 +38,14 @@ public enum Indexing {
       return .deviceMemory(
         device.argmax(x, rowLength: rowLength), in: IndexedAxis(outer: rows, size: rowLength), count: rows)
     }
-    return .mainMemory(
-      stride(from: 0, to: x.count, by: rowLength).map { start in
-        var best = start
-        for index in start..<start + rowLength where x.pointer[index] > x.pointer[best] {
-          best = index
-        }
-        return best
-      })
+    let indices = stride(from: 0, to: x.count, by: rowLength).map { start -> Int in
+      var best = start
+      for index in start..<start + rowLength where x.pointer[index] > x.pointer[best] {
+        best = index
+      }
+      return best
+    }
+    return .mainMemory(indices)
   }
 
   /// Row by row. Each buffer has rows of its own length.

@@ -12,7 +12,11 @@ public enum PerChannel {
     precondition(channels > 0 && x.count.isMultiple(of: channels), "a scale needs whole rows of channels")
     if let device = commonDevice(x, scale) {
       var result =
-        offset.map { device.channelAffine(x, scale: scale, offset: $0) } ?? device.apply(.multiply, to: x, scale)
+        if let offset {
+          device.channelAffine(x, scale: scale, offset: offset)
+        } else {
+          device.apply(.multiply, to: x, scale)
+        }
       if let addend { result = device.apply(.add, to: result, addend) }
       return appliesRelu ? device.apply(.relu, to: result) : result
     }
@@ -51,10 +55,10 @@ public enum PerChannel {
     if let device = commonDevice(x, y) {
       return device.channelAffineGradient(y, x: x, scale: nil, channels: channels).scale
     }
-    return Buffer(
-      sums(x.count / channels, channels) { access, index, _ in
-        [access.load(x.pointer + index) * access.load(y.pointer + index)]
-      })
+    let totals = sums(x.count / channels, channels) { access, index, _ in
+      [access.load(x.pointer + index) * access.load(y.pointer + index)]
+    }
+    return Buffer(totals)
   }
 
   /// The gradients with respect to all operands of `affine` with ReLU, in one pass over memory.
@@ -106,21 +110,21 @@ public enum PerChannel {
   /// Over the first eighth of the pixels.
   private static func approximateMean(_ x: Buffer, channels: Int) -> Buffer {
     let rows = max(1, x.count / channels / 8)
-    return Buffer(
-      sums(rows, channels) { access, index, _ in [access.load(x.pointer + index)] }.map { $0 / Float(rows) })
+    let totals = sums(rows, channels) { access, index, _ in [access.load(x.pointer + index)] }
+    return Buffer(totals.map { $0 / Float(rows) })
   }
 
   /// For each channel the mean of x - center, followed by the mean of (x - center)^2 for each channel.
   private static func moments(_ x: Buffer, around center: Buffer) -> Buffer {
     let rows = x.count / center.count
     let channels = center.count
-    return Buffer(
-      sums(rows, channels) { access, index, channel in
-        // Once per cache line of 16 floats.
-        if channel & 15 == 0 { heatsweep_prefetch(x.pointer + index + prefetchDistance) }
-        let difference = access.load(x.pointer + index) - access.load(center.pointer + channel)
-        return [difference, difference * difference]
-      }.map { $0 / Float(rows) })
+    let totals = sums(rows, channels) { access, index, channel in
+      // Once per cache line of 16 floats.
+      if channel & 15 == 0 { heatsweep_prefetch(x.pointer + index + prefetchDistance) }
+      let difference = access.load(x.pointer + index) - access.load(center.pointer + channel)
+      return [difference, difference * difference]
+    }
+    return Buffer(totals.map { $0 / Float(rows) })
   }
 
   /// How many floats ahead data is prefetched. The hardware prefetcher alone stops at the end of each page of 4 KiB.
@@ -171,6 +175,12 @@ public enum PerChannel {
         }
       }
     }
-    return (0..<size).map { index in Float((0..<partCount).reduce(0.0) { $0 + totals[$1 * size + index] }) }
+    return (0..<size).map { index -> Float in
+      var total = 0.0
+      for part in 0..<partCount {
+        total += totals[part * size + index]
+      }
+      return Float(total)
+    }
   }
 }

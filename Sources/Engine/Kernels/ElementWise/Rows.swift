@@ -8,7 +8,7 @@ public enum Rows {
       let from = x.pointer + start
       let to = result.pointer + start
       microkernels.map(.exponential(offset: maximum(from, rowLength)), from, times: nil, into: to, count: rowLength)
-      let total = sum(rowLength) { $1.load(to + $0) }
+      let total = sum(rowLength) { index, access in access.load(to + index) }
       visitChannels(rowLength) { index, access in access.store(access.load(to + index) / total, to: to + index) }
     }
     return result
@@ -28,7 +28,7 @@ public enum Rows {
       let from = gradient + start
       let y = output.pointer + start
       let to = result.pointer + start
-      let product = sum(rowLength) { $1.load(from + $0) * $1.load(y + $0) }
+      let product = sum(rowLength) { index, access in access.load(from + index) * access.load(y + index) }
       visitChannels(rowLength) { index, access in
         access.store((access.load(from + index) - product) * access.load(y + index), to: to + index)
       }
@@ -68,8 +68,9 @@ public enum Rows {
       let y = output.pointer + start
       let to = result.pointer + start
       let factor = standardization(of: x.pointer + start, rowLength, epsilon).factor
-      let mean = sum(rowLength) { $1.load(from + $0) } / Float(rowLength)
-      let product = sum(rowLength) { $1.load(from + $0) * $1.load(y + $0) } / Float(rowLength)
+      let mean = sum(rowLength) { index, access in access.load(from + index) } / Float(rowLength)
+      let dotProduct = sum(rowLength) { index, access in access.load(from + index) * access.load(y + index) }
+      let product = dotProduct / Float(rowLength)
       visitChannels(rowLength) { index, access in
         let value = access.load(from + index) - mean - access.load(y + index) * product
         access.store(value * factor, to: to + index)
@@ -82,7 +83,7 @@ public enum Rows {
   @inline(__always) private static func standardization(
     of row: UnsafePointer<Float>, _ length: Int, _ epsilon: Float
   ) -> (mean: Float, factor: Float) {
-    let mean = sum(length) { $1.load(row + $0) } / Float(length)
+    let mean = sum(length) { index, access in access.load(row + index) } / Float(length)
     let squares = sum(length) { index, access in
       let difference = access.load(row + index) - mean
       return difference * difference

@@ -83,7 +83,8 @@ public struct StridedView: Hashable, Sendable {
       expected /= max(1, sizes[axis])
       guard strides[axis] == expected else { return nil }
     }
-    return offset == 0 ? StridedView(sizes: axes.map { sizes[$0] }, strides: axes.map { viewStrides[$0] }) : nil
+    guard offset == 0 else { return nil }
+    return StridedView(sizes: axes.map { sizes[$0] }, strides: axes.map { viewStrides[$0] })
   }
 }
 

@@ -39,8 +39,9 @@ public enum InstructionSet: String, Codable, Sendable, CaseIterable {
     guard set.canBePinned else { throw InstructionSetError.unsupported(set) }
     // The first use of `current` takes the pinned set, so the set is stored before `current` is read.
     let isFirstPin = pinned.withLock { pinned in
-      defer { pinned = pinned ?? set }
-      return pinned == nil
+      guard pinned == nil else { return false }
+      pinned = set
+      return true
     }
     guard current == set, !isFirstPin || limitOneDNN() else { throw InstructionSetError.otherSetInUse(set) }
   }
@@ -63,7 +64,8 @@ public enum InstructionSet: String, Codable, Sendable, CaseIterable {
 
   /// If the set is pinned or AVX-512 is disabled. Returns `false` if oneDNN has already computed anything.
   @discardableResult static func limitOneDNN() -> Bool {
-    guard pinned.withLock({ $0 }) != nil || (current == .avx2 && heatsweep_cpu_has_avx512() != 0) else { return true }
+    let isPinned = pinned.withLock { $0 != nil }
+    guard isPinned || (current == .avx2 && heatsweep_cpu_has_avx512() != 0) else { return true }
     return dnnl_set_max_cpu_isa(current == .avx2 ? dnnl_cpu_isa_avx2 : dnnl_cpu_isa_avx512_core) == dnnl_success
   }
 

@@ -163,10 +163,11 @@ enum BufferPool {
   }
 
   static func acquire(capacity: Int) -> UnsafeMutableRawPointer {
-    free.withLock { lists in
-      Block(
-        pointer: lists.blocks[capacity]?.popLast() ?? lists.allocate(byteCount: capacity * MemoryLayout<Float>.stride))
-    }.pointer
+    let block = free.withLock { lists in
+      if let reused = lists.blocks[capacity]?.popLast() { return Block(pointer: reused) }
+      return Block(pointer: lists.allocate(byteCount: capacity * MemoryLayout<Float>.stride))
+    }
+    return block.pointer
   }
 
   static func release(_ pointer: UnsafeMutableRawPointer, capacity: Int) {

@@ -31,7 +31,8 @@ public enum FloatFormat {
       }
     case .bfloat16:
       for index in 0..<count {
-        target[index] = Float(bitPattern: UInt32(bytes.loadUnaligned(fromByteOffset: 2 * index, as: UInt16.self)) << 16)
+        let upperHalf = bytes.loadUnaligned(fromByteOffset: 2 * index, as: UInt16.self)
+        target[index] = Float(bitPattern: UInt32(upperHalf) << 16)
       }
     }
   }

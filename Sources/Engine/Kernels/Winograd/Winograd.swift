@@ -159,11 +159,11 @@ struct WinogradWeights {
     let transposed = Buffer(uninitialized: 9 * channels.count * outputCount)
     // Rotated by 180 degrees: the first element becomes the last.
     for element in 0..<9 {
+      let firstRow = element * outputChannels + panels.lowerBound * panelWidth
+      let from = weights.pointer + firstRow * inputChannels + channels.lowerBound
+      let to = transposed.pointer + (8 - element) * channels.count * outputCount
       transpose(
-        weights.pointer + (element * outputChannels + panels.lowerBound * panelWidth) * inputChannels
-          + channels.lowerBound,
-        rowStride: inputChannels, into: transposed.pointer + (8 - element) * channels.count * outputCount,
-        rowStride: outputCount, rows: outputCount, columns: channels.count)
+        from, rowStride: inputChannels, into: to, rowStride: outputCount, rows: outputCount, columns: channels.count)
     }
     microkernels.transformWeights(
       WeightPanels(

@@ -28,9 +28,11 @@ struct WinogradPlan {
     let hasSmallWeights = weightSize <= Self.maxSizeOfSmallWeights && weightSize <= 2 * inputSize
     tilesPerBlock = min(grid.count, hasSmallWeights ? tilesPerBlockForSmallWeights : Self.tilesPerBlockForLargeWeights)
     panelsPerBlock = hasSmallWeights ? panelCount : min(panelCount, Self.panelsPerBlockForLargeWeights)
-    inputChannelsPerBlock =
-      hasSmallWeights || tilesPerBlock < grid.count
-      ? inputChannels : min(inputChannels, Self.inputChannelsPerBlockForLargeWeights)
+    if hasSmallWeights || tilesPerBlock < grid.count {
+      inputChannelsPerBlock = inputChannels
+    } else {
+      inputChannelsPerBlock = min(inputChannels, Self.inputChannelsPerBlockForLargeWeights)
+    }
   }
 
   /// The plan for products of tiles with weights.
@@ -118,7 +120,9 @@ extension ConvolutionShape {
   func tileGrid(isPooled: Bool) -> TileGrid {
     let four = TileGrid(.four, batch: batch, height: height, width: width, isPooled: isPooled)
     let channelPairs = inputChannels * outputChannels
-    guard channelPairs < 1 << 11 || (channelPairs > 1 << 14 && channelPairs <= 1 << 16) else { return four }
+    let hasFewChannels = channelPairs < 32 * 64
+    let hasManyChannels = channelPairs > 128 * 128 && channelPairs <= 256 * 256
+    guard hasFewChannels || hasManyChannels else { return four }
     let six = TileGrid(.six, batch: batch, height: height, width: width, isPooled: isPooled)
     return 8 * six.multiplications <= 7 * four.multiplications ? six : four
   }

@@ -123,8 +123,13 @@ private struct InvertedResidualBuilder {
 // Weights files can also have timm's names.
 extension Architecture {
   private static let efficientNetStages: [InvertedResidualBuilder.Stage] = [
-    (1, 3, 1, 16, 1), (6, 3, 2, 24, 2), (6, 5, 2, 40, 2), (6, 3, 2, 80, 3), (6, 5, 1, 112, 3), (6, 5, 2, 192, 4),
-    (6, 3, 1, 320, 1),
+    (expansion: 1, size: 3, stride: 1, channels: 16, blocks: 1),
+    (expansion: 6, size: 3, stride: 2, channels: 24, blocks: 2),
+    (expansion: 6, size: 5, stride: 2, channels: 40, blocks: 2),
+    (expansion: 6, size: 3, stride: 2, channels: 80, blocks: 3),
+    (expansion: 6, size: 5, stride: 1, channels: 112, blocks: 3),
+    (expansion: 6, size: 5, stride: 2, channels: 192, blocks: 4),
+    (expansion: 6, size: 3, stride: 1, channels: 320, blocks: 1),
   ]
 
   /// As in torchvision, without stochastic depth.
@@ -145,8 +150,13 @@ extension Architecture {
       + "and linear bottlenecks. CVPR, 4510–4520.", pretrainedWeights: "timm/mobilenetv2_100.ra_in1k"
   ) { network, classCount in
     let stages: [InvertedResidualBuilder.Stage] = [
-      (1, 3, 1, 16, 1), (6, 3, 2, 24, 2), (6, 3, 2, 32, 3), (6, 3, 2, 64, 4), (6, 3, 1, 96, 3), (6, 3, 2, 160, 3),
-      (6, 3, 1, 320, 1),
+      (expansion: 1, size: 3, stride: 1, channels: 16, blocks: 1),
+      (expansion: 6, size: 3, stride: 2, channels: 24, blocks: 2),
+      (expansion: 6, size: 3, stride: 2, channels: 32, blocks: 3),
+      (expansion: 6, size: 3, stride: 2, channels: 64, blocks: 4),
+      (expansion: 6, size: 3, stride: 1, channels: 96, blocks: 3),
+      (expansion: 6, size: 3, stride: 2, channels: 160, blocks: 3),
+      (expansion: 6, size: 3, stride: 1, channels: 320, blocks: 1),
     ]
     var builder = InvertedResidualBuilder(network: network, activation: .relu6, naming: .mobilenetV2)
     network = try builder.build(stages, classCount: classCount)

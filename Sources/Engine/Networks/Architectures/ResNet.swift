@@ -42,8 +42,7 @@ extension Architecture {
             let isLast = index == windows.count - 1
             try convolve(
               "\(name).conv\(index + 1)", norm: "\(name).bn\(index + 1)", filters: isLast ? outputs : filters,
-              size: size,
-              stride: stride, inputIndex: inputIndex)
+              size: size, stride: stride, inputIndex: inputIndex)
             if !isLast { inputIndex = try network.add("\(name).relu\(index + 1)", Activation.relu) }
           }
           try network.add("\(name).sum", Arithmetic.add, [network.layers.count - 1, shortcutIndex])

@@ -41,8 +41,7 @@ extension Network {
           layerName, Convolution(filters: sizes[2], window: window, hasBias: true, initializer: .heUniform))
         try network.add("\(layerName).relu", Activation.relu)
       case "pool", "average":
-        let size = try words.isEmpty ? 2 : Int(words.removeFirst()) ?? { throw invalid() }()
-        guard words.isEmpty, size > 0 else { throw invalid() }
+        guard words.count <= 1, let size = Int(words.first ?? "2"), size > 0 else { throw invalid() }
         let window = Window(size, stride: size)
         if kind == "pool" {
           try network.add(layerName, MaxPool(window))

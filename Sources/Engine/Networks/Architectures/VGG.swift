@@ -5,7 +5,8 @@ extension Architecture {
   static let vgg16 = Architecture(
     name: "vgg16", summary: "VGG16 (Simonyan and Zisserman, 2015)",
     reference: "Simonyan, K., Zisserman, A. (2015). Very deep convolutional networks for large-scale image "
-      + "recognition. ICLR.", pretrainedWeights: "timm/vgg16.tv_in1k"
+      + "recognition. ICLR.",
+    pretrainedWeights: "timm/vgg16.tv_in1k"
   ) { network, classCount in
     try network.addVGG(
       filters: [[64, 64], [128, 128], [256, 256, 256], [512, 512, 512], [512, 512, 512]], classCount: classCount

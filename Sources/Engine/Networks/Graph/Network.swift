@@ -67,10 +67,9 @@ public struct Network: Sendable {
       throw NetworkError(
         "layer `\(name)`: expected at most \(Self.limits.layers) layers, each with earlier layers as inputs")
     }
-    let sources = inputs.map {
-      $0 < 0
-        ? LayerInput(shape: inputShape, grid: PixelGrid(inputShape))
-        : LayerInput(shape: layers[$0].shape, grid: layers[$0].grid)
+    let sources = inputs.map { input -> LayerInput in
+      guard input >= 0 else { return LayerInput(shape: inputShape, grid: PixelGrid(inputShape)) }
+      return LayerInput(shape: layers[input].shape, grid: layers[input].grid)
     }
     let shapes = sources.map(\.shape)
     let sourceNames = inputs.map { $0 < 0 ? "the images" : "`\(layers[$0].name)`" }.joined(separator: " and ")
@@ -205,9 +204,9 @@ extension Network {
   /// The index of the last layer that `forwardFeatures` computes, or `imagesIndex`: the last one that is neither
   /// trained, in the head nor after an attribution layer, and whose output is the only one that later layers need.
   package var featureLayerIndex: Int {
-    lastLayerWithSoleOutput(
-      upTo: ([headStartIndex - 1, (firstTrainedLayerIndex ?? .max) - 1] + attributionLayers.compactMap(index(ofLayer:)))
-        .min() ?? Self.imagesIndex)
+    let lastUntrained = min(headStartIndex, firstTrainedLayerIndex ?? .max) - 1
+    let firstAttribution = attributionLayers.compactMap(index(ofLayer:)).min() ?? Int.max
+    return lastLayerWithSoleOutput(upTo: min(lastUntrained, firstAttribution))
   }
 
   /// The index of the layer whose output is the input of the first trained layer of the head, such as the pooled
@@ -244,10 +243,12 @@ extension Network {
   public var hasIdenticalCAMs: Bool {
     guard let index = attributionLayerIndex else { return false }
     let following = layers[(index + 1)...]
-    return following.first?.operation as? AveragePool == .global && following.first?.inputs == [index]
-      && following.dropFirst().allSatisfy {
-        $0.operation is Reshaping || $0.operation is Dropout || $0.operation is Dense
-      } && following.count { $0.operation is Dense } == 1
+    let isPooledGlobally = following.first?.operation as? AveragePool == .global && following.first?.inputs == [index]
+    let isHeadLinear = following.dropFirst().allSatisfy {
+      $0.operation is Reshaping || $0.operation is Dropout || $0.operation is Dense
+    }
+    let denseCount = following.count { $0.operation is Dense }
+    return isPooledGlobally && isHeadLinear && denseCount == 1
   }
 
   /// Returns the geometry of a layer's maps; `nil` if the network has no layer of this name with pixels.
@@ -294,9 +295,9 @@ extension Network {
       else { return nil }
       return grid
     }
-    var index =
-      grids.lastIndex { $0.map { min($0.rows, $0.columns) >= Self.minMapSize } ?? false }
-      ?? grids.lastIndex { $0.map { $0.rows * $0.columns > 1 } ?? false } ?? grids.lastIndex { $0 != nil }
+    let lastLarge = grids.lastIndex { $0.map { min($0.rows, $0.columns) >= Self.minMapSize } ?? false }
+    let lastWithSeveralPixels = grids.lastIndex { $0.map { $0.rows * $0.columns > 1 } ?? false }
+    var index = lastLarge ?? lastWithSeveralPixels ?? grids.lastIndex { $0 != nil }
     // An activation function outside of all modules belongs to no layer that can be selected in PyTorch. In DenseNet,
     // it follows `features`.
     if let last = index, layers[last].operation is Activation, !layers[last].name.contains("."),
@@ -307,8 +308,8 @@ extension Network {
     guard let index else { return "" }
     // The shortest name that refers to the same layer, such as `conv5` for `conv5.relu`.
     let parts = layers[index].name.split(separator: ".", omittingEmptySubsequences: false)
-    return (1...parts.count).map { parts.prefix($0).joined(separator: ".") }.first { self.index(ofLayer: $0) == index }
-      ?? layers[index].name
+    let shortenedNames = (1...parts.count).map { parts.prefix($0).joined(separator: ".") }
+    return shortenedNames.first { self.index(ofLayer: $0) == index } ?? layers[index].name
   }
 
   /// The shape of the feature map that is flattened, in channels-last order, to the input of a layer, if any.
@@ -335,9 +336,8 @@ extension Network {
       !consumers[index].isEmpty
         && consumers[index].allSatisfy { consumer in
           let operation = layers[consumer].operation
-          return operation is Dense
-            || ((operation is Activation || operation is Dropout || operation is BatchNormalization)
-              && feedsOnlyDenseLayers(consumer))
+          let isElementWise = operation is Activation || operation is Dropout || operation is BatchNormalization
+          return operation is Dense || (isElementWise && feedsOnlyDenseLayers(consumer))
         }
     }
 
@@ -353,11 +353,8 @@ extension Network {
     guard count != classCount else { return self }
     let (classifiers, following) = classifiersAndFollowing
     guard !classifiers.isEmpty else {
-      throw NetworkError(
-        """
-        \(name) ends in \(layers.last.map { "`\($0.name)` (\($0.operation.summary))" } ?? "no layer"), expected a \
-        dense layer or a convolution for \(count) classes
-        """)
+      let lastLayer = layers.last.map { "`\($0.name)` (\($0.operation.summary))" } ?? "no layer"
+      throw NetworkError("\(name) ends in \(lastLayer), expected a dense layer or a convolution for \(count) classes")
     }
     return try replacingOperations { index, layer in
       switch layer.operation {

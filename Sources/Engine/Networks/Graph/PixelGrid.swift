@@ -27,15 +27,15 @@ public struct PixelGrid: Hashable, Sendable {
   func fitting(_ shape: Shape) -> PixelGrid? {
     switch shape.rank {
     case 2: shape[0] == positionCount ? self : nil
-    case 3: leadingTokens == 0 && (shape[0], shape[1]) == (rows, columns) ? self : nil
+    case 3: leadingTokens == 0 && shape[0] == rows && shape[1] == columns ? self : nil
     default: nil
     }
   }
 
   /// Returns the grid without the first tokens, or `nil` if pixels are missing from the remaining positions.
   func droppingTokens(_ dropped: Int, remaining count: Int) -> PixelGrid? {
-    dropped <= leadingTokens && count == positionCount - dropped
-      ? PixelGrid(rows: rows, columns: columns, leadingTokens: leadingTokens - dropped) : nil
+    guard dropped <= leadingTokens, count == positionCount - dropped else { return nil }
+    return PixelGrid(rows: rows, columns: columns, leadingTokens: leadingTokens - dropped)
   }
 }
 

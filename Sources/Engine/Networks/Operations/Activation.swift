@@ -135,6 +135,8 @@ public struct Activation: LayerOperation {
     nil
   }
 
+  private var onnxFunctionName: String { Self.onnxFunctions.first(where: { $0.value == function })?.key ?? "" }
+
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     switch function {
     case .clip(let low, let high): [ONNXOperator("Clip", constants: [.float(low), .float(high)])]
@@ -147,11 +149,7 @@ public struct Activation: LayerOperation {
     case .elu(let alpha, let scale): [ONNXOperator("Selu", ["alpha": .float(alpha), "gamma": .float(scale)])]
     case .power(let exponent): [ONNXOperator("Pow", constants: [.float(exponent)])]
     default:
-      [
-        ONNXOperator(
-          Self.onnxFunctions.first(where: { $0.value == function })?.key ?? "",
-          opsetVersion: function == .mish ? 18 : 17)
-      ]
+      [ONNXOperator(onnxFunctionName, opsetVersion: function == .mish ? 18 : 17)]
     }
   }
 }

@@ -30,7 +30,8 @@ public struct Arithmetic: LayerOperation {
   public static let multiply = Arithmetic(.multiply)
 
   public func outputShape(for inputs: [Shape]) throws -> Shape {
-    let shapes = inputs + (try constant.map { [try $0.checkedShape()] } ?? [])
+    var shapes = inputs
+    if let constant { shapes.append(try constant.checkedShape()) }
     guard shapes.count == 2, shapes[0].rank == shapes[1].rank else {
       throw NetworkError(
         "expected two inputs with the same number of axes, found \(shapes.map(\.text).joined(separator: " and "))")

@@ -29,8 +29,10 @@ public struct Concatenation: LayerOperation {
     let rank = inputs[0].shape.rank
     guard let axis, axis < rank - 2 else { return concatenated(inputs) }
     // `concatenated` joins tensors along their last axis, so this axis and all after it are merged into one.
-    let merged = inputs.map {
-      $0.reshaped(Shape(Array($0.shape.sizes[...axis]) + [$0.shape.sizes[(axis + 1)...].reduce(1, *)]))
+    let merged = inputs.map { input -> Tensor in
+      let outerSizes = Array(input.shape.sizes[...axis])
+      let mergedSize = input.shape.sizes[(axis + 1)...].reduce(1, *)
+      return input.reshaped(Shape(outerSizes + [mergedSize]))
     }
     var sizes = inputs[0].shape.sizes
     sizes[axis + 1] = inputs.reduce(0) { $0 + $1.shape[axis + 1] }
@@ -56,7 +58,8 @@ public struct Concatenation: LayerOperation {
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     let last = inputs[0].rank - 1
     let axis = axis ?? last
-    let position = layout == .channelsLast ? axis + 1 : axis == last ? 1 : axis + 2
+    let channelsFirstPosition = axis == last ? 1 : axis + 2
+    let position = layout == .channelsLast ? axis + 1 : channelsFirstPosition
     return [ONNXOperator("Concat", ["axis": .integer(position)])]
   }
 }

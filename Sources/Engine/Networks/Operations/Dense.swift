@@ -20,8 +20,10 @@ public struct Dense: LayerOperation {
   }
 
   public func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] {
-    [ParameterDeclaration(name: "kernel", shape: [inputs[0].sizes.last ?? 1, units], initializer: initializer)]
-      + (hasBias ? [ParameterDeclaration(name: "bias", shape: [units], initializer: .zeros)] : [])
+    let inputCount = inputs[0].sizes.last ?? 1
+    let kernel = ParameterDeclaration(name: "kernel", shape: [inputCount, units], initializer: initializer)
+    guard hasBias else { return [kernel] }
+    return [kernel, ParameterDeclaration(name: "bias", shape: [units], initializer: .zeros)]
   }
 
   public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
@@ -46,7 +48,7 @@ public struct Dense: LayerOperation {
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     guard inputs[0].rank > 1 else { return [ONNXOperator("Gemm", ["transB": .integer(1)])] }
     // `Gemm` takes matrices only, and the kernel is stored as units x inputs.
-    return [ONNXOperator("Einsum", ["equation": .text("...i,oi->...o")], parameters: [0])]
-      + (hasBias ? [ONNXOperator("Add", parameters: [1])] : [])
+    let multiplication = ONNXOperator("Einsum", ["equation": .text("...i,oi->...o")], parameters: [0])
+    return hasBias ? [multiplication, ONNXOperator("Add", parameters: [1])] : [multiplication]
   }
 }

@@ -48,13 +48,11 @@ public struct Interpolation: LayerOperation {
       matrix.broadcast(to: Shape([count] + matrix.shape.sizes))
     }
 
-    let x = matrixProduct(
-      weights(method.matrix(from: height, to: rows), count: batch),
-      inputs[0].reshaped([batch, height, width * channels]))
-    return matrixProduct(
-      weights(method.matrix(from: width, to: columns), count: batch * rows),
-      x.reshaped([batch * rows, width, channels])
-    ).reshaped([batch, rows, columns, channels])
+    let rowWeights = weights(method.matrix(from: height, to: rows), count: batch)
+    let withNewRows = matrixProduct(rowWeights, inputs[0].reshaped([batch, height, width * channels]))
+    let columnWeights = weights(method.matrix(from: width, to: columns), count: batch * rows)
+    let resized = matrixProduct(columnWeights, withNewRows.reshaped([batch * rows, width, channels]))
+    return resized.reshaped([batch, rows, columns, channels])
   }
 
   public func multiplyAccumulates(for inputs: [Shape]) -> Int {
@@ -75,10 +73,11 @@ public struct Interpolation: LayerOperation {
   public var summary: String { "resize to \(rows) x \(columns), \(method == .area ? "mean" : method.rawValue)" }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
-    let matrices = (method.matrix(from: inputs[0][0], to: rows), method.matrix(from: inputs[0][1], to: columns))
+    let rowWeights = method.matrix(from: inputs[0][0], to: rows)
+    let columnWeights = method.matrix(from: inputs[0][1], to: columns)
     return [
-      ONNXOperator("MatMul", constants: [.matrix(matrices.0.value)], startsWithParameters: true),
-      ONNXOperator("MatMul", constants: [.matrix(matrices.1.permuted([1, 0]).value)]),
+      ONNXOperator("MatMul", constants: [.matrix(rowWeights.value)], startsWithParameters: true),
+      ONNXOperator("MatMul", constants: [.matrix(columnWeights.permuted([1, 0]).value)]),
     ]
   }
 }

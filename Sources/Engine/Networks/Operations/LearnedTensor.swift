@@ -76,8 +76,12 @@ public struct ConstantParameter: Codable, Hashable, Sendable {
 
   /// - Throws: `NetworkError` if the sizes are invalid, since networks can come from untrusted files.
   func checkedShape() throws -> Shape {
-    guard shape.allSatisfy({ (1...1 << 24).contains($0) }), shape.reduce(1.0, { $0 * Double($1) }) <= Double(1 << 28),
-      storedSizes.map({ $0.reduce(1.0) { $0 * Double($1) } == shape.reduce(1.0) { $0 * Double($1) } }) ?? true
+    func product(_ sizes: [Int]) -> Double {
+      sizes.reduce(1.0) { $0 * Double($1) }
+    }
+
+    guard shape.allSatisfy({ (1...1 << 24).contains($0) }), product(shape) <= Double(1 << 28),
+      product(storedSizes ?? shape) == product(shape)
     else { throw NetworkError("the parameter \(name) has invalid sizes \(shape)") }
     return Shape(shape)
   }

@@ -70,8 +70,8 @@ public struct Rearrangement: LayerOperation {
     var expected = channels
     for (size, stride) in zip(sizes, strides).reversed() where stride >= channels && size > 1 {
       guard stride == expected else { return nil }
-      positions = positions * size
-      expected = expected * size
+      positions *= size
+      expected *= size
     }
     return grid.droppingTokens(offset / channels, remaining: positions)?.fitting(shape)
   }
@@ -113,7 +113,8 @@ public struct Rearrangement: LayerOperation {
   }
 
   public var summary: String {
-    strides.contains(0) ? "repetition" : offset == 0 && view.count == view.requiredCount ? "transpose" : "slice"
+    if strides.contains(0) { return "repetition" }
+    return offset == 0 && view.count == view.requiredCount ? "transpose" : "slice"
   }
 
   public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
@@ -129,17 +130,13 @@ public struct Rearrangement: LayerOperation {
       ]
     }
     let sliced = axes.indices.filter { axes[$0].range != 0..<axes[$0].size }
-    return [ONNXOperator("Reshape", constants: [.integers([0] + axes.map(\.size))])]
-      + (sliced.isEmpty
-        ? []
-        : [
-          ONNXOperator(
-            "Slice",
-            constants: [
-              .integers(sliced.map { axes[$0].range.lowerBound }), .integers(sliced.map { axes[$0].range.upperBound }),
-              .integers(sliced.map { $0 + 1 }),
-            ])
-        ]) + [ONNXOperator("Transpose", ["perm": .integers([0] + order.map { $0 + 1 })]), result]
+    let reshape = ONNXOperator("Reshape", constants: [.integers([0] + axes.map(\.size))])
+    let transpose = ONNXOperator("Transpose", ["perm": .integers([0] + order.map { $0 + 1 })])
+    guard !sliced.isEmpty else { return [reshape, transpose, result] }
+    let starts = sliced.map { axes[$0].range.lowerBound }
+    let ends = sliced.map { axes[$0].range.upperBound }
+    let slice = ONNXOperator("Slice", constants: [.integers(starts), .integers(ends), .integers(sliced.map { $0 + 1 })])
+    return [reshape, slice, transpose, result]
   }
 
   /// Expresses the view as a reshape, a slice and a transpose; `nil` if elements are repeated or strides do not fit.

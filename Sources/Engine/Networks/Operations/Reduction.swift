@@ -45,7 +45,8 @@ public struct Reduction: LayerOperation {
   }
 
   public var summary: String {
-    "\(function) over \(axes.count == 1 ? "axis" : "axes") \(axes.map { String($0 + 1) }.joined(separator: " and "))"
+    let numbers = axes.map { String($0 + 1) }.joined(separator: " and ")
+    return "\(function) over \(axes.count == 1 ? "axis" : "axes") \(numbers)"
   }
 
   public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {

@@ -18,9 +18,12 @@ public struct Reshaping: LayerOperation {
     for size in sizes {
       try require(size, in: 1...1 << 28, "sizes")
     }
-    let (count, overflow) = sizes.reduce((1, false)) {
-      let product = $0.0.multipliedReportingOverflow(by: $1)
-      return (product.partialValue, $0.1 || product.overflow)
+    var count = 1
+    var overflow = false
+    for size in sizes {
+      let product = count.multipliedReportingOverflow(by: size)
+      count = product.partialValue
+      if product.overflow { overflow = true }
     }
     guard inputs.count == 1, !overflow, count == inputs[0].count else {
       throw NetworkError("\(inputs.map(\.text).joined(separator: " and ")) cannot be reshaped to \(Shape(sizes).text)")
@@ -48,14 +51,12 @@ public struct Reshaping: LayerOperation {
   /// A flattened image has channels-first order in ONNX, and so do the weights of the dense layer after it
   /// (`Network.flattenedMapShape`).
   public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
-    isChannelsFirst || sizes.count == 1 && inputs[0].rank == 3 ? .channelsFirst : .channelsLast
+    isChannelsFirst || (sizes.count == 1 && inputs[0].rank == 3) ? .channelsFirst : .channelsLast
   }
 
   public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     guard sizes.count > 1 else { return [ONNXOperator("Flatten", ["axis": .integer(1)])] }
-    let shape = Shape(sizes)
-    return [
-      ONNXOperator("Reshape", constants: [.integers([0] + (layout == .channelsFirst ? shape.channelsFirst : sizes))])
-    ]
+    let onnxSizes = layout == .channelsFirst ? Shape(sizes).channelsFirst : sizes
+    return [ONNXOperator("Reshape", constants: [.integers([0] + onnxSizes)])]
   }
 }

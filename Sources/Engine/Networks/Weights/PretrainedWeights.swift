@@ -57,9 +57,10 @@ public struct PretrainedWeights: Sendable {
       }
     }
     guard problems.isEmpty else {
-      let rest =
-        problems.count > Self.maxReportedProblems ? "; and \(problems.count - Self.maxReportedProblems) more" : ""
-      throw WeightsError("\(name): \(problems.prefix(Self.maxReportedProblems).joined(separator: "; "))\(rest)")
+      let reported = problems.prefix(Self.maxReportedProblems).joined(separator: "; ")
+      let omittedCount = problems.count - Self.maxReportedProblems
+      let rest = omittedCount > 0 ? "; and \(omittedCount) more" : ""
+      throw WeightsError("\(name): \(reported)\(rest)")
     }
     self.values = values
   }
@@ -148,8 +149,10 @@ public struct StoredTensor {
 
   /// The axes of `unflattenedSizes` in PyTorch's order; `nil` if the order is the same.
   private var fileAxes: [Int]? {
+    if isKernel { return [3, 2, 0, 1] }
     let rank = unflattenedSizes.count
-    return isKernel ? [3, 2, 0, 1] : storedSizes != nil || rank < 2 ? nil : [rank - 1] + Array(0..<rank - 1)
+    guard storedSizes == nil, rank >= 2 else { return nil }
+    return [rank - 1] + Array(0..<rank - 1)
   }
 }
 
@@ -158,22 +161,25 @@ extension Network {
   /// from, and the prefix of the names in the file; several prefixes if the file has all tensors several times.
   func storedTensors(matching names: Set<String>) -> (tensors: [StoredTensor], prefixes: [String]) {
     let aliasCount = layers.map(\.aliases.count).max() ?? 0
-    let schemes: [[StoredTensor]] =
-      [
-        storedTensors { layer, name in "\(layer.name)/\(name)" },
-        // Keras, whose names depend on the version.
-        storedTensors { layer, name in "\(layer.name)/\(name):0" },
-        storedTensors { layer, name in "\(layer.name)/\(layer.name)/\(name):0" },
-      ] + (-1..<aliasCount).map { pyTorchTensors(alias: $0) }
+    var schemes: [[StoredTensor]] = [
+      storedTensors { layer, name in "\(layer.name)/\(name)" },
+      // Keras, whose names depend on the version.
+      storedTensors { layer, name in "\(layer.name)/\(name):0" },
+      storedTensors { layer, name in "\(layer.name)/\(layer.name)/\(name):0" },
+    ]
+    for alias in -1..<aliasCount {
+      schemes.append(pyTorchTensors(alias: alias))
+    }
     var best = (tensors: schemes[0].filter { !$0.isInHead }, prefixes: [""], matchCount: 0)
     for scheme in schemes {
       let tensors = scheme.filter { !$0.isInHead }
       // Of two tensors, so that the prefix is also recognized if the first one is missing.
-      let prefixes = Set(
-        [""]
-          + tensors.prefix(2).flatMap { tensor in
-            names.filter { $0.hasSuffix(tensor.name) }.map { String($0.dropLast(tensor.name.count)) }
-          })
+      var prefixes: Set<String> = [""]
+      for tensor in tensors.prefix(2) {
+        for name in names where name.hasSuffix(tensor.name) {
+          prefixes.insert(String(name.dropLast(tensor.name.count)))
+        }
+      }
       for prefix in prefixes.sorted() where prefix.isEmpty || prefix.hasSuffix(".") || prefix.hasSuffix("/") {
         let matchCount = tensors.count { names.contains(prefix + $0.name) }
         if matchCount > best.matchCount {

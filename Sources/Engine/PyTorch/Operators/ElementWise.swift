@@ -18,23 +18,25 @@ extension TorchDevice {
           call("aten::pow", overload: "Tensor_Tensor", .tensor(x), .tensor(constant(exponent)), results: 1), like: x)
       case .affine(let scale, offset: 0): binary("aten::mul", x, constant(scale))
       case .affine(let scale, let offset): subtract(constant(offset), x, factor: -Double(scale), sizes: x.sizes)
-      case .clip(let low, let high):
-        result(
-          call(
-            "aten::clamp", overload: "Tensor", .tensor(x), .some(.tensor(constant(low))),
-            .some(.tensor(constant(high))), results: 1), like: x)
-      case .isBetween(let low, let high):
-        // The smaller distance from the two bounds is positive.
-        unary(
-          "aten::sign",
-          unary(
-            "aten::relu",
-            result(
-              call(
-                "aten::minimum", .tensor(subtract(x, constant(low), factor: 1, sizes: x.sizes)),
-                .tensor(subtract(constant(high), x, factor: 1, sizes: x.sizes)), results: 1), like: x)))
+      case .clip(let low, let high): clamped(x, low, high)
+      case .isBetween(let low, let high): isBetween(x, low, high)
       }
     return buffer(result)
+  }
+
+  private func clamped(_ x: TorchTensor, _ low: Float, _ high: Float) -> TorchTensor {
+    let handles = call(
+      "aten::clamp", overload: "Tensor", .tensor(x), .some(.tensor(constant(low))), .some(.tensor(constant(high))),
+      results: 1)
+    return result(handles, like: x)
+  }
+
+  /// 1 where the smaller distance from the two bounds is positive, otherwise 0.
+  private func isBetween(_ x: TorchTensor, _ low: Float, _ high: Float) -> TorchTensor {
+    let aboveLow = subtract(x, constant(low), factor: 1, sizes: x.sizes)
+    let belowHigh = subtract(constant(high), x, factor: 1, sizes: x.sizes)
+    let distance = result(call("aten::minimum", .tensor(aboveLow), .tensor(belowHigh), results: 1), like: x)
+    return unary("aten::sign", unary("aten::relu", distance))
   }
 
   public func apply(_ function: BinaryFunction, to a: Buffer, _ b: Buffer) -> Buffer {
@@ -95,6 +97,7 @@ extension TorchDevice {
     let shaped = x.sizes == from.sizes ? x : view(contiguous(x), from.sizes)
     let sum = call(
       "aten::sum", overload: "dim_IntList", .tensor(shaped), .some(.integers(axes)), .bool(false), .none, results: 1)
-    return buffer(contiguous(tensor(sum[0], from.sizes.indices.filter { !axes.contains($0) }.map { from[$0] })))
+    let remainingSizes = from.sizes.indices.filter { !axes.contains($0) }.map { from[$0] }
+    return buffer(contiguous(tensor(sum[0], remainingSizes)))
   }
 }

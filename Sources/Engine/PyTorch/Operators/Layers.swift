@@ -61,8 +61,9 @@ extension TorchDevice {
       _ = run { withUnsafePointer(to: value) { library.pad(original, padding, 4, "constant", $0, &handle) } }
     }
     let sizes = images.sizes
-    return tensor(
-      handle, [sizes[0], sizes[1], sizes[2] + Int(padding[2] + padding[3]), sizes[3] + Int(padding[0] + padding[1])])
+    let height = sizes[2] + rows.paddingBefore + rows.paddingAfter
+    let width = sizes[3] + columns.paddingBefore + columns.paddingAfter
+    return tensor(handle, [sizes[0], sizes[1], height, width])
   }
 
   public func matrixProduct(
@@ -70,11 +71,9 @@ extension TorchDevice {
     columns: Int, inner: Int
   ) -> Buffer {
     func matrices(_ x: Buffer, _ rows: Int, _ columns: Int, isTransposed: Bool) -> TorchTensor {
-      let sizes = [batch, rows, columns]
-      let strides = isTransposed ? [rows * columns, 1, rows] : nil
-      return batch == 1
-        ? view(contiguous(tensor(of: x)), [rows, columns], strides: strides.map { Array($0[1...]) })
-        : view(contiguous(tensor(of: x)), sizes, strides: strides)
+      let elements = contiguous(tensor(of: x))
+      if batch == 1 { return view(elements, [rows, columns], strides: isTransposed ? [1, rows] : nil) }
+      return view(elements, [batch, rows, columns], strides: isTransposed ? [rows * columns, 1, rows] : nil)
     }
 
     let result = call(
@@ -106,11 +105,10 @@ extension TorchDevice {
     delete(results[2])
     if weights == nil { delete(results[0]) }
     if input == nil { delete(results[1]) }
-    return (
-      weights.map { _ in buffer(withoutPadding(images(results[0], x.sizes), shape)) },
-      // Outputs x inputs x rows x columns. Not copied to heatsweep's order, which the optimizer does not need.
-      input.map { _ in buffer(permuted(tensor(results[1], kernel.sizes), [2, 3, 1, 0])) }
-    )
+    let inputGradient = weights.map { _ in buffer(withoutPadding(images(results[0], x.sizes), shape)) }
+    // Outputs x inputs x rows x columns. Not copied to heatsweep's order, which the optimizer does not need.
+    let weightGradient = input.map { _ in buffer(permuted(tensor(results[1], kernel.sizes), [2, 3, 1, 0])) }
+    return (inputGradient, weightGradient)
   }
 
   /// The input of a convolution, with padding if that is not the same on opposite sides.
@@ -177,8 +175,8 @@ extension TorchDevice {
 extension Window {
   /// The padding of rows and columns if it is the same on opposite sides, as PyTorch requires.
   fileprivate var symmetricPadding: [Int]? {
-    rows.paddingBefore == rows.paddingAfter && columns.paddingBefore == columns.paddingAfter
-      ? [rows.paddingBefore, columns.paddingBefore] : nil
+    guard rows.paddingBefore == rows.paddingAfter, columns.paddingBefore == columns.paddingAfter else { return nil }
+    return [rows.paddingBefore, columns.paddingBefore]
   }
 }
 

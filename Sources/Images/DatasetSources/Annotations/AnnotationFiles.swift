@@ -121,7 +121,10 @@ package struct AnnotationFiles {
     default:
       annotations = try String(validating: data, as: UTF8.self).flatMap { try AnnotationContents.text($0).parsed() }
     }
-    guard let annotations else { return otherFiles.append(path) }
+    guard let annotations else {
+      otherFiles.append(path)
+      return
+    }
     try annotations.addImages(to: &self, path: path, location: location)
   }
 }
@@ -181,8 +184,13 @@ extension DatasetError {
       self.init(location, reading: error)
       return
     }
-    let path = codingPath.reduce("") { path, key in
-      key.intValue.map { "\(path)[\($0)]" } ?? (path.isEmpty ? key.stringValue : "\(path).\(key.stringValue)")
+    var path = ""
+    for key in codingPath {
+      if let index = key.intValue {
+        path += "[\(index)]"
+      } else {
+        path += path.isEmpty ? key.stringValue : ".\(key.stringValue)"
+      }
     }
     self.init(path.isEmpty ? location : "\(location): \(path)", problem)
   }

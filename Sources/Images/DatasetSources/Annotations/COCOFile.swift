@@ -11,7 +11,11 @@ struct COCOFile: AnnotationFormat, Decodable {
 
     init(from decoder: any Decoder) throws {
       let container = try decoder.singleValueContainer()
-      text = try (try? container.decode(Int.self)).map { "\($0)" } ?? container.decode(String.self)
+      if let number = try? container.decode(Int.self) {
+        text = "\(number)"
+      } else {
+        text = try container.decode(String.self)
+      }
     }
   }
 
@@ -92,8 +96,12 @@ struct COCOFile: AnnotationFormat, Decodable {
 
     init(from decoder: any Decoder) throws {
       let value = try decoder.singleValueContainer()
-      if let polygons = (try? value.decode([[Double]].self)) ?? (try? value.decode([Double].self)).map({ [$0] }) {
+      if let polygons = try? value.decode([[Double]].self) {
         self = .polygons(polygons)
+        return
+      }
+      if let polygon = try? value.decode([Double].self) {
+        self = .polygons([polygon])
         return
       }
       let container = try decoder.container(keyedBy: CodingKeys.self)

@@ -51,7 +51,10 @@ extension DatasetSettings {
       }
     }
     // The most frequent category first.
-    let counts = objectCounts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }
+    let counts = objectCounts.sorted { first, second in
+      if first.value != second.value { return first.value > second.value }
+      return first.key < second.key
+    }
     let objects = counts.prefix(10).map { "\($0.value) of \(quoted($0.key))" }.joined(separator: ", ")
     guard !counts.isEmpty else {
       throw DatasetError(

@@ -121,13 +121,8 @@ struct ImageMatcher {
     // `1.jpg` belongs to the image `1.jpg`, even if there is also `a/1.jpg`.
     if best.count > 1 { best = best.filter { images[$0].path.components.count == path.components.count } }
     guard best.count == 1 else {
-      throw DatasetError(
-        location,
-        """
-        \(quoted(path.name)) can be \
-        \(candidates.prefix(2).map { quoted(images[$0.index].name) }.joined(separator: " or ")). Add the folder to its \
-        path
-        """)
+      let names = candidates.prefix(2).map { quoted(images[$0.index].name) }.joined(separator: " or ")
+      throw DatasetError(location, "\(quoted(path.name)) can be \(names). Add the folder to its path")
     }
     return best[0]
   }

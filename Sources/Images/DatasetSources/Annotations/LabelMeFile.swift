@@ -74,9 +74,7 @@ struct LabelMeFile: AnnotationFormat, Decodable {
     case "mask": return .runs(try runs(shape.mask, at: points[0], size, location: location))
     case "line", "linestrip", "point", "points": return nil
     default:
-      throw DatasetError(
-        "\(location).shape_type", expected: "polygon, rectangle, circle or mask",
-        found: quoted(type))
+      throw DatasetError("\(location).shape_type", expected: "polygon, rectangle, circle or mask", found: quoted(type))
     }
   }
 

@@ -87,11 +87,13 @@ struct LabelStudioFile: AnnotationFormat {
 
 extension LabelStudioFile.Task {
   fileprivate var paths: [String] {
-    data.sorted { $0.key < $1.key }.compactMap { $0.value.text }.map { text in
+    let texts = data.sorted { $0.key < $1.key }.compactMap { $0.value.text }
+    let candidates = texts.map { text -> String in
       // Files on the server's disk are in a query: `/data/local-files/?d=cat/1.jpg`.
       let path = String(text.replacing("?d=", with: "/").prefix { $0 != "?" })
       return path.removingPercentEncoding ?? path
-    }.filter { ImageFileName($0).fileExtension != nil }
+    }
+    return candidates.filter { ImageFileName($0).fileExtension != nil }
   }
 }
 

@@ -71,9 +71,9 @@ extension DatasetManifest {
       ["jpg", "jpeg"].contains(ImageFileName(entry.name).fileExtension)
     }
 
-    let photographs = Dictionary(
-      entries.indices.filter { isPhotograph(entries[$0]) }.map { (ImageFileName(entries[$0].name).stem, $0) }
-    ) { first, _ in first }
+    let photographIndices = entries.indices.filter { isPhotograph(entries[$0]) }
+    let stems = photographIndices.map { ImageFileName(entries[$0].name).stem }
+    let photographs = Dictionary(zip(stems, photographIndices), uniquingKeysWith: { first, _ in first })
     let masks = entries.indices.filter {
       !isPhotograph(entries[$0]) && photographs[ImageFileName(entries[$0].name).stem] != nil
     }

@@ -117,8 +117,9 @@ struct YOLOClasses {
       let names = document.node.fields?.first { $0.name.text == "names" }?.value
       // A list, or a mapping from numbers to names.
       if let list = names?.list { return numbered(list.compactMap(\.text)) }
-      let fields = (names?.fields ?? []).compactMap { field in
-        field.name.text.flatMap { Int($0) }.flatMap { number in field.value.text.map { (number, $0) } }
+      let fields = (names?.fields ?? []).compactMap { field -> (Int, String)? in
+        guard let key = field.name.text, let number = Int(key), let name = field.value.text else { return nil }
+        return (number, name)
       }
       guard !fields.isEmpty else { throw DatasetError(path, "missing field `names` with the class names") }
       return Dictionary(fields, uniquingKeysWith: { first, _ in first })

@@ -92,8 +92,8 @@ public struct BuiltInDataset: Sendable {
     }
     try FileManager.default.createDirectory(at: downloadFolder, withIntermediateDirectories: true)
     let isCompressed = path.pathExtension == "gz"
-    try DurableFile.write(
-      try Data(contentsOf: path), to: downloadFolder.appending(path: file.rawValue + (isCompressed ? ".gz" : "")).path)
+    let target = downloadFolder.appending(path: file.rawValue + (isCompressed ? ".gz" : ""))
+    try DurableFile.write(try Data(contentsOf: path), to: target.path)
   }
 }
 

@@ -93,9 +93,9 @@ public struct DecoyImages: Codable, Sendable, Equatable {
       let grayLevel = UInt8(255 - 25 * (encodesClass ? classIndex : randomClass))
       for row in 0..<Self.patchSize {
         for column in 0..<Self.patchSize {
-          let pixel =
-            index * pixelsPerImage + (isLower ? Self.side - 1 - row : row) * Self.side
-            + (isRight ? Self.side - 1 - column : column)
+          let imageRow = isLower ? Self.side - 1 - row : row
+          let imageColumn = isRight ? Self.side - 1 - column : column
+          let pixel = index * pixelsPerImage + imageRow * Self.side + imageColumn
           marked[pixel] = grayLevel
           masks[pixel] = Self.decoyValue
         }
@@ -138,14 +138,11 @@ private struct LabeledImages: Sendable {
     guard pixels.shape.count == 3, Array(pixels.shape[1...]) == [28, 28], labels.shape == [pixels.shape[0]],
       labels.bytes.allSatisfy({ $0 < 10 })
     else {
+      let pixelShape = ImageArray.description(of: pixels.shape)
+      let labelShape = ImageArray.description(of: labels.shape)
       throw DatasetError(
         folder.path, expected: "images of 28 x 28 pixels and a label from 0 to 9 for each",
-        found:
-          """
-          arrays of the shapes \(ImageArray.description(of: pixels.shape)) and \
-          \(ImageArray.description(of: labels.shape))
-          """
-      )
+        found: "arrays of the shapes \(pixelShape) and \(labelShape)")
     }
     self.pixels = Array(pixels.bytes)
     self.labels = Array(labels.bytes)

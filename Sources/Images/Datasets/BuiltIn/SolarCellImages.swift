@@ -98,9 +98,9 @@ public struct SolarCellImages: Codable, Sendable, Equatable {
       throw DatasetError(file.path, "expected an 8-bit gray image")
     }
     let size = PixelSize(rows: side, columns: side)
-    return BilinearResize.resize(
-      image.values, from: PixelSize(rows: image.height, columns: image.width), channels: 1, to: size
-    ).map { UInt8(min(max($0.rounded(), 0), 255)) }
+    let fileSize = PixelSize(rows: image.height, columns: image.width)
+    let resized = BilinearResize.resize(image.values, from: fileSize, channels: 1, to: size)
+    return resized.map { UInt8(min(max($0.rounded(), 0), 255)) }
   }
 
   private func addingTimestamps(
@@ -123,7 +123,8 @@ public struct SolarCellImages: Codable, Sendable, Equatable {
       let (top, left) = timestampPosition == .fixed ? (4, 4) : (row, column)
       positions.append(PixelRectangle(rows: top..<top + Timestamp.height, columns: left..<left + Timestamp.width))
       patterns.append(timestamp.pixels)
-      hasTimestamp.append(random.uniform() < shortcutStrength ? classIndex == 1 : random.uniform() < 0.5)
+      let followsClass = random.uniform() < shortcutStrength
+      hasTimestamp.append(followsClass ? classIndex == 1 : random.uniform() < 0.5)
     }
 
     func selectedPositions(where hasMarker: (Int) -> Bool) -> [PixelRectangle?] {

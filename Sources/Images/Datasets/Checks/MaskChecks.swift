@@ -15,7 +15,10 @@ extension DatasetChecks {
 
   func checkMaskCoverage() {
     func masks(where isUnusual: (Double) -> Bool) -> [Sample] {
-      samples.filter { settings.maskValues.markedFraction(of: $0).map { $0 > 0 && isUnusual($0) } ?? false }
+      samples.filter { sample in
+        guard let fraction = settings.maskValues.markedFraction(of: sample) else { return false }
+        return fraction > 0 && isUnusual(fraction)
+      }
     }
 
     warn(
@@ -101,13 +104,18 @@ extension DatasetSettings {
       let defaults = MaskValues.defaults(for: source)
       guard maskValues.assignedValues != defaults.assignedValues else { return }
       let field =
-        maskValues.marksIrrelevantRegion == true
-        ? "irrelevant" : maskValues.relevant == defaults.relevant ? "regions" : "relevant"
+        if maskValues.marksIrrelevantRegion == true {
+          "irrelevant"
+        } else if maskValues.relevant == defaults.relevant {
+          "regions"
+        } else {
+          "relevant"
+        }
       throw DatasetError(
         source.path, "no image has a mask. Set `masks` or `annotations`, or remove `\(field)` from the study file")
     }
     try rejectMissingValues(images.masks)
-    guard !images.samples.contains(where: { maskValues.markedFraction(of: $0) ?? 0 > 0 }) else { return }
+    guard !images.samples.contains(where: { (maskValues.markedFraction(of: $0) ?? 0) > 0 }) else { return }
     if ignoredBoxes != nil, images.masks.presentValues.contains(where: { $0 != 0 }) {
       throw DatasetError(source.path, "the boxes of `ignore` cover everything that the masks mark")
     }
@@ -131,12 +139,13 @@ extension DatasetSettings {
       maskValues.name(of: value) ?? "\(value)"
     }
 
+    let contents = list(colors.isEmpty ? masks.presentValues.map(name) : ["black"] + colors)
+    let suggestion = colors.first.map { "\"\($0)\"" } ?? name(example)
+    let alternative = field.hasPrefix("regions") ? ", or list the other values in `relevant`" : ""
     throw DatasetError(
       source.path,
-      "no mask has \(maskValues.description(of: missing)); masks contain "
-        + list(colors.isEmpty ? masks.presentValues.map(name) : ["black"] + colors)
-        + ". Change `\(field)` in the study file, for example to [\(colors.first.map { "\"\($0)\"" } ?? name(example))]"
-        + (field.hasPrefix("regions") ? ", or list the other values in `relevant`" : ""))
+      "no mask has \(maskValues.description(of: missing)); masks contain \(contents). Change `\(field)` in the study "
+        + "file, for example to [\(suggestion)]\(alternative)")
   }
 
   fileprivate var explicitMaskValues: [(field: String, values: [UInt8])] {
@@ -241,6 +250,6 @@ extension MaskValues {
 private func list(_ items: [String]) -> String {
   let maxCount = 8
   let names = items.prefix(maxCount) + (items.count > maxCount ? ["\(items.count - maxCount) more"] : [])
-  return names.count < 2
-    ? names.joined() : names.dropLast().joined(separator: ", ") + " and \(names[names.count - 1])"
+  guard names.count > 1, let last = names.last else { return names.joined() }
+  return names.dropLast().joined(separator: ", ") + " and \(last)"
 }

@@ -87,9 +87,9 @@ struct PropertyTest {
       let best = fractions.indices.filter { fractions[$0] >= (fractions.max() ?? 0) * 0.8 }
       return best[position % best.count]
     }
-    return ConfusionMatrix(
-      classCount: classCount, trueClasses: tested.map { classes[$0] }, predictedClasses: predictions
-    ).balancedAccuracy
+    let trueClasses = tested.map { classes[$0] }
+    let confusion = ConfusionMatrix(classCount: classCount, trueClasses: trueClasses, predictedClasses: predictions)
+    return confusion.balancedAccuracy
   }
 }
 
@@ -103,8 +103,9 @@ extension DatasetChecks {
     let revealing = summary.properties.filter { result in
       let lower = result.interval?.lower ?? result.accuracy
       let canBelongToObject = ImageProperty(rawValue: result.property)?.canBelongToObject == true
-      return !(canBelongToObject && hasObjectMasks)
-        && (lower - chance) / (1 - chance) > (canBelongToObject ? 0.5 : 0.35)
+      if canBelongToObject, hasObjectMasks { return false }
+      let limit = canBelongToObject ? 0.5 : 0.35
+      return (lower - chance) / (1 - chance) > limit
     }
     guard let best = revealing.first else { return }
 
@@ -114,10 +115,12 @@ extension DatasetChecks {
 
     let others = revealing.dropFirst().prefix(3).map { "\($0.property) \(percent($0.accuracy))" }
     let name = best.property.prefix(1).uppercased() + best.property.dropFirst()
-    let advice =
-      revealing.contains { $0.property == ImageProperty.sharpness.rawValue }
-      ? "To take the detail from all images that one class lacks, set `resolution`, such as half of the longer side of "
-        + "`size`. " : ""
+    var advice = ""
+    if revealing.contains(where: { $0.property == ImageProperty.sharpness.rawValue }) {
+      advice =
+        "To take the detail from all images that one class lacks, set `resolution`, such as half of the longer side of "
+        + "`size`. "
+    }
     warn(
       isSerious: true,
       "\(name) alone predicts the class in \(percent(best.accuracy)) of the images "

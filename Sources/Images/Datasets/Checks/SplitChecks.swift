@@ -49,7 +49,8 @@ extension DatasetChecks {
     for split in summary.splits.map(\.split) where isDivided {
       let counts = patientCounts(samples.filter { $0.split == split })
       guard let fewest = counts.min(), fewest < Self.minPatients else { continue }
-      let (noun, count) = isNamed ? ("patients", fewest.counted("patient")) : ("images", "\(fewest)")
+      let noun = isNamed ? "patients" : "images"
+      let count = isNamed ? fewest.counted("patient") : "\(fewest)"
       warn("Few \(noun) in \(split.rawValue): \(count) of \(className(fewest, in: counts)).")
     }
     // This column is not used without being asked for, since it can also name something else.

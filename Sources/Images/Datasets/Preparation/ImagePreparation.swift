@@ -80,15 +80,26 @@ struct ImagePreparation {
     // Weights are kept even if they are too low for the relevant region.
     let mask = settings.maskValues.areSoft == true ? maskValues : maskValues?.map { regions[Int($0)] == nil ? 0 : $0 }
     let insideCount = mask?.count { isInside[Int($0)] } ?? 0
-    let contentOutside: MaskContent = mask == nil ? .missing : maskValues == mask ? .nothing : .unmappedValues
+    let maskContent: MaskContent =
+      if insideCount > 0 {
+        .relevantRegion
+      } else if mask == nil {
+        .missing
+      } else if maskValues == mask {
+        .nothing
+      } else {
+        .unmappedValues
+      }
+    // Clamped, since values out of range, which rounding or a changing file can cause, would crash the program.
+    let intensities: Intensities =
+      if intensityWindow == nil {
+        .uint8(values.map { UInt8(min(max($0, 0), 255)) })
+      } else {
+        .uint16(values.map { UInt16((min(max($0, 0), 1) * 65_535).rounded()) })
+      }
     return PreparedImage(
-      size: preparedSize, channels: channels,
-      // Clamped, since values out of range, which rounding or a changing file can cause, would crash the program.
-      intensities: intensityWindow == nil
-        ? .uint8(values.map { UInt8(min(max($0, 0), 255)) })
-        : .uint16(values.map { UInt16((min(max($0, 0), 1) * 65_535).rounded()) }),
-      requiredBits: requiredBits, mask: insideCount > 0 ? mask : nil,
-      maskContent: insideCount > 0 ? .relevantRegion : contentOutside,
+      size: preparedSize, channels: channels, intensities: intensities, requiredBits: requiredBits,
+      mask: insideCount > 0 ? mask : nil, maskContent: maskContent,
       insideFraction: Double(insideCount) / Double(preparedSize.rows * preparedSize.columns))
   }
 

@@ -69,7 +69,8 @@ struct IntensityWindow: Equatable {
 extension IntensityScaling {
   /// Replaces `nil` by the default for the bit depth, and `full` by the range of the bit depth if it is known.
   static func resolved(_ scaling: IntensityScaling?, for bitDepth: PixelStack.BitDepth) -> IntensityScaling {
-    switch (scaling ?? (bitDepth == .uint8 ? .full : .percentiles(low: 0.5, high: 99.5)), bitDepth) {
+    let defaultScaling: IntensityScaling = bitDepth == .uint8 ? .full : .percentiles(low: 0.5, high: 99.5)
+    return switch (scaling ?? defaultScaling, bitDepth) {
     case (.full, .uint8): .range(low: 0, high: 255)
     case (.full, .uint16): .range(low: 0, high: 65_535)
     case (let scaling, _): scaling

@@ -103,10 +103,12 @@ public struct Preprocessing: Codable, Sendable {
     guard FileManager.default.fileExists(atPath: url.path, isDirectory: &isFolder) else {
       throw DatasetError(path, "no such folder")
     }
-    let source =
-      isFolder.boolValue
-      ? try DatasetSurvey.source(in: url.path)
-      : .table(path: url.path, format: TableLayout.suggestedFormat(path: url.path) ?? TableFormat())
+    let source: DatasetSource =
+      if isFolder.boolValue {
+        try DatasetSurvey.source(in: url.path)
+      } else {
+        .table(path: url.path, format: TableLayout.suggestedFormat(path: url.path) ?? TableFormat())
+      }
     var manifestSettings = DatasetSettings(source: source)
     manifestSettings.classes = format.classes
     let entries = try manifestSettings.manifest().entries.compactMap { entry -> (URL, URL?, ManifestEntry)? in
@@ -172,7 +174,14 @@ public struct Preprocessing: Codable, Sendable {
     // If the training masks contained only 0 and 255, or were binarized, the masks of the files are binarized, too.
     let hasBinaryMasks =
       settings.maskValues.areBinary && (relevantValues == [255] || !settings.maskValues.assignedValues.isEmpty)
-    let encoding: MaskEncoding = format.hasSoftMasks == true ? .weights : hasBinaryMasks ? .noisyBinary : .labels
+    let encoding: MaskEncoding =
+      if format.hasSoftMasks == true {
+        .weights
+      } else if hasBinaryMasks {
+        .noisyBinary
+      } else {
+        .labels
+      }
     settings = settings.resolving(encoding)
     var names: [String] = []
     var intensities = Intensities.uint16([])
@@ -184,7 +193,7 @@ public struct Preprocessing: Codable, Sendable {
       var stack = try settings.readStack(entry)
       stack.masks = stack.masks.map { masks in
         // A binary mask may have 1 instead of 255.
-        let isZeroOrOne = encoding == .noisyBinary && masks.allSatisfy { $0.max() ?? 0 <= 1 }
+        let isZeroOrOne = encoding == .noisyBinary && masks.allSatisfy { ($0.max() ?? 0) <= 1 }
         return isZeroOrOne ? masks.map { $0.map { $0 * 255 } } : encoding.normalized(masks)
       }
       if let value = drawnMaskValues?.markedValue { stack.masks = stack.masks?.map { $0.map { $0 == 0 ? 0 : value } } }
@@ -239,7 +248,8 @@ public struct Preprocessing: Codable, Sendable {
     let height = Double(size.rows) / Double(format.height)
     let width = Double(size.columns) / Double(format.width)
     let isStretched = max(height / width, width / height) > 1.25
-    guard isStretched || includesSmallImages && min(height, width) < 0.5 else { return nil }
+    let isSmall = min(height, width) < 0.5
+    guard isStretched || (includesSmallImages && isSmall) else { return nil }
     return "\(isStretched ? "stretched" : "enlarged") from \(size) pixels to the training images' "
       + "\(format.height) x \(format.width); predictions may be unreliable"
   }
@@ -278,8 +288,8 @@ public struct Preprocessing: Codable, Sendable {
       guard case .array = source else { return [source] }
       array = try withErrorLocation(file.path) { try NumPyArray(contentsOf: file) }
       let shape = array.shape
-      let isSingle = shape.count < 3 || shape.count == 3 && allowsColor && (shape[2] == 1 || shape[2] == 3)
-      if isSingle { return [source] }
+      let isImageWithChannels = shape.count == 3 && allowsColor && (shape[2] == 1 || shape[2] == 3)
+      if shape.count < 3 || isImageWithChannels { return [source] }
     }
     let images = try ImageArray(array, location: file.path, allowsColor: allowsColor)
     return (0..<images.count).map { .arrayEntry(images, index: $0) }

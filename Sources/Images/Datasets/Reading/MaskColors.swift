@@ -60,11 +60,10 @@ struct MaskColors {
 
   init(_ maskValues: MaskValues) {
     areSoft = maskValues.areSoft == true
-    listed = Dictionary(
-      (maskValues.labels ?? []).compactMap { label in
-        MaskColor(name: maskValues.colors?[label.name] ?? label.name).map { ($0, label.value) }
-      },
-      uniquingKeysWith: { first, _ in first })
+    let colorsAndValues = (maskValues.labels ?? []).compactMap { label in
+      MaskColor(name: maskValues.colors?[label.name] ?? label.name).map { ($0, label.value) }
+    }
+    listed = Dictionary(colorsAndValues, uniquingKeysWith: { first, _ in first })
     numbers = Set(maskValues.assignedValues).subtracting(listed.values)
   }
 
@@ -99,7 +98,8 @@ struct MaskColors {
   func values(of slices: [[Float]], width: Int, location: (_ slice: Int) -> String) throws -> [[UInt8]] {
     let maximum = areSoft ? slices.joined().filter(\.isFinite).max() ?? 0 : 0
     return try slices.enumerated().map { index, numbers in
-      let values = maximum > 0 ? numbers.map { $0 >= 0 ? ($0 / maximum * 255).rounded() : $0 } : numbers
+      var values = numbers
+      if maximum > 0 { values = numbers.map { $0 >= 0 ? ($0 / maximum * 255).rounded() : $0 } }
       return try PixelStack.maskValues(values, width: width, location: location(index))
     }
   }

@@ -70,10 +70,10 @@ struct MaskHistogram {
       (count: counts[255], half: high, noise: counts[(256 - Self.noiseRange)..<255]),
     ]
     let near = ends.reduce(0) { $0 + $1.count + $1.noise.reduce(0, +) }
-    return 20 * near >= 19 * total
-      && ends.allSatisfy { count, half, noise in
-        count == half.max() && 3 * count >= half.reduce(0, +) && noise.count { $0 > 0 } >= 2
-      }
+    guard 20 * near >= 19 * total else { return false }
+    return ends.allSatisfy { count, half, noise in
+      count == half.max() && 3 * count >= half.reduce(0, +) && noise.count { $0 > 0 } >= 2
+    }
   }
 
   /// Whether masks have many gray values, like photographs, and no value for a tenth of all pixels, like a background.

@@ -93,7 +93,8 @@ extension PixelStack {
       }
       let size = PixelSize(rows: array.shape[0], columns: array.shape[1])
       let numbers = try withErrorLocation(location) { try StackReader.numbers(array) }
-      return [try fitted(colors.values(of: [numbers], width: size.columns) { _ in location }[0], size, location)]
+      let values = try colors.values(of: [numbers], width: size.columns) { _ in location }[0]
+      return [try fitted(values, size, location)]
     case .arrayEntry(let array, let index):
       let location = "\(array.location)[\(index)]"
       let values = try colors.values(of: [array.values(at: index)], width: array.size.columns) { _ in location }[0]

@@ -65,9 +65,8 @@ struct PixelStack {
   static func maskValues(_ values: [Float], width: Int, location: String) throws -> [UInt8] {
     try values.enumerated().map { index, value in
       guard abs(value - value.rounded()) <= roundingTolerance, let maskValue = UInt8(exactly: value.rounded()) else {
-        let advice =
-          (value > 0 && value < 1) || (value > 255 && value.isFinite)
-          ? ". If the values are weights, set `soft_masks: true`" : ""
+        let mayBeWeight = (value > 0 && value < 1) || (value > 255 && value.isFinite)
+        let advice = mayBeWeight ? ". If the values are weights, set `soft_masks: true`" : ""
         throw DatasetError(
           location, expected: "mask values, integers from 0 to 255",
           found: "\(value) at row \(index / width), column \(index % width) (from 0)\(advice)")
@@ -112,9 +111,8 @@ enum StackReader {
     case .array(let url):
       let array = try withErrorLocation(location) { try NumPyArray(contentsOf: url) }
       let shape = array.shape
-      guard !array.isString, shape.count == 2 || shape.count == 3 && (shape[2] == 1 || shape[2] == 3),
-        !shape.contains(0)
-      else {
+      let hasChannels = shape.count == 3 && (shape[2] == 1 || shape[2] == 3)
+      guard !array.isString, shape.count == 2 || hasChannels, !shape.contains(0) else {
         throw DatasetError(
           location, expected: "a numeric array, rows x columns or rows x columns x 1 or 3, in \(quoted(entry.name))",
           found: array.contents)

@@ -32,10 +32,9 @@ struct StoredImages {
 
   /// The error about all files that cannot be read; `nil` if there are none.
   var damageError: DatasetError? {
-    damagedFiles.first.map { first in
-      let others = damagedFiles.count > 1 ? ". Others that cannot be read: \(damagedPaths(from: 1))" : ""
-      return DatasetError(first.location, "\(first.problem)\(others). To leave such files out, add --skip-damaged")
-    }
+    guard let first = damagedFiles.first else { return nil }
+    let others = damagedFiles.count > 1 ? ". Others that cannot be read: \(damagedPaths(from: 1))" : ""
+    return DatasetError(first.location, "\(first.problem)\(others). To leave such files out, add --skip-damaged")
   }
 
   var minIntensity: Float { files.reduce(.infinity) { min($0, $1.minIntensity) } }
@@ -119,9 +118,12 @@ final class SourceFile: Sendable {
     let canBeEnlarged =
       keepsDetail && stack.fullSize.isAllowed && stack.fullSize == stack.size && stack.bitDepth == .uint8
       && !stack.isVolume
-    noise =
-      canBeEnlarged
-      ? ImageProperties.noise(Intensities.gray(stack.slices[0], channels: stack.channels), stack.size) : []
+    if canBeEnlarged {
+      let gray = Intensities.gray(stack.slices[0], channels: stack.channels)
+      noise = ImageProperties.noise(gray, stack.size)
+    } else {
+      noise = []
+    }
     guard case .image(let url) = pixels else {
       format = ""
       byteCount = 1

@@ -65,7 +65,8 @@ struct PatientFinder {
     for (sample, key) in zip(samples, keys) {
       if let key { counts[GroupInClass(classIndex: sample.classIndex, key: key), default: 0] += 1 }
     }
-    let (total, shared) = counts.values.reduce((0, 0)) { ($0.0 + $1, $0.1 + ($1 > 1 ? $1 : 0)) }
+    let total = counts.values.reduce(0, +)
+    let shared = counts.values.filter { $0 > 1 }.reduce(0, +)
     return Set(counts.keys.map(\.key)).count >= minGroups && Double(shared) >= Self.minSharedFraction * Double(total)
   }
 
@@ -78,8 +79,8 @@ struct PatientFinder {
   /// must look more alike than others of their class.
   private func numbering(_ names: [ImageNameParts]) -> Naming? {
     var keys = [String?](repeating: nil, count: samples.count)
-    for (_, indices) in Dictionary(grouping: names.indices, by: { names[$0].form }).sorted(by: { $0.key < $1.key })
-    where indices.count >= 2 * Self.minGroups {
+    let indicesByForm = Dictionary(grouping: names.indices, by: { names[$0].form })
+    for (_, indices) in indicesByForm.sorted(by: { $0.key < $1.key }) where indices.count >= 2 * Self.minGroups {
       for count in 1..<max(names[indices[0]].numbers.count, 1) {
         var candidate = [String?](repeating: nil, count: samples.count)
         for index in indices {

@@ -20,8 +20,8 @@ struct RelatedImages {
 
   init(_ samples: [Sample], classes: [String], rule: PatientRule?, pixels: StoredPixels) {
     let descriptors = ImageDescriptors(pixels, samples)
-    let similarPairs = Self.distinctive(
-      SimilarImageFinder(pixels: pixels, samples: samples, descriptors: descriptors).pairs(), samples)
+    let allPairs = SimilarImageFinder(pixels: pixels, samples: samples, descriptors: descriptors).pairs()
+    let similarPairs = Self.distinctive(allPairs, samples)
     var originals = DuplicateFinder(file: pixels.file, bytesPerImage: pixels.bytesPerImage).originals(of: samples)
     for (first, second) in similarPairs where originals[second] == nil {
       originals[second] = first

@@ -45,8 +45,8 @@ struct SimilarImageFinder: Sendable {
 
   private func minCorrelation(_ first: Sample, _ second: Sample) -> Float {
     let areOtherPatients = first.patient.isNamed && second.patient.isNamed && first.patient != second.patient
-    return first.classIndex != second.classIndex || areOtherPatients
-      ? Self.minContradictingCorrelation : Self.minCorrelation
+    let isContradicting = first.classIndex != second.classIndex || areOtherPatients
+    return isContradicting ? Self.minContradictingCorrelation : Self.minCorrelation
   }
 
   private func thumbnail(of index: Int) -> Thumbnail {
@@ -74,7 +74,10 @@ struct SimilarImageFinder: Sendable {
           guard similarity > minSimilarity else { continue }
           best.append((similarity, other))
           guard best.count > Self.maxCandidates else { continue }
-          best.sort { ($1.similarity, $0.index) < ($0.similarity, $1.index) }
+          best.sort { first, second in
+            if first.similarity != second.similarity { return first.similarity > second.similarity }
+            return first.index < second.index
+          }
           best.removeLast()
           minSimilarity = best[Self.maxCandidates - 1].similarity
         }
@@ -214,9 +217,10 @@ private struct Thumbnail: Sendable {
           return part[...]
         }
 
-        let parts = (part(first), part(second))
-        let energy = max(parts.0.reduce(0) { $0 + $1 * $1 }, parts.1.reduce(0) { $0 + $1 * $1 })
-        if energy > Self.minEnergy { correlations.append(Self.correlation(parts.0, parts.1)) }
+        let firstPart = part(first)
+        let secondPart = part(second)
+        let energy = max(firstPart.reduce(0) { $0 + $1 * $1 }, secondPart.reduce(0) { $0 + $1 * $1 })
+        if energy > Self.minEnergy { correlations.append(Self.correlation(firstPart, secondPart)) }
       }
     }
     return correlations.count < 10 ? 0 : correlations.sorted()[correlations.count * 2 / 5]
@@ -318,9 +322,9 @@ private struct Thumbnail: Sendable {
         for row in 0..<4 {
           matrix[row][row] += 0.001 * Float(side * side)
         }
-        let change = solution(
-          of: matrix.flatMap { row in row.indices.map { Double(row[$0]) } }, vector.indices.map { Double(vector[$0]) }
-        ).map { Float($0) }
+        let coefficients: [Double] = matrix.flatMap { row in row.indices.map { Double(row[$0]) } }
+        let constants: [Double] = vector.indices.map { Double(vector[$0]) }
+        let change = solution(of: coefficients, constants).map { Float($0) }
         scale = (scale.x + change[0], scale.y + change[1])
         shift = (shift.x + change[2], shift.y + change[3])
         guard abs(scale.x - 1) < 0.35, abs(scale.y - 1) < 0.35, abs(shift.x) < 0.2 * Float(side),

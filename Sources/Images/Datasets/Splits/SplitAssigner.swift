@@ -66,7 +66,8 @@ struct SplitAssigner {
         continue
       }
       guard split == sample.split else {
-        let names = [split, sample.split].map { $0?.rawValue ?? randomSplits.map(\.rawValue).joined(separator: " or ") }
+        let randomNames = randomSplits.map(\.rawValue).joined(separator: " or ")
+        let names = [split, sample.split].map { $0?.rawValue ?? randomNames }
         throw DatasetError(
           location, "images of \(sample.patient.description) are in several splits: \(names[0]) and \(names[1])")
       }

@@ -42,18 +42,19 @@ struct DatasetBuilder {
     let namesPatients = settings.patients?.pattern != nil || manifest.entries.contains(where: \.patient.isNamed)
     let metadata = splits.map { split in
       let samples = ImageOrder.interleaved(split.balanced).map { images.samples[$0] }
+      var groupIndices: [Int] = []
+      if let groups = format.groups {
+        let indexByGroup = Dictionary(uniqueKeysWithValues: groups.enumerated().map { ($1, $0) })
+        groupIndices = samples.map { indexByGroup[$0.group ?? "none"] ?? 0 }
+      }
+      let sharesPatients = firstByPatient.count < images.samples.count
+      let patientIndices: [Int] = sharesPatients ? samples.map { firstByPatient[$0.patient] ?? 0 } : []
       return SplitMetadata(
         intensityPositions: samples.map(\.pixelPosition),
         maskPositions: samples.map { $0.maskPosition ?? emptyMaskPosition },
         classIndices: samples.map(\.classIndex), hasMask: samples.map { $0.maskPosition != nil },
-        names: samples.map(\.name),
-        groupIndices: format.groups.map { groups in
-          let indexByGroup = Dictionary(uniqueKeysWithValues: groups.enumerated().map { ($1, $0) })
-          return samples.map { indexByGroup[$0.group ?? "none"] ?? 0 }
-        } ?? [], foldIndices: samples.compactMap(\.fold),
-        patientIndices: firstByPatient.count < images.samples.count
-          ? samples.map { firstByPatient[$0.patient] ?? 0 } : [],
-        patientNames: namesPatients ? samples.map { $0.patient.name ?? "" } : nil)
+        names: samples.map(\.name), groupIndices: groupIndices, foldIndices: samples.compactMap(\.fold),
+        patientIndices: patientIndices, patientNames: namesPatients ? samples.map { $0.patient.name ?? "" } : nil)
     }
     return DatasetMetadata(format: format, splits: metadata, summary: summary(splits, format))
   }

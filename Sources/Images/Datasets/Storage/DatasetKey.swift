@@ -8,7 +8,8 @@ extension DatasetSettings {
   func key(of manifest: DatasetManifest, seed: UInt64, build: String) -> String {
     var hash = DatasetKeyHash()
     // Settings can always be encoded: they are sent to workers as JSON.
-    hash.add(build, "\(seed)", String(decoding: (try? JSONEncoder.stable.encode(self)) ?? Data(), as: UTF8.self))
+    let json = (try? JSONEncoder.stable.encode(self)) ?? Data()
+    hash.add(build, "\(seed)", String(decoding: json, as: UTF8.self))
     var manifestWithoutEntries = manifest
     manifestWithoutEntries.entries = []
     hash.add("\(manifestWithoutEntries)")
@@ -38,7 +39,10 @@ private struct DatasetKeyHash {
   }
 
   mutating func add(file path: String) {
-    if let known = files[path] { return add(known) }
+    if let known = files[path] {
+      add(known)
+      return
+    }
     var status = stat()
     // Fails for an array in an archive.
     let exists = stat(path, &status) == 0

@@ -110,11 +110,14 @@ extension ImageDataset {
     for case (let index, let marker?) in markers.enumerated() {
       intensities.paint(marker, start: index * format.valuesPerImage, width: format.width)
     }
+    var markerData: MarkerData?
+    if synthetic.hasMarkers {
+      let positions = synthetic.markerPositions(isMarked: markers.map { $0 != nil })
+      markerData = MarkerData(unmarked: .uint8(unmarked), positions: positions)
+    }
     self.init(
       format: format, intensities: intensities, masks: masks, classIndices: Diagnosis.classIndices(count: count),
-      markers: synthetic.hasMarkers
-        ? MarkerData(
-          unmarked: .uint8(unmarked), positions: synthetic.markerPositions(isMarked: markers.map { $0 != nil })) : nil)
+      markers: markerData)
   }
 
   /// Decodes a dataset of another machine; `nil` if the bytes do not encode `count` images.
@@ -135,6 +138,7 @@ extension ImageDataset {
     var generator = RandomGenerator(seed: RandomGenerator.derive(seed, "shortcut", String(index)))
     let followsClass = generator.uniform() < strength
     let isRandomlyMarked = generator.uniform() < 0.5
-    return followsClass ? diagnosis == .hcm || diagnosis == .arv : isRandomlyMarked
+    let isMarkedClass = diagnosis == .hcm || diagnosis == .arv
+    return followsClass ? isMarkedClass : isRandomlyMarked
   }
 }

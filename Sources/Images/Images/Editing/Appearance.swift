@@ -74,9 +74,12 @@ package struct ImageDetails {
     var contrasts: [SIMD4<Float>] = []
     // The largest details are those up to the size of the image.
     for radius in [1, 2, 4, nil] {
-      var coarse =
-        radius.map { boxMean(rest, rows: pixelCount / width, columns: width, radius: $0) }
-        ?? [SIMD4<Float>](repeating: rest.reduce(.zero, +), count: pixelCount)
+      var coarse: [SIMD4<Float>]
+      if let radius {
+        coarse = boxMean(rest, rows: pixelCount / width, columns: width, radius: radius)
+      } else {
+        coarse = [SIMD4<Float>](repeating: rest.reduce(.zero, +), count: pixelCount)
+      }
       var squares = SIMD4<Float>.zero
       for pixel in rest.indices {
         coarse[pixel] *= rest[pixel].w > 0 ? 1 / coarse[pixel].w : 0

@@ -138,8 +138,8 @@ package struct RegionEditor {
 extension ImageDataset {
   /// Whether each pixel of an image is outside an object mask or inside an artefact mask. Without a mask, none is.
   package func irrelevantPixels(of image: Int) -> [Bool] {
-    hasMask[image]
-      ? mask(of: .inside, image: image).map { !$0 } : [Bool](repeating: false, count: format.pixelsPerImage)
+    guard hasMask[image] else { return [Bool](repeating: false, count: format.pixelsPerImage) }
+    return mask(of: .inside, image: image).map { !$0 }
   }
 
   package func hasIrrelevantPixels(_ image: Int) -> Bool {

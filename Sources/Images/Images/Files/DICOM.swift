@@ -62,11 +62,9 @@ package final class DICOMDecoder: Sendable {
     guard let image = process.receiveImage() else {
       // For a damaged file, the exit code is 1, or 0 after a signal. Higher codes mean that the program cannot run.
       let exitCode = process.end()
+      if exitCode <= 1 { throw ImageFileError(file: path, reason: "the DICOM file is damaged: the decoder crashed") }
       throw ImageFileError(
-        file: path,
-        reason: exitCode <= 1
-          ? "the DICOM file is damaged: the decoder crashed"
-          : "`\(program)` failed with exit code \(exitCode); run it in a terminal to see the reason")
+        file: path, reason: "`\(program)` failed with exit code \(exitCode); run it in a terminal to see the reason")
     }
     idle.withLock { $0.append(process) }
     return image
@@ -159,6 +157,6 @@ private struct DecoderProcess {
     close(connection)
     var status: Int32 = 0
     while waitpid(identifier, &status, 0) < 0 && errno == EINTR {}
-    return status >> 8 & 0xFF
+    return (status >> 8) & 0xFF
   }
 }

@@ -30,7 +30,8 @@ extension String {
   /// For errors: quoted, on one line and truncated.
   var quoted: String {
     let prefix = unicodeScalars.prefix(60)
-    return "'\(String(prefix).inOneLine)\(prefix.endIndex < unicodeScalars.endIndex ? "..." : "")'"
+    let ellipsis = prefix.endIndex < unicodeScalars.endIndex ? "..." : ""
+    return "'\(String(prefix).inOneLine)\(ellipsis)'"
   }
 }
 
@@ -61,8 +62,9 @@ struct FileBytes: Sendable {
     var status = stat()
     guard stat(path, &status) == 0 else { throw failure("cannot be opened: \(String(cString: strerror(errno)))") }
     // Pipes and devices may have no end.
-    guard status.st_mode & S_IFMT == S_IFREG else {
-      throw failure("expected a file, found \(status.st_mode & S_IFMT == S_IFDIR ? "a directory" : "something else")")
+    let fileType = status.st_mode & S_IFMT
+    guard fileType == S_IFREG else {
+      throw failure("expected a file, found \(fileType == S_IFDIR ? "a directory" : "something else")")
     }
     guard access(path, R_OK) == 0 else { throw failure("cannot be read: \(String(cString: strerror(errno)))") }
     do {

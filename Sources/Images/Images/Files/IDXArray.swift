@@ -19,7 +19,8 @@ public struct IDXArray: Sendable {
     let inflater = try Inflater(file, isGzip: true)
     var header = try inflater.read(4)
     // The fourth byte is the number of axes. `& 7` limits the bytes that are read until `shape` checks it.
-    header.append(try inflater.read(4 * Int(header[header.startIndex + 3] & 7)))
+    let axisCount = Int(header[header.startIndex + 3] & 7)
+    header.append(try inflater.read(4 * axisCount))
     shape = try Self.shape(FileBytes(header, file: file.file))
     bytes = try inflater.read(shape.reduce(1, *))
     try inflater.finish()

@@ -89,7 +89,9 @@ public enum ImageDecoder {
   public static func read(
     _ url: URL, reducingTo target: (height: Int, width: Int)? = nil
   ) throws(ImageFileError) -> DecodedImage {
-    try image(FileBytes(contentsOf: url), (2 * (target?.height ?? 0), 2 * (target?.width ?? 0)))
+    guard let target else { return try image(FileBytes(contentsOf: url)) }
+    let minSize = (height: 2 * target.height, width: 2 * target.width)
+    return try image(FileBytes(contentsOf: url), minSize)
   }
 
   public static func read(_ data: Data, file: String) throws(ImageFileError) -> DecodedImage {
@@ -262,7 +264,9 @@ extension DecodedImage {
     upright.values = []
     upright.values.reserveCapacity(values.count)
     for row in 0..<frameCount * upright.height {
-      var pixel = row / upright.height * height * width + first + row % upright.height * rowStep
+      let (frame, rowInFrame) = row.quotientAndRemainder(dividingBy: upright.height)
+      let frameStart = frame * height * width
+      var pixel = frameStart + first + rowInFrame * rowStep
       for _ in 0..<upright.width {
         for channel in 0..<channels {
           upright.values.append(values[pixel * channels + channel])

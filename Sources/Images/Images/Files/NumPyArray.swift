@@ -77,7 +77,8 @@ public struct NumPyArray: ImageFileFormat {
   }
 
   static func description(of shape: [Int]) -> String {
-    "(\(shape.prefix(8).map(String.init).joined(separator: ", "))\(shape.count > 8 ? ", ..." : ""))"
+    let sizes = shape.prefix(8).map(String.init).joined(separator: ", ")
+    return shape.count > 8 ? "(\(sizes), ...)" : "(\(sizes))"
   }
 }
 
@@ -103,7 +104,8 @@ extension NumPyArray {
     in range: Range<Int>, _ body: (_ first: Int, _ count: Int, _ stride: Int) throws(ImageFileError) -> Void
   ) throws(ImageFileError) {
     guard header.isFortranOrder, let rowLength = shape.dropFirst().last, !range.isEmpty else {
-      return try body(range.lowerBound, range.count, 1)
+      try body(range.lowerBound, range.count, 1)
+      return
     }
     // In Fortran order, the first axis is the fastest, and the elements of a row are farthest apart.
     let rowCount = header.count / rowLength

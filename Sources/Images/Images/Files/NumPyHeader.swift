@@ -34,10 +34,8 @@ struct NumPyHeader {
       let sizes = text.firstMatch(of: /['"]shape['"]\s*:\s*\(([0-9L, ]*)\)/)?.1
     else {
       let isStructured = text.contains(/['"]descr['"]\s*:\s*[\[(]/)
-      throw bytes.failure(
-        isStructured
-          ? "structured elements are not supported"
-          : "expected 'descr', 'fortran_order' and 'shape' in the NumPy header, found \(text.quoted)")
+      if isStructured { throw bytes.failure("structured elements are not supported") }
+      throw bytes.failure("expected 'descr', 'fortran_order' and 'shape' in the NumPy header, found \(text.quoted)")
     }
     isFortranOrder = order == "True"
     element = try NumPyElement(String(type), bytes)

@@ -12,7 +12,8 @@ public enum NumPyWriter {
     let sizes = shape.count == 1 ? "\(shape[0])," : shape.map(String.init).joined(separator: ", ")
     let header = "{'descr': '\(type)', 'fortran_order': False, 'shape': (\(sizes)), }"
     // Format 1.0: 8 magic bytes, the header's length, and the header. Elements begin at a multiple of 64.
-    let padding = String(repeating: " ", count: (64 - (10 + header.utf8.count + 1) % 64) % 64)
+    let unpaddedSize = 10 + header.utf8.count + 1
+    let padding = String(repeating: " ", count: (64 - unpaddedSize % 64) % 64)
     let text = Array((header + padding + "\n").utf8)
     let start: [UInt8] = [0x93] + Array("NUMPY".utf8) + [1, 0, UInt8(text.count & 0xFF), UInt8(text.count >> 8)]
     return Data(start + text) + elements

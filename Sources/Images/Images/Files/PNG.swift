@@ -7,7 +7,7 @@ enum PNG: DecodableImageFormat {
   static let fileExtensions = ["png"]
 
   static func matches(_ bytes: FileBytes) -> Bool {
-    bytes.hasBytes([0x89, 0x50, 0x4E, 0x47, 0x0D, 0x0A, 0x1A, 0x0A])
+    bytes.hasBytes([0x89] + Array("PNG\r\n\u{1A}\n".utf8))
   }
 
   static func decode(_ bytes: FileBytes, _ options: heatsweep_options) throws(ImageFileError) -> DecodedImage {

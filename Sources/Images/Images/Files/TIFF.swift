@@ -6,7 +6,10 @@ enum TIFF: DecodableImageFormat {
 
   /// The byte order, then 42 or, for files of more than 4 GB, 43.
   private static let prefixes: [[UInt8]] = [
-    [0x49, 0x49, 42, 0], [0x4D, 0x4D, 0, 42], [0x49, 0x49, 43, 0], [0x4D, 0x4D, 0, 43],
+    [UInt8(ascii: "I"), UInt8(ascii: "I"), 42, 0],
+    [UInt8(ascii: "M"), UInt8(ascii: "M"), 0, 42],
+    [UInt8(ascii: "I"), UInt8(ascii: "I"), 43, 0],
+    [UInt8(ascii: "M"), UInt8(ascii: "M"), 0, 43],
   ]
 
   static func matches(_ bytes: FileBytes) -> Bool {

@@ -1,5 +1,15 @@
 import Foundation
 
+/// The first bytes of each kind of record.
+private enum ZipSignature {
+  static let prefix = Array("PK".utf8)
+  static let directoryEntry: [UInt8] = prefix + [1, 2]
+  static let localHeader: [UInt8] = prefix + [3, 4]
+  static let end: [UInt8] = prefix + [5, 6]
+  static let end64: [UInt8] = prefix + [6, 6]
+  static let locator64: [UInt8] = prefix + [6, 7]
+}
+
 /// The central directory of a zip file, in the 32-bit or the 64-bit format ("zip64") of PKWARE's APPNOTE 6.3.
 /// libzip is not used, because it would copy uncompressed entries. Here, they stay mapped into memory.
 struct ZipDirectory {
@@ -11,7 +21,7 @@ struct ZipDirectory {
   private static let endSize = 22
 
   init(_ bytes: FileBytes) throws(ImageFileError) {
-    guard bytes.hasBytes([0x50, 0x4B]) else { throw bytes.failure("expected a zip file, found other contents") }
+    guard bytes.hasBytes(ZipSignature.prefix) else { throw bytes.failure("expected a zip file, found other contents") }
     let end = try Self.end(of: bytes)
     let location = try Self.location(end: end, bytes)
     guard location.size <= end, location.start <= end - location.size, location.count <= location.size / Self.entrySize
@@ -32,7 +42,7 @@ struct ZipDirectory {
   private static func end(of bytes: FileBytes) throws(ImageFileError) -> Int {
     let last = bytes.count - endSize
     let first = max(0, last - Int(UInt16.max))
-    for position in stride(from: last, through: first, by: -1) where bytes.hasBytes([0x50, 0x4B, 5, 6], at: position) {
+    for position in stride(from: last, through: first, by: -1) where bytes.hasBytes(ZipSignature.end, at: position) {
       if Int(try bytes.integer(UInt16.self, at: position + 20)) == last - position { return position }
     }
     throw bytes.failure("expected a complete zip file, found no end record")
@@ -55,12 +65,15 @@ struct ZipDirectory {
   /// In the 64-bit format, a separate record, whose position is in a locator before the end record.
   private static func location64(end: Int, _ bytes: FileBytes) throws(ImageFileError) -> Location {
     let locator = end - 20
-    guard bytes.hasBytes([0x50, 0x4B, 6, 7], at: locator) else { throw bytes.failure("missing zip64 directory") }
+    guard bytes.hasBytes(ZipSignature.locator64, at: locator) else { throw bytes.failure("missing zip64 directory") }
     let record = try bytes.size(at: locator + 8)
-    guard record <= locator - 56, bytes.hasBytes([0x50, 0x4B, 6, 6], at: record) else {
+    guard record <= locator - 56, bytes.hasBytes(ZipSignature.end64, at: record) else {
       throw bytes.failure("missing zip64 directory")
     }
-    return (try bytes.size(at: record + 48), try bytes.size(at: record + 40), try bytes.size(at: record + 32))
+    let start = try bytes.size(at: record + 48)
+    let size = try bytes.size(at: record + 40)
+    let count = try bytes.size(at: record + 32)
+    return (start, size, count)
   }
 }
 
@@ -77,7 +90,7 @@ struct ZipEntry: Sendable {
 
   /// Advances the position to the next record.
   init(_ directory: FileBytes, at position: inout Int, limit: Int) throws(ImageFileError) {
-    guard directory.hasBytes([0x50, 0x4B, 1, 2], at: position) else {
+    guard directory.hasBytes(ZipSignature.directoryEntry, at: position) else {
       throw directory.failure("the zip file's directory is damaged")
     }
     let nameLength = Int(try directory.integer(UInt16.self, at: position + 28))
@@ -100,13 +113,14 @@ struct ZipEntry: Sendable {
 
   /// Decompressed and verified; `file` is their name in errors.
   func contents(of bytes: FileBytes, file: String) throws(ImageFileError) -> FileBytes {
-    guard start <= limit, bytes.hasBytes([0x50, 0x4B, 3, 4], at: start) else {
+    guard start <= limit, bytes.hasBytes(ZipSignature.localHeader, at: start) else {
       throw bytes.failure(
         "expected \(name.quoted) at the position given by the zip file's directory, found other bytes")
     }
     // The local header repeats the name and has extra fields of its own.
     let nameLength = Int(try bytes.integer(UInt16.self, at: start + 26))
-    let contentsStart = start + 30 + nameLength + Int(try bytes.integer(UInt16.self, at: start + 28))
+    let extraLength = Int(try bytes.integer(UInt16.self, at: start + 28))
+    let contentsStart = start + 30 + nameLength + extraLength
     let localName = String(decoding: try bytes.slice(start + 30, count: nameLength).data, as: UTF8.self)
     guard localName == name else {
       throw bytes.failure(

@@ -23,7 +23,9 @@ package enum ImageRenderer {
       let opacity = min(heat * 1.6, 0.85)
       let color = ColorMap.color(heat)
       for (channel, level) in [color.red, color.green, color.blue].enumerated() {
-        blended.append(ColorMap.blend(pixels[index * channels + min(channel, channels - 1)], level, opacity))
+        let imageChannel = min(channel, channels - 1)
+        let imageLevel = pixels[index * channels + imageChannel]
+        blended.append(ColorMap.blend(imageLevel, level, opacity))
       }
     }
     return blended
@@ -93,7 +95,8 @@ package enum ColorMap {
     let position = clamped * Float(stops.count - 1)
     let lower = min(Int(position), stops.count - 2)
     let fraction = position - Float(lower)
-    let (start, end) = (stops[lower], stops[lower + 1])
+    let start = stops[lower]
+    let end = stops[lower + 1]
     return RGB(
       blend(start.red, end.red, fraction), blend(start.green, end.green, fraction),
       blend(start.blue, end.blue, fraction))

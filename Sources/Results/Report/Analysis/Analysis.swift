@@ -38,9 +38,13 @@ struct Analysis: Sendable {
     }
     counts = TrialCounts(sorted, planned: study.experiments.reduce(0) { $0 + $1.trialsPerArm * $1.arms.count })
     correctForMultipleTesting(removedCount: plan?.removedComparisons(from: study).count ?? 0)
-    let all = experiments.map { Verdict($0, margin: study.equivalenceMargin, isFinished: counts.pending == 0) }
-    let main = all.indices.min { all[$0].experiment.relevance > all[$1].experiment.relevance }
-    verdicts = all.indices.filter { $0 == main }.map { all[$0] } + all.indices.filter { $0 != main }.map { all[$0] }
+    var all = experiments.map { Verdict($0, margin: study.equivalenceMargin, isFinished: counts.pending == 0) }
+    let highestRelevance = all.map(\.experiment.relevance).max()
+    if let mainIndex = all.firstIndex(where: { $0.experiment.relevance == highestRelevance }) {
+      let main = all.remove(at: mainIndex)
+      all.insert(main, at: 0)
+    }
+    verdicts = all
   }
 
   var comparisons: [ArmComparison] { experiments.flatMap(\.comparisons) }
@@ -61,7 +65,10 @@ struct Analysis: Sendable {
       // `holm` only throws for values outside 0...1, which the tests don't return.
       let planned = try? holm(all.map { $0.role == .planned ? p($0) : nil } + removed)
       let others = try? holm(all.map(p) + removed)
-      return all.indices.map { (all[$0].role == .planned ? planned : others)?[$0] ?? nil }
+      return all.indices.map { index -> Double? in
+        let family = all[index].role == .planned ? planned : others
+        return family?[index] ?? nil
+      }
     }
 
     var adjustedP = corrected { $0.effect?.p }[...]

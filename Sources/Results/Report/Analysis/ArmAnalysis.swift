@@ -105,10 +105,13 @@ struct ArmAnalysis: Sendable {
   /// Values by replicate number, which matching trials share. `nil` for excluded trials and undefined values;
   /// unfinished and unreadable trials are left out.
   func outcomes(_ value: (TrialRecord) -> Double?) -> [Int: Double?] {
-    Dictionary(
-      records.filter(\.hasKnownOutcome).map { record in
-        (record.trial.replicate, record.isIncluded ? value(record).flatMap { $0.isFinite ? $0 : nil } : nil)
-      }, uniquingKeysWith: { first, _ in first })
+    let pairs = records.filter(\.hasKnownOutcome).map { record -> (Int, Double?) in
+      guard record.isIncluded, let outcome = value(record), outcome.isFinite else {
+        return (record.trial.replicate, nil)
+      }
+      return (record.trial.replicate, outcome)
+    }
+    return Dictionary(pairs, uniquingKeysWith: { first, _ in first })
   }
 
   /// Fraction of heatmaps without positive values.

@@ -99,7 +99,7 @@ struct ArmComparison: Sendable {
     if outcomes.joined().contains(where: { $0 != nil }) {
       worstRank = try? worstRankComparison(outcomes[0], outcomes[1], higherIsBetter: metric.quantity.higherIsBetter)
     }
-    if let method = metric.method, [arm, reference].contains(where: { $0.emptyMapFraction(method) ?? 0 > 0 }) {
+    if let method = metric.method, [arm, reference].contains(where: { ($0.emptyMapFraction(method) ?? 0) > 0 }) {
       excludingEmptyMaps = Self.rankTest(experiment, arm, reference) { record in
         record.result?.test?[method]?.meansExcludingEmpty[metric.quantity]
       }
@@ -157,7 +157,7 @@ struct ArmComparison: Sendable {
     switch test {
     case .ranks(let test): test.isSignificant(adjustedP: adjustedP ?? 1)
     // Single models say nothing about their arms.
-    case .pooled(let test): test.modelVariance != nil && adjustedP ?? 1 < GroupComparison.significanceLevel
+    case .pooled(let test): test.modelVariance != nil && (adjustedP ?? 1) < GroupComparison.significanceLevel
     case nil: false
     }
   }

@@ -52,9 +52,16 @@ struct ExperimentAnalysis: Sendable {
       else { return nil }
       let isSecondary = hasSecondaryMetrics && planned.metric != decidingMetric
       let isLate = plan?.lateAddition(of: planned) != nil || inTime.isEmpty
+      let role: ArmComparison.Role =
+        if isLate {
+          .exploratory
+        } else if isSecondary {
+          .secondary
+        } else {
+          .planned
+        }
       var comparison = ArmComparison(
-        experiment: experiment, metric: planned.metric, arm: arm, reference: reference,
-        role: isLate ? .exploratory : isSecondary ? .secondary : .planned)
+        experiment: experiment, metric: planned.metric, arm: arm, reference: reference, role: role)
       comparison.isPrimary = pairs.insert([planned.arm, planned.reference]).inserted
       return comparison
     }
@@ -72,8 +79,10 @@ struct ExperimentAnalysis: Sendable {
     }
 
     if let external = planned.first(where: { $0.scope.contains(.external) }), hasValues(external) { return external }
-    let ofPredictions = planned.first.flatMap { Metric.Quantity.predictionQuantities.contains($0.quantity) ? $0 : nil }
-    let quantity = ofPredictions?.quantity ?? (source.format.classes.count == 2 ? .auroc : .balancedAccuracy)
+    var quantity: Metric.Quantity = source.format.classes.count == 2 ? .auroc : .balancedAccuracy
+    if let first = planned.first, Metric.Quantity.predictionQuantities.contains(first.quantity) {
+      quantity = first.quantity
+    }
     if let external = firstWithValues(quantity, [[.external, .patients], .external]) { return external }
     if let first = planned.first { return first }
     let trained = arms.filter { !$0.included.isEmpty }
@@ -147,9 +156,8 @@ extension ExperimentAnalysis {
       let arms = arms(on: test)
       guard let reference = arms.first(where: { $0.name == mainReference.name }) else { return [] }
       // If each patient of this set has one image, the metric per image is that per patient.
-      let metric =
-        reference.values(of: decidingMetric).isEmpty
-        ? Metric(decidingMetric.quantity, scope: .external) : decidingMetric
+      let isUndefined = reference.values(of: decidingMetric).isEmpty
+      let metric = isUndefined ? Metric(decidingMetric.quantity, scope: .external) : decidingMetric
       return arms.filter { $0.name != reference.name }.map { arm in
         var comparison = ArmComparison(
           experiment: settings, metric: metric, arm: arm, reference: reference, role: .unplanned)

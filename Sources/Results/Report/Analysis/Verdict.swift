@@ -125,7 +125,8 @@ struct Verdict: Sendable {
     let isAtChance = estimates.allSatisfy { estimate in
       // An interval over models does not say how far an accuracy can be from chance on few images.
       let lower = source.countsPatients(in: measure) ? estimate.interval?.lower : nil
-      return lower ?? estimate.value / 1.1 <= chance
+      let lowerBound = lower ?? (estimate.value / 1.1)
+      return lowerBound <= chance
     }
     guard isAtChance, let best = estimates.map(\.value).max() else { return nil }
     return .guessing(measure, value: best, chance: chance)

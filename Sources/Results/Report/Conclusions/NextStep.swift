@@ -18,6 +18,7 @@ enum NextStep {
       default: nil
       }
     }
+    let neededModelCount = modelCounts.min() ?? 0
     let isCustom = verdict.experiment.source.customDataset != nil
     let experiment = analysis.experiments.count > 1 ? verdict.experiment.name : nil
     self =
@@ -25,8 +26,8 @@ enum NextStep {
       case .unfinished: .resume
       case _ where analysis.counts.failed > 0: .retry
       case .noModels, .guessing: .checkImages
-      case .possibleImprovement where modelCounts.min() ?? 0 > verdict.experiment.settings.trialsPerArm:
-        .trainMoreModels(perArm: modelCounts.min() ?? 0)
+      case .possibleImprovement where neededModelCount > verdict.experiment.settings.trialsPerArm:
+        .trainMoreModels(perArm: neededModelCount)
       case _ where !isCustom: .useOwnImages
       case _ where !verdict.metric.scope.contains(.external): .testExternally
       default: .predict(experiment: experiment, arm: verdict.chosenArm.name)
@@ -36,24 +37,19 @@ enum NextStep {
   /// The purpose as a phrase, and the command.
   func text(directory: String, studyFile: String) -> (purpose: String, command: String) {
     let directory = directory.shellWord
-    return switch self {
-    case .resume: ("unless the study is running, resume it", "heatsweep resume \(directory)")
-    case .retry: ("run the failed trials again", "heatsweep retry \(directory) --failed")
+    switch self {
+    case .resume: return ("unless the study is running, resume it", "heatsweep resume \(directory)")
+    case .retry: return ("run the failed trials again", "heatsweep retry \(directory) --failed")
     case .trainMoreModels(let count):
-      (
-        "set `trials_per_arm: \(count)`, and train the new models",
-        "heatsweep run \(studyFile.shellWord) --output \(directory)"
-      )
-    case .testExternally: ("test on images from another source", "heatsweep test \(directory) FOLDER")
+      let command = "heatsweep run \(studyFile.shellWord) --output \(directory)"
+      return ("set `trials_per_arm: \(count)`, and train the new models", command)
+    case .testExternally: return ("test on images from another source", "heatsweep test \(directory) FOLDER")
     case .predict(let experiment, let arm):
-      (
-        "classify new images",
-        "heatsweep predict \(directory) IMAGES" + (experiment.map { " --experiment \($0.shellWord)" } ?? "")
-          + " --arm \(arm.shellWord)"
-      )
+      let experimentOption = experiment.map { " --experiment \($0.shellWord)" } ?? ""
+      return ("classify new images", "heatsweep predict \(directory) IMAGES\(experimentOption) --arm \(arm.shellWord)")
     case .checkImages:
-      ("look at the images and labels as the models see them", "heatsweep check \(studyFile.shellWord)")
-    case .useOwnImages: ("try your own images, in a folder per class", "heatsweep run FOLDER")
+      return ("look at the images and labels as the models see them", "heatsweep check \(studyFile.shellWord)")
+    case .useOwnImages: return ("try your own images, in a folder per class", "heatsweep run FOLDER")
     }
   }
 }

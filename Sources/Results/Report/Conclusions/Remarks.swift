@@ -44,7 +44,8 @@ extension StudyReport {
 
     let lists: [[Remark]] = [
       list(.caveat, [harmCaveat, hostCaveat, exploratoryCaveat, neglectedClassCaveat, unknownPatientCaveat]),
-      dataWarnings.flatMap(remarks), list(.caveat, [shortcutCaveat]),
+      dataWarnings.flatMap(remarks),
+      list(.caveat, [shortcutCaveat]),
       list(verdict?.metric.method == nil ? .note : .caveat, [emptyMapCaveat]),
       list(.caveat, [outdatedCaveat, deviceCaveat]),
       list(.note, [subsetNote, pendingNote]),
@@ -61,9 +62,8 @@ extension StudyReport {
   private var harmCaveat: String? {
     let harms = analysis.verdicts.enumerated().flatMap { index, verdict in
       let inTable = index == 0 ? [] : verdict.comparisons(.worse).filter { $0.metric.method == nil }
-      return (inTable + verdict.otherHarms).map {
-        (comparison: $0, place: index == 0 ? "" : "experiment \(verdict.experiment.name), ")
-      }
+      let place = index == 0 ? "" : "experiment \(verdict.experiment.name), "
+      return (inTable + verdict.otherHarms).map { (comparison: $0, place: place) }
     }
 
     func heading(_ harm: (comparison: ArmComparison, place: String)) -> String {

@@ -44,9 +44,12 @@ extension Study {
   package func lines(for warnings: [DataWarning], in file: String) -> [String] {
     let serious = warnings.filter(\.warning.canOverturnConclusion).map { "warning: \(text($0))" }
     let minor = warnings.filter { !$0.warning.canOverturnConclusion && !$0.isNotice }
-    let notes =
-      minor.count > 1
-      ? ["\(minor.count) notes on the dataset; to list them, run: heatsweep check \(file.shellWord)"] : minor.map(text)
+    let notes: [String]
+    if minor.count > 1 {
+      notes = ["\(minor.count) notes on the dataset; to list them, run: heatsweep check \(file.shellWord)"]
+    } else {
+      notes = minor.map(text)
+    }
     return warnings.filter(\.isNotice).map(text) + serious + notes
   }
 

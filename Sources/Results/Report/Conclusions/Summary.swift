@@ -58,15 +58,15 @@ struct Summary: Encodable {
       self.arm = arm.name
       trials = arm.counts
       failureRate = try? rateInterval(arm.counts.excluded, of: arm.counts.finished)
-      medians = Dictionary(
-        uniqueKeysWithValues: experiment.metrics.compactMap { metric in
-          arm.median(of: metric).map { median in
-            let values: [String: Double?] = [
-              "median": median.value, "lower": median.interval?.lower, "upper": median.interval?.upper,
-            ]
-            return (metric.name, values.compactMapValues(\.self))
-          }
-        })
+      var medians: [String: [String: Double]] = [:]
+      for metric in experiment.metrics {
+        guard let median = arm.median(of: metric) else { continue }
+        let values: [String: Double?] = [
+          "median": median.value, "lower": median.interval?.lower, "upper": median.interval?.upper,
+        ]
+        medians[metric.name] = values.compactMapValues(\.self)
+      }
+      self.medians = medians
       classes = experiment.source.format.classes
       confusionMatrix = arm.confusion(classCount: classes.count)?.counts
       var values: [String: [String: [Double]]] = [:]
@@ -106,13 +106,12 @@ struct Summary: Encodable {
     }
     groups = analysis.experiments.flatMap { experiment in experiment.arms.map { ArmSummary(experiment, $0) } }
     comparisons = analysis.comparisons.filter { $0.test != nil }.map { ComparisonSummary(comparison: $0) }
-    notCompared = analysis.comparisons.compactMap { comparison in
-      comparison.skipReason.map {
-        [
-          "experiment": comparison.experiment.name, "metric": comparison.metric.name, "a": comparison.reference.name,
-          "b": comparison.arm.name, "reason": $0,
-        ]
-      }
+    notCompared = analysis.comparisons.compactMap { comparison -> [String: String]? in
+      guard let reason = comparison.skipReason else { return nil }
+      return [
+        "experiment": comparison.experiment.name, "metric": comparison.metric.name, "a": comparison.reference.name,
+        "b": comparison.arm.name, "reason": reason,
+      ]
     }
     versions = report.versions
   }

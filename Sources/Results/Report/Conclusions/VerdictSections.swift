@@ -49,9 +49,11 @@ extension StudyReport {
 
   var shortcutSection: Section {
     let blocks = analysis.experiments.flatMap { experiment -> [Block] in
-      let heading: [Block] = analysis.experiments.count > 1 ? [.heading("Experiment \(experiment.name)")] : []
-      return heading + [.note(experiment.source.description.explanation)]
-        + [experiment.shortcutTable].compactMap(\.self).map(Block.table)
+      var blocks: [Block] = []
+      if analysis.experiments.count > 1 { blocks.append(.heading("Experiment \(experiment.name)")) }
+      blocks.append(.note(experiment.source.description.explanation))
+      if let table = experiment.shortcutTable { blocks.append(.table(table)) }
+      return blocks
     }
     return Section(id: "shortcuts", title: "Images and shortcuts", style: .expandedInPrint, blocks: blocks)
   }
@@ -68,16 +70,17 @@ extension ExperimentAnalysis {
     ].filter { hasValues($0.metric) }
     let usual = source.demoDataset?.hasMisleadingTestImages == true ? "as in training (validation images)" : "unchanged"
     let average = source.countsPatients(in: .robustAccuracy) ? "means" : "medians"
+    let rows = reliances.map { reliance -> [RichText] in
+      let bound = reliance.isUpperBound && reliance.accuracyWhenMisled != nil ? "at most " : ""
+      var texts = [NumberText.percent(reliance.accuracy), bound + NumberText.percent(reliance.accuracyWhenMisled)]
+      texts += others.map { NumberText.percent(reliance.arm.estimate(of: $0.metric)?.value) }
+      texts.append(reliance.summary)
+      return [.arm(reliance.arm)] + texts.map { RichText($0) }
+    }
     return Table(
       caption: "Experiment \(name): accuracy by the state of \(source.shortcut); \(average) of the models.",
       columns: [.text("arm"), .number(usual), .number("misleading")]
         + others.map { .number($0.title, isHiddenOnPhones: true) } + [.text("conclusion")],
-      rows: reliances.map { reliance in
-        let bound = reliance.isUpperBound && reliance.accuracyWhenMisled != nil ? "at most " : ""
-        let values =
-          [NumberText.percent(reliance.accuracy), bound + NumberText.percent(reliance.accuracyWhenMisled)]
-          + others.map { NumberText.percent(reliance.arm.estimate(of: $0.metric)?.value) }
-        return [.arm(reliance.arm)] + (values + [reliance.summary]).map { RichText($0) }
-      })
+      rows: rows)
   }
 }

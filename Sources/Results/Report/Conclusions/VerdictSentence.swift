@@ -23,8 +23,8 @@ extension Verdict {
       return ["No verdict yet: \(counts.pending) of \(counts.planned.counted("trial")) pending."]
     case .noModels:
       let own = TrialCounts(experiment.arms.flatMap(\.records))
-      return own.included > 0
-        ? ["No model has a value of \(name(metric))."] : ["All trials are excluded: \(own.outcomeSummary)."]
+      guard own.included > 0 else { return ["All trials are excluded: \(own.outcomeSummary)."] }
+      return ["No model has a value of \(name(metric))."]
     case .notCompared(let comparison):
       let short = "No verdict: no arm can be compared with \(reference) in \(name(metric))."
       return [comparison.skipReason.map { "No verdict: \($0.lowercasedStart)" } ?? short, short]
@@ -38,9 +38,8 @@ extension Verdict {
     case .accuracy(let estimate):
       let unit = metric.quantity.unit
       let start = "\(name(metric).capitalizedStart) is \(unit.text(estimate.value))"
-      return [
-        unit.text(estimate.interval).map { "\(start), with a 95\u{A0}% confidence interval of \($0)." } ?? "\(start)."
-      ]
+      guard let interval = unit.text(estimate.interval) else { return ["\(start)."] }
+      return ["\(start), with a 95\u{A0}% confidence interval of \(interval)."]
     case .reliance(let reliance):
       return [experiment.source.shortcut, "a shortcut"].map { reliance.sentence(about: "Models", shortcut: $0) }
     case .improvement(let best, let cost):
@@ -69,8 +68,10 @@ extension Verdict {
       "\(comparison.direction > 0 ? "raises" : "lowers") \(name(comparison.metric))"
     }
 
-    let values = metric.quantity.unit.texts(best.effect?.reference ?? 0, best.effect?.arm ?? 0)
-    let changes = (values.0 == values.1 ? [] : ["from \(values.0) to \(values.1)"]) + ["by \(best.amount)"]
+    let (before, after) = metric.quantity.unit.texts(best.effect?.reference ?? 0, best.effect?.arm ?? 0)
+    var changes: [String] = []
+    if before != after { changes.append("from \(before) to \(after)") }
+    changes.append("by \(best.amount)")
     let arm = best.arm.quotedName
     if let cost { return changes.map { "\(arm) \(verb(best)) \($0), but \(verb(cost)) by \(cost.amount)" } }
     // A heatmap in the right place is no reason to use a model.
@@ -82,7 +83,8 @@ extension Verdict {
   private var endings: [String] {
     let worse = comparisons(.worse)
     guard let worst = worse.last else {
-      return (possibleHarm.map { ["; \($0.arm.quotedName) may be \($0.amount) worse."] } ?? []) + ["."]
+      guard let harm = possibleHarm else { return ["."] }
+      return ["; \(harm.arm.quotedName) may be \(harm.amount) worse.", "."]
     }
     let count = "; \(worse.count.counted("arm")) \(worse.count == 1 ? "is" : "are") worse."
     guard worse.count > 1 else { return ["; \(worst.arm.quotedName) is \(worst.amount) worse.", count] }

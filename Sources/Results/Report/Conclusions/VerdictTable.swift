@@ -25,15 +25,13 @@ struct VerdictTable {
     let first = Row(
       arm: verdict.reference, value: unit.text(estimate?.value),
       difference: verdict.rows.isEmpty ? unit.text(estimate?.interval) ?? "–" : "", outcome: nil, need: nil)
-    rows =
-      [first]
-      + verdict.rows.map { row in
-        let arm = row.comparison.arm
-        return Row(
-          arm: arm, value: unit.text(arm.estimate(of: verdict.metric)?.value),
-          difference: row.comparison.difference.text,
-          outcome: row.outcome, need: row.needText)
-      }
+    let others = verdict.rows.map { row -> Row in
+      let arm = row.comparison.arm
+      return Row(
+        arm: arm, value: unit.text(arm.estimate(of: verdict.metric)?.value),
+        difference: row.comparison.difference.text, outcome: row.outcome, need: row.needText)
+    }
+    rows = [first] + others
   }
 
   private var hasComparisons: Bool { rows.count > 1 }
@@ -50,7 +48,8 @@ struct VerdictTable {
     let experiment = verdict.experiment
     let isPooled = experiment.source.countsPatients(in: metric)
     let names = verdict.reference.testSets.externalTests(of: experiment.name).map(\.name)
-    let external = metric.scope.contains(.external) ? names.enumeration.map { " on \($0)" } ?? "" : ""
+    var external = ""
+    if metric.scope.contains(.external), let testSets = names.enumeration { external = " on \(testSets)" }
     let start = "\(isPooled ? "Means" : "Medians") of each arm’s models\(external)"
     let compared = verdict.rows.map(\.comparison).filter { $0.test != nil }
     guard let first = compared.first else {
@@ -78,12 +77,11 @@ struct VerdictTable {
     let columns: [Table.Column] = titles.enumerated().map { index, title in
       [1, 2].contains(index) ? .number(title) : .text(title, isHiddenOnPhones: index == 4)
     }
-    return Table(
-      caption: RichText(caption), columns: columns,
-      rows: rows.map { row in
-        let outcome = row.outcome.map { RichText.outcome($0) } ?? "reference"
-        return [.arm(row.arm), RichText(row.value), RichText(row.difference), outcome, RichText(row.need ?? "")]
-      })
+    let cells = rows.map { row -> [RichText] in
+      let outcome = row.outcome.map { RichText.outcome($0) } ?? "reference"
+      return [.arm(row.arm), RichText(row.value), RichText(row.difference), outcome, RichText(row.need ?? "")]
+    }
+    return Table(caption: RichText(caption), columns: columns, rows: cells)
   }
 
   var lines: [String] {

@@ -8,9 +8,8 @@ extension StudyReport {
     let figures = analysis.experiments.compactMap(\.forestPlot).map { Block.figure($0) }
     let means = analysis.experiments.filter { $0.arms.count > 2 }.map { Block.table($0.armMeans) }
     let count = analysis.comparisons.count
-    let comparisons: Block =
-      count > 12
-      ? .details(summary: "Table of all \(count) comparisons", [.table(comparisonTable)]) : .table(comparisonTable)
+    let table = Block.table(comparisonTable)
+    let comparisons: Block = count > 12 ? .details(summary: "Table of all \(count) comparisons", [table]) : table
     let others = [worstRankTable, effectSizeTable].compactMap(\.self).map { Block.table($0) }
     let details: [Block] = others.isEmpty ? [] : [.details(summary: "Other tests and effect sizes", others)]
     return Section(
@@ -21,7 +20,12 @@ extension StudyReport {
   /// With the arms in small print, such as "mitigated vs. baseline".
   private func rowHeader(_ comparison: ArmComparison) -> RichText {
     let context = analysis.experiments.count > 1 ? ", experiment \(comparison.experiment.name)" : ""
-    let note = comparison.isExploratory ? ", added later" : comparison.role == .secondary ? ", secondary" : ""
+    let note =
+      switch comparison.role {
+      case .exploratory: ", added later"
+      case .secondary: ", secondary"
+      case .planned, .unplanned: ""
+      }
     return RichText(comparison.title)
       .noting("\(comparison.arm.name) vs. \(comparison.reference.name)\(context)\(note)")
   }

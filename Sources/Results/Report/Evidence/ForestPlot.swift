@@ -12,6 +12,13 @@ extension ExperimentAnalysis {
     guard compared.count(where: { metrics.contains($0.metric) }) > metrics.count else { return nil }
     let hasIntervals = compared.contains { metrics.contains($0.metric) && $0.effect?.difference?.interval != nil }
     let intervals = hasIntervals ? ", with 95\u{A0}% confidence intervals (not corrected)" : ""
+    let rows = compared.map { comparison -> [String] in
+      let effect = comparison.effect
+      let names = [comparison.metric.name, comparison.arm.name, comparison.reference.name]
+      let pValues = [effect?.p, comparison.adjustedP].map(DataTable.number)
+      let sampleSize = comparison.statistics?.sampleSize ?? comparison.pooled?.unitCount ?? 0
+      return names + DataTable.numbers(effect?.difference) + pValues + ["\(sampleSize)"]
+    }
     return figure(
       "forest-plot", title: "Effects",
       caption: """
@@ -19,13 +26,7 @@ extension ExperimentAnalysis {
         """,
       panels: metrics.map { metric in panel(metric, compared.filter { $0.metric == metric }) },
       data: DataTable(
-        columns: ["metric", "arm", "reference", "shift", "lower", "upper", "p", "p_holm", "n"],
-        rows: compared.map { comparison in
-          let effect = comparison.effect
-          return [comparison.metric.name, comparison.arm.name, comparison.reference.name]
-            + DataTable.numbers(effect?.difference) + [effect?.p, comparison.adjustedP].map(DataTable.number)
-            + ["\(comparison.statistics?.sampleSize ?? comparison.pooled?.unitCount ?? 0)"]
-        }))
+        columns: ["metric", "arm", "reference", "shift", "lower", "upper", "p", "p_holm", "n"], rows: rows))
   }
 
   private func panel(_ metric: Metric, _ comparisons: [ArmComparison]) -> Panel {

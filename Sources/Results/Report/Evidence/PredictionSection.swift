@@ -86,22 +86,20 @@ extension ExperimentAnalysis {
     }
     let defined = quantities.filter { quantity in rows.contains { $0.estimates.contains { $0[quantity] != nil } } }
     guard !defined.isEmpty else { return nil }
+    let cells = rows.map { name, arm, estimates -> [RichText] in
+      let medians = defined.map { quantity -> RichText in
+        let models = estimates.compactMap { $0[quantity] }
+        guard let resampling else { return RichText(quantity.unit.text(try? median(models.map(\.value)))) }
+        let estimate: Estimate? = models.count == 1 ? models[0] : Estimate(medianOf: models.map(\.value), resampling)
+        return .estimate(estimate, quantity.unit)
+      }
+      return [RichText("\(name) ") + .arm(arm)] + medians
+    }
+    let note = resampling == nil ? "" : " Small print: 95 % confidence intervals."
     return Table(
-      caption: """
-        Experiment \(name) by \(header): medians over the included models.\
-        \(resampling == nil ? "" : " Small print: 95 % confidence intervals.")
-        """,
+      caption: "Experiment \(name) by \(header): medians over the included models.\(note)",
       columns: [.text("\(header) and arm")] + Table.Column.metrics(defined.map { Metric($0) }, in: source),
-      rows: rows.map { name, arm, estimates in
-        [RichText("\(name) ") + .arm(arm)]
-          + defined.map { quantity -> RichText in
-            let models = estimates.compactMap { $0[quantity] }
-            guard let resampling else { return RichText(quantity.unit.text(try? median(models.map(\.value)))) }
-            let estimate: Estimate? =
-              models.count == 1 ? models[0] : Estimate(medianOf: models.map(\.value), resampling)
-            return .estimate(estimate, quantity.unit)
-          }
-      })
+      rows: cells)
   }
 
   /// Summed over the included models. With many classes, a table lists the most frequent errors.
@@ -118,17 +116,17 @@ extension ExperimentAnalysis {
   }
 
   private func matrixTable(_ arm: ArmAnalysis, _ matrix: ConfusionMatrix, _ classes: [String]) -> Table {
-    Table(
+    let rows = classes.indices.map { row -> [RichText] in
+      let cells = classes.indices.map { column -> RichText in
+        let count = "\(matrix.counts[row][column])"
+        let text = row == column ? RichText.strong(count) : RichText(count)
+        return text.noting(NumberText.percent(matrix.fraction(of: row, predictedAs: column)))
+      }
+      return [RichText(classes[row])] + cells
+    }
+    return Table(
       caption: caption(arm) + "Rows: true classes; columns: predicted classes. Bold: correct.",
-      columns: [.text("true class")] + classes.map { .number($0) },
-      rows: classes.indices.map { row in
-        [RichText(classes[row])]
-          + classes.indices.map { column in
-            let count = "\(matrix.counts[row][column])"
-            return (row == column ? RichText.strong(count) : RichText(count))
-              .noting(NumberText.percent(matrix.fraction(of: row, predictedAs: column)))
-          }
-      })
+      columns: [.text("true class")] + classes.map { .number($0) }, rows: rows)
   }
 
   private func errorTable(_ arm: ArmAnalysis, _ matrix: ConfusionMatrix, _ classes: [String]) -> Table {
@@ -137,8 +135,11 @@ extension ExperimentAnalysis {
       columns: [.text("true class"), .number("predictions"), .number("correct"), .text("mistaken for")],
       rows: classes.indices.map { row in
         // By decreasing count, then by class.
-        let wrong = classes.indices.filter { $0 != row && matrix.counts[row][$0] > 0 }
-          .sorted { (matrix.counts[row][$1], $0) < (matrix.counts[row][$0], $1) }
+        let counts = matrix.counts[row]
+        let wrong = classes.indices.filter { $0 != row && counts[$0] > 0 }.sorted { first, second in
+          if counts[first] != counts[second] { return counts[first] > counts[second] }
+          return first < second
+        }
         let texts = wrong.prefix(3).map {
           "\(classes[$0]) \(NumberText.percent(matrix.fraction(of: row, predictedAs: $0)))"
         }

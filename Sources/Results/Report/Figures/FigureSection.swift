@@ -5,16 +5,17 @@ extension StudyReport {
     let experiment = maps.experiment
     // The first figures of the main experiment stand below the verdict.
     let isMain = experiment.name == verdict?.experiment.name
-    let figures = [
-      isMain ? nil : experiment.rocCurves, isMain ? nil : try maps.overlays(), isMain ? nil : try maps.errors(),
-      try maps.gallery(), experiment.distributions,
-      experiment.crossAttribution, experiment.markerInterventions, experiment.paretoFront, experiment.mitigationWeights,
-      experiment.learningRates, experiment.trainingCurves, experiment.gradientNorms, try maps.samples(),
-    ].compactMap(\.self)
+    var figures: [Figure?] = []
+    if !isMain { figures = [experiment.rocCurves, try maps.overlays(), try maps.errors()] }
+    let otherFigures: [Figure?] = [
+      try maps.gallery(), experiment.distributions, experiment.crossAttribution, experiment.markerInterventions,
+      experiment.paretoFront, experiment.mitigationWeights, experiment.learningRates, experiment.trainingCurves,
+      experiment.gradientNorms, try maps.samples(),
+    ]
+    figures += otherFigures
     let tables = [experiment.metricsByArm, experiment.metricsByClass].compactMap(\.self)
-    let blocks: [Block] =
-      figures.map { Block.figure($0) }
-      + (tables.isEmpty ? [] : [.details(summary: "All metrics by arm and class", tables.map { .table($0) })])
+    var blocks = figures.compactMap(\.self).map(Block.figure)
+    if !tables.isEmpty { blocks.append(.details(summary: "All metrics by arm and class", tables.map(Block.table))) }
     return Section(
       id: id, title: "Figures: experiment \(experiment.name)", style: .collapsed,
       blocks: blocks.isEmpty ? [.placeholder("No data yet.")] : blocks)

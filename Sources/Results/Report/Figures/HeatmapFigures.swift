@@ -49,7 +49,12 @@ struct HeatmapFigures {
     let heatmaps = try shown.map { arm, maps in
       let items = try maps.map { example in
         var item = try Self.item(example)
-        item.label = example.fractionInside.map(NumberText.percent) ?? (example.map.contains { $0 > 0 } ? "" : "empty")
+        if let fraction = example.fractionInside {
+          item.label = NumberText.percent(fraction)
+        } else {
+          let isEmpty = !example.map.contains { $0 > 0 }
+          item.label = isEmpty ? "empty" : ""
+        }
         return item
       }
       return column(arm.name, items)
@@ -59,9 +64,8 @@ struct HeatmapFigures {
       source.hasMasks
       ? " White: \(source.description.outlinedRegion). Below: the percentage of the heatmap \(source.targetLocation)."
       : ""
-    let model =
-      source.foldCount == nil
-      ? "the arm’s model with the median \(source.hasMasks ? "percentage" : "accuracy")" : "the arm’s model of one fold"
+    let measure = source.hasMasks ? "percentage" : "accuracy"
+    let model = source.foldCount == nil ? "the arm’s model with the median \(measure)" : "the arm’s model of one fold"
     return experiment.figure(
       "maps", title: "Heatmaps",
       caption: """
@@ -93,19 +97,20 @@ struct HeatmapFigures {
 
   /// Best, median and worst heatmaps of each arm's median model.
   func gallery() throws -> Figure? {
-    try experiment.figure(
+    let armPanels = try panels(rankedExamples, columns: 3, pictureWidth: 112) { example in
+      var item = try Self.item(example)
+      let rank = example.rank?.rawValue ?? ""
+      item.label = "\(rank) \(NumberText.percent(example.fractionInside ?? 0))"
+      item.description = "\(rank): \(item.description)"
+      return item
+    }
+    return experiment.figure(
       "gallery", title: "Best, median and worst heatmaps",
       caption: """
         test images with the highest, the median and the lowest fraction of the HiResCAM heatmap \
         \(experiment.source.targetLocation), for one model of each arm.
         """,
-      panels: panels(rankedExamples, columns: 3, pictureWidth: 112) { example in
-        var item = try Self.item(example)
-        let rank = example.rank?.rawValue ?? ""
-        item.label = "\(rank) \(NumberText.percent(example.fractionInside ?? 0))"
-        item.description = "\(rank): \(item.description)"
-        return item
-      }, data: Self.data(rankedExamples))
+      panels: armPanels, data: Self.data(rankedExamples))
   }
 
   /// Example images of each class (Figures 2 to 5).
@@ -114,29 +119,26 @@ struct HeatmapFigures {
     // Classes in the order of the dataset, followed by any others.
     let known = experiment.source.format.classes.filter(names.contains)
     let classes = known + names.subtracting(known).sorted()
+    let classPanels = try classes.map { name -> Panel in
+      let items = try images.filter { $0.className == name }.enumerated().map { index, image in
+        try PictureGrid.Item(
+          image.pixels, image.format, label: "\(name) \(index + 1)", description: "\(name), example \(index + 1)")
+      }
+      return PictureGrid(title: name, format: images[0].format, items: items).panel
+    }
+    let rows = images.map { image -> [String] in
+      let isInside = image.format.membership(of: .inside)
+      let isMarker = image.format.membership(of: .marker)
+      let area = image.mask.count { isInside[Int($0)] }
+      let hasMarker = image.mask.contains { isMarker[Int($0)] }
+      return [image.className, "\(Double(area) / Double(image.mask.count))", "\(hasMarker)"]
+    }
     return experiment.figure(
       "samples", title: "Example images",
       caption: """
         preprocessed test images of each class, \(classes.map(experiment.source.classTitle).joined(separator: ", ")).
         """,
-      panels: try classes.map { name in
-        let items = try images.filter { $0.className == name }.enumerated().map { index, image in
-          try PictureGrid.Item(
-            image.pixels, image.format, label: "\(name) \(index + 1)", description: "\(name), example \(index + 1)")
-        }
-        return PictureGrid(title: name, format: images[0].format, items: items).panel
-      },
-      data: DataTable(
-        columns: ["class", "mask_fraction", "has_marker"],
-        rows: images.map { image in
-          let isInside = image.format.membership(of: .inside)
-          let isMarker = image.format.membership(of: .marker)
-          let area = image.mask.count { isInside[Int($0)] }
-          return [
-            image.className, "\(Double(area) / Double(image.mask.count))",
-            "\(image.mask.contains { isMarker[Int($0)] })",
-          ]
-        }))
+      panels: classPanels, data: DataTable(columns: ["class", "mask_fraction", "has_marker"], rows: rows))
   }
 
   /// A panel for each arm with examples.
@@ -156,11 +158,18 @@ struct HeatmapFigures {
 
   /// A heatmap over its image, labeled with the fraction inside the mask if there are masks.
   private static func item(_ example: ExampleMap) throws -> PictureGrid.Item {
-    let isEmpty = !example.map.contains { $0 > 0 }
-    let description =
-      example.fractionInside.map { "\(NumberText.percent($0)) inside the mask" }
-      ?? (isEmpty ? "empty heatmap" : "heatmap")
-    let label = example.fractionInside.map { " \(NumberText.percent($0))" } ?? (isEmpty ? " empty" : "")
+    let description: String
+    let label: String
+    if let fraction = example.fractionInside {
+      description = "\(NumberText.percent(fraction)) inside the mask"
+      label = " \(NumberText.percent(fraction))"
+    } else if example.map.contains(where: { $0 > 0 }) {
+      description = "heatmap"
+      label = ""
+    } else {
+      description = "empty heatmap"
+      label = " empty"
+    }
     return try PictureGrid.Item(
       example.pixels, example.format, mask: example.mask, map: example.map, label: "\(example.className)\(label)",
       description: "\(example.trialID), \(example.className): \(description)")

@@ -52,10 +52,10 @@ extension ExperimentAnalysis {
           let x = xScale.position(setting)
           let note = "at \(NumberText.significant(setting))"
           if record.state == .done, let value = metric.value(of: record), value.isFinite {
+            let exclusion = record.isIncluded ? "" : " (excluded)"
             arm.style.mark(
               x: x, y: yScale.position(value), filled: record.isIncluded,
-              title: "\(record.trial.id)\(record.isIncluded ? "" : " (excluded)"): \(NumberText.percent(value)) \(note)"
-            )
+              title: "\(record.trial.id)\(exclusion): \(NumberText.percent(value)) \(note)")
           } else {
             let outcome = record.state == .done ? "no value" : record.state.rawValue
             arm.style.cross(x: x, y: yScale.ends.start - 5, title: "\(record.trial.id): \(outcome) \(note)")

@@ -8,19 +8,20 @@ extension ExperimentAnalysis {
     let metrics = Metric.all.filter { metric in
       settings.evaluates(metric) && arms.contains { !$0.values(of: metric).isEmpty }
     }
+    let countRow = [RichText("models")] + arms.map { RichText("\($0.included.count)") }
+    let metricRows = metrics.map { metric -> [RichText] in
+      let cells = arms.map { Self.medianWithQuartiles($0.values(of: metric), metric.quantity.unit) }
+      return [RichText(metric.title(in: source)).noting(metric.name)] + cells
+    }
+    let emptyMapRows = settings.evaluation.methods.map { method -> [RichText] in
+      let cells = arms.map { RichText(NumberText.percent($0.emptyMapFraction(method))) }
+      return [RichText("empty \(method.title) heatmaps")] + cells
+    }
     // Arms are columns because there are many more metrics than arms.
     return Table(
       caption: "Experiment \(name): medians over the included models. Small print: quartiles.",
       columns: [.text("metric")] + arms.map { .number($0.name) },
-      rows: [[RichText("models")] + arms.map { RichText("\($0.included.count)") }]
-        + metrics.map { metric in
-          [RichText(metric.title(in: source)).noting(metric.name)]
-            + arms.map { Self.medianWithQuartiles($0.values(of: metric), metric.quantity.unit) }
-        }
-        + settings.evaluation.methods.map { method in
-          [RichText("empty \(method.title) heatmaps")]
-            + arms.map { RichText(NumberText.percent($0.emptyMapFraction(method))) }
-        })
+      rows: [countRow] + metricRows + emptyMapRows)
   }
 
   private static func medianWithQuartiles(_ values: [Double], _ unit: MetricUnit) -> RichText {
@@ -46,13 +47,11 @@ extension ExperimentAnalysis {
             RichText(NumberText.percent(try? median(values.filter(\.isFinite))))
           }
 
-          return [RichText("\(name) ") + .arm(arm), text(evaluations.map(\.accuracy))]
-            + shown.map { metric in
-              text(
-                evaluations.compactMap { evaluation in
-                  metric.method.flatMap { evaluation[$0]?.value(of: metric.quantity) }
-                })
-            }
+          let mapCells = shown.map { metric -> RichText in
+            guard let method = metric.method else { return text([]) }
+            return text(evaluations.compactMap { $0[method]?.value(of: metric.quantity) })
+          }
+          return [RichText("\(name) ") + .arm(arm), text(evaluations.map(\.accuracy))] + mapCells
         }
       })
   }

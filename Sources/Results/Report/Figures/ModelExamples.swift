@@ -37,7 +37,7 @@ public struct ModelExamples: Sendable {
     let folds = Set(arms.joined().map { $0.trial.fold ?? 0 }).sorted()
     let candidates = folds.map { fold in
       arms.compactMap { models in
-        models.filter { $0.trial.fold ?? 0 == fold }
+        models.filter { ($0.trial.fold ?? 0) == fold }
           .medianModel(experiment: models[0].trial.experiment.name, arm: models[0].trial.arm.name)
       }
     }
@@ -144,10 +144,10 @@ extension Collection where Element == TrialRecord {
   /// model of each fold, otherwise the model with the median accuracy (lower of two).
   var modelsByFold: [TrialRecord] {
     let sorted = sorted { $0.trial.number < $1.trial.number }
-    guard let count = sorted.first?.trial.experiment.source.foldCount else {
-      return sorted.first.flatMap {
-        medianModel(experiment: $0.trial.experiment.name, arm: $0.trial.arm.name, by: .testAccuracy)
-      }.map { [$0] } ?? []
+    guard let trial = sorted.first?.trial else { return [] }
+    guard let count = trial.experiment.source.foldCount else {
+      let model = medianModel(experiment: trial.experiment.name, arm: trial.arm.name, by: .testAccuracy)
+      return model.map { [$0] } ?? []
     }
     return (0..<count).compactMap { fold in sorted.first { $0.trial.fold == fold } }
   }

@@ -18,9 +18,11 @@ extension ExperimentAnalysis {
     guard let lowest = accuracies.min(), let highest = accuracies.max(), highest - lowest > 0.01 else { return nil }
     var bestAccuracy = -Double.infinity
     // By decreasing localization.
-    let front = models.sorted { ($0.fractionInside, $0.accuracy) > ($1.fractionInside, $1.accuracy) }.filter { model in
-      defer { bestAccuracy = max(bestAccuracy, model.accuracy) }
-      return model.accuracy > bestAccuracy
+    let ranked = models.sorted { ($0.fractionInside, $0.accuracy) > ($1.fractionInside, $1.accuracy) }
+    var front: [Model] = []
+    for model in ranked where model.accuracy > bestAccuracy {
+      front.append(model)
+      bestAccuracy = model.accuracy
     }
     let frontTrialNumbers = Set(front.map(\.record.trial.number))
     return figure(

@@ -91,12 +91,14 @@ struct StripPlot {
   }
 
   private var description: String {
-    arms.map { arm in
+    let texts = arms.map { arm -> String in
       guard let average = arm.estimate(of: metric) else { return "\(arm.label.title): no value" }
       let unit = metric.quantity.unit
-      return "\(arm.label.title): \(arm.values(of: metric).count.counted("model")), average \(unit.text(average.value))"
-        + (unit.text(average.interval).map { " (\($0))" } ?? "")
-    }.joined(separator: "; ") + "."
+      let models = arm.values(of: metric).count.counted("model")
+      let interval = unit.text(average.interval).map { " (\($0))" } ?? ""
+      return "\(arm.label.title): \(models), average \(unit.text(average.value))\(interval)"
+    }
+    return texts.joined(separator: "; ") + "."
   }
 
   private func row(_ arm: ArmAnalysis, top: Double, _ scale: Scale, _ plot: Plot) -> Markup {

@@ -37,11 +37,10 @@ extension ExperimentAnalysis {
     let accuracies = results.flatMap(\.epochs).map(\.validationAccuracy)
     let xScale = Scale.integers(upTo: results.map(\.epochs.count).max() ?? 1, on: plot.xRange(margin: 8))
     let yScale = Scale.linear(accuracies + [threshold, 1], within: 0...1, unit: .fraction, on: plot.yRange)
+    let modelCount = arm.records.count { $0.result != nil }
     return plot.panel(
       title: arm.label.title.capitalizedStart,
-      description:
-        "Validation accuracy of \((arm.records.count { $0.result != nil }).counted("model")) by epoch; "
-        + "\(arm.included.count) included."
+      description: "Validation accuracy of \(modelCount.counted("model")) by epoch; \(arm.included.count) included."
     ) {
       plot.yAxis(yScale, title: "validation accuracy")
       plot.xAxis(xScale, title: "epoch")

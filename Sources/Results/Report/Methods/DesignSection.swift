@@ -18,9 +18,8 @@ extension StudyReport {
     let firstWithMitigation = experiment.arms.first { !$0.settings.mitigations.isEmpty } ?? first
     let differing = ArmSetting.allCases.filter { setting in
       experiment.arms.contains { arm in
-        setting.requiresMitigation
-          ? !arm.settings.mitigations.isEmpty && !arm.settings.hasSame(setting, as: firstWithMitigation.settings)
-          : !arm.settings.hasSame(setting, as: first.settings)
+        guard setting.requiresMitigation else { return !arm.settings.hasSame(setting, as: first.settings) }
+        return !arm.settings.mitigations.isEmpty && !arm.settings.hasSame(setting, as: firstWithMitigation.settings)
       }
     }
     let shared = ArmSetting.allCases.filter { !differing.contains($0) }.compactMap { setting in
@@ -42,11 +41,12 @@ extension StudyReport {
     let titles = settings.map(\.title) + ["reference"]
     let values = arms.map { arm in
       let reference = experiment.reference(for: arm)
-      return settings.map { setting -> RichText in
+      let cells = settings.map { setting -> RichText in
         let text = arm.settings.text(of: setting) ?? "–"
         let isSame = reference.map { arm.settings.hasSame(setting, as: $0.settings) } ?? true
         return isSame ? RichText(text) : .highlighted(text)
-      } + [RichText(reference?.name ?? "–")]
+      }
+      return cells + [RichText(reference?.name ?? "–")]
     }
     let caption: RichText =
       "Arms of experiment \(experiment.name) by their differing settings. Highlighted: differs from the reference."
@@ -106,13 +106,14 @@ extension Experiment {
 
   /// "validation accuracy of at least 95 %"; `nil` for no minimum.
   var requiredAccuracy: String? {
-    let criteria = [
-      minValidationAccuracy > 0
-        ? "validation accuracy of at least \(NumberText.shortPercent(minValidationAccuracy))" : nil,
-      minSelectionAccuracy.map {
-        "validation accuracy with exchanged irrelevant regions of at least \(NumberText.shortPercent($0))"
-      },
-    ].compactMap { $0 }
+    var criteria: [String] = []
+    if minValidationAccuracy > 0 {
+      criteria.append("validation accuracy of at least \(NumberText.shortPercent(minValidationAccuracy))")
+    }
+    if let minSelectionAccuracy {
+      let percentage = NumberText.shortPercent(minSelectionAccuracy)
+      criteria.append("validation accuracy with exchanged irrelevant regions of at least \(percentage)")
+    }
     return criteria.isEmpty ? nil : criteria.joined(separator: " and ")
   }
 }

@@ -27,11 +27,13 @@ extension Analysis {
           + "\(arm.undefinedCount(of: comparison.metric).counted("model"))."
       }
     }.uniqued()
-    let blocks: [Block] =
-      (excluded.isEmpty ? [] : [.table(table)])
-      + (undefined.isEmpty
-        ? [] : [.paragraph("Included models that are missing from a comparison:"), .list(undefined)])
-    return blocks.isEmpty
-      ? nil : Section(id: "exclusions", title: "Excluded trials", style: .expandedInPrint, blocks: blocks)
+    var blocks: [Block] = []
+    if !excluded.isEmpty { blocks.append(.table(table)) }
+    if !undefined.isEmpty {
+      blocks.append(.paragraph("Included models that are missing from a comparison:"))
+      blocks.append(.list(undefined))
+    }
+    guard !blocks.isEmpty else { return nil }
+    return Section(id: "exclusions", title: "Excluded trials", style: .expandedInPrint, blocks: blocks)
   }
 }

@@ -9,10 +9,9 @@ extension StudyReport {
   var methodsSection: Section {
     let texts = [models, training, losses, metrics, pooledTests, rankTests, software].compactMap { $0 }
     let references = Reference.all.filter { reference in texts.contains { $0.contains(reference.citation) } }
-    return Section(
-      id: "methods", title: "Methods and references", style: .expandedInPrint,
-      blocks: texts.map { .paragraph(RichText($0)) }
-        + (references.isEmpty ? [] : [.heading("References"), .list(references.map(\.text))]))
+    var blocks: [Block] = texts.map { .paragraph(RichText($0)) }
+    if !references.isEmpty { blocks += [.heading("References"), .list(references.map(\.text))] }
+    return Section(id: "methods", title: "Methods and references", style: .expandedInPrint, blocks: blocks)
   }
 
   private var models: String {
@@ -34,10 +33,12 @@ extension StudyReport {
       return texts.count == 1 ? text : "\(names.joined(separator: ", ")): \(text)"
     }
     let isStoppedEarly = study.experiments.flatMap(\.arms).contains { $0.patience != nil }
-    let refit = " After its validation, the last layer was trained again, on the training and validation images."
-    return "Training: \(textsWithArms.joined(separator: "; "))."
-      + (isStoppedEarly ? "" : " Trials were not stopped early.")
-      + (analysis.records.contains { $0.trial.refitsHead } ? refit : "")
+    var paragraph = "Training: \(textsWithArms.joined(separator: "; "))."
+    if !isStoppedEarly { paragraph += " Trials were not stopped early." }
+    if analysis.records.contains(where: { $0.trial.refitsHead }) {
+      paragraph += " After its validation, the last layer was trained again, on the training and validation images."
+    }
+    return paragraph
   }
 
   private func trainingText(_ arm: Arm, in experiment: Experiment) -> String {
@@ -87,28 +88,27 @@ extension StudyReport {
       let explained = method.type.explainsTrueClass ? "true" : "predicted"
       return "\(method.title)\(Reference.citation(method.reference)) for the \(explained) class"
     }.joined(separator: ", ")
-    let maps =
-      methods.isEmpty
-      ? ""
-      : """
-       Heatmaps were computed by \(citedMethods), with negative values set to 0, and upsampled bilinearly between the \
+    let definitions = quantities.map { $0.definition + Reference.citation($0.reference) }.joined(separator: "; ")
+    let start = "All included models were evaluated on the test images: \(definitions)."
+    guard !methods.isEmpty else { return start }
+    return start + " " + """
+      Heatmaps were computed by \(citedMethods), with negative values set to 0, and upsampled bilinearly between the \
       centers of the cells’ receptive fields. Their metrics are means of the per-class means. Empty heatmaps, without \
       positive values, count as 0.
       """
-    return "All included models were evaluated on the test images: "
-      + "\(quantities.map { $0.definition + Reference.citation($0.reference) }.joined(separator: "; ")).\(maps)"
   }
 
   /// `nil` unless patients count as evidence.
   private var pooledTests: String? {
     let pooled = analysis.comparisons.filter { $0.pooled != nil }
     guard !pooled.isEmpty else { return nil }
-    let folds =
-      pooled.contains { $0.experiment.source.foldCount != nil }
-      ? """
-       In cross-validations, the models of a fold were averaged, and the variance between folds was corrected for \
-      their overlapping training sets (Nadeau and Bengio, 2003).
-      """ : ""
+    var folds = ""
+    if pooled.contains(where: { $0.experiment.source.foldCount != nil }) {
+      folds = """
+         In cross-validations, the models of a fold were averaged, and the variance between folds was corrected for \
+        their overlapping training sets (Nadeau and Bengio, 2003).
+        """
+    }
     return """
       Arms were compared by the means of their models, paired by patient and, if matched, by model. The variance of a \
       difference is the sum of that from the patients, by linearization with all images of a patient as one cluster, \
@@ -148,9 +148,9 @@ extension StudyReport {
   private var software: String {
     let sets = Set(analysis.records.compactMap(\.result?.machine?.instructionSet)).sorted()
     let gpus = Set(analysis.records.compactMap(\.result?.machine?.gpu)).sorted()
-    let instructions =
-      (sets.isEmpty ? "" : " on CPUs with \(sets.joined(separator: " and "))")
-      + (gpus.isEmpty ? "" : " and with PyTorch on \(gpus.joined(separator: " and "))")
+    var instructions = ""
+    if !sets.isEmpty { instructions += " on CPUs with \(sets.joined(separator: " and "))" }
+    if !gpus.isEmpty { instructions += " and with PyTorch on \(gpus.joined(separator: " and "))" }
     return "Training, attribution and statistics: heatsweep \(versions.heatsweep) (Swift \(versions.swift), oneDNN "
       + "\(versions.oneDNN))\(instructions); study seed \(study.seed)."
   }

@@ -186,10 +186,20 @@ struct Panel {
 
   func svg(_ attributes: [(String, String)] = []) -> Markup {
     // The style sheet prints up to five columns or three narrow panels side by side, and wide ones alone.
+    let style =
+      if width > 600 {
+        "plot wide"
+      } else if width < 200 {
+        "plot column"
+      } else if width < 300 {
+        "plot narrow"
+      } else {
+        "plot"
+      }
     let size = [
       ("viewBox", "0 0 \(NumberText.short(width)) \(NumberText.short(height))"),
       ("width", NumberText.short(width)), ("height", NumberText.short(height)), ("role", "img"),
-      ("class", width > 600 ? "plot wide" : width < 200 ? "plot column" : width < 300 ? "plot narrow" : "plot"),
+      ("class", style),
     ]
     return element("svg", attributes: size + attributes) {
       element("title") { title }

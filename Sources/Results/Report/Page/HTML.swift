@@ -13,8 +13,8 @@ package struct Markup: Sendable, Equatable {
 
   /// First UTF-8 bytes of all characters that `escape` replaces, null-terminated for `strcspn`.
   private static let bytesToEscape: [CChar] = {
-    // Tab (9) and line feed (10) stay as they are.
-    let controls: [UInt8] = (1...31).filter { $0 != 9 && $0 != 10 }
+    let unchanged = Array("\t\n".utf8)
+    let controls: [UInt8] = (1...31).filter { !unchanged.contains($0) }
     return (controls + [0x7F, 0xC2, 0xEF] + Array("&<>\"'".utf8) + [0]).map(CChar.init(bitPattern:))
   }()
 
@@ -185,15 +185,12 @@ struct HTMLWriter {
   private mutating func write(_ table: Table) -> Markup {
     tableCount += 1
     let number = tableCount
+    var classes = "table"
+    if table.isLong { classes += " long" }
+    if table.columns.count > 6 { classes += " dense" }
     return group {
       // Focusable, so that wide tables can be scrolled with the keyboard.
-      element(
-        "div",
-        [
-          "class": "table\(table.isLong ? " long" : "")\(table.columns.count > 6 ? " dense" : "")", "tabindex": "0",
-          "role": "region", "aria-label": "Table \(number)",
-        ]
-      ) {
+      element("div", ["class": classes, "tabindex": "0", "role": "region", "aria-label": "Table \(number)"]) {
         element("table") {
           element("caption") {
             element("b") { "Table \(number). " }
@@ -224,10 +221,12 @@ struct HTMLWriter {
   private func cell(
     _ name: String, _ column: Table.Column, scope: String?, @MarkupBuilder content: () -> Markup
   ) -> Markup {
-    let classes = [column.isNumeric ? "number" : nil, column.isHiddenOnPhones ? "hidden-on-phones" : nil]
-      .compactMap { $0 }
-    let attributes =
-      (scope.map { [("scope", $0)] } ?? []) + (classes.isEmpty ? [] : [("class", classes.joined(separator: " "))])
+    var classes: [String] = []
+    if column.isNumeric { classes.append("number") }
+    if column.isHiddenOnPhones { classes.append("hidden-on-phones") }
+    var attributes: [(String, String)] = []
+    if let scope { attributes.append(("scope", scope)) }
+    if !classes.isEmpty { attributes.append(("class", classes.joined(separator: " "))) }
     return element(name, attributes: attributes, content: content)
   }
 

@@ -172,10 +172,11 @@ extension Figure {
       x += panel.width + Self.gap
       lineHeight = max(lineHeight, panel.height)
     }
-    let size = (NumberText.short(width), NumberText.short(y + lineHeight))
+    let widthText = NumberText.short(width)
+    let heightText = NumberText.short(y + lineHeight)
     let attributes: Attributes = [
-      "xmlns": "http://www.w3.org/2000/svg", "viewBox": "0 0 \(size.0) \(size.1)", "width": size.0, "height": size.1,
-      "role": "img", "class": "plot",
+      "xmlns": "http://www.w3.org/2000/svg", "viewBox": "0 0 \(widthText) \(heightText)", "width": widthText,
+      "height": heightText, "role": "img", "class": "plot",
     ]
     let drawing = element("svg", attributes) {
       element("title") { title }

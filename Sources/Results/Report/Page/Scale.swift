@@ -72,7 +72,8 @@ package struct Scale {
     let positive = values.filter { $0.isFinite && $0 > (floor ?? 0) }
       .map { min(max($0, magnitudes.lowerBound), magnitudes.upperBound) }
     let startsAtFloor = floor != nil && values.contains { $0 <= (floor ?? 0) }
-    var low = startsAtFloor ? floor ?? 0.1 : positive.min() ?? floor ?? 0.1
+    let fallback: Double = floor ?? 0.1
+    var low = startsAtFloor ? fallback : (positive.min() ?? fallback)
     var high = max(positive.max() ?? low, low)
     // A wide range ends on powers of ten; a narrow one ends close to its values and has ticks in between.
     let isWide = high / low > 50
@@ -87,7 +88,14 @@ package struct Scale {
     let lastDecade = Int(log10(high).rounded(.up))
     // At most 8 powers of ten are labeled.
     let decadeStep = isWide ? max(1, (lastDecade - firstDecade + 6) / 7) : 1
-    let steps: [Double] = isWide ? [1] : high / low < 12 ? [1, 1.5, 2, 3, 5, 7] : [1, 2, 5]
+    let steps: [Double] =
+      if isWide {
+        [1]
+      } else if high / low < 12 {
+        [1, 1.5, 2, 3, 5, 7]
+      } else {
+        [1, 2, 5]
+      }
     let usesPowersOfTen = low < 0.09 || high > 1000
     var ticks: [Tick] = []
     for decade in firstDecade...lastDecade where (decade - firstDecade) % decadeStep == 0 {
@@ -96,8 +104,13 @@ package struct Scale {
         guard value >= low * 0.999, value <= high * 1.001 else { continue }
         let power = NumberText.powerOfTen(decade)
         let text =
-          !usesPowersOfTen
-          ? NumberText.short(value) : step == 1 ? power : "\(NumberText.short(step))\u{A0}×\u{A0}\(power)"
+          if !usesPowersOfTen {
+            NumberText.short(value)
+          } else if step == 1 {
+            power
+          } else {
+            "\(NumberText.short(step))\u{A0}×\u{A0}\(power)"
+          }
         ticks.append(Tick(value: value, label: startsAtFloor && ticks.isEmpty ? "≤\u{A0}\(text)" : text))
       }
     }

@@ -192,9 +192,9 @@ extension MitigationWeightRange {
 extension LearningRateSchedule {
   /// Short, because it is a cell of a wide table: "10 % warm-up, cosine decay".
   var title: String {
-    let phases =
-      (warmupRatio > 0 ? ["\(NumberText.shortPercent(warmupRatio)) warm-up"] : [])
-      + (decay == .none ? [] : ["\(decay.rawValue) decay"])
+    var phases: [String] = []
+    if warmupRatio > 0 { phases.append("\(NumberText.shortPercent(warmupRatio)) warm-up") }
+    if decay != .none { phases.append("\(decay.rawValue) decay") }
     return phases.isEmpty ? "constant" : phases.joined(separator: ", ")
   }
 }

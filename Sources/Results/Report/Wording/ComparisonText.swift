@@ -40,7 +40,8 @@ extension ArmComparison {
       guard statistics.countA != statistics.countB else { return "\(statistics.countA.counted("model")) per arm" }
       return "\(statistics.countB) and \(statistics.countA) models"
     case .pooled(let difference):
-      let unit = experiment.source.foldCount != nil ? "fold" : isMatched ? "matched pair" : "model"
+      let unitWithoutFolds = isMatched ? "matched pair" : "model"
+      let unit = experiment.source.foldCount != nil ? "fold" : unitWithoutFolds
       let models = difference.unitCount.counted(unit)
       guard difference.patientCount > 0 else { return models }
       return "\(difference.patientCount.counted(arm.testedNoun(metric))), \(models)"

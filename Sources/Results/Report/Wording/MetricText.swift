@@ -21,7 +21,8 @@ extension Metric {
   func phrase(in source: ImageSource) -> String {
     guard let method, quantity.title.hasPrefix("heatmap ") else { return title(in: source).lowercasedStart }
     let place = quantity.title.replacing("{target}", with: source.targetLocation)
-    return "the fraction of the \(method == .hirescam ? "" : "\(method.title) ")\(place)"
+    let methodName = method == .hirescam ? "" : "\(method.title) "
+    return "the fraction of the \(methodName)\(place)"
   }
 }
 
@@ -29,7 +30,8 @@ extension String {
   /// Lowercases the first letter, unless the first word is a name such as "HiResCAM".
   var lowercasedStart: String {
     let word = prefix { $0 != " " }
-    return word == "Brier" || word.dropFirst().contains { $0.isUppercase } ? self : prefix(1).lowercased() + dropFirst()
+    let isName = word == "Brier" || word.dropFirst().contains { $0.isUppercase }
+    return isName ? self : prefix(1).lowercased() + dropFirst()
   }
 
   var capitalizedStart: String { prefix(1).uppercased() + dropFirst() }

@@ -10,7 +10,16 @@ package enum NumberText {
     // Avoids `String(format:)`, which is slow for the tens of thousands of coordinates in a report.
     let hundredths = Int((value * 100).rounded())
     let (whole, rest) = abs(hundredths).quotientAndRemainder(dividingBy: 100)
-    let decimals = rest == 0 ? "" : rest % 10 == 0 ? ".\(rest / 10)" : rest < 10 ? ".0\(rest)" : ".\(rest)"
+    let decimals =
+      if rest == 0 {
+        ""
+      } else if rest % 10 == 0 {
+        ".\(rest / 10)"
+      } else if rest < 10 {
+        ".0\(rest)"
+      } else {
+        ".\(rest)"
+      }
     return (hundredths < 0 ? "-" : "") + "\(whole)" + decimals
   }
 
@@ -28,7 +37,8 @@ package enum NumberText {
     if percent != 0 && abs(percent) < 0.95 { return significant(percent) + "\u{A0}%" }
     // Never rounds up to 100 %.
     if percent < 100 && percent >= 99.95 { return "99.9\u{A0}%" }
-    return (percent == 100 || percent == 0 ? fixed(percent, 0) : fixed(percent, 1)) + "\u{A0}%"
+    let isExtreme = percent == 100 || percent == 0
+    return fixed(percent, isExtreme ? 0 : 1) + "\u{A0}%"
   }
 
   /// Percentage with at most two decimals, without trailing zeros, for settings: "95 %".
@@ -43,7 +53,9 @@ package enum NumberText {
     if value <= 0 { return "<\u{A0}10⁻³⁰⁰" }
     if value < 0.001 { return scientific(value) }
     if value >= 0.995 { return "1.00" }
-    return value < 0.01 ? fixed(value, 4) : value < 0.1 ? fixed(value, 3) : fixed(value, 2)
+    if value < 0.01 { return fixed(value, 4) }
+    if value < 0.1 { return fixed(value, 3) }
+    return fixed(value, 2)
   }
 
   /// "p = 0.03", "p < 10⁻³⁰⁰".
@@ -63,7 +75,8 @@ package enum NumberText {
 
   /// Two significant digits, or all digits before the decimal point if there are more.
   static func significant(_ value: Double) -> String {
-    guard value.isFinite, value != 0 else { return value == 0 ? "0" : nonFinite(value) }
+    guard value.isFinite else { return nonFinite(value) }
+    guard value != 0 else { return "0" }
     let exponent = Int(log10(abs(value)).rounded(.down))
     guard (-4...4).contains(exponent) else { return scientific(value) }
     return trimmingTrailingZeros(fixed(value, max(0, 1 - exponent)))
@@ -90,7 +103,8 @@ package enum NumberText {
   }
 
   private static func nonFinite(_ value: Double) -> String {
-    value.isNaN ? "undefined" : value < 0 ? "−∞" : "∞"
+    if value.isNaN { return "undefined" }
+    return value < 0 ? "−∞" : "∞"
   }
 }
 

@@ -193,9 +193,9 @@ public struct LearningRateSchedule: Codable, Sendable, Equatable {
       return
     }
     guard field.node.fields != nil else {
-      throw field.error(
-        expected: "`constant` or the fields warmup_ratio and decay",
-        suggestion: field.node.text.flatMap { Decay(rawValue: $0) }.map { "; write `{decay: \($0.rawValue)}`" } ?? "")
+      let decay = field.node.text.flatMap { Decay(rawValue: $0) }
+      let suggestion = decay.map { "; write `{decay: \($0.rawValue)}`" } ?? ""
+      throw field.error(expected: "`constant` or the fields warmup_ratio and decay", suggestion: suggestion)
     }
     let fields = try field.fields(known: ["warmup_ratio", "decay"])
     self.init(

@@ -2,14 +2,11 @@ import Mitigations
 
 /// A setting in which arms can differ. Those with `requiresMitigation` are properties of `MitigationSettings`.
 public enum ArmSetting: CaseIterable, Sendable {
-  case classificationLoss, classWeights, labelSmoothing, mitigation, attributionMethod, targetLayers, targetClass, fill,
-    mask
-
-  case startEpoch, mitigationWeight, initialWeights, lastLayerInit, trainableLayers, batchNorm, optimizer, weightDecay,
-    learningRate
-
-  case learningRateMultipliers, learningRateSchedule, maxGradientNorm, averageDecay, epochs, patience, keep, batchSize
-
+  case classificationLoss, classWeights, labelSmoothing
+  case mitigation, attributionMethod, targetLayers, targetClass, fill, mask, startEpoch, mitigationWeight
+  case initialWeights, lastLayerInit, trainableLayers, batchNorm
+  case optimizer, weightDecay, learningRate, learningRateMultipliers, learningRateSchedule, maxGradientNorm
+  case averageDecay, epochs, patience, keep, batchSize
   case model, heatmapLayers, augmentation
 
   /// Whether the setting configures the mitigation, and is undefined for arms without one.
@@ -41,9 +38,9 @@ extension Arm {
     case .startEpoch: agree { $0.startEpoch ?? 0 }
     case .mitigationWeight: agree(on: \.weight) && agree(on: \.weightRange) && agree { $0.scalesWeight == true }
     case .initialWeights: initialWeights == other.initialWeights
-    case .lastLayerInit: lastLayerInit ?? .nearZero == other.lastLayerInit ?? .nearZero
+    case .lastLayerInit: (lastLayerInit ?? .nearZero) == (other.lastLayerInit ?? .nearZero)
     case .trainableLayers: trainableLayers == other.trainableLayers
-    case .batchNorm: batchNorm ?? .batch == other.batchNorm ?? .batch
+    case .batchNorm: (batchNorm ?? .batch) == (other.batchNorm ?? .batch)
     case .optimizer: optimizer == other.optimizer
     case .weightDecay: weightDecay == other.weightDecay
     case .learningRate: learningRate == other.learningRate

@@ -23,7 +23,8 @@ extension Arm {
   /// Whether the settings that are swept in both arms have the same values.
   func agreesInSweptValues(with other: Arm) -> Bool {
     (sweep?.values ?? []).allSatisfy { value in
-      other.sweep?.values.first { $0.setting == value.setting }.map { $0 == value } ?? true
+      guard let otherValue = other.sweep?.values.first(where: { $0.setting == value.setting }) else { return true }
+      return otherValue == value
     }
   }
 }

@@ -24,18 +24,22 @@ extension Arm {
   /// The index of the epoch to keep if training ends after the epochs with these results; `nil` without epochs.
   public func keptEpoch(of results: [EpochResult]) -> Int? {
     let last = results.indices.last
-    return keep == .last ? last : comparedEpochs(results).max { results[$0].isWorse(than: results[$1]) } ?? last
+    guard keep == .best else { return last }
+    let best = comparedEpochs(results).max { results[$0].isWorse(than: results[$1]) }
+    return best ?? last
   }
 
   /// Epochs since the start of the last mitigation, since earlier models were trained without it.
   private func comparedEpochs(_ results: [EpochResult]) -> Range<Int> {
-    min(mitigations.compactMap(\.startEpoch).max() ?? 0, results.count)..<results.count
+    let lastStart = mitigations.compactMap(\.startEpoch).max() ?? 0
+    return min(lastStart, results.count)..<results.count
   }
 }
 
 extension EpochResult {
   /// Whether the other epoch is preferred: it has the higher accuracy or, with equal accuracy, the lower loss.
   public func isWorse(than other: EpochResult) -> Bool {
-    (selectionAccuracy, -validationLoss) < (other.selectionAccuracy, -other.validationLoss)
+    guard selectionAccuracy == other.selectionAccuracy else { return selectionAccuracy < other.selectionAccuracy }
+    return validationLoss > other.validationLoss
   }
 }

@@ -65,7 +65,9 @@ extension Arm {
   /// `nil` unless the arm has exactly one.
   fileprivate var onlyMitigation: MitigationSettings? {
     get { mitigations.count == 1 ? mitigations[0] : nil }
-    set { mitigations = newValue.map { [$0] } ?? mitigations }
+    set {
+      if let newValue { mitigations = [newValue] }
+    }
   }
 
   /// The ranges that belong to a setting.

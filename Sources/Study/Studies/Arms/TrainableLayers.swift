@@ -29,10 +29,10 @@ public enum TrainableLayers: RawRepresentable, Codable, Sendable, Equatable {
   }
 
   init(_ field: StudyField) throws {
-    self.init(
-      rawValue: try field.text(expected: "`all`, `head` or the name of a layer, such as `layer4`") {
-        (1...100).contains($0.count)
-      })
+    let text = try field.text(expected: "`all`, `head` or the name of a layer, such as `layer4`") {
+      (1...100).contains($0.count)
+    }
+    self.init(rawValue: text)
   }
 
   /// Empty if the network has no such layers.

@@ -74,7 +74,8 @@ public struct AnalysisPlan: Codable, Sendable, Equatable {
 
   /// The settings when the first result arrived, if they have changed since then.
   public func earlierCriteria(of experiment: String, in study: Study) -> Criteria? {
-    criteria[experiment].flatMap { $0 == study.plannedCriteria[experiment] ? nil : $0 }
+    guard let earlier = criteria[experiment], earlier != study.plannedCriteria[experiment] else { return nil }
+    return earlier
   }
 }
 

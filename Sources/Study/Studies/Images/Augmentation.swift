@@ -110,7 +110,8 @@ package struct GeometricTransform {
   private let flipsColumns: Bool
   private let flipsRows: Bool
   private let shift: (rows: Double, columns: Double)
-  private let (cosine, sine): (Double, Double)
+  private let cosine: Double
+  private let sine: Double
 
   package init(_ augmentation: Augmentation, height: Int, width: Int, using generator: inout RandomGenerator) {
     self.height = height

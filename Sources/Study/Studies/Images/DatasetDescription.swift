@@ -50,7 +50,9 @@ extension CustomDataset {
     guard !format.masksMarkIrrelevantRegion else { return "Masks mark an irrelevant artifact." }
     guard format.hasSoftMasks != true else { return "Masks are soft: their values are weights." }
     let names = format.segments.filter { $0.region == .inside }.map(\.name)
-    let others = names.count - 10
-    return "Inside the mask: \(names.prefix(10).joined(separator: ", "))\(others > 0 ? " and \(others) more" : "")."
+    let maxCount = 10
+    let listed = names.prefix(maxCount).joined(separator: ", ")
+    let rest = names.count > maxCount ? " and \(names.count - maxCount) more" : ""
+    return "Inside the mask: \(listed)\(rest)."
   }
 }

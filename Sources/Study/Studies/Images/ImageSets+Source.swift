@@ -45,7 +45,8 @@ extension ImageSets {
 
   /// The images of a prepared dataset, or the first ones if `source` has fewer.
   package init(_ dataset: PreparedDataset, _ source: Source) {
-    let sets = source.fold.map { dataset.sets.fold($0, of: dataset.foldCount ?? 1) } ?? dataset.sets
+    var sets = dataset.sets
+    if let fold = source.fold { sets = sets.fold(fold, of: dataset.foldCount ?? 1) }
     let counts = source.counts
     guard DatasetSplit.allCases.contains(where: { sets[$0].count > counts[$0] }) else {
       self = sets

@@ -11,9 +11,10 @@ extension Study {
       if let warning, !warnings.contains(warning) { warnings.append(warning) }
     }
 
-    for (experiment, arm) in experiments.flatMap({ experiment in
+    let reducedExperiments = experiments.flatMap { experiment in
       experiment.arms.map { (experiment.reduced(to: $0), $0) }
-    }) {
+    }
+    for (experiment, arm) in reducedExperiments {
       add(experiment.zeroMapWarning)
       add(experiment.receptiveFieldWarning(for: arm))
       if arm.mitigations.contains(where: { $0.weight == 0 || $0.maskFraction == 0 }) {
@@ -35,14 +36,15 @@ extension Study {
       }
       guard !file.digest.isEmpty else { continue }
       let name = file.title
-      add(
-        experiment.inputNormalization(of: arm) == nil
-          ? """
+      if experiment.inputNormalization(of: arm) == nil {
+        add(
+          """
           \(name) does not state the preprocessing of its images, which range from -1 to 1; set `preprocessing: \
           imagenet` for weights of torchvision and most of timm, `none` for pixels from 0 to 255, or `inception` to \
           keep this range
-          """ : nil)
-      add(arm.trainableLayers == .head ? nil : file.foldedNormalizationWarning(name: name))
+          """)
+      }
+      if arm.trainableLayers != .head { add(file.foldedNormalizationWarning(name: name)) }
     }
     return warnings
   }

@@ -19,8 +19,8 @@ public struct WeightsFile: Codable, Sendable, Hashable {
   /// The name of the file, or of its folder if all files of the Hugging Face Hub have the name.
   public var title: String {
     let url = URL(fileURLWithPath: path)
-    return (url.lastPathComponent == HubWeights.weightsFileName ? url.deletingLastPathComponent() : url)
-      .lastPathComponent
+    guard url.lastPathComponent == HubWeights.weightsFileName else { return url.lastPathComponent }
+    return url.deletingLastPathComponent().lastPathComponent
   }
 
   public init(path: String, digest: String) {
@@ -112,13 +112,17 @@ public struct WeightsFile: Codable, Sendable, Hashable {
   func statedNormalization(for network: Network) -> InputNormalization? {
     guard !digest.isEmpty else { return nil }
     let url = URL(fileURLWithPath: path)
-    let normalization =
-      (try? Self.metadata(of: Safetensors.contents(of: url), path: path)).flatMap { InputNormalization(metadata: $0) }
+    let metadata = try? Self.metadata(of: Safetensors.contents(of: url), path: path)
+    var normalization: InputNormalization? =
+      metadata.flatMap { InputNormalization(metadata: $0) }
       ?? TimmConfiguration.read(besides: url)?.normalization
       ?? ImageProcessorConfiguration.read(besides: url)?.normalization
-      ?? (try? ImportedNetwork(onnx: Self.contents(of: path), name: path, inputShape: network.inputShape))?
-      .inputNormalization
-    return normalization.flatMap { $0.isValid(channels: network.imageChannels) ? $0 : nil }
+    if normalization == nil {
+      let model = try? ImportedNetwork(onnx: Self.contents(of: path), name: path, inputShape: network.inputShape)
+      normalization = model?.inputNormalization
+    }
+    guard normalization?.isValid(channels: network.imageChannels) == true else { return nil }
+    return normalization
   }
 }
 

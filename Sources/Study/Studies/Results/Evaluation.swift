@@ -124,10 +124,12 @@ public struct ImageMetrics: Codable, Sendable, Equatable {
     self.init()
     for quantity in Metric.Quantity.mapQuantities {
       let key = ResultKey(quantity)
-      values[quantity] =
-        quantity.isBoolean
-        ? try container.decodeIfPresent([Bool?].self, forKey: key)?.map { isHit in isHit.map { $0 ? 1 : 0 } }
-        : try container.decodeIfPresent([Float?].self, forKey: key)
+      if quantity.isBoolean {
+        let hits = try container.decodeIfPresent([Bool?].self, forKey: key)
+        values[quantity] = hits?.map { isHit in isHit.map { $0 ? 1 : 0 } }
+      } else {
+        values[quantity] = try container.decodeIfPresent([Float?].self, forKey: key)
+      }
     }
   }
 

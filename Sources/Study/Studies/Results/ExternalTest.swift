@@ -47,7 +47,8 @@ public struct ExternalTest: Codable, Sendable, Equatable {
       stored.probabilities[id] = ClassProbabilities(values, classCount: classes.count)
     }
     predictions?[experiment.name] = stored
-    imageCounts.merge(Dictionary(grouping: trueClasses) { classes[$0] }.mapValues(\.count), uniquingKeysWith: max)
+    let countsByClass = Dictionary(grouping: trueClasses) { classes[$0] }.mapValues(\.count)
+    imageCounts.merge(countsByClass, uniquingKeysWith: max)
   }
 }
 

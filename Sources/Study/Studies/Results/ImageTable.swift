@@ -18,10 +18,14 @@ public struct ImageTable: Sendable {
     methods = AttributionMethodKind.allCases.filter(usedMethods.contains)
     // Class names keep their case, as in the column `class`. They are numbered if two of them differ only in case.
     let areDistinct = Set(classes.map { $0.uppercased() }).count == classes.count
-    let probabilities = classes.enumerated().map { "probability_" + (areDistinct ? "" : "\($0 + 1)_") + $1 }
-    header =
-      ["trial", "trial_id", "test_set", "image", "file", "patient", "group", "class", "predicted"] + probabilities
-      + methods.flatMap { method in Metric.Quantity.mapQuantities.map { "\(method.rawValue)_\($0.rawValue)" } }
+    let probabilities = classes.enumerated().map { index, name in
+      areDistinct ? "probability_\(name)" : "probability_\(index + 1)_\(name)"
+    }
+    let mapMetrics = methods.flatMap { method in
+      Metric.Quantity.mapQuantities.map { "\(method.rawValue)_\($0.rawValue)" }
+    }
+    let imageColumns = ["trial", "trial_id", "test_set", "image", "file", "patient", "group", "class", "predicted"]
+    header = imageColumns + probabilities + mapMetrics
   }
 
   public var isEmpty: Bool { records.isEmpty }
@@ -60,8 +64,9 @@ public struct ImageTable: Sendable {
   }
 
   private func imageFields(of trial: Trial, testSet: String, _ images: TestImages?, _ index: Int) -> [String] {
-    let texts = [images?.files, images?.patientNames, images?.groups].map { texts in
-      texts.flatMap { $0.indices.contains(index) ? $0[index] : nil } ?? ""
+    let texts = [images?.files, images?.patientNames, images?.groups].map { texts -> String in
+      guard let texts, texts.indices.contains(index) else { return "" }
+      return texts[index]
     }
     return ["\(trial.number)", trial.id, testSet, "\(index)"] + texts
   }

@@ -61,7 +61,8 @@ public struct Metric: Sendable, Hashable {
 
   /// The name in study files, `results.csv` and `summary.json`, such as `hirescam_inside` or `external_auroc`.
   public var name: String {
-    guard !scope.isEmpty else { return (method.map { "\($0.rawValue)_" } ?? "") + quantity.rawValue }
+    if let method { return "\(method.rawValue)_\(quantity.rawValue)" }
+    guard !scope.isEmpty else { return quantity.rawValue }
     let prefix = (scope.contains(.external) ? "external_" : "") + (scope.contains(.patients) ? "patient_" : "")
     return prefix + quantity.nameAfterPrefix
   }

@@ -36,7 +36,8 @@ public struct ResultSummary: Codable, Sendable, Equatable {
     if let column = changed.first(where: { $0[0] == "test_accuracy" }) ?? changed.first {
       return "\(column[0]) is \(column[1]) instead of \(otherFields[column[0]] ?? "empty")"
     }
-    return weightsDigest == other.weightsDigest && columns.count == other.columns.count ? nil : "the weights differ"
+    let agrees = weightsDigest == other.weightsDigest && columns.count == other.columns.count
+    return agrees ? nil : "the weights differ"
   }
 
   /// Rounding errors grow during training, so that only large differences count. Diverged training has no accuracy.
@@ -58,6 +59,7 @@ extension Study {
   /// seed, and could return wrong results of all other trials.
   public func selectVerifiedTrials() -> Set<Int> {
     let numbers = trials().map(\.number)
-    return Set(numbers.shuffled().prefix(Int((verifiedFraction * Double(numbers.count)).rounded(.up))))
+    let count = Int((verifiedFraction * Double(numbers.count)).rounded(.up))
+    return Set(numbers.shuffled().prefix(count))
   }
 }

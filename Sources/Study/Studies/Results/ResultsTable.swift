@@ -86,11 +86,10 @@ extension ResultsColumn {
     let areUnique = Set(shortColumns.map { $0.name.uppercased() }).count == shortColumns.count
     // Names that begin with `worker` are reserved for columns that may differ between runs.
     let hasReservedName = names.contains { $0.hasPrefix("worker") }
-    return areUnique && !hasReservedName
-      ? shortColumns
-      : columns(
-        withPrefixes: names.enumerated().map { "class\($0 + 1)_\($1)_" },
-        groupNames.enumerated().map { "group\($0 + 1)_\($1)_" })
+    if areUnique, !hasReservedName { return shortColumns }
+    let numberedClasses = names.enumerated().map { index, name in "class\(index + 1)_\(name)_" }
+    let numberedGroups = groupNames.enumerated().map { index, name in "group\(index + 1)_\(name)_" }
+    return columns(withPrefixes: numberedClasses, numberedGroups)
   }
 
   /// The metrics of patients and of external test sets that any model has.
@@ -149,13 +148,14 @@ extension ResultsColumn {
 
   private static func classColumns(of className: String, prefix: String) -> [ResultsColumn] {
     let evaluation: @Sendable (TrialRecord) -> Evaluation? = { $0.result?.testByClass[className] }
-    return [
+    let accuracyAndLoss = [
       ResultsColumn(prefix + "accuracy", number: { evaluation($0)?.accuracy }),
       ResultsColumn(prefix + "loss", number: { evaluation($0)?.loss }),
     ]
-      + estimateColumns([.auroc, .averagePrecision, .sensitivity, .specificity], prefix: prefix) {
-        $0.result?.predictionMetrics?.byClass[className]
-      } + mapColumns(prefix: prefix, evaluation)
+    let estimates = estimateColumns([.auroc, .averagePrecision, .sensitivity, .specificity], prefix: prefix) {
+      $0.result?.predictionMetrics?.byClass[className]
+    }
+    return accuracyAndLoss + estimates + mapColumns(prefix: prefix, evaluation)
   }
 
   private static func groupColumns(of group: String, prefix: String) -> [ResultsColumn] {
@@ -189,10 +189,12 @@ extension ResultsColumn {
   ) -> [ResultsColumn] {
     AttributionMethodKind.allCases.flatMap { method -> [ResultsColumn] in
       let name = prefix + method.rawValue
-      return Metric.Quantity.mapQuantities.map { quantity in
+      let means = Metric.Quantity.mapQuantities.map { quantity in
         ResultsColumn(
           "\(name)_\(quantity.rawValue)", of: method, number: { evaluation($0)?[method]?.value(of: quantity) })
-      } + [ResultsColumn("\(name)_empty", of: method) { evaluation($0)?[method].map { "\($0.emptyCount)" } }]
+      }
+      let emptyCount = ResultsColumn("\(name)_empty", of: method) { evaluation($0)?[method].map { "\($0.emptyCount)" } }
+      return means + [emptyCount]
     }
   }
 

@@ -99,7 +99,15 @@ public struct ImageOutcomes: RawRepresentable, Codable, Sendable, Equatable {
     rawValue = String(characters)
   }
 
-  var values: [Double?] { rawValue.map { $0 == "1" ? 1 : $0 == "0" ? 0 : nil } }
+  var values: [Double?] {
+    rawValue.map { character -> Double? in
+      switch character {
+      case "1": return 1
+      case "0": return 0
+      default: return nil
+      }
+    }
+  }
 }
 
 /// The causal effect on the predictions if the markers in the test images are removed, added or swapped.

@@ -36,7 +36,12 @@ public struct TestSets: Sendable {
 
   /// Returns a model's predictions for each test set of a scope; empty unless they are known for all.
   public func tested(_ record: TrialRecord, scope: Metric.Scope) -> [Tested] {
-    let sets = scope.contains(.external) ? externalSets(of: record) : ownSet(of: record).map { [$0] } ?? []
+    var sets: [Tested] = []
+    if scope.contains(.external) {
+      sets = externalSets(of: record)
+    } else if let own = ownSet(of: record) {
+      sets = [own]
+    }
     guard scope.contains(.patients) else { return sets }
     guard sets.contains(where: { !$0.images.patientNames.isEmpty && !$0.images.patients.isEmpty }) else { return [] }
     let pooledSets = sets.compactMap { set in
@@ -88,10 +93,10 @@ public struct TestSets: Sendable {
       return record
     }
     // If the images of a patient differ in their classes, patients have no class, not even those of other folds.
-    let withoutPatientClasses = Set(
-      completed.filter { record in
-        record.result?.test != nil && record.scopedMetrics[Metric(.testAccuracy, scope: .patients)] == nil
-      }.map(\.trial.experiment.name))
+    let withoutPatientMetrics = completed.filter { record in
+      record.result?.test != nil && record.scopedMetrics[Metric(.testAccuracy, scope: .patients)] == nil
+    }
+    let withoutPatientClasses = Set(withoutPatientMetrics.map(\.trial.experiment.name))
     for index in completed.indices where withoutPatientClasses.contains(completed[index].trial.experiment.name) {
       completed[index].scopedMetrics = completed[index].scopedMetrics.filter { $0.key.scope != .patients }
     }
@@ -130,7 +135,8 @@ extension TestSets {
       guard let value = metric.value(of: record), value.isFinite else { continue }
       let sets = tested(record, scope: metric.scope)
       let bySet = sets.compactMap { Self.linearized(metric, of: record, on: $0)?.clustered(by: $0.patients) }
-      let influences = bySet.count == sets.count ? LinearizedMetric.mean(bySet)?.influences ?? [] : []
+      let mean = bySet.count == sets.count ? LinearizedMetric.mean(bySet) : nil
+      let influences = mean?.influences ?? []
       scores.byReplicate[record.trial.replicate] = LinearizedMetric(value: value, influences: influences)
       patients.formUnion(sets.flatMap(\.patients))
     }

@@ -136,6 +136,9 @@ extension TrialResult {
     guard let probabilities else { return [] }
     let wrong = predictions.indices.prefix(probabilities.imageCount).filter { predictions[$0] != trueClasses[$0] }
     let errors = wrong.map { (image: $0, probability: Array(probabilities[$0])[predictions[$0]]) }
-    return errors.sorted { ($1.probability, $0.image) < ($0.probability, $1.image) }
+    return errors.sorted { first, second in
+      guard first.probability == second.probability else { return first.probability > second.probability }
+      return first.image < second.image
+    }
   }
 }

@@ -55,7 +55,8 @@ public struct FileRelocation: Sendable {
     for (literal, path) in Self.missingPaths(in: original) {
       if let found = newPath(for: path) { json.replace(literal, with: Self.json(found)) }
     }
-    return json == original ? value : (try? JSONDecoder().decode(Value.self, from: Data(json.utf8))) ?? value
+    guard json != original else { return value }
+    return (try? JSONDecoder().decode(Value.self, from: Data(json.utf8))) ?? value
   }
 
   /// The path with the longest end in common with the old one; `nil` if there is none.
@@ -64,8 +65,9 @@ public struct FileRelocation: Sendable {
     let candidates = components.indices.lazy.flatMap { start in
       folders.map { $0.appending(path: components[start...].joined(separator: "/")).path }
     }
+    if let existing = candidates.first(where: { FileManager.default.fileExists(atPath: $0) }) { return existing }
     let isFolder = URL(filePath: path).pathExtension.isEmpty
-    return candidates.first { FileManager.default.fileExists(atPath: $0) } ?? (isFolder ? namedFolder?.path : nil)
+    return isFolder ? namedFolder?.path : nil
   }
 
   private static func missingPaths(in json: String) -> [(literal: Substring, path: String)] {

@@ -55,7 +55,13 @@ public enum StudyDevice: String, Codable, Sendable, CaseIterable {
   case gpu
   case any
 
-  var usesGPU: Bool? { self == .gpu ? true : self == .cpu ? false : nil }
+  var usesGPU: Bool? {
+    switch self {
+    case .gpu: return true
+    case .cpu: return false
+    case .auto, .any: return nil
+    }
+  }
 }
 
 /// A dataset, a model, and the arms that are compared on them.

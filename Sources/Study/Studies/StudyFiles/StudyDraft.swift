@@ -24,8 +24,11 @@ public struct StudyDraft: Sendable {
     }
 
     fileprivate var arguments: String {
-      (model.map { " --model \($0)" } ?? "") + (epochs.map { " --epochs \($0)" } ?? "")
-        + (counterexamples.map { " --counterexamples \($0.shellWord)" } ?? "")
+      var text = ""
+      if let model { text += " --model \(model)" }
+      if let epochs { text += " --epochs \(epochs)" }
+      if let counterexamples { text += " --counterexamples \(counterexamples.shellWord)" }
+      return text
     }
   }
 

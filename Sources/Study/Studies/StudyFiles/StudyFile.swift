@@ -89,9 +89,7 @@ extension Study {
     let fields = try field.fields(
       known: [
         "name", "question", "seed", "experiments", "comparisons", "equivalence_margin", "published", "external",
-        "subset", "instruction_set",
-        "device",
-        "verify", "max_time",
+        "subset", "instruction_set", "device", "verify", "max_time",
       ] + Experiment.fieldNames + Experiment.sourceFieldNames)
     for name in Experiment.sourceFieldNames {
       guard let field = fields[name] else { continue }

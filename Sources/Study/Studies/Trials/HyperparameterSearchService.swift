@@ -28,8 +28,11 @@ public final class HyperparameterSearchService: Sendable {
     seed = study.seed
     file = directory.appendingPathComponent(Self.fileName)
     self.records = records
-    let data = FileManager.default.contents(atPath: file.path)
-    answers = Mutex(try data.map { try JSONDecoder().decode(Answers.self, from: $0) } ?? Answers())
+    var saved = Answers()
+    if let data = FileManager.default.contents(atPath: file.path) {
+      saved = try JSONDecoder().decode(Answers.self, from: data)
+    }
+    answers = Mutex(saved)
   }
 
   /// A worker's query for the hyperparameters of a trial. Equal queries get equal answers, so that it can be resumed.

@@ -71,10 +71,10 @@ extension Study {
             trialExperiment.images = folds[replicate % folds.count].limited(to: subset?.imagesPerSplit ?? .max)
           }
           let rateSeed = RandomGenerator.derive(seed, "experiment", experiment.name, "learning rate", suffix)
+          let padding = String(repeating: "0", count: digits - suffix.count)
           let trial = Trial(
-            number: trials.count,
-            id: "\(experiment.name)-\(arm.name)-" + String(repeating: "0", count: digits - suffix.count) + suffix,
-            replicate: replicate, learningRate: 0,
+            number: trials.count, id: "\(experiment.name)-\(arm.name)-\(padding)\(suffix)", replicate: replicate,
+            learningRate: 0,
             seed: RandomGenerator.derive(seed, "experiment", experiment.name, "training", suffix), imageSeed: imageSeed,
             experiment: trialExperiment, arm: arm, instructionSet: instructionSet, usesGPU: device.usesGPU)
           let hyperparameters = arm.hyperparameters(replicate: replicate, rateSeed: rateSeed, searchSeed: searchSeed)

@@ -29,7 +29,9 @@ public struct TrialHyperparameters: Codable, Sendable, Equatable {
   func point(of arm: Arm) -> [Double]? {
     let space = arm.searchSpace
     let rangeValues = arm.ranges(of: .bayesian).compactMap { settings?[$0.setting] }
-    let values = [learningRate] + (mitigationWeight.map { [$0] } ?? []) + rangeValues
+    var values = [learningRate]
+    if let mitigationWeight { values.append(mitigationWeight) }
+    values += rangeValues
     let point = zip(space, values).compactMap { $0.position(of: $1) }
     return point.count == space.count ? point : nil
   }

@@ -57,8 +57,8 @@ extension Trial {
     let settings = training.settings
     let oldSettings = old.training.settings
     var changes: [(field: String, values: String?)] = []
-    for path in Set(settings.keys).union(oldSettings.keys).sorted(by: { $0.lexicographicallyPrecedes($1) })
-    where settings[path] != oldSettings[path] {
+    let paths = Set(settings.keys).union(oldSettings.keys).sorted { $0.lexicographicallyPrecedes($1) }
+    for path in paths where settings[path] != oldSettings[path] {
       let field = Self.fieldName(path)
       let values = [oldSettings[path], settings[path]].compactMap(\.self)
       // If a field has several changed values, such as a list, only its name is returned.
@@ -113,7 +113,9 @@ extension Trial {
 }
 
 extension String {
-  fileprivate var snakeCase: String { reduce(into: "") { $0 += $1.isUppercase ? "_\($1.lowercased())" : "\($1)" } }
+  fileprivate var snakeCase: String {
+    map { character -> String in character.isUppercase ? "_\(character.lowercased())" : String(character) }.joined()
+  }
 }
 
 extension ImageSource {

@@ -5,8 +5,8 @@ extension Trial {
   /// The first invalid field. The trial may come from another machine, and its numbers become buffer sizes.
   public var rejectionReason: String? {
     func check<Number>(_ field: String, _ value: Number, _ range: ClosedRange<Number>) -> String? {
-      range.contains(value)
-        ? nil : "\(field): expected a number from \(range.lowerBound) to \(range.upperBound), found \(value)"
+      guard !range.contains(value) else { return nil }
+      return "\(field): expected a number from \(range.lowerBound) to \(range.upperBound), found \(value)"
     }
 
     guard !experiment.isOutdated else { return "it was planned by a version with other heatmaps" }
@@ -61,8 +61,12 @@ extension Trial {
     {
       return "class_weights: expected \(format.classes.count) positive numbers"
     }
+    let multiplierErrors = (arm.learningRateMultipliers ?? []).compactMap {
+      check("lr_multipliers", $0.factor, LearningRateMultiplier.range)
+    }
     let errors = [
-      check("number", number, 0...Study.maxTrials), check("replicate", replicate, 0...Study.maxTrials),
+      check("number", number, 0...Study.maxTrials),
+      check("replicate", replicate, 0...Study.maxTrials),
       check("epochs", arm.epochs, StudyLimits.epochs),
       arm.patience.flatMap { check("patience", $0, StudyLimits.epochs) },
       check("batch_size", arm.batchSize, 1...min(StudyLimits.batchSize.upperBound, images.training)),
@@ -72,9 +76,7 @@ extension Trial {
       arm.weightDecay.flatMap { check("weight_decay", $0, StudyLimits.weightDecay) },
       arm.maxGradientNorm.flatMap { check("max_grad_norm", $0, StudyLimits.gradientNorm) },
       arm.averageDecay.flatMap { check("ema", $0, StudyLimits.fraction) },
-      (arm.learningRateMultipliers ?? []).lazy.compactMap {
-        check("lr_multipliers", $0.factor, LearningRateMultiplier.range)
-      }.first,
+      multiplierErrors.first,
       check("warmup_ratio", arm.learningRateSchedule.warmupRatio, StudyLimits.fraction),
     ]
     return errors.lazy.compactMap(\.self).first

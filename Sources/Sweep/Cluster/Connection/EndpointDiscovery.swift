@@ -60,8 +60,9 @@ package enum SharedDirectory {
   }
 
   package static func isShared(path: String, nonce: String) -> Bool {
-    !nonce.isEmpty && path.hasPrefix("/")
-      && FileManager.default.contents(atPath: URL(filePath: path).appending(path: fileName).path) == Data(nonce.utf8)
+    guard !nonce.isEmpty, path.hasPrefix("/") else { return false }
+    let file = URL(filePath: path).appending(path: fileName)
+    return FileManager.default.contents(atPath: file.path) == Data(nonce.utf8)
   }
 }
 

@@ -28,8 +28,10 @@ package struct LogRateLimiter {
     let repetitions = printedLines[line]?.suppressed ?? 0
     printedLines = printedLines.filter { now - $0.value.time < Self.repeatInterval }
     printedLines[line] = (now, 0)
-    defer { suppressedCount = 0 }
-    return line + (repetitions > 0 ? " (repeated \(repetitions) times)" : "")
-      + (suppressedCount > 0 ? " (\(suppressedCount) other lines suppressed)" : "")
+    var text = line
+    if repetitions > 0 { text += " (repeated \(repetitions) times)" }
+    if suppressedCount > 0 { text += " (\(suppressedCount) other lines suppressed)" }
+    suppressedCount = 0
+    return text
   }
 }

@@ -58,12 +58,16 @@ final class AccessControl {
       warnings.append("rejected \(address): \(reason)")
       return false
     }
-    return warnings + (try socketMonitor?.receiveEvents().compactMap { connectionMonitor.handle($0) } ?? [])
+    for event in try socketMonitor?.receiveEvents() ?? [] {
+      if let warning = connectionMonitor.handle(event) { warnings.append(warning) }
+    }
+    return warnings
   }
 
   /// `message.user` contains the key, because `poll` accepted the client with it.
   func rejectionReason(for message: ReceivedMessage) -> String? {
-    message.user.map(allowList.rejectionReason) ?? "it has no key"
+    guard let key = message.user else { return "it has no key" }
+    return allowList.rejectionReason(for: key)
   }
 
   /// The client can reconnect only with a valid key.
@@ -111,7 +115,8 @@ private struct CachedAllowList {
   }
 
   private mutating func update(with list: [AllowedKey]) {
-    let keys = list + (localKey.map { [$0] } ?? [])
+    var keys = list
+    if let localKey { keys.append(localKey) }
     let new = Dictionary(uniqueKeysWithValues: keys.map { ($0.publicKey, $0.name) })
     for (key, name) in allowedKeys where new[key] == nil {
       removedKeys[key] = name

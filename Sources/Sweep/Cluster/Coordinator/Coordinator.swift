@@ -136,7 +136,8 @@ public final class Coordinator {
     files = try FileTransfers(directory: directory, options: options)
 
     let usesNetwork = options.endpoint?.usesNetwork ?? false
-    socketDirectory = options.endpoint == nil || usesNetwork && options.localWorkers > 0 ? try PrivateDirectory() : nil
+    let needsSocketDirectory = options.endpoint == nil || (usesNetwork && options.localWorkers > 0)
+    socketDirectory = needsSocketDirectory ? try PrivateDirectory() : nil
     let workerKeyFile = usesNetwork ? socketDirectory?.workerKeyFile : nil
     let context = try Context()
     accessControl = usesNetwork ? try AccessControl(options, workerKeyFile: workerKeyFile, in: context) : nil
@@ -278,7 +279,8 @@ public final class Coordinator {
       launcher.stop(isComplete: isComplete, at: now)
     }
     let haveWorkersLeft = keepsExternalWorkers || stateMachine.workers.isEmpty
-    return haveWorkersLeft && !launchers.contains(where: \.isRunning) || now >= deadline
+    let haveAllExited = haveWorkersLeft && !launchers.contains(where: \.isRunning)
+    return haveAllExited || now >= deadline
   }
 
   private func step(_ input: CoordinatorStateMachine.Input) {
@@ -299,7 +301,10 @@ public final class Coordinator {
     let message = try MessageCodec.decodeWorkerMessage(Array(received.frames.dropFirst()))
     guard case .result(let report) = message, report.payloadFile == nil,
       stateMachine.needsContent(of: report, from: identity)
-    else { return step(.message(message, from: identity, keyName: keyName)) }
+    else {
+      step(.message(message, from: identity, keyName: keyName))
+      return
+    }
     let trial = stateMachine.trials[report.attempt.trialNumber].stored
     if report.artifacts.isEmpty {
       step(.message(.result(files.checked(report, of: trial)), from: identity, keyName: keyName))
@@ -542,12 +547,13 @@ private final class OutputDirectory {
     }
     // This link contains the current path of an open directory, with the suffix ` (deleted)` if it was removed.
     let newPath = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/fd/\(descriptor)")) ?? path
+    if newPath == path || newPath.hasSuffix(" (deleted)") {
+      return HeatsweepError("\(path): the output directory was replaced or removed during the study")
+    }
     return HeatsweepError(
-      newPath == path || newPath.hasSuffix(" (deleted)")
-        ? "\(path): the output directory was replaced or removed during the study"
-        : """
-        \(path): the output directory was moved to \(newPath) during the study; nothing was lost. To resume, run the \
-        same command with --output \(newPath)
-        """)
+      """
+      \(path): the output directory was moved to \(newPath) during the study; nothing was lost. To resume, run the \
+      same command with --output \(newPath)
+      """)
   }
 }

@@ -163,8 +163,8 @@ final class FileTransfers: Sendable {
     }
     // The names of unpublished artifacts end in a digest of 64 digits.
     let directory = modelsDirectory.appending(path: trial.id).path
-    for name in (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
-    where name.split(separator: ".").last?.utf8.count == 64 {
+    let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
+    for name in names where name.split(separator: ".").last?.utf8.count == 64 {
       unlink("\(directory)/\(name)")
     }
   }
@@ -192,7 +192,10 @@ final class FileTransfers: Sendable {
   /// Reports back with the result, unless another result of this worker is being checked.
   @discardableResult func check(_ report: ResultReport, of trial: StoredTrial, from identity: PeerIdentity) -> Bool {
     guard checkedPeers.withLock({ $0.insert(identity).inserted }) else { return false }
-    resultQueue.async { [self] in events.post(.input(.message(.result(checked(report, of: trial)), from: identity))) }
+    resultQueue.async { [self] in
+      let checkedReport = checked(report, of: trial)
+      events.post(.input(.message(.result(checkedReport), from: identity)))
+    }
     return true
   }
 

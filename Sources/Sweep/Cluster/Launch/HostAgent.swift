@@ -53,8 +53,11 @@ public final class HostAgent {
     let keyFile = directory.appending(path: "\(configuration.host).key").path
     if !workers.isEmpty { try SecretFile.write(configuration.key, to: keyFile) }
     while try waitForInput(signals) {
-      switch try input.next().flatMap({ AgentCommand(rawValue: String(decoding: $0, as: UTF8.self)) }) {
-      case .stop: return stopWorkers(workers)
+      let command = try input.next().flatMap { AgentCommand(rawValue: String(decoding: $0, as: UTF8.self)) }
+      switch command {
+      case .stop:
+        stopWorkers(workers)
+        return
       case .finish:
         stopWorkers(workers)
         try? FileManager.default.removeItem(at: directory)
@@ -84,8 +87,9 @@ public final class HostAgent {
   /// Stops workers that the configuration no longer contains or that were started with another configuration.
   private func findRunningWorkers() throws {
     let digests = Dictionary(try configuration.workers.map { ($0.name, try configuration.digest(of: $0)) }) { $1 }
-    stopWorkers(
-      try AgentWorker.running(in: directory).filter { $0.record?.configurationDigest != digests[$0.slot.name] })
+    let running = try AgentWorker.running(in: directory)
+    let outdated = running.filter { $0.record?.configurationDigest != digests[$0.slot.name] }
+    stopWorkers(outdated)
     workers = configuration.workers.map {
       AgentWorker(number: $0.number, name: $0.name, directory: directory, logOffset: $0.logOffset)
     }
@@ -397,7 +401,7 @@ final class AgentWorker {
     guard let record else { return nil }
     // `nil` while the process is running, and always for a process that an earlier agent started.
     let status = ChildProcess.exitStatus(of: record.processID)
-    guard status != nil || !isChild && !record.isAlive else { return nil }
+    guard status != nil || (!isChild && !record.isAlive) else { return nil }
     let wasStopped = killTime != nil
     self.record = nil
     killTime = nil
@@ -422,7 +426,10 @@ final class AgentWorker {
     let text = try? String(contentsOfFile: "/proc/\(process)/stat", encoding: .utf8)
     // From the third field on, since the second one, a name in parentheses, may itself contain spaces and parentheses.
     let fields = text?.split(separator: ")").last?.split(separator: " ") ?? []
-    return fields.count > 19 && fields[0] != "Z" ? String(fields[19]) : nil
+    let startTimeIndex = 19
+    guard fields.count > startTimeIndex else { return nil }
+    let isZombie = fields[0] == "Z"
+    return isZombie ? nil : String(fields[startTimeIndex])
   }
 }
 

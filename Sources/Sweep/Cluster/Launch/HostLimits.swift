@@ -53,8 +53,8 @@ public struct WorkingHours: Codable, Sendable, Equatable, CustomStringConvertibl
   /// - Parameter minute: minutes since midnight.
   package func contains(minute: Int) -> Bool {
     intervals.contains { interval in
-      interval.start < interval.end
-        ? (interval.start..<interval.end).contains(minute) : minute >= interval.start || minute < interval.end
+      if interval.start < interval.end { return (interval.start..<interval.end).contains(minute) }
+      return minute >= interval.start || minute < interval.end
     }
   }
 
@@ -131,7 +131,7 @@ package struct UserActivity {
       // Login screens have the class `greeter`.
       let isLoggedIn = lines.contains { $0.hasPrefix("Class=user") }
       guard isDesktop, isLoggedIn, lines.contains("Active=yes"), lines.contains("IdleHint=no") else { continue }
-      return lines.first { $0.hasPrefix("Name=") }.map { String($0.dropFirst(5)) }
+      return lines.first { $0.hasPrefix("Name=") }.map { String($0.dropFirst("Name=".count)) }
     }
     return nil
   }

@@ -184,13 +184,15 @@ package struct HostStateMachine {
       runningWorkers.insert(number)
       let isComplete = runningWorkers.count + failedWorkers.count + dismissedWorkers.count >= workerCount
       return runningWorkers.count == 1 || isComplete ? [.statusChanged] : []
-    case .log(let number, let bytes): return number >= 1 && number <= workerCount ? [.log(worker: number, bytes)] : []
+    case .log(let number, let bytes):
+      guard number >= 1, number <= workerCount else { return [] }
+      return [.log(worker: number, bytes)]
     case .exited(let number, let identity, let description, let crash, let isClean, let willRestart):
       guard number >= 1, number <= workerCount else { return [] }
       runningWorkers.remove(number)
       let lines = crash?.split(separator: "\n").prefix(40).map { String($0).sanitized(maxLength: 512) }
       // The agent restarts a worker after a normal exit only if it has stopped the worker itself.
-      let isExpected = phase == .stopping || isClean && willRestart
+      let isExpected = phase == .stopping || (isClean && willRestart)
       let action = HostAction.workerExited(
         identity: identity, description: isExpected ? nil : description.sanitized(),
         crash: lines?.joined(separator: "\n"))
@@ -218,15 +220,16 @@ package struct HostStateMachine {
       return [.kill]
     case .stopping: return []
     case .waiting, .stopped, .failed:
-      return goal == .run || needsCleanup ? tryAgain(at: now) + [.statusChanged] : enterStopped()
+      guard goal == .run || needsCleanup else { return enterStopped() }
+      return tryAgain(at: now) + [.statusChanged]
     }
   }
 
   /// Applies changed settings. Running workers continue if the change does not affect them.
   package mutating func update(_ new: LaunchHost, at now: Duration) -> [HostAction] {
-    guard new != nextHost ?? host else { return [] }
+    guard new != (nextHost ?? host) else { return [] }
     let hasAgent = phase == .starting || phase == .running
-    if phase == .stopping || hasAgent && !new.hasSameLocation(as: host) {
+    if phase == .stopping || (hasAgent && !new.hasSameLocation(as: host)) {
       nextHost = new
       return hasAgent ? stopWorkers(at: now) : []
     }
@@ -264,8 +267,9 @@ package struct HostStateMachine {
     if facts.has(bundle) { return startAgent(now) }
     // Without a deadline, since slow networks may need long, and ssh detects a dead connection.
     enter(.copying)
-    let damage = facts.damage(to: bundle).map { "replacing a damaged copy of the program: \($0)" }
-    return (damage.map { [.notify($0.sanitized())] } ?? []) + [.statusChanged, .copy]
+    guard let damage = facts.damage(to: bundle) else { return [.statusChanged, .copy] }
+    let notice = "replacing a damaged copy of the program: \(damage)"
+    return [.notify(notice.sanitized()), .statusChanged, .copy]
   }
 
   private mutating func startAgent(_ now: Duration) -> [HostAction] {
@@ -398,8 +402,8 @@ package struct CoordinatorRoute: Equatable {
     let isLoopback = coordinatorAddress.address.hasPrefix("127.") || coordinatorAddress.address == "localhost"
     forwardTarget = "\(bindsAllInterfaces ? "127.0.0.1" : coordinatorAddress.address):\(coordinatorAddress.port)"
     // The coordinator's socket is IPv4 only.
-    let directAddress =
-      bindsAllInterfaces ? clientAddress.flatMap { $0.contains(":") ? nil : $0 } : coordinatorAddress.address
+    let clientIPv4Address = clientAddress?.contains(":") == true ? nil : clientAddress
+    let directAddress: String? = bindsAllInterfaces ? clientIPv4Address : coordinatorAddress.address
     if host.isLocal {
       endpoint = "tcp://\(forwardTarget)"
     } else if let directAddress, !isLoopback, !host.tunnel, host.jump == nil {

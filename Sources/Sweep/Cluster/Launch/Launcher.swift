@@ -121,13 +121,14 @@ final class WorkerSlot {
     let tail = LogTail.lines(of: logPath)
     let isOutOfMemory = status == .signalled(SIGKILL) && OutOfMemoryKiller.killCount > earlierKills
     let fatalError = status?.isCrash == true ? LogTail.fatalError(in: tail) : nil
-    let description =
-      "\(name) ended with \(status?.description ?? "unknown status")\(isOutOfMemory ? " for lack of memory" : "")"
-      + (fatalError.map { ": \($0)" } ?? "")
+    var description = "\(name) ended with \(status?.description ?? "unknown status")"
+    if isOutOfMemory { description += " for lack of memory" }
+    if let fatalError { description += ": \(fatalError)" }
     let end = tail.last.map { "; its log ends: \($0)" } ?? "; its log is empty"
+    let hasCrashed = status?.isCrash == true || isOutOfMemory
     return ExitReport(
       identity: identity, description: description + (fatalError == nil ? end : ""),
-      crash: status?.isCrash == true || isOutOfMemory ? ([description] + tail).joined(separator: "\n") : nil,
+      crash: hasCrashed ? ([description] + tail).joined(separator: "\n") : nil,
       isClean: wasStopped || status == .exited(0))
   }
 
@@ -202,14 +203,14 @@ public final class LocalLauncher: Launcher {
     guard let share, mayStart, now >= nextShareCheck else { return [] }
     nextShareCheck = now + .seconds(1)
     let waitingCount = slots.count { !$0.acquire(share) }
-    let state =
-      slots.allSatisfy(\.hasShare)
-      ? nil
-      : share.otherUse.map { use in
-        waitingCount > 0
-          ? "\(use); waiting to start \(waitingCount.counted("worker")) (--workers N starts them at once)"
-          : "\(use), so that both are slower"
+    var state: String?
+    if !slots.allSatisfy(\.hasShare), let use = share.otherUse {
+      if waitingCount > 0 {
+        state = "\(use); waiting to start \(waitingCount.counted("worker")) (--workers N starts them at once)"
+      } else {
+        state = "\(use), so that both are slower"
       }
+    }
     guard state != sharingState else { return [] }
     sharingState = state
     let name = "this machine"

@@ -57,7 +57,8 @@ public struct ProgramBundle: Sendable {
       try Data(contentsOf: URL(filePath: $0.sharedPath), options: .alwaysMapped)
     }
     fileDigests = contents.mapValues { blake2b($0) }
-    digest = String(blake2b(Data(fileDigests.map { "\($0) \($1)\n" }.sorted().joined().utf8)).prefix(32))
+    let listing = fileDigests.map { "\($0) \($1)\n" }.sorted().joined()
+    digest = String(blake2b(Data(listing.utf8)).prefix(32))
     size = contents.values.reduce(0) { $0 + $1.count }
     requiredGlibcVersion = "2.\(contents.values.map(Self.newestGlibcVersion).max() ?? 0)"
     var names = utsname()
@@ -69,11 +70,14 @@ public struct ProgramBundle: Sendable {
   var archiveCommand: String {
     let members = openFiles.sorted { $0.key < $1.key }
     // With the fastest compression level: on a local network, compression takes longer than the transfer.
-    let words =
-      [
-        "tar", "--create", "--absolute-names", "--dereference", "--hard-dereference", "--use-compress-program",
-        "gzip -1", "--file", "-",
-      ] + members.flatMap { ["--transform", "s|^\($1.sharedPath)$|\($0)|"] } + members.map(\.value.sharedPath)
+    var words = [
+      "tar", "--create", "--absolute-names", "--dereference", "--hard-dereference", "--use-compress-program",
+      "gzip -1", "--file", "-",
+    ]
+    for (name, file) in members {
+      words += ["--transform", "s|^\(file.sharedPath)$|\(name)|"]
+    }
+    words += members.map(\.value.sharedPath)
     return words.map(\.shellWord).joined(separator: " ")
   }
 
@@ -81,6 +85,7 @@ public struct ProgramBundle: Sendable {
   /// `GLIBC_2.36`.
   private static func newestGlibcVersion(requiredBy file: Data) -> Int {
     let prefix = Array("GLIBC_2.".utf8)
+    let asciiDigits = UInt8(ascii: "0")...UInt8(ascii: "9")
     return file.withUnsafeBytes { bytes in
       var newest = 0
       var next = 0
@@ -91,7 +96,7 @@ public struct ProgramBundle: Sendable {
         next = start.distance(to: found) + 1
         guard memcmp(found, prefix, prefix.count) == 0 else { continue }
         // The prefix starts at `next - 1`.
-        let digits = bytes[(next - 1 + prefix.count)...].prefix(3).prefix { (0x30...0x39).contains($0) }
+        let digits = bytes[(next - 1 + prefix.count)...].prefix(3).prefix { asciiDigits.contains($0) }
         newest = max(newest, Int(String(decoding: digits, as: UTF8.self)) ?? 0)
       }
       return newest

@@ -22,9 +22,11 @@ package enum SSHCommand {
   }
 
   private static func loginOptions(for host: LaunchHost) -> [String] {
-    [("-l", host.user), ("-p", host.port.map { "\($0)" }), ("-J", host.jump)].flatMap { option, value in
-      value.map { [option, $0] } ?? []
-    }
+    var options: [String] = []
+    if let user = host.user { options += ["-l", user] }
+    if let port = host.port { options += ["-p", "\(port)"] }
+    if let jump = host.jump { options += ["-J", jump] }
+    return options
   }
 
   /// Prevent questions for passwords, detect a lost connection within 15 seconds, and turn off connection sharing,
@@ -40,8 +42,8 @@ package enum SSHCommand {
     let lines = errors.split(whereSeparator: \.isNewline).map { String($0).sanitized() }
     guard let last = lines.last(where: { !$0.allSatisfy(\.isWhitespace) }) else {
       // ssh exits with 255 if its connection is lost, and the agent with 0 if its standard input ends.
-      return status == .exited(0) || status == .exited(255)
-        ? "the connection was lost" : "ended with \(status.description)"
+      let isConnectionLost = status == .exited(0) || status == .exited(255)
+      return isConnectionLost ? "the connection was lost" : "ended with \(status.description)"
     }
     // The host has another key than before. ssh explains the danger and the fix in several lines.
     if let warning = lines.firstIndex(where: { $0.hasPrefix("@ ") && $0.contains("WARNING") }) {

@@ -240,13 +240,15 @@ public final class SSHLauncher: Launcher {
   private func startSSH(
     _ host: ManagedHost, _ script: String, reading input: String? = nil, forward: (port: Int, to: String)? = nil
   ) throws {
-    let remote = RemoteShell.command(
-      script, [host.settings.directory, bundle.digest, host.settings.mayUseGPU ? host.settings.python : ""])
-    let command = SSHCommand.arguments(for: host.settings, remote: remote, forward: forward)
+    let python = host.settings.mayUseGPU ? host.settings.python : ""
+    let remote = RemoteShell.command(script, [host.settings.directory, bundle.digest, python])
+    var command = SSHCommand.arguments(for: host.settings, remote: remote, forward: forward)
+    if let input {
+      // The input command only fails if ssh does, whose last error message is displayed.
+      command = ["/bin/sh", "-c", "\(input) 2>/dev/null | \"$@\"", "sh"] + command
+    }
     host.reportLines = LineBuffer(limit: AgentReport.maxLineLength)
-    // The input command only fails if ssh does, whose last error message is displayed.
-    host.process = try PipedProcess(
-      input.map { ["/bin/sh", "-c", "\($0) 2>/dev/null | \"$@\"", "sh"] + command } ?? command)
+    host.process = try PipedProcess(command)
   }
 
   private func startAgent(_ host: ManagedHost, _ route: CoordinatorRoute, _ count: Int) throws {
@@ -315,7 +317,9 @@ public final class SSHLauncher: Launcher {
       } else if settings != host.settings {
         notify("host file: changed \(settings.name)")
       }
-      perform(host.state.update(settings, at: now) + host.state.setGoal(.run, at: now), host, now)
+      var actions = host.state.update(settings, at: now)
+      actions += host.state.setGoal(.run, at: now)
+      perform(actions, host, now)
     }
     let names = hosts.map(\.name)
     for host in managedHosts where host.state.goal != .leave && !names.contains(host.settings.name) {

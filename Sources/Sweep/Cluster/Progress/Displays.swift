@@ -163,7 +163,9 @@ public final class TerminalDisplay: StudyObserver {
     var texts = TextTable(rows, textColumns: .max).lines
     // On a narrow terminal, omits the time per trial and the description, instead of cutting off their units.
     let columns = screen.size().columns
-    for column in [4, 3] where texts.contains(where: { $0.count >= columns }) {
+    let descriptionColumn = 3
+    let timePerTrialColumn = 4
+    for column in [timePerTrialColumn, descriptionColumn] where texts.contains(where: { $0.count >= columns }) {
       for row in rows.indices {
         rows[row][column] = ""
       }
@@ -187,7 +189,8 @@ public final class TerminalDisplay: StudyObserver {
   private func progressBar(_ fraction: Double) -> String {
     let full = Int((min(max(fraction, 0), 1) * 10).rounded(.down))
     let percent = "\(Int((fraction * 100).rounded(.down)))%"
-    return "[" + String(repeating: "#", count: full) + String(repeating: "-", count: 10 - full) + "] "
-      + String(repeating: " ", count: max(0, 4 - percent.count)) + percent
+    let bar = String(repeating: "#", count: full) + String(repeating: "-", count: 10 - full)
+    let padding = String(repeating: " ", count: max(0, 4 - percent.count))
+    return "[\(bar)] \(padding)\(percent)"
   }
 }

@@ -35,10 +35,10 @@ struct Screen {
     let rowsUp = endsWithNewline ? rows : rows - 1
     let moveUp = rowsUp > 0 ? "\u{1B}[\(rowsUp)A" : ""
     let erase = drawnWidths.isEmpty ? "" : "\r\(moveUp)\u{1B}[J"
+    let permanentText = above.map { $0 + "\n" }.joined()
+    let liveText = lines.map(styledText).joined(separator: "\n") + (endsWithNewline ? "\n" : "")
     // Between ?2026h and ?2026l, the terminal collects changes and shows them at once, without flicker.
-    write(
-      "\u{1B}[?2026h" + erase + above.map { $0 + "\n" }.joined() + lines.map(styledText).joined(separator: "\n")
-        + (endsWithNewline ? "\n" : "") + "\u{1B}[?2026l")
+    write("\u{1B}[?2026h\(erase)\(permanentText)\(liveText)\u{1B}[?2026l")
     drawnWidths = lines.map(\.text.count)
   }
 

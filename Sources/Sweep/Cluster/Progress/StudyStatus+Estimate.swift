@@ -37,7 +37,10 @@ extension StudyStatus {
     // At the end there are fewer trials than workers.
     let activeWorkers = Double(min(workers.count, max(1, unstartedCount + runningSeconds.count)))
     let secondsLeft = max(runningSeconds.reduce(unstartedSeconds, +) / activeWorkers, runningSeconds.max() ?? 0)
-    let remainingTrials = workers.reduce(Double(unstartedCount)) { $0 + ($1.trial == nil ? 0 : 1 - $1.pace.fraction) }
+    var remainingTrials = Double(unstartedCount)
+    for worker in workers where worker.trial != nil {
+      remainingTrials += 1 - worker.pace.fraction
+    }
     return (secondsLeft > 0 ? remainingTrials / secondsLeft : activeWorkers / mean, secondsLeft)
   }
 }
@@ -71,7 +74,10 @@ struct TrialPace: Sendable, Equatable {
   /// - Parameter isResumed: whether the trial may have a checkpoint, so that its fraction jumps when training begins.
   mutating func record(_ fraction: Double, at time: Double, isResumed: Bool) {
     latest = Report(fraction: fraction, time: time)
-    let hasStarted = first.map { fraction > $0.fraction && !(isResumed && $0.fraction == 0) } ?? false
-    if !hasStarted { first = latest }
+    if let first {
+      let isJumpToCheckpoint = isResumed && first.fraction == 0
+      if fraction > first.fraction, !isJumpToCheckpoint { return }
+    }
+    first = latest
   }
 }

@@ -265,18 +265,22 @@ extension StudyStatus {
   }
 
   private var trialCounts: String {
-    "done \(trials.done), diverged \(trials.diverged), failed \(trials.failed), running \(trials.running), "
-      + "pending \(trials.pending)" + (trials.retrying > 0 ? " (\(trials.retrying) retrying)" : "")
-      + (trials.cancelled.map { ", cancelled \($0)" } ?? "")
+    var text = "done \(trials.done), diverged \(trials.diverged), failed \(trials.failed), "
+    text += "running \(trials.running), pending \(trials.pending)"
+    if trials.retrying > 0 { text += " (\(trials.retrying) retrying)" }
+    if let cancelled = trials.cancelled { text += ", cancelled \(cancelled)" }
+    return text
   }
 
   private var workerLines: [String] {
-    let rows = workers.map { worker in
-      [
-        worker.name, worker.host, worker.gpu ?? "CPU", worker.trial ?? "waiting",
-        worker.fraction.map { "\(Int($0 * 100))%" } ?? "",
-        worker.description ?? "", worker.trialsPerHour.map { "\($0.formattedRate)/h" } ?? "",
-        "last seen \(worker.secondsSinceLastSeen.formattedDuration) ago" + (worker.isSilent ? " (silent)" : ""),
+    let rows = workers.map { worker -> [String] in
+      let progress = worker.fraction.map { "\(Int($0 * 100))%" } ?? ""
+      let rate = worker.trialsPerHour.map { "\($0.formattedRate)/h" } ?? ""
+      var lastSeen = "last seen \(worker.secondsSinceLastSeen.formattedDuration) ago"
+      if worker.isSilent { lastSeen += " (silent)" }
+      return [
+        worker.name, worker.host, worker.gpu ?? "CPU", worker.trial ?? "waiting", progress, worker.description ?? "",
+        rate, lastSeen,
       ]
     }
     return TextTable(rows, textColumns: .max).lines.map { "  \($0)" }

@@ -93,7 +93,8 @@ enum StoreSchema {
     // 1 stands for 65536.
     let pageSize = number(16..<18) == 1 ? 65536 : number(16..<18)
     // If there is a log, it may contain the other pages. The count is valid only if these two header fields are equal.
-    let pageCount = !hasLog && number(24..<28) == number(92..<96) ? number(28..<32) : 1
+    let isPageCountValid = number(24..<28) == number(92..<96)
+    let pageCount = !hasLog && isPageCountValid ? number(28..<32) : 1
     return header.prefix(16) == Data("SQLite format 3\0".utf8) && size >= pageSize * pageCount
   }
 }

@@ -55,11 +55,11 @@ public struct StoredStudy: Sendable {
     lastStatus = try database.value("SELECT json FROM status")
     self.isRunning = isRunning
     // Detects missing rows, and numbers that are too large for messages.
-    guard try study["fingerprint"] == sweep.fingerprint, MessageLimits.numberRange ~= generation,
-      allTrials.enumerated().allSatisfy({ index, trial in
-        trial.number == index && MessageLimits.numberRange ~= trial.attempts
-          && (trial.state == .done) == (trial.resultDigest != nil)
-      })
+    let areTrialsValid = allTrials.enumerated().allSatisfy { index, trial in
+      let stateMatchesResult = (trial.state == .done) == (trial.resultDigest != nil)
+      return trial.number == index && MessageLimits.numberRange ~= trial.attempts && stateMatchesResult
+    }
+    guard try study["fingerprint"] == sweep.fingerprint, MessageLimits.numberRange ~= generation, areTrialsValid
     else { throw Database.Failure.corrupted }
   }
 }
@@ -130,11 +130,12 @@ public final class StudyReader {
         var checksums = lastChecksums
         let trials = try database.rows(
           "SELECT number, checksum FROM trial WHERE number < (SELECT trials FROM study) ORDER BY number"
-        ).compactMap { row in
+        ).compactMap { row -> StoredTrial? in
           let number: Int = try row["number"]
           let checksum: String = try row["checksum"]
-          return checksums.updateValue(checksum, forKey: number) == checksum
-            ? nil : try database.trials(where: "number = ?", [number]).first
+          let previousChecksum = checksums.updateValue(checksum, forKey: number)
+          guard checksum != previousChecksum else { return nil }
+          return try database.trials(where: "number = ?", [number]).first
         }
         lastChecksums = checksums
         return trials

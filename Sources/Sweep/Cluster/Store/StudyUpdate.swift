@@ -68,9 +68,14 @@ extension StudyStore {
       for conflict in matching.replacements {
         try delete(conflict.stored)
       }
-      try renumber(
-        matching.storedNumbers.enumerated().compactMap { new, old in old.map { ($0, new) } }
-          + matching.omittedNumbers.enumerated().map { ($1, sweep.trials.count + $0) })
+      var numbers: [(old: Int, new: Int)] = []
+      for (new, old) in matching.storedNumbers.enumerated() {
+        if let old { numbers.append((old: old, new: new)) }
+      }
+      for (offset, old) in matching.omittedNumbers.enumerated() {
+        numbers.append((old: old, new: sweep.trials.count + offset))
+      }
+      try renumber(numbers)
       try write(sweep.trials, isNew: matching.storedNumbers.map { $0 == nil })
       if try database.value("SELECT fingerprint FROM study") != sweep.fingerprint {
         try invalidateAttempts()
@@ -133,8 +138,9 @@ extension StudyStore {
     let columns = [("trial", "number", true)] + Self.tablesOfTrials.map { ($0, "trial", $1) }
     let changed = numbers.filter { $0.old != $0.new }
     // Uses negative numbers at first, since a new number may still belong to another trial.
-    let temporary = changed.map { (old: $0.old, new: -1 - $0.old) }
-    for (old, new) in temporary + changed.map({ (old: -1 - $0.old, new: $0.new) }) {
+    let toTemporary = changed.map { (old: $0.old, new: -1 - $0.old) }
+    let fromTemporary = changed.map { (old: -1 - $0.old, new: $0.new) }
+    for (old, new) in toTemporary + fromTemporary {
       for (table, column, hasChecksum) in columns {
         let statement = "UPDATE \(table) SET \(column) = ?2 WHERE \(column) = ?1"
         if hasChecksum {
@@ -147,8 +153,8 @@ extension StudyStore {
   }
 
   private func write(_ trials: [PlannedTrial], isNew: [Bool]) throws {
-    let storedIDs: [Int: String] = try database.rows("SELECT number, id FROM trial").reduce(into: [:]) {
-      try $0[$1["number"]] = $1["id"]
+    let storedIDs: [Int: String] = try database.rows("SELECT number, id FROM trial").reduce(into: [:]) { ids, row in
+      try ids[row["number"]] = row["id"]
     }
     for number in trials.indices where !isNew[number] && storedIDs[number] != trials[number].id {
       // A temporary ID, since the new ID may still belong to another trial. No real ID starts with an asterisk.
@@ -205,10 +211,14 @@ extension StoredTrial {
       let report = ResultReport(
         attempt: TrialAttempt(trialNumber: number, number: acceptedAttempt ?? attempts), requestNumber: 0,
         digest: resultDigest ?? "", isDiverged: isDiverged, payload: result ?? Data())
+      var changes = start
+      changes.append(.accepted(report, worker: worker ?? ""))
       // Keeps the warning about hosts whose results differ.
-      let comparison = ComparedResult(attempt: attempts, domain: FailureDomain(host: ""))
-      let warning = difference.map { DurableChange.compared(trial: number, comparison, difference: $0) }
-      return start + [.accepted(report, worker: worker ?? "")] + (warning.map { [$0] } ?? [])
+      if let difference {
+        let comparison = ComparedResult(attempt: attempts, domain: FailureDomain(host: ""))
+        changes.append(.compared(trial: number, comparison, difference: difference))
+      }
+      return changes
     case .failed:
       return start + [.failed(latest, failures: failures, reason: reason, domains: domainsWithFailures, state: .failed)]
     case .cancelled: return start + [.cancelled(trial: number, reason: reason)]

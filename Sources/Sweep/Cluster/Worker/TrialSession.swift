@@ -54,11 +54,13 @@ public final class TrialSession: Sendable {
     usesSharedDirectory =
       options.directory == nil && !assignment.isIsolated
       && SharedDirectory.isShared(path: study.directory, nonce: study.nonce)
-    let modelsDirectory =
-      usesSharedDirectory
-      ? URL(filePath: study.directory).appending(path: "models")
+    let modelsDirectory: URL
+    if usesSharedDirectory {
+      modelsDirectory = URL(filePath: study.directory).appending(path: "models")
+    } else {
       // A worker may serve several studies, whose trials can have the same IDs.
-      : options.stateDirectory.appending(path: String(fingerprint.prefix(16)))
+      modelsDirectory = options.stateDirectory.appending(path: String(fingerprint.prefix(16)))
+    }
     directory = modelsDirectory.appending(
       path: assignment.isIsolated ? "\(assignment.trialID).\(assignment.attempt.number)" : assignment.trialID)
     // Named like a temporary file, so that `removeTemporaryFiles` removes it after a crash.

@@ -205,7 +205,7 @@ public final class Worker {
       guard let problem = handshakes.handle(event) else { continue }
       let reason = problem.message(keyFile: options.keyFile)
       // An endpoint in the study's directory may be outdated, and its port in use by another program.
-      if problem == .keyRejected || problem == .untrustedServer(isPermanent: true) && studyDirectory == nil {
+      if problem == .keyRejected || (problem == .untrustedServer(isPermanent: true) && studyDirectory == nil) {
         try perform(stateMachine.leave(.rejected(reason: reason), at: now))
       } else {
         log.error("\(reason)")
@@ -216,7 +216,10 @@ public final class Worker {
   private func reconnectIfSilent() throws {
     if !hasReportedSilence, lastActivity == .zero, now >= .seconds(3) {
       hasReportedSilence = true
-      guard let endpoint else { return log.warning("\(options.endpoint): no coordinator is running yet; waiting") }
+      guard let endpoint else {
+        log.warning("\(options.endpoint): no coordinator is running yet; waiting")
+        return
+      }
       // On a thread of its own, since `connectionError` may take several seconds.
       Thread.detachNewThread { [log] in
         guard let error = endpoint.connectionError else { return }

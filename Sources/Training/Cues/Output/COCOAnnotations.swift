@@ -18,11 +18,17 @@ struct COCOAnnotations: Encodable {
         for row in 0..<size.rows {
           let isInside = mask[row * size.columns + column] == value
           // Runs outside have even positions in `counts`.
-          if isInside == (counts.count % 2 == 1) { counts.append(0) }
+          let isRunInside = counts.count.isMultiple(of: 2)
+          if isInside != isRunInside { counts.append(0) }
           counts[counts.count - 1] += 1
           guard isInside else { continue }
-          rows = area == 0 ? row..<row + 1 : min(rows.lowerBound, row)..<max(rows.upperBound, row + 1)
-          columns = (area == 0 ? column : columns.lowerBound)..<column + 1
+          if area == 0 {
+            rows = row..<row + 1
+            columns = column..<column + 1
+          } else {
+            rows = min(rows.lowerBound, row)..<max(rows.upperBound, row + 1)
+            columns = columns.lowerBound..<column + 1
+          }
           area += 1
         }
       }

@@ -37,22 +37,24 @@ package struct CuePageData: Encodable {
     self.isServed = isServed
     remark = file.remark
     let images = sets.test
-    cues = try (file.remark == nil ? file.cues : []).map { cue in
+    let listedCues = file.remark == nil ? file.cues : []
+    cues = try listedCues.map { cue in
       let regions = (0..<min(images.count, 300)).map { image in
         (image: image, pixels: file.groups.pixels(of: cue.group, image: sets.position(.test, image), images.format))
       }
       let shown = regions.filter { $0.pixels.contains(true) }.prefix(Self.maxPictures)
+      let pictures = try shown.map { image, pixels -> Picture in
+        var bytes = images.bytes(of: image)
+        for value in bytes.indices where !pixels[value / images.format.channels] {
+          bytes[value] /= 4
+        }
+        let name = images.names.isEmpty ? "" : ": \(images.names[image])"
+        return Picture(
+          label: images.className(of: image) + name, source: try ImageRenderer.imageDataURI(bytes, images.format))
+      }
       return Item(
         number: cue.number, isIrrelevant: cue.isIrrelevant, facts: cue.effect.sentences(classes: file.classes),
-        pictures: try shown.map { image, pixels in
-          var bytes = images.bytes(of: image)
-          for value in bytes.indices where !pixels[value / images.format.channels] {
-            bytes[value] /= 4
-          }
-          let name = images.names.isEmpty ? "" : ": \(images.names[image])"
-          return Picture(
-            label: images.className(of: image) + name, source: try ImageRenderer.imageDataURI(bytes, images.format))
-        })
+        pictures: pictures)
     }
   }
 }

@@ -51,8 +51,11 @@ package struct DerivedStudy {
     experimentFields = experiments[index]
     let arms = (field("arms", in: experimentFields) ?? field("arms", in: root))?.list?.map(fields) ?? []
     let inherited = field("mitigation", in: experimentFields) ?? field("mitigation", in: root)
-    let plain =
-      arms.first { arm in (field("mitigation", in: arm) ?? inherited).map { $0.text == "none" } ?? true } ?? arms.first
+    let unmitigated = arms.first { arm in
+      guard let mitigation = field("mitigation", in: arm) ?? inherited else { return true }
+      return mitigation.text == "none"
+    }
+    let plain = unmitigated ?? arms.first
     armFields = (plain ?? []).filter { !["name", "mitigation"].contains($0.name) }
     plainArm = field("name", in: plain ?? [])?.text ?? "plain"
   }
@@ -120,7 +123,8 @@ package struct DerivedStudy {
 
   /// The path of a derived study.
   package func path(name: String) -> String {
-    "\(file.lastIndex(of: "/").map { file[...$0] } ?? "")\(name).yaml"
+    guard let slash = file.lastIndex(of: "/") else { return "\(name).yaml" }
+    return "\(file[...slash])\(name).yaml"
   }
 
   /// - Parameters:

@@ -50,9 +50,11 @@ package struct MaskFiles {
     let names = DatasetSplit.allCases.flatMap { sets[$0].names }
     self.files = names.allSatisfy { files?[$0] != nil } ? files : nil
     let format = sets.training.format
-    oldValues =
-      format.masksMarkIrrelevantRegion && !marksObjects
-      ? format.segments.filter { $0.region != .inside }.map(\.value) : []
+    if format.masksMarkIrrelevantRegion, !marksObjects {
+      oldValues = format.segments.filter { $0.region != .inside }.map(\.value)
+    } else {
+      oldValues = []
+    }
   }
 
   /// - Parameter regions: returns the pixels of each category in an image.
@@ -63,9 +65,9 @@ package struct MaskFiles {
   ) throws -> (data: DerivedStudy.Data, imageCounts: [Int]) {
     var imageCounts = [Int](repeating: 0, count: categories.count)
     var annotations = COCOAnnotations(categories: categories.map(\.name))
-    var table = [
-      CSVWriter.line(["image", "mask", "label", "split"] + (sets.training.format.groups == nil ? [] : ["group"]))
-    ]
+    var header = ["image", "mask", "label", "split"]
+    if sets.training.format.groups != nil { header.append("group") }
+    var table = [CSVWriter.line(header)]
     for split in DatasetSplit.allCases {
       let images = sets[split]
       // In parts, since the masks of all images may need too much memory.

@@ -34,10 +34,10 @@ package struct Evaluator {
       isCorrect += zip(predictedClasses, classes).map { $0 == $1 }
       logits += outputs.logits.array
     }
-    return (
-      lossSum / Double(images.count), Double(isCorrect.count { $0 }) / Double(images.count),
-      Studies.balancedAccuracy(isCorrect, classes: images.classIndices), logits
-    )
+    let loss = lossSum / Double(images.count)
+    let accuracy = Double(isCorrect.count { $0 }) / Double(images.count)
+    let balancedAccuracy = Studies.balancedAccuracy(isCorrect, classes: images.classIndices)
+    return (loss, accuracy, balancedAccuracy, logits)
   }
 
   /// Calls `body` with the indices, the outputs and the predicted classes of each batch.

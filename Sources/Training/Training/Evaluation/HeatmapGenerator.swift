@@ -19,9 +19,12 @@ struct HeatmapGenerator {
     method = kind.method
     self.network = network
     explainer = Explainer(network, parameters)
-    let geometries =
-      method is any ClassActivationMap
-      ? network.attributionLayers.compactMap(network.mapGeometry(ofLayer:)) : [method.mapGeometry(in: network)]
+    let geometries: [MapGeometry]
+    if method is any ClassActivationMap {
+      geometries = network.attributionLayers.compactMap(network.mapGeometry(ofLayer:))
+    } else {
+      geometries = [method.mapGeometry(in: network)]
+    }
     upsamplings = geometries.map(BilinearUpsampling.init)
   }
 

@@ -41,9 +41,11 @@ package struct ModelEnsemble {
     for batch in Evaluator.batchRanges(count) {
       if batch.lowerBound > 0 { try betweenBatches() }
       let images = Tensor(Shape([batch.count] + network.inputShape.sizes), batch.flatMap(pixels))
-      let headInput =
-        sharesFeatures
-        ? network.headInput(fromFeatures: network.forwardFeatures(images, models[0]), models[0]) : nil
+      var headInput: Tensor?
+      if sharesFeatures {
+        let features = network.forwardFeatures(images, models[0])
+        headInput = network.headInput(fromFeatures: features, models[0])
+      }
       for (index, parameters) in models.enumerated() {
         let outputs = headInput.map { network.forwardFromHeadInput($0, parameters) } ?? network(images, parameters)
         logits[index] += outputs.logits.array.rows(ofLength: network.classCount)

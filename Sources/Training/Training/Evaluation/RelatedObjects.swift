@@ -46,28 +46,29 @@ package struct RelatedObjects {
     }
     let regions = Threads.map(chosen.count) { appearances(of: chosen[$0]) }.compactMap(\.self)
     let classes = regions.map(\.classIndex)
-    let members = images.format.classes.indices.map { classIndex in classes.indices.filter { classes[$0] == classIndex }
+    let members = images.format.classes.indices.map { classIndex in
+      classes.indices.filter { classes[$0] == classIndex }
     }
     guard members.allSatisfy({ $0.count >= Robustness.minMasksPerClass }) else { return .uncheckedObjects }
 
     func explains(_ inputs: [[Double]], _ values: [Double]) -> Bool {
       let mean = values.reduce(0, +) / Double(values.count)
       let errors = zip(values, crossValidatedPredictions(of: values, from: inputs)).map { $0 - $1 }
-      return errors.reduce(0) { $0 + $1 * $1 } < (1 - Self.minExplained)
-        * values.reduce(0) { $0 + ($1 - mean) * ($1 - mean) }
+      let squaredErrors: Double = errors.reduce(0) { $0 + $1 * $1 }
+      let squaredDeviations: Double = values.reduce(0) { $0 + ($1 - mean) * ($1 - mean) }
+      return squaredErrors < (1 - Self.minExplained) * squaredDeviations
     }
 
     let isRevealed = members.indices.contains { classIndex in
       explains(regions.map(\.rest), classes.map { $0 == classIndex ? 1 : 0 })
     }
+    guard isRevealed else { return nil }
     // Within a class, since objects of different classes differ anyway.
-    let isRelated =
-      isRevealed
-      && members.contains { members in
-        regions[0].rest.indices.contains { property in
-          explains(members.map { regions[$0].object }, members.map { regions[$0].rest[property] })
-        }
+    let isRelated = members.contains { members in
+      regions[0].rest.indices.contains { property in
+        explains(members.map { regions[$0].object }, members.map { regions[$0].rest[property] })
       }
+    }
     return isRelated ? .relatedObjects : nil
   }
 

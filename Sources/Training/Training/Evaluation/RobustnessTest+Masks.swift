@@ -106,8 +106,9 @@ extension RobustnessTest {
     let excess = try reliance(.enlarged) - reliance(.exact)
     guard excess > Self.tolerance else { return nil }
     // The surroundings of an artefact belong to the shortcut only if they reveal more than a region elsewhere.
-    guard try !images.format.masksMarkIrrelevantRegion || excess - reliance(.enlargedAndShifted) > Self.tolerance else {
-      return nil
+    if images.format.masksMarkIrrelevantRegion {
+      let relianceElsewhere = try reliance(.enlargedAndShifted)
+      guard excess - relianceElsewhere > Self.tolerance else { return nil }
     }
     return .missedShortcut
   }
@@ -144,7 +145,8 @@ extension RobustnessTest {
     let height = bottom - top + 1
     let width = right - left + 1
     if format.masksMarkIrrelevantRegion {
-      return region.enlarged(by: max(2, min(height, width, format.height / 8, format.width / 8)), width: format.width)
+      let margin = max(2, min(height, width, format.height / 8, format.width / 8))
+      return region.enlarged(by: margin, width: format.width)
     }
     guard marked.count == height * width else { return region }
     return region.indices.map { pixel in

@@ -37,12 +37,13 @@ package struct RobustnessTest {
     self.seed = seed
     let margins = margins(logits.rows(ofLength: evaluator.network.classCount), Array(0..<images.count))
     sourceImages = images.format.classes.indices.map { classIndex in
-      let imagesOfClass = known.filter { images.classIndices[$0] == classIndex }.sorted {
-        (margins[$1], $0) < (margins[$0], $1)
+      let imagesOfClass = known.filter { images.classIndices[$0] == classIndex }.sorted { first, second in
+        margins[first] == margins[second] ? first < second : margins[first] > margins[second]
       }
       let correctCount = imagesOfClass.count { margins[$0] > 0 }
       // At least one image, even if none is classified correctly.
-      return Array(imagesOfClass.prefix(max((correctCount + 1) / 2, min(imagesOfClass.count, 1))))
+      let sourceCount = max((correctCount + 1) / 2, 1)
+      return Array(imagesOfClass.prefix(sourceCount))
     }
   }
 
@@ -51,11 +52,12 @@ package struct RobustnessTest {
     let misled = try withMisleadingRegions()
     let isCorrectWithoutArtefact = try areCorrectWithoutArtefact()
     let isCorrectWithArtefact = try areCorrectWithArtefact()
-    if let doubt = try doubtAboutMaskCount ?? doubtAboutMaskConsistency(isCorrectWithoutArtefact, isCorrectWithArtefact)
-      ?? doubtAboutHiddenObjects(misled.margins) ?? doubtAboutMaskCompleteness(misled.misleadingClasses)
-    {
-      return Robustness(robustAccuracy: nil, doubt: doubt)
-    }
+    let doubt: Robustness.Doubt? =
+      try doubtAboutMaskCount
+      ?? doubtAboutMaskConsistency(isCorrectWithoutArtefact, isCorrectWithArtefact)
+      ?? doubtAboutHiddenObjects(misled.margins)
+      ?? doubtAboutMaskCompleteness(misled.misleadingClasses)
+    if let doubt { return Robustness(robustAccuracy: nil, doubt: doubt) }
     var robustness = Robustness(
       robustAccuracy: misled.accuracy, accuracyRegionRemoved: isCorrectWithoutArtefact.map(balancedAccuracy),
       accuracyRegionAdded: isCorrectWithArtefact.map(balancedAccuracy))

@@ -149,8 +149,9 @@ package struct Tester {
   ) throws -> Robustness? {
     var accuracies: [String: Mean] = [:]
     for (image, group) in groups.enumerated() {
-      accuracies["\(images.className(of: image)) \(group)", default: Mean()]
-        .add(predictions[image] == images.classIndices[image] ? 1 : 0)
+      let name = "\(images.className(of: image)) \(group)"
+      let isCorrect = predictions[image] == images.classIndices[image]
+      accuracies[name, default: Mean()].add(isCorrect ? 1 : 0)
     }
     let test = RobustnessTest(evaluator, parameters, on: images, logits: logits, seed: seed)
     var robustness = try test?.run() ?? Robustness(robustAccuracy: nil)
@@ -165,7 +166,9 @@ package struct Tester {
     for intervention in MarkerIntervention.allCases {
       guard let changedImages = images.applying(intervention) else { continue }
       var newPredictions: [Int] = []
-      try evaluator.forEachBatch(ModelInput(changedImages), parameters) { newPredictions += $2 }
+      try evaluator.forEachBatch(ModelInput(changedImages), parameters) { _, _, predicted in
+        newPredictions += predicted
+      }
       let changed = newPredictions.indices.filter {
         changedImages.intensities.slice(changedImages.valueRange(of: $0))
           != images.intensities.slice(images.valueRange(of: $0))

@@ -132,9 +132,9 @@ public final class FeatureCache: Sendable {
       network.featureLayerIndex, network.firstTrainedLayerIndex == nil ? network.headInputIndex : Network.imagesIndex)
     let names = network.layers[...lastFrozenIndex].flatMap(\.parameterDeclarations).map(\.name)
     let normalization = network.inputNormalization.map { "\($0)" } ?? ""
-    let source =
-      "\(network.name) \(network.featureLayerIndex) \(normalization) \(images.origin?.sets.digest ?? images.digest) "
-      + digest(of: parameters, names)
+    let imageDigest = images.origin?.sets.digest ?? images.digest
+    let weightDigest = digest(of: parameters, names)
+    let source = "\(network.name) \(network.featureLayerIndex) \(normalization) \(imageDigest) \(weightDigest)"
     state.withLock { state in
       guard state.source != source else { return }
       state.source = source

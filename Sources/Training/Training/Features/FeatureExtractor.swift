@@ -28,7 +28,9 @@ struct FeatureExtractor: Sendable {
   var size: Int { 4 * shape.count * imageCount }
 
   func size(ofBatches batches: Range<Int>) -> Int {
-    4 * shape.count * (min(batches.upperBound * Self.batchSize, imageCount) - batches.lowerBound * Self.batchSize)
+    let firstImage = batches.lowerBound * Self.batchSize
+    let endImage = min(batches.upperBound * Self.batchSize, imageCount)
+    return 4 * shape.count * (endImage - firstImage)
   }
 
   var batchCount: Int { (imageCount + Self.batchSize - 1) / Self.batchSize }

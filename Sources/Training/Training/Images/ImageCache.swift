@@ -70,9 +70,8 @@ public final class ImageCache: Sendable {
       }
     }
     // Images that were created on different machines can differ by rounding.
-    guard let remoteSets = try remoteData(),
-      remoteSets.digest != (try? localSets.get()).map({ blake2b($0.encoded) })
-    else { return try localSets.get() }
+    guard let remoteSets = try remoteData() else { return try localSets.get() }
+    if let local = try? localSets.get(), blake2b(local.encoded) == remoteSets.digest { return local }
     guard let sets = ImageSets(encoded: try remoteSets.contents(), source) else {
       throw ImageError("images '\(source.name)': received data in another format")
     }

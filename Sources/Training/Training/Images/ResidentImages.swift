@@ -41,7 +41,10 @@ package final class ResidentImages: Sendable {
     func images(_ split: DatasetSplit, of sets: ImageSets) -> ResidentImages? {
       guard let device = DefaultDevice.current else { return nil }
       return splits.withLock { splits in
-        if let known = splits[split], known.map({ $0.memory.device === device }) ?? true { return known }
+        if let known = splits[split] {
+          guard let images = known else { return nil }
+          if images.memory.device === device { return images }
+        }
         let images = ResidentImages(sets[split], on: device)
         splits[split] = .some(images)
         return images
@@ -82,9 +85,9 @@ struct DeviceAugmentation {
       GeometricTransform(augmentation, height: height, width: width, using: &generators[$0]).matrix
     }
     // From 0 to 1, since pixels beyond the edges are 0, which is black.
-    var pixels = Tensor(
-      images.shape,
-      device.resample(((images + 1) / 2).buffer, size: (batch, height, width, channels), transforms: transforms))
+    let scaled = (images + 1) / 2
+    let resampled = device.resample(scaled.buffer, size: (batch, height, width, channels), transforms: transforms)
+    var pixels = Tensor(images.shape, resampled)
     if let normalNumbers {
       let size = height * width * channels
       let noise = generators.indices.map { index in

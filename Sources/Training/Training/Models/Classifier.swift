@@ -136,12 +136,11 @@ public struct Classifier: Sendable {
     let images = try preprocessing.labeledImages(at: path, warn: warn)
     if let warning { warn(warning) }
     let predictions = predictions(for: [images])
-    return (
-      PredictionMetrics(
-        trueClasses: images.classIndices, predictedClasses: predictions.map(\.classIndex),
-        probabilities: predictions.flatMap { $0.probabilities.map { Float($0) } }, classes: classes, groups: []),
-      classes.indices.map { index in images.classIndices.count { $0 == index } }
-    )
+    let metrics: PredictionMetrics? = PredictionMetrics(
+      trueClasses: images.classIndices, predictedClasses: predictions.map(\.classIndex),
+      probabilities: predictions.flatMap { $0.probabilities.map { Float($0) } }, classes: classes, groups: [])
+    let imageCounts = classes.indices.map { index in images.classIndices.count { $0 == index } }
+    return (metrics, imageCounts)
   }
 
   /// Returns the predictions for all images of some datasets, which have the format of `preprocessing`.
@@ -158,9 +157,8 @@ public struct Classifier: Sendable {
       let probabilities = softmax(outputs.logits.detached * Float(1 / temperature)).array.rows(ofLength: classes.count)
       let byMethod = generators.map { generator -> [Heatmap] in
         let explainsTrueClass = heatmaps.hasLabels && generator.kind.type.explainsTrueClass
-        let explained = (explainsTrueClass ? batch.map { $0.classIndices[0] } : predicted).map {
-          heatmaps.classIndex ?? $0
-        }
+        let defaultClasses = explainsTrueClass ? batch.map { $0.classIndices[0] } : predicted
+        let explained = defaultClasses.map { heatmaps.classIndex ?? $0 }
         return generator.maps(outputs: outputs, classes: explained) { pixels }.enumerated().map { row, map in
           Heatmap(
             method: generator.kind, classIndex: explained[row], values: map?.pixels,

@@ -60,8 +60,9 @@ extension Parameters {
   package static func mean(of models: [Parameters], for names: [String]) -> Parameters {
     let first = models[0]
     guard models.count > 1 else { return first }
-    let means = names.map { name in
-      (name, models.dropFirst().reduce(first[name]) { $0 + $1[name] } * (1 / Float(models.count)))
+    let means = names.map { name -> (String, Tensor) in
+      let sum = models.dropFirst().reduce(first[name]) { $0 + $1[name] }
+      return (name, sum * (1 / Float(models.count)))
     }
     return first.replacing(Dictionary(uniqueKeysWithValues: means))
   }

@@ -21,7 +21,9 @@ struct ArmFields {
 
   /// Whether the field may differ from that of other arms.
   func overrides(_ name: String) -> Bool {
-    ownNames.contains(name) || sweep?.values.contains { $0.setting.split(separator: ".").first == name[...] } == true
+    if ownNames.contains(name) { return true }
+    guard let sweep else { return false }
+    return sweep.values.contains { $0.setting.split(separator: ".").first == name[...] }
   }
 
   /// The arms of an experiment. Without the field `arms`, those of the experiment's own lists of values.
@@ -44,7 +46,8 @@ struct ArmFields {
   /// The fields with the first of each list of values.
   static func firstCombination(of fields: StudyFields) throws -> StudyFields {
     try sweepableNames.reduce(fields) { fields, name in
-      try fields.setting(name, to: fields[name].flatMap { try FieldVariant.all(of: $0, setting: name).first?.field })
+      let firstValue = try fields[name].flatMap { try FieldVariant.all(of: $0, setting: name).first?.field }
+      return fields.setting(name, to: firstValue)
     }
   }
 
@@ -68,8 +71,10 @@ struct ArmFields {
       var chosen = zip(present, combination).map { (name: $0.name, variant: $1) }
       var armFields = chosen.reduce(fields) { $0.setting($1.name, to: $1.variant.field) }
       // Adam has no weight decay, which is meant for the other optimizers of the list.
-      if combination.flatMap(\.choices).contains(where: { $0.value.setting == "optimizer" && $0.value.text == "adam" })
-      {
+      let usesAdam = combination.flatMap(\.choices).contains { choice in
+        choice.value.setting == "optimizer" && choice.value.text == "adam"
+      }
+      if usesAdam {
         chosen.removeAll { $0.name == "weight_decay" }
         armFields = armFields.setting("weight_decay", to: nil)
       }
@@ -87,7 +92,9 @@ struct ArmFields {
 
   private static func name(of words: [String]) -> String {
     let name = words.filter { !$0.isEmpty }.joined(separator: "-")
-    return name.count <= maxNameLength ? name : "\(name.prefix(maxNameLength - 9))-\(sha256(name.utf8).prefix(8))"
+    guard name.count > maxNameLength else { return name }
+    let suffix = "-\(sha256(name.utf8).prefix(8))"
+    return "\(name.prefix(maxNameLength - suffix.count))\(suffix)"
   }
 
   private static func requiringUniqueNames(_ arms: [ArmFields]) throws -> [ArmFields] {

@@ -89,6 +89,12 @@ extension Arm {
       min(max(imagesInTotal / max(imageCount, 1), range.lowerBound), range.upperBound)
     }
 
+    let batchSizeFromScratch: Int =
+      switch imageCount {
+      case ..<2000: 8
+      case ..<10_000: 16
+      default: 32
+      }
     let trainsPretrainedHead = isPretrained && trainableLayers == .head
     let defaults: (learningRate: Double, epochs: Int, batchSize: Int) =
       if trainsPretrainedHead {
@@ -97,7 +103,7 @@ extension Arm {
       } else if isPretrained {
         (3e-4, epochCount(6_000, in: 3...10), 16)
       } else {
-        (1e-3, epochCount(15_000, in: 2...20), imageCount < 2000 ? 8 : imageCount < 10_000 ? 16 : 32)
+        (1e-3, epochCount(15_000, in: 2...20), batchSizeFromScratch)
       }
     if fields["epochs"] == nil { epochs = defaults.epochs }
     if fields["batch_size"] == nil { batchSize = min(defaults.batchSize, max(imageCount / 4, 1)) }

@@ -56,8 +56,8 @@ struct FieldVariant {
     if field.node.list != nil { return listFields.contains(name) ? nil : try field.items(expected: "values") }
     if field.hasEntry("grid") { return try field.fields(known: ["grid"]).required("grid").items(expected: "values") }
     guard listsValues, name == "learning_rate" || name == "weight", field.hasEntry("values") else { return nil }
-    return try field.entries(expected: "fields").first { $0.name.node.text == "values" }?.value.items(
-      expected: "numbers")
+    let entry = try field.entries(expected: "fields").first { $0.name.node.text == "values" }
+    return try entry?.value.items(expected: "numbers")
   }
 
   private static func variants(of items: [StudyField], setting: String, listsValues: Bool) throws -> [FieldVariant] {
@@ -89,7 +89,7 @@ struct FieldVariant {
     }
     guard setting == "mitigation", field.node.list?.isEmpty == false else { return [] }
     let items = try field.items(expected: "mitigations")
-    return items.enumerated().map { ($1, items.count == 1 ? setting : "\(setting)\($0 + 1)") }
+    return items.enumerated().map { index, item in (item, items.count == 1 ? setting : "\(setting)\(index + 1)") }
   }
 
   /// `sgd`, `batch_size_8`, or `contrastive_5` for a mapping.
@@ -118,7 +118,8 @@ extension StudyFields {
     for (name, read) in table {
       guard let field = self[name] else { continue }
       let isSweepable = ArmFields.sweepableNames.contains(name)
-      for variant in isSweepable ? try FieldVariant.all(of: field, setting: name) : [FieldVariant(field: field)] {
+      let variants = isSweepable ? try FieldVariant.all(of: field, setting: name) : [FieldVariant(field: field)]
+      for variant in variants {
         var variantSettings = settings
         try read(&variantSettings, variant.field)
       }

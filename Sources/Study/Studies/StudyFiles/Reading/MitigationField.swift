@@ -44,10 +44,10 @@ extension MitigationSettings {
     if text == "recommended" { return .recommended }
     let type = MitigationKind(rawValue: text)
     if let type, type.weightMeaning == .unused { return MitigationSettings(type) }
+    let suggestion =
+      type == nil ? SpellingSuggestion.text(for: text, among: ["recommended", "none"]) : "; write `{type: \(text)}`"
     throw field.error(
-      expected: "`recommended`, `none` or the fields of a mitigation, such as type and weight",
-      suggestion: type == nil
-        ? SpellingSuggestion.text(for: text, among: ["recommended", "none"]) : "; write `{type: \(text)}`")
+      expected: "`recommended`, `none` or the fields of a mitigation, such as type and weight", suggestion: suggestion)
   }
 
   private static let settings: SettingTable<MitigationSettings> = [

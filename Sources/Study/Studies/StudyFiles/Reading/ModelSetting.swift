@@ -19,13 +19,15 @@ enum ModelSetting {
       }
       if let advice = field.node.text.flatMap(ImportedNetwork.exportAdvice) { throw field.error(advice) }
       if let weights = field.node.text.flatMap(HubWeights.init) {
-        let architecture = Architecture.all.first { $0.timmName == weights.architecture }
+        if let architecture = Architecture.all.first(where: { $0.timmName == weights.architecture }) {
+          throw field.error(
+            "write `model: \(architecture.name)` and `weights: \(weights.repository)` for pretrained weights")
+        }
         throw field.error(
-          architecture.map { "write `model: \($0.name)` and `weights: \(weights.repository)` for pretrained weights" }
-            ?? """
-            \(weights.architecture) is not built in; for a model of timm, run `heatsweep-export-model timm:NAME \
-            FILE.onnx` and set `model: {onnx: FILE.onnx}`
-            """)
+          """
+          \(weights.architecture) is not built in; for a model of timm, run `heatsweep-export-model timm:NAME \
+          FILE.onnx` and set `model: {onnx: FILE.onnx}`
+          """)
       }
       self = .builtIn(.named(try field.choice(among: Architecture.all.map(\.name))))
       return
@@ -36,10 +38,10 @@ enum ModelSetting {
       if let advice = file.node.text.flatMap(ImportedNetwork.exportAdvice) { throw file.error(advice) }
       self = .file(try file.text(expected: "the path of an ONNX file") { !$0.isEmpty && !$0.utf8.contains(0) })
     case (nil, let layers?):
-      self = .layers(
-        try layers.items(expected: "layers").map { item in
-          try item.text(expected: Network.layerSyntax) { !$0.isEmpty && $0.count < 100 }
-        })
+      let texts = try layers.items(expected: "layers").map { item in
+        try item.text(expected: Network.layerSyntax) { !$0.isEmpty && $0.count < 100 }
+      }
+      self = .layers(texts)
     default: throw field.error(expected: "a model's name, `onnx` or `layers`")
     }
   }

@@ -42,13 +42,12 @@ extension DemoDataset {
       return
     }
     let names = BuiltInDataset.all.map(\.name) + [SolarCells.name]
-    let dataset = try fields["dataset"]?.text(
-      expected: "one of \(names.joined(separator: ", ")), or the path of a folder"
-    ) { !$0.isEmpty && !$0.utf8.contains(0) }
+    let expected = "one of \(names.joined(separator: ", ")), or the path of a folder"
+    let dataset = try fields["dataset"]?.text(expected: expected) { !$0.isEmpty && !$0.utf8.contains(0) }
     let counts = (images.training, images.validation, images.test)
     do {
       let timestampPosition = SolarCellImages.TimestampPosition(rawValue: scenario.rawValue)
-      if timestampPosition != nil || scenario == .clean && dataset == SolarCells.name {
+      if timestampPosition != nil || (scenario == .clean && dataset == SolarCells.name) {
         self = .solarCells(
           try SolarCellImages(
             dataset: dataset ?? SolarCells.name, timestampPosition: timestampPosition,

@@ -39,15 +39,15 @@ extension WeightsFile {
       found != Architecture(named: modelName)?.timmName
     {
       // Related architectures have weights of the same names and shapes, but compute something else.
-      let other = Architecture.all.first { $0.timmName == found }
+      let problem = "these are weights of \(found), and the model is \(modelName)"
+      if let other = Architecture.all.first(where: { $0.timmName == found }) {
+        throw field.error("\(problem); set `model: \(other.name)`")
+      }
       throw field.error(
-        "these are weights of \(found), and the model is \(modelName); "
-          + (other.map { "set `model: \($0.name)`" }
-            ?? """
-            to train \(found), run `heatsweep-export-model timm:\(found) \(found).onnx` and set `model: {onnx: \
-            \(found).onnx}`
-            """)
-      )
+        """
+        \(problem); to train \(found), run `heatsweep-export-model timm:\(found) \(found).onnx` and set \
+        `model: {onnx: \(found).onnx}`
+        """)
     }
     do {
       return try WeightsFile(contentsOf: url, for: network)
