@@ -111,6 +111,7 @@ struct PredictCommand: ParsableCommand {
     let rows = try predictions.enumerated().map { index, prediction in
       var row = try row(prediction, name: prediction.image.names.first ?? "test-\(index)", classifier.classes)
       row.trueClass = prediction.image.className(of: 0)
+      row.patient = prediction.image.patientNames.first { !$0.isEmpty }
       return row
     }
     try write(PredictionTable(rows, classes: classifier.classes), imageCount: rows.count)
@@ -126,7 +127,10 @@ struct PredictCommand: ParsableCommand {
         throw HeatsweepError("\(error)")
       }
     }
-    let model = try choice.load(from: StudyDirectory(ofStudy: model)).model
+    let results = try StudyDirectory(ofStudy: model)
+    var model = try choice.load(from: results).model
+    // The mean of a cross-validation's models was trained on the test images of each.
+    if images.isEmpty { model = try results.model(of: model.record) }
     let trial = model.record.trial
     return (
       Classifier(model.network, model.parameters, source: trial.experiment.source, temperature: model.temperature),
@@ -166,7 +170,8 @@ struct PredictCommand: ParsableCommand {
     guard !inputs.isEmpty else { throw HeatsweepError("\(images.joined(separator: ", ")): contains no images") }
     let rule = patients.map(PatientRule.pattern) ?? preprocessing.patientRule ?? .none
     for (index, patient) in rule.patients(inPaths: inputs.map(\.file.relativePath)).enumerated() {
-      if let patient { inputs[index].patient = patient }
+      // A table's column takes precedence over the study's rule, but not over the option.
+      if let patient, patients != nil || inputs[index].patient == nil { inputs[index].patient = patient }
       if !mask.isEmpty { inputs[index].mask = URL(filePath: mask[index]) }
     }
     return inputs

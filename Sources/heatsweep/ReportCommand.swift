@@ -45,8 +45,8 @@ struct TestCommand: ParsableCommand {
       Test images that were split from the same collection contain the same shortcuts. Images from another hospital, \
       camera or year show how good models are. They need the same classes: a folder per class, or a table.
 
-      The report's verdict is then based on these images. For an ONNX file, which may \
-      be from other programs, prints them.
+      The report's verdict is then based on these images. For an ONNX file, which may be from another program, the \
+      metrics are printed.
 
       Examples: heatsweep test photos new-photos
                 heatsweep test network.onnx new-photos

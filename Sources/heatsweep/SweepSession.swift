@@ -234,7 +234,7 @@ struct SweepSession {
 
   private func writeReport() throws -> (report: StudyReport, conclusion: DashboardConclusion) {
     let results = try StudyDirectory(directory)
-    for path in study.external {
+    for path in results.dueExternalTests {
       // The study is complete without these tests, which can be repeated.
       do {
         try results.test(on: path) { Logger.console.warning("\($0)") }

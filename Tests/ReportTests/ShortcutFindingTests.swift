@@ -147,7 +147,7 @@ import Testing
       study: study.study, studyText: "", records: study.records, images: [], examples: [],
       datasets: [DatasetRecord(experiment: "photos", warnings: [warning])], versions: SyntheticStudy.versions,
       resamples: 100)
-    #expect(report.title.hasPrefix("Models show no reliance on the marked artifact: accuracy is 98 %"))
+    #expect(report.title.hasPrefix("Models show no clear reliance on the marked artifact: accuracy is 98 %"))
     #expect(report.caveats == ["Accuracy on images from elsewhere may be far lower: color alone reveals the class."])
   }
 

@@ -262,14 +262,33 @@ package struct StudyDirectory: Sendable {
     return data.flatMap { try? JSONDecoder().decode([ExternalTest].self, from: $0) } ?? []
   }
 
-  /// Tests all models that are included in comparisons on other images. The results replace earlier ones on images of
-  /// the same name.
+  /// The external test sets of the study file, and the others that some models have not been tested on.
+  package var dueExternalTests: [String] {
+    let ids = records.filter(\.isIncluded).map(\.trial.id)
+    let incomplete = externalTests.filter { test in ids.contains { test.metrics[$0] == nil } }
+    return (study.external + incomplete.compactMap(\.path)).uniqued()
+  }
+
+  /// Returns the last components of a path: as few as distinguish it from other test sets that still exist.
+  private func nameOfTestSet(at location: URL) -> String {
+    let others = externalTests.filter { test in
+      guard let path = test.path, path != location.path else { return false }
+      return FileManager.default.fileExists(atPath: path)
+    }
+    // Tables of different datasets often have the same name, so that of their folder is added.
+    let counts = (location.hasDirectoryPath ? 1 : 2)..<max(location.pathComponents.count, 2)
+    let names = counts.map { location.pathComponents.suffix($0).joined(separator: "/") }
+    return names.first { name in !others.contains { $0.name == name } } ?? location.path
+  }
+
+  /// Tests all models that are included in comparisons on other images. The results replace earlier ones on the same
+  /// images.
   /// - Parameter path: a folder with a folder per class or a table, or a table.
   package func test(on path: String, warn: (String) -> Void) throws {
-    // Tables of different datasets often have the same name, so that of their folder is added.
     let location = URL(fileURLWithPath: path).standardizedFileURL
-    let name = location.pathComponents.suffix(location.hasDirectoryPath ? 1 : 2).joined(separator: "/")
+    let name = externalTests.first { $0.path == location.path }?.name ?? nameOfTestSet(at: location)
     var test = ExternalTest(name: name)
+    test.path = location.path
     for experiment in study.experiments {
       let models = records.filter { $0.isIncluded && $0.trial.experiment.name == experiment.name }
       guard let first = models.first else { continue }

@@ -135,7 +135,8 @@ public struct Rearrangement: LayerOperation {
     guard !sliced.isEmpty else { return [reshape, transpose, result] }
     let starts = sliced.map { axes[$0].range.lowerBound }
     let ends = sliced.map { axes[$0].range.upperBound }
-    let slice = ONNXOperator("Slice", constants: [.integers(starts), .integers(ends), .integers(sliced.map { $0 + 1 })])
+    let slice = ONNXOperator(
+      "Slice", constants: [.integers(starts), .integers(ends), .integers(sliced.map { $0 + 1 })])
     return [reshape, slice, transpose, result]
   }
 

@@ -89,6 +89,11 @@ struct ArmAnalysis: Sendable {
   /// Whether the included models may not be representative.
   var hasManyExclusions: Bool { counts.excluded * 10 > counts.planned }
 
+  /// Whether at least a quarter of the models is excluded, and fewer of another arm.
+  func hasLostManyMoreModels(than other: ArmAnalysis) -> Bool {
+    counts.excluded > other.counts.excluded && counts.excluded * 4 >= counts.finished
+  }
+
   /// The classes of which the models recognize at most 5 %, with that fraction. A high accuracy can hide them.
   var neglectedClasses: [(name: String, sensitivity: Double)] {
     // In demo datasets, the shortcut may mislead in the test images.

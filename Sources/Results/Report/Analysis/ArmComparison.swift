@@ -182,9 +182,7 @@ struct ArmComparison: Sendable {
   var dependsOnExclusions: Bool {
     guard isSignificant else { return false }
     guard let worstRank else {
-      // A quarter of the models, if the other arm has lost fewer.
-      let (ahead, behind) = isAhead ? (arm, reference) : (reference, arm)
-      return ahead.counts.excluded > behind.counts.excluded && ahead.counts.excluded * 4 >= ahead.counts.finished
+      return isAhead ? arm.hasLostManyMoreModels(than: reference) : reference.hasLostManyMoreModels(than: arm)
     }
     guard worstRank.failuresA.count + worstRank.failuresB.count > 0 else { return false }
     return (adjustedWorstRankP ?? 1) >= GroupComparison.significanceLevel || worstRank.rankBiserial * direction <= 0

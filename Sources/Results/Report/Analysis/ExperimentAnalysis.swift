@@ -37,12 +37,8 @@ struct ExperimentAnalysis: Sendable {
     mainReference = arms.first { $0.name == main.first?.reference } ?? arms[0]
     decidingMetric = chooseMetric(planned: areDefaults ? [] : main.map(\.metric))
 
-    // The arms that the study compares are also compared by the deciding metric, which the study may not name.
-    let added = main.filter { $0.reference == mainReference.name }.map { comparison in
-      var comparison = comparison
-      comparison.metric = decidingMetric
-      return comparison
-    }.uniqued().filter { !planned.contains($0) }
+    let againstReference = main.filter { $0.reference == mainReference.name }
+    let added = addedComparisons(to: againstReference, areDefaults: areDefaults).filter { !planned.contains($0) }
     // Unless the study has chosen its metrics, one decides, and does not pay for the tests of the others.
     let hasSecondaryMetrics = !added.isEmpty || (areDefaults && source.countsPatients(in: decidingMetric))
     var pairs: Set<[String]> = []
@@ -72,6 +68,26 @@ struct ExperimentAnalysis: Sendable {
     }
   }
 
+  /// Returns the same comparisons by the deciding metric if the study does not name it. If it is external, the study's
+  /// other metrics are compared there too: an arm may gain sensitivity only by losing specificity.
+  private func addedComparisons(to planned: [PlannedComparison], areDefaults: Bool) -> [PlannedComparison] {
+    func comparison(_ planned: PlannedComparison, by metric: Metric) -> PlannedComparison {
+      var comparison = planned
+      comparison.metric = metric
+      return comparison
+    }
+
+    guard !planned.contains(where: { $0.metric == decidingMetric }) else { return [] }
+    var added = planned.map { comparison($0, by: decidingMetric) }
+    if decidingMetric.scope.contains(.external), !areDefaults {
+      for original in planned where Metric.Quantity.predictionQuantities.contains(original.metric.quantity) {
+        let metric = Metric(original.metric.quantity, scope: decidingMetric.scope)
+        if hasValues(metric) { added.append(comparison(original, by: metric)) }
+      }
+    }
+    return added.uniqued()
+  }
+
   /// - Parameter planned: the metrics that the study file names, in their order.
   private func chooseMetric(planned: [Metric]) -> Metric {
     func firstWithValues(_ quantity: Metric.Quantity, _ scopes: [Metric.Scope]) -> Metric? {
@@ -84,6 +100,8 @@ struct ExperimentAnalysis: Sendable {
       quantity = first.quantity
     }
     if let external = firstWithValues(quantity, [[.external, .patients], .external]) { return external }
+    // Images of a single class have no AUROC.
+    if let external = firstWithValues(.testAccuracy, [[.external, .patients], .external]) { return external }
     if let first = planned.first { return first }
     let trained = arms.filter { !$0.included.isEmpty }
     if arms.count > 1, hasValues(.robustAccuracy), trained.allSatisfy({ !$0.values(of: .robustAccuracy).isEmpty }) {

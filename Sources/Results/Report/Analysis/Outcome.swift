@@ -46,7 +46,10 @@ extension ArmComparison {
     }
     let interval = effect.difference?.interval
     let describesArms = pooled.map { $0.modelVariance != nil } ?? true
-    if let interval, describesArms, -margin < interval.lower, interval.upper < margin { return .equivalent }
+    if let interval, describesArms, -margin < interval.lower, interval.upper < margin {
+      // The models that are left say nothing about those that were lost.
+      return arm.hasLostManyMoreModels(than: reference) ? .undecided(.fewerExclusions) : .equivalent
+    }
     guard role != .unplanned else { return .undecided(.plannedComparison) }
     return switch test {
     case .ranks(let statistics): .undecided(need(statistics, margin: margin))

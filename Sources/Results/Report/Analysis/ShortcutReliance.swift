@@ -32,6 +32,9 @@ struct ShortcutReliance {
   /// Smaller drops in accuracy may be due to chance.
   private static let minDrop = 0.1
 
+  /// If the masks are in doubt, which they are in all small datasets.
+  private static let minDropWithDoubt = 0.25
+
   /// How far the accuracy must be above chance, from 0 (chance) to 1 (no error), for a conclusion.
   private static let minLearnedFraction = 0.35
 
@@ -48,7 +51,7 @@ struct ShortcutReliance {
     isUpperBound = doubt != nil
     if (accuracy - chance) / (1 - chance) <= Self.minLearnedFraction {
       conclusion = .learnedTooLittle(chance: chance)
-    } else if let misled, accuracy - misled >= Self.minDrop {
+    } else if let misled, accuracy - misled >= (doubt == nil ? Self.minDrop : Self.minDropWithDoubt) {
       conclusion = misled <= accuracy / 2 ? .strong : .partial
     } else {
       conclusion = doubt.map(Conclusion.undetermined) ?? .notDetected

@@ -98,10 +98,13 @@ struct Verdict: Sendable {
     return .noImprovement(isCertain: undecided.isEmpty)
   }
 
-  /// `nil` on an external test set: without its shortcut, a model is often less accurate on the study's own images.
+  /// If an external test set decides, only harm there counts: without its shortcut, a model is often less accurate on
+  /// the study's own images.
   private func cost(of improvement: ArmComparison) -> ArmComparison? {
-    guard !metric.scope.contains(.external) else { return nil }
-    return otherHarms.first { $0.arm.name == improvement.arm.name && $0.reference.name == reference.name }
+    otherHarms.first { harm in
+      let counts = harm.metric.scope.contains(.external) || !metric.scope.contains(.external)
+      return counts && harm.arm.name == improvement.arm.name && harm.reference.name == reference.name
+    }
   }
 
   private var answerForOneArm: Answer {

@@ -26,6 +26,7 @@ enum NextStep {
       case .unfinished: .resume
       case _ where analysis.counts.failed > 0: .retry
       case .noModels, .guessing: .checkImages
+      case .notCompared where verdict.reference.included.isEmpty: .checkImages
       case .possibleImprovement where neededModelCount > verdict.experiment.settings.trialsPerArm:
         .trainMoreModels(perArm: neededModelCount)
       case _ where !isCustom: .useOwnImages

@@ -43,7 +43,8 @@ extension StudyReport {
     }
 
     let lists: [[Remark]] = [
-      list(.caveat, [harmCaveat, hostCaveat, exploratoryCaveat, neglectedClassCaveat, unknownPatientCaveat]),
+      list(.caveat, [harmCaveat, untestedModelCaveat, missingRecordCaveat]),
+      list(.caveat, [hostCaveat, exploratoryCaveat, neglectedClassCaveat, unknownPatientCaveat]),
       dataWarnings.flatMap(remarks),
       list(.caveat, [shortcutCaveat]),
       list(verdict?.metric.method == nil ? .note : .caveat, [emptyMapCaveat]),
@@ -91,6 +92,29 @@ extension StudyReport {
     }.map { name, comparison in
       "On \(name) alone, \(comparison.arm.quotedName) is \(comparison.amount) worse."
     }
+  }
+
+  /// Models that were trained after the external test have no results there.
+  private var untestedModelCaveat: String? {
+    guard let verdict, isVerdictExternal, !isInterim else { return nil }
+    let models = verdict.experiment.arms.flatMap(\.included)
+    for test in testSets.externalTests(of: verdict.experiment.name) {
+      let untestedCount = models.count { test.metrics[$0.trial.id] == nil }
+      guard untestedCount > 0 else { continue }
+      return """
+        The verdict leaves out \(untestedCount) of \(models.count.counted("model")), which have no results on \
+        “\(test.name)”. Run `heatsweep test` again.
+        """
+    }
+    return nil
+  }
+
+  /// Earlier versions did not store the checks of the images with the results.
+  private var missingRecordCaveat: String? {
+    guard let experiment = verdict?.experiment, experiment.source.customDataset != nil, experiment.isTestedByImage,
+      !testSets.datasets.contains(where: { $0.experiment == experiment.name })
+    else { return nil }
+    return "The checks of the images, such as for duplicates, are missing. `heatsweep resume` adds them."
   }
 
   private var neglectedClassCaveat: String? {
@@ -310,6 +334,8 @@ extension String {
 }
 
 extension ExperimentAnalysis {
+  fileprivate var isTestedByImage: Bool { arms.flatMap(\.included).contains { $0.result?.probabilities != nil } }
+
   fileprivate var limitations: [String] {
     var texts: [String] = []
     for arm in arms where arm.hasManyExclusions {

@@ -77,8 +77,13 @@ extension ExperimentAnalysis {
       texts.append(reliance.summary)
       return [.arm(reliance.arm)] + texts.map { RichText($0) }
     }
+    let reasons = reliances.compactMap { reliance -> String? in
+      guard case .undetermined(let reason) = reliance.conclusion else { return nil }
+      return " Unknown: \(reason)."
+    }
+    let subject = "Experiment \(name): accuracy after changes to \(source.shortcut)"
     return Table(
-      caption: "Experiment \(name): accuracy by the state of \(source.shortcut); \(average) of the models.",
+      caption: RichText("\(subject); \(average) of the models.\(reasons.uniqued().joined())"),
       columns: [.text("arm"), .number(usual), .number("misleading")]
         + others.map { .number($0.title, isHiddenOnPhones: true) } + [.text("conclusion")],
       rows: rows)

@@ -49,7 +49,9 @@ struct VerdictTable {
     let isPooled = experiment.source.countsPatients(in: metric)
     let names = verdict.reference.testSets.externalTests(of: experiment.name).map(\.name)
     var external = ""
-    if metric.scope.contains(.external), let testSets = names.enumeration { external = " on \(testSets)" }
+    if metric.scope.contains(.external), let testSets = names.map({ "“\($0)”" }).enumeration {
+      external = " on the external test \(names.count == 1 ? "set" : "sets") \(testSets)"
+    }
     let start = "\(isPooled ? "Means" : "Medians") of each arm’s models\(external)"
     let compared = verdict.rows.map(\.comparison).filter { $0.test != nil }
     guard let first = compared.first else {
@@ -57,6 +59,8 @@ struct VerdictTable {
       return count > 0 ? "\(start), for \(count.counted(verdict.reference.testedNoun(metric)))." : "\(start)."
     }
     let sizes = Set(compared.map(\.sampleSizes)).count == 1 ? first.sampleSizes : "different numbers of models"
+    let hasUnmatchedModels = compared.contains { $0.isMatched && $0.arm.included.count != $0.reference.included.count }
+    let matching = hasUnmatchedModels ? " Differences use only the replicates that both arms have." : ""
     let sources =
       switch first.pooled {
       case let test? where test.patientCount > 0 && test.modelVariance != nil: "the test set and the models"
@@ -68,8 +72,8 @@ struct VerdictTable {
     let familySize = (compared.first { $0.role != .unplanned } ?? first).familySize
     let correction = familySize > 1 ? ", corrected for \(familySize) comparisons" : ""
     return """
-      \(start) (\(sizes)). Intervals cover the uncertainty from \(sources). Better, worse: significant\(correction). \
-      Equivalent: the interval is within ±\(margin).
+      \(start) (\(sizes)).\(matching) Intervals cover the uncertainty from \(sources). Better, worse: \
+      significant\(correction). Equivalent: the interval is within ±\(margin).
       """
   }
 

@@ -65,12 +65,16 @@ struct HeatmapFigures {
       ? " White: \(source.description.outlinedRegion). Below: the percentage of the heatmap \(source.targetLocation)."
       : ""
     let measure = source.hasMasks ? "percentage" : "accuracy"
-    let model = source.foldCount == nil ? "the arm’s model with the median \(measure)" : "the arm’s model of one fold"
+    let models =
+      source.foldCount == nil
+      ? "from each arm’s model with the median \(measure)" : "from each arm’s model of the same fold"
+    let shownClassCount = Set(first.map(\.className)).count
+    let classes = shownClassCount < source.format.classes.count ? "\(shownClassCount) classes" : "each class"
     return experiment.figure(
       "maps", title: "Heatmaps",
       caption: """
-        HiResCAM heatmaps for the predicted class, yellow where it is highest, each by \(model). All arms show the same \
-        images: the first test images of each class, whatever the results.\(masks)
+        HiResCAM heatmaps for the predicted class, \(models); yellow is highest. All arms show the same images, whatever \
+        the results: the first test images of \(classes)\(source.hasMasks ? " that have a mask" : "").\(masks)
         """,
       panels: [column("Image", images)] + heatmaps, data: Self.data(shown.flatMap(\.maps)))
   }

@@ -78,7 +78,7 @@ extension Verdict.Row {
     return switch need {
     case .values: comparison.skipReason
     case .remainingTrials: "the remaining trials"
-    case .plannedComparison: "this arm in `comparisons`"
+    case .plannedComparison: "add this arm to `comparisons`"
     case .fewerExclusions:
       "fewer excluded models (now \(comparison.arm.counts.excluded) of \(comparison.arm.counts.finished))"
     case .fewerEmptyHeatmaps: "fewer empty heatmaps, which cause the difference"
@@ -96,24 +96,26 @@ extension ShortcutReliance {
   var summary: String {
     switch conclusion {
     case .strong: "relies on it"
-    case .partial: "partly relies on it"
+    case .partial: isUpperBound ? "relies on it" : "partly relies on it"
     case .notDetected: "no reliance found"
     case .learnedTooLittle(let chance): "unknown: has learned too little (chance: \(NumberText.shortPercent(chance)))"
-    case .undetermined(let reason): "unknown: \(reason)"
+    case .undetermined: "unknown"
     }
   }
 
   /// - Parameter subject: in the plural, such as "Models".
   func sentence(about subject: String, shortcut: String) -> String {
     let (usual, misled) = MetricUnit.fraction.texts(accuracy, accuracyWhenMisled ?? accuracy)
+    let verb = conclusion == .strong || isUpperBound ? "rely" : "partly rely"
+    let limit = isUpperBound ? " or less" : ""
     return switch conclusion {
     case .strong, .partial:
       """
-      \(subject) \(conclusion == .strong ? "" : "partly ")rely on \(shortcut): accuracy falls from \(usual) to \(misled) \
-      if it indicates a wrong class.
+      \(subject) \(verb) on \(shortcut): accuracy falls from \(usual) to \(misled)\(limit) if it indicates a wrong \
+      class.
       """
     case .notDetected:
-      "\(subject) show no reliance on \(shortcut): accuracy is \(usual), and \(misled) if it misleads."
+      "\(subject) show no clear reliance on \(shortcut): accuracy is \(usual), and \(misled) if it misleads."
     case .learnedTooLittle(let chance):
       """
       Whether \(subject.lowercasedStart) rely on \(shortcut) is unknown: their accuracy is only \(usual) (chance: \

@@ -3,6 +3,9 @@
 public struct ExternalTest: Codable, Sendable, Equatable {
   public var name: String
 
+  /// The folder or table of the images, on which later models are tested too; `nil` in the files of earlier versions.
+  public var path: String?
+
   /// By class.
   public var imageCounts: [String: Int]
 

@@ -29,7 +29,9 @@ public struct Robustness: Codable, Sendable, Equatable {
       case .hiddenObjects: "the artefacts hide parts of the objects, so that the measured accuracy would be too low"
       case .missedShortcut:
         "slightly larger regions mislead the model far more: the masks seem to miss a part of the shortcut"
-      case .relatedObjects, .decisiveSurroundings:
+      case .decisiveSurroundings:
+        "misleading surroundings change many predictions, and exchanging them removes only a part of the shortcut"
+      case .relatedObjects:
         "objects may also differ with their surroundings, such as in light, sharpness or size, so that exchanging the "
           + "surroundings would remove only a part of the shortcut"
       case .uncheckedObjects:

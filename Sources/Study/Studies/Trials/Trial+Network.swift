@@ -42,5 +42,6 @@ extension Trial {
   package var refitsHead: Bool {
     fold != nil && arm.trainableLayers == .head && hasConstantFeatures && !arm.comparesEpochs
       && experiment.source.format.segments.isEmpty
+      && !arm.mitigations.contains { $0.implementation.requirement == .counterexamples }
   }
 }
