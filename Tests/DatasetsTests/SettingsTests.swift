@@ -96,7 +96,8 @@ import Testing
     (
       "TABLE\ncolumns: {picture: a}",
       """
-      study.yaml:3: data.columns.picture: unknown field; known are image, label, mask, box, split, patient, slice, group
+      study.yaml:3: data.columns.picture: unknown field; known are image, label, mask, box, split, patient, slice, \
+      group, view
       """
     ),
     (

@@ -66,7 +66,8 @@ package enum ACDCLayout {
       }
       return ManifestEntry(
         pixels: .volume(image), mask: try file("_gt").map { .pixels(.volume($0)) }, label: info.diagnosis,
-        patient: .named(patient), split: split, location: image.path, name: image.lastPathComponent)
+        patient: .named(patient), split: split, view: phase.rawValue, location: image.path,
+        name: image.lastPathComponent)
     }
   }
 }

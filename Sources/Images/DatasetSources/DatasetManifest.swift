@@ -40,6 +40,9 @@ package struct ManifestEntry {
 
   package var group: String?
 
+  /// The view or phase in which the image shows its patient; `nil` if it is unknown.
+  package var view: String?
+
   /// The file, line or entry that lists the image, for errors.
   package var location: String
 
@@ -47,7 +50,7 @@ package struct ManifestEntry {
 
   package init(
     pixels: PixelSource, mask: MaskSource?, slice: Int? = nil, label: String, patient: Patient, split: DatasetSplit?,
-    group: String? = nil, location: String, name: String
+    group: String? = nil, view: String? = nil, location: String, name: String
   ) {
     self.pixels = pixels
     self.mask = mask
@@ -56,6 +59,7 @@ package struct ManifestEntry {
     self.patient = patient
     self.split = split
     self.group = group
+    self.view = view
     self.location = location
     self.name = name
   }

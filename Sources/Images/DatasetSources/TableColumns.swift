@@ -1,5 +1,6 @@
 import Documents
 import Foundation
+import Images
 
 /// The columns of a table that lists images.
 package struct TableColumns {
@@ -16,6 +17,9 @@ package struct TableColumns {
     ],
     .patient: ["patient", "patientid", "subject", "subjectid", "lesionid", "participantid", "caseid", "studyid"],
   ]
+
+  /// The second default name of the column `view`.
+  fileprivate static let phaseName = "phase"
 
   private let names: [String]
   private var indices: [TableFormat.Column: Int] = [:]
@@ -37,6 +41,13 @@ package struct TableColumns {
     }
     let missing = [TableFormat.Column.image, .label].filter { indices[$0] == nil }
     guard missing.isEmpty else { throw missingColumnError(missing, hasHeader: hasHeader, path: path) }
+  }
+
+  /// Takes the views from a column `phase`, unless the table has another column for them, or its phases are the splits.
+  mutating func findPhases(in rows: [CSVTable.Row]) {
+    guard indices[.view] == nil, let index = index(of: Self.phaseName), !indices.values.contains(index) else { return }
+    let hasSplits = rows.allSatisfy { DatasetSplit(name: trimmed($0.cells[index])) != nil }
+    if !hasSplits { indices[.view] = index }
   }
 
   package subscript(_ column: TableFormat.Column) -> Int? { indices[column] }
@@ -151,7 +162,8 @@ extension CSVTable {
     // Columns such as `male` and `female` beside others of unknown meaning are no classes.
     let known = [.image, .patient].compactMap { TableColumns.suggestion(for: $0, among: columns) }
     let others = columns.indices.filter { !columns[$0].isEmpty && !classes.contains($0) && !known.contains($0) }
-    let knownNames = format.columns.values + TableFormat.Column.allCases.map(\.rawValue)
+    let defaultNames = TableFormat.Column.allCases.map(\.rawValue) + [TableColumns.phaseName]
+    let knownNames = Array(format.columns.values) + defaultNames
     guard classes.count > 1, others.allSatisfy({ knownNames.contains(columns[$0]) }),
       rows.allSatisfy({ row in classes.count { isMember(row.cells[$0]) == true } == 1 })
     else { return }
@@ -185,6 +197,9 @@ public struct TableFormat: Codable, Sendable, Equatable {
     case box
 
     case split, patient, slice, group
+
+    /// The view or phase in which an image shows its patient.
+    case view
   }
 
   /// The names of columns in the table, or their numbers from 1. Contains only columns without the default name.

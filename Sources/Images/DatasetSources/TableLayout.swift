@@ -63,7 +63,9 @@ package struct TableLayout {
     }
     table.removeEmptyRows()
     if hasHeader { table.joinColumns(format) }
-    return (table, try TableColumns(table.columns, format, hasHeader: hasHeader, path: path))
+    var columns = try TableColumns(table.columns, format, hasHeader: hasHeader, path: path)
+    columns.findPhases(in: table.rows)
+    return (table, columns)
   }
 
   /// The format of a table with common column names; `nil` if it does not list existing images.
@@ -150,7 +152,7 @@ package struct TableLayout {
     try append(
       ManifestEntry(
         pixels: pixels, mask: mask(of: row, image: pixels), slice: slice, label: className(label, row),
-        patient: patient, split: split, group: row[.group], location: row.location, name: name),
+        patient: patient, split: split, group: row[.group], view: row[.view], location: row.location, name: name),
       line: tableRow.line)
   }
 

@@ -141,6 +141,16 @@ public struct ImageDataset: Sendable {
   /// The patient of each image, or an empty text if it is unknown; empty unless the user has named the patients.
   public var patientNames: [String] { metadata.patientNames ?? [] }
 
+  /// The view or phase of each image, such as `ED`, or an empty text if it is unknown; empty if the dataset has none.
+  public var viewNames: [String] { metadata.viewNames ?? [] }
+
+  /// Sets the views of the images.
+  /// - Parameter names: for each image; `nil` for an unknown view.
+  public mutating func setViews(_ names: [String?]) {
+    precondition(names.count == count, "expected one view per image")
+    metadata.viewNames = names.contains { $0 != nil } ? names.map { $0 ?? "" } : nil
+  }
+
   /// Sets the patients of the images.
   /// - Parameters:
   ///   - keys: for each image, a value that those of the same patient have in common.

@@ -19,12 +19,16 @@ package struct SplitMetadata: Codable, Sendable {
   /// `nil` unless the user has named the patients. Empty texts stand for unknown patients.
   package var patientNames: [String]?
 
+  /// `nil` if the dataset has no views. Empty texts stand for unknown views.
+  package var viewNames: [String]?
+
   /// `nil` until it is computed.
   package var digest: String?
 
   package init(
     intensityPositions: [Int], maskPositions: [Int], classIndices: [Int], hasMask: [Bool], names: [String],
-    groupIndices: [Int], foldIndices: [Int] = [], patientIndices: [Int] = [], patientNames: [String]? = nil
+    groupIndices: [Int], foldIndices: [Int] = [], patientIndices: [Int] = [], patientNames: [String]? = nil,
+    viewNames: [String]? = nil
   ) {
     self.intensityPositions = intensityPositions
     self.maskPositions = maskPositions
@@ -35,6 +39,7 @@ package struct SplitMetadata: Codable, Sendable {
     self.foldIndices = foldIndices
     self.patientIndices = patientIndices
     self.patientNames = patientNames
+    self.viewNames = viewNames
   }
 
   func subset(_ indices: some Collection<Int>) -> SplitMetadata {
@@ -46,8 +51,8 @@ package struct SplitMetadata: Codable, Sendable {
       intensityPositions: selected(intensityPositions), maskPositions: selected(maskPositions),
       classIndices: selected(classIndices), hasMask: selected(hasMask), names: selected(names),
       groupIndices: selected(groupIndices), foldIndices: selected(foldIndices),
-      patientIndices: selected(patientIndices), patientNames: patientNames.map(selected)
-    )
+      patientIndices: selected(patientIndices), patientNames: patientNames.map(selected),
+      viewNames: viewNames.map(selected))
   }
 
   func appending(_ other: SplitMetadata) -> SplitMetadata {
@@ -56,7 +61,8 @@ package struct SplitMetadata: Codable, Sendable {
       maskPositions: maskPositions + other.maskPositions, classIndices: classIndices + other.classIndices,
       hasMask: hasMask + other.hasMask, names: names + other.names, groupIndices: groupIndices + other.groupIndices,
       foldIndices: foldIndices + other.foldIndices, patientIndices: patientIndices + other.patientIndices,
-      patientNames: patientNames.map { $0 + (other.patientNames ?? []) })
+      patientNames: patientNames.map { $0 + (other.patientNames ?? []) },
+      viewNames: viewNames.map { $0 + (other.viewNames ?? []) })
   }
 
   /// - Parameter pixelsEnd: the position in the file before which all pixels must be.
@@ -69,7 +75,8 @@ package struct SplitMetadata: Codable, Sendable {
       areValid(maskPositions, size: format.pixelsPerImage)
     else { return false }
     let count = classIndices.count
-    guard hasMask.count == count, names.count == count, (patientNames?.count ?? count) == count,
+    guard hasMask.count == count, names.count == count,
+      [patientNames, viewNames].allSatisfy({ ($0?.count ?? count) == count }),
       groupIndices.count == (format.groups == nil ? 0 : count),
       [foldIndices, patientIndices].allSatisfy({ $0.isEmpty || $0.count == count })
     else { return false }

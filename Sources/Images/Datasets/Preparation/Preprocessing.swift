@@ -189,6 +189,7 @@ public struct Preprocessing: Codable, Sendable {
     var hasMask: [Bool] = []
     var classIndices: [Int] = []
     var patients: [Patient] = []
+    var views: [String?] = []
     for (file, mask, entry) in entries {
       var stack = try settings.readStack(entry)
       stack.masks = stack.masks.map { masks in
@@ -226,6 +227,7 @@ public struct Preprocessing: Codable, Sendable {
         classIndices.append(format.classes.firstIndex(of: entry.label) ?? 0)
         names.append(stack.name(of: entry, slice: slice))
         patients.append(entry.patient)
+        views.append(entry.view)
       }
     }
     var fileFormat = format
@@ -237,6 +239,7 @@ public struct Preprocessing: Codable, Sendable {
       names: names)
     let namesPatients = patients.contains { patient in patient.name.map(Patient.named) == patient }
     images.setPatients(patients, names: namesPatients ? patients.map { $0.name ?? "" } : nil)
+    images.setViews(views)
     return images
   }
 

@@ -189,7 +189,8 @@ extension DatasetReader {
       maskContent: image.maskContent, insideFraction: image.insideFraction,
       // All entries have one of the classes.
       classIndex: classes.firstIndex(of: entry.label) ?? 0, patient: entry.patient, split: entry.split,
-      group: entry.group, name: file.stack.name(of: entry, slice: slice), digests: digests, file: file)
+      group: entry.group, view: entry.view, name: file.stack.name(of: entry, slice: slice), digests: digests,
+      file: file)
   }
 }
 

@@ -63,6 +63,7 @@ struct Sample {
 
   var fold: Int?
   var group: String?
+  var view: String?
 
   /// The file and, for volumes, the slice.
   var name: String

@@ -40,6 +40,7 @@ struct DatasetBuilder {
       images.samples.enumerated().map { ($1.patient, $0) }, uniquingKeysWith: { first, _ in first })
     // Other patients are only recognized, possibly by identifiers in DICOM files, which must not be displayed.
     let namesPatients = settings.patients?.pattern != nil || manifest.entries.contains(where: \.patient.isNamed)
+    let hasViews = images.samples.contains { $0.view != nil }
     let metadata = splits.map { split in
       let samples = ImageOrder.interleaved(split.balanced).map { images.samples[$0] }
       var groupIndices: [Int] = []
@@ -54,7 +55,8 @@ struct DatasetBuilder {
         maskPositions: samples.map { $0.maskPosition ?? emptyMaskPosition },
         classIndices: samples.map(\.classIndex), hasMask: samples.map { $0.maskPosition != nil },
         names: samples.map(\.name), groupIndices: groupIndices, foldIndices: samples.compactMap(\.fold),
-        patientIndices: patientIndices, patientNames: namesPatients ? samples.map { $0.patient.name ?? "" } : nil)
+        patientIndices: patientIndices, patientNames: namesPatients ? samples.map { $0.patient.name ?? "" } : nil,
+        viewNames: hasViews ? samples.map { $0.view ?? "" } : nil)
     }
     return DatasetMetadata(format: format, splits: metadata, summary: summary(splits, format))
   }

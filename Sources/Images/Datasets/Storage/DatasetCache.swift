@@ -26,10 +26,11 @@ public struct DatasetCache: Sendable {
       try write(DatasetDraft(file: file) { [self] size in try makeRoom(for: size, key: key) })
     }
     let link = directory.path(dataset.sets.digest)
-    if !FileManager.default.fileExists(atPath: link) {
-      // Removes a link to a file that no longer exists.
+    let target = URL(filePath: directory.path(key)).lastPathComponent
+    // Datasets with equal digests can differ in their views and patients. Workers need those of the latest one.
+    if (try? FileManager.default.destinationOfSymbolicLink(atPath: link)) != target {
       unlink(link)
-      symlink(URL(filePath: directory.path(key)).lastPathComponent, link)
+      symlink(target, link)
     }
     return dataset
   }
