@@ -88,7 +88,9 @@ let study = group(
 let training = group(
   "Training",
   [
-    .target(name: "Mitigations", dependencies: ["Attribution", "Autodiff", "Images", "Networks", "Randomness"]),
+    .target(
+      name: "Mitigations",
+      dependencies: ["Attribution", "Autodiff", "Files", "Images", "Kernels", "Networks", "Randomness"]),
     .target(
       name: "Training",
       dependencies: [

@@ -1,19 +1,18 @@
 import Files
 import Foundation
 import Images
-import Training
 
 /// Writes each heatmap of `heatsweep predict` over its image, as PNG, and as a NumPy array.
 struct HeatmapWriter {
   let directory: URL
 
-  /// Returns the paths of the two files, or `nil` if the heatmap is empty.
+  /// Returns the paths of the two files.
+  /// - Parameter values: height x width, from 0 to 1.
   func write(
-    _ heatmap: Classifier.Heatmap, of image: ImageDataset, name: String
-  ) throws -> (overlay: String, array: String)? {
-    guard let values = heatmap.values else { return nil }
+    _ values: [Float], of image: ImageDataset, name: String, suffix: String
+  ) throws -> (overlay: String, array: String) {
     try directory.makeDirectory()
-    let stem = directory.appending(path: "\(Self.fileName(name))-\(heatmap.method.rawValue)")
+    let stem = directory.appending(path: "\(Self.fileName(name))-\(suffix)")
     let overlay = stem.appendingPathExtension("png")
     let array = stem.appendingPathExtension("npy")
     try DurableFile.write(try Self.overlay(values, image, 0), to: overlay.path)

@@ -79,8 +79,19 @@ struct ModelExportCommand: ParsableCommand {
       Logger.console.info("\(name): \(metric) \(String(format: "%.1f %%", epoch.selectionAccuracy * 100))")
     }
     let record = model.record
-    let network = model.network
-    let parameters = model.parameters
+    guard model.trained.firstPass == nil else {
+      throw HeatsweepError(
+        """
+        \(record.trial.id): a model with a second pass cannot be exported; choose another arm with --arm, or classify \
+        images with 'heatsweep predict'
+        """)
+    }
+    if model.trained.patientClassifier != nil {
+      Logger.console.notice(
+        "the file classifies single images; 'heatsweep predict' also has the classifier of patients")
+    }
+    let network = model.trained.network
+    let parameters = model.trained.parameters
     let formatOfOutput = output.flatMap { Format(rawValue: URL(filePath: $0).pathExtension.lowercased()) }
     let format = format ?? formatOfOutput ?? .onnx
     // Trials of several studies can have the same ID, such as `mri-baseline-00`.

@@ -25,8 +25,11 @@ struct PredictCommand: ParsableCommand {
       The probabilities of a study's model are calibrated on its validation images: of the images with a probability \
       of 0.9, about nine of ten should be right if they are like those images.
 
-      If patients are known, from a table's column `patient` or from --patients, each is also classified by the mean \
-      probabilities of their images.
+      If patients are known, from a table's column `patient` or from --patients, each is also classified by all \
+      of their images. Give the table a column `view` or `phase` if that of the training images had one.
+
+      Models with region pooling or a second pass also print the area of the region that they have found, and \
+      --heatmaps draws it.
 
       Examples: heatsweep predict photos new/ --output predictions.csv
                 heatsweep predict results a.png --mask a-mask.png --heatmaps maps --method gradcam
@@ -112,9 +115,11 @@ struct PredictCommand: ParsableCommand {
       var row = try row(prediction, name: prediction.image.names.first ?? "test-\(index)", classifier.classes)
       row.trueClass = prediction.image.className(of: 0)
       row.patient = prediction.image.patientNames.first { !$0.isEmpty }
+      row.observation = PatientClassifier.Observation(
+        view: prediction.image.viewNames.first ?? "", headInput: prediction.headInput)
       return row
     }
-    try write(PredictionTable(rows, classes: classifier.classes), imageCount: rows.count)
+    try write(PredictionTable(rows, of: classifier), imageCount: rows.count)
   }
 
   /// Returns the model and, unless it is from an ONNX file, its trial.
@@ -131,11 +136,7 @@ struct PredictCommand: ParsableCommand {
     var model = try choice.load(from: results).model
     // The mean of a cross-validation's models was trained on the test images of each.
     if images.isEmpty { model = try results.model(of: model.record) }
-    let trial = model.record.trial
-    return (
-      Classifier(model.network, model.parameters, source: trial.experiment.source, temperature: model.temperature),
-      trial
-    )
+    return (Classifier(model.trained, temperature: model.temperature), model.record.trial)
   }
 
   private func heatmapRequest(for classifier: Classifier) throws -> Classifier.HeatmapRequest {
@@ -157,6 +158,9 @@ struct PredictCommand: ParsableCommand {
     let file: URL
     var mask: URL?
     var patient: String?
+
+    /// Empty if it is unknown.
+    var view = ""
   }
 
   private func inputs(_ preprocessing: Preprocessing) throws -> [Input] {
@@ -187,12 +191,14 @@ struct PredictCommand: ParsableCommand {
 
     let imageColumn = try index(of: .image) ?? table.index(ofColumn: "image")
     let patientColumn = index(of: .patient)
+    let viewColumn = index(of: .view) ?? table.columns.firstIndex(of: "phase")
     let folder = path.lastIndex(of: "/").map { String(path[...$0]) } ?? ""
     return table.rows.map { row in
       let image = row.cells[imageColumn]
       let patient = patientColumn.map { row.cells[$0] }
       return Input(
-        file: URL(filePath: image.hasPrefix("/") ? image : folder + image), patient: patient == "" ? nil : patient)
+        file: URL(filePath: image.hasPrefix("/") ? image : folder + image), patient: patient == "" ? nil : patient,
+        view: viewColumn.map { row.cells[$0] } ?? "")
     }
   }
 
@@ -210,21 +216,22 @@ struct PredictCommand: ParsableCommand {
       let chunk = Array(inputs[start..<min(start + chunkSize, inputs.count)])
       let results = Threads.map(chunk.count) { Self.read(chunk[$0], classifier.preprocessing) }
       var datasets: [ImageDataset] = []
-      var patients: [String?] = []
+      var sources: [Input] = []
       for (input, result) in zip(chunk, results) {
         do {
           let (images, fileWarnings) = try result.get()
           datasets.append(images)
-          patients += repeatElement(input.patient, count: images.count)
+          sources += repeatElement(input, count: images.count)
           warnings += fileWarnings
         } catch {
           failureCount += 1
           progress.print("warning: \(error)")
         }
       }
-      for (prediction, patient) in zip(classifier.predictions(for: datasets, heatmaps: request), patients) {
+      for (prediction, input) in zip(classifier.predictions(for: datasets, heatmaps: request), sources) {
         var row = try row(prediction, name: prediction.image.names[0], classifier.classes)
-        row.patient = patient
+        row.patient = input.patient
+        row.observation = PatientClassifier.Observation(view: input.view, headInput: prediction.headInput)
         rows.append(row)
       }
     }
@@ -233,7 +240,7 @@ struct PredictCommand: ParsableCommand {
       let others = warnings.count > 1 ? " (and \((warnings.count - 1).counted("more such warning")))" : ""
       Logger.console.warning("\(first)\(others)")
     }
-    try write(PredictionTable(rows, classes: classifier.classes), imageCount: rows.count)
+    try write(PredictionTable(rows, of: classifier), imageCount: rows.count)
     guard failureCount > 0 else { return }
     Logger.console.info("\(failureCount.counted("file")) of \(inputs.count) could not be read")
     throw ExitCode.failure
@@ -258,10 +265,16 @@ struct PredictCommand: ParsableCommand {
       file: name, predicted: classes[prediction.classIndex],
       probability: prediction.probabilities[prediction.classIndex],
       probabilities: Dictionary(zip(classes, prediction.probabilities)) { first, _ in first })
+    row.regionArea = prediction.region?.area
     guard let heatmaps else { return row }
     let writer = HeatmapWriter(directory: URL(filePath: heatmaps))
+    row.regionPicture = try prediction.region.map { region in
+      try writer.write(region.probabilities, of: prediction.image, name: name, suffix: "region").overlay
+    }
     row.heatmaps = try prediction.heatmaps.map { heatmap in
-      let files = try writer.write(heatmap, of: prediction.image, name: name)
+      let files = try heatmap.values.map { values in
+        try writer.write(values, of: prediction.image, name: name, suffix: heatmap.method.rawValue)
+      }
       return PredictionTable.Heatmap(
         method: heatmap.method.rawValue, explained: classes[heatmap.classIndex], overlay: files?.overlay,
         map: files?.array,

@@ -1,6 +1,7 @@
 import Documents
 import Files
 import Foundation
+import Training
 
 /// The output of `heatsweep predict`: a row per image, with the names of the columns in `images.csv`.
 struct PredictionTable {
@@ -19,7 +20,17 @@ struct PredictionTable {
     var heatmaps: [Heatmap] = []
     var patient: String?
 
-    /// The prediction for the patient, from the mean probabilities of all images of the patient.
+    /// What the classifier of patients takes. Not written.
+    var observation: PatientClassifier.Observation?
+
+    /// The fraction of the image that the predicted region covers, 0 if none was found; `nil` unless the model predicts
+    /// regions.
+    var regionArea: Double?
+
+    /// A path.
+    var regionPicture: String?
+
+    /// The prediction for the patient, from all of their images.
     var patientPredicted: String?
 
     var patientProbability: Double?
@@ -27,6 +38,8 @@ struct PredictionTable {
     enum CodingKeys: String, CodingKey {
       case file, predicted, probability, probabilities, heatmaps, patient
       case trueClass = "class"
+      case regionArea = "region_area"
+      case regionPicture = "region"
       case patientPredicted = "patient_predicted"
       case patientProbability = "patient_probability"
     }
@@ -50,17 +63,19 @@ struct PredictionTable {
   private var rows: [Row]
 
   /// Adds the predictions for the patients of the rows.
-  init(_ rows: [Row], classes: [String]) {
+  init(_ rows: [Row], of classifier: Classifier) {
+    let classes = classifier.classes
     self.classes = classes
     self.rows = rows
     for (patient, members) in Dictionary(grouping: rows.indices, by: { rows[$0].patient }) where patient != nil {
       let means = classes.map { name in
         members.reduce(0) { $0 + rows[$1].probabilities[name, default: 0] } / Double(members.count)
       }
-      let best = means.indices.max { means[$0] < means[$1] } ?? 0
+      let probabilities = classifier.probabilities(ofPatient: members.compactMap { rows[$0].observation }) ?? means
+      let best = probabilities.indices.max { probabilities[$0] < probabilities[$1] } ?? 0
       for index in members {
         self.rows[index].patientPredicted = classes[best]
-        self.rows[index].patientProbability = means[best]
+        self.rows[index].patientProbability = probabilities[best]
       }
     }
   }
@@ -86,12 +101,17 @@ struct PredictionTable {
       ("patient", \.patient), ("patient_predicted", \.patientPredicted),
       ("patient_probability", { $0.patientProbability.map { "\($0)" } }),
       ("heatmap", { $0.heatmaps.first?.overlay ?? "" }),
+      ("region_area", { $0.regionArea.map { "\($0)" } }), ("region", \.regionPicture),
     ]
     for (index, method) in (rows.first?.heatmaps ?? []).map(\.method).enumerated() {
       let metrics = Set(rows.flatMap { $0.heatmaps[index].metrics.keys }).sorted()
       columns += metrics.map { name in ("\(method)_\(name)", { $0.heatmaps[index].metrics[name].map { "\($0)" } }) }
     }
     return cells(columns).map(CSVWriter.line).joined()
+  }
+
+  private static func text(ofArea area: Double) -> String {
+    area == 0 ? "none found" : String(format: "%.1f %% of the image", area * 100)
   }
 
   /// The table of the images and, if they are known, that of the patients.
@@ -103,6 +123,7 @@ struct PredictionTable {
     let images = cells([
       ("file", \.file), ("class", \.trueClass), ("predicted", \.predicted),
       ("probability", { rounded($0.probability) }),
+      ("region", { $0.regionArea.map(Self.text(ofArea:)) }),
       ("heatmap inside the mask", { rounded($0.heatmaps.first?.metrics["inside"]) }),
       ("heatmap", { $0.heatmaps.first.map { $0.overlay ?? "empty" } }),
     ])

@@ -3,6 +3,7 @@ import Datasets
 import Documents
 import Foundation
 import Images
+import Mitigations
 import Studies
 import StudyTestKit
 import Testing
@@ -80,7 +81,7 @@ import Testing
       try Data(text.utf8).write(to: URL(filePath: file))
       let cured = try StudyFile.load(path: file).study
       let arm = cured.experiments[0].arms[0]
-      #expect(arm.mitigation == .recommended && arm.classificationLoss == .meanSquaredError)
+      #expect(arm.mitigation == MitigationSettings(.backgroundExchange) && arm.classificationLoss == .meanSquaredError)
       #expect(cured.experiments[0].trialsPerArm == 4)
       let marked = try ImageSets(ImageSets.Source(of: cured.trials()[0]))
       #expect(marked.test.format.masksMarkIrrelevantRegion)

@@ -269,7 +269,7 @@ import Testing
       datasets: [DatasetRecord(experiment: "photos", warnings: warnings)],
       versions: SyntheticStudy.versions, resamples: 100)
     #expect(report.caveats.suffix(1) == [copies])
-    #expect(report.summary().contains("warning: \(copies)"))
+    #expect(report.summary().contains("caveat: \(copies)"))
     let sections = try report.html().components(separatedBy: "<h2>")
     #expect(sections[1].hasPrefix("Caveats") && sections[1].contains(copies))
     let notes = try #require(sections.first { $0.hasPrefix("Dataset notes") })

@@ -248,7 +248,7 @@ import Training
       var trial = TrainingSamples.trial()
       trial.experiment.images = ImageCounts(training: 12, validation: 12, test: 12)
       trial.arm.epochs = 1
-      trial.arm.mitigation = .recommended
+      trial.arm.mitigation = MitigationSettings(.backgroundExchange)
       trial.arm.mitigation?.fill = fill
       let directory = try TrialDirectory()
       let images = ImageSets(training: set, validation: set, test: set)
@@ -279,7 +279,7 @@ import Training
     }
 
     let plain = try robust(nil)
-    let mitigated = try robust(.recommended)
+    let mitigated = try robust(MitigationSettings(.backgroundExchange))
     let last = try #require(plain.epochs.last)
     #expect(last.validationAccuracy > 0.9 && last.selectionAccuracy < 0.3)
     #expect(last.selectionAccuracy == last.robustAccuracy)
@@ -298,7 +298,7 @@ import Training
   }
 
   @Test func `unset fields have the defaults of the literature`() throws {
-    #expect(try term("recommended") == .recommended)
+    #expect(try term("recommended") == MitigationSettings(.backgroundExchange))
     #expect(try term("{type: counterexamples}")?.fill == .exchangeAll)
     #expect(try term("{type: hint}")?.method == .gradcam)
     #expect(try term("{type: right_reasons}")?.scalesWeight == true)
@@ -318,7 +318,7 @@ import Training
     ),
     ("{type: energy, fill: noise}", "fill: does not apply to `energy`, which changes no images; remove it"),
     ("{type: energy, scale: none}", "scale: does not apply to `energy`, which penalizes no input gradients; remove it"),
-    ("best", ": expected `recommended`, `none` or the fields of a mitigation, such as type and weight, found `best`"),
+    ("best", ": expected `recommended`, `none`, or the name or the fields of a mitigation, found `best`"),
   ])
   func `inapplicable field is rejected`(text: String, line: String) {
     let found = StudySamples.failure(StudySamples.valid(replacing: "{type: energy, weight: 0.5}", by: text))

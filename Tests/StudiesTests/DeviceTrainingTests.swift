@@ -15,7 +15,7 @@ struct DeviceTrainingTests {
   /// Without a mitigation, with a heatmap loss, and with counterexamples and augmentation, which change the images.
   private static let arms: [Arm] = {
     var counterexamples = TrainingSamples.arm("counterexamples")
-    counterexamples.mitigation = .recommended
+    counterexamples.mitigation = MitigationSettings(.backgroundExchange)
     return [TrainingSamples.arm(), TrainingSamples.arm("heatmap", hasHeatmap: true), counterexamples]
   }()
 

@@ -1,5 +1,6 @@
 import Autodiff
 import Foundation
+import Mitigations
 import Networks
 import Studies
 import StudyTestKit
@@ -137,7 +138,7 @@ import Training
   /// Counterexamples change the images, so that features cannot be stored.
   @Test func `head is trained with counterexamples`() throws {
     var arm = TrainingSamples.arm(trainedLayers: .head)
-    arm.mitigation = .recommended
+    arm.mitigation = MitigationSettings(.backgroundExchange)
     let trial = TrainingSamples.trial(arm)
     #expect(trial.rejectionReason == nil)
     let sandbox = FeatureSandbox()

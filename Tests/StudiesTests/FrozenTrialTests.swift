@@ -3,6 +3,7 @@ import Autodiff
 import DatasetSources
 import Foundation
 import Images
+import Mitigations
 import Networks
 import Studies
 import StudyTestKit
@@ -186,7 +187,7 @@ import Training
   @Test func `counterexamples of frozen layers are stored`() throws {
     let sandbox = FeatureSandbox()
     var arm = TrainingSamples.arm(trainedLayers: .head)
-    arm.mitigation = .recommended
+    arm.mitigation = MitigationSettings(.backgroundExchange)
     let trials = TrainingSamples.trials([arm], weights: Self.file, trials: 2).filter { $0.experiment.name == "one" }
     let results = try trials.map { trial in
       try TrialDirectory().train(trial, pretrained: sharedWeights(), features: sandbox.cache())

@@ -64,7 +64,7 @@ import Training
   @Test func `stored arms keep the form and the names of earlier versions`() throws {
     let old = try Self.arm("{type: counterexamples}")
     #expect(try old == Self.arm("{type: background_exchange}"))
-    #expect(try old == Self.arm("[recommended]"))
+    #expect(try old == Self.arm("[background_exchange]"))
     let stored = #"{"fill":"exchange_all","mask":"inside","method":"hirescam","targetClass":"true","targetLayers":[],"#
     let json = String(decoding: try JSONEncoder.stable.encode(old), as: UTF8.self)
     #expect(json.contains(#""mitigation":\#(stored)"type":"counterexamples","weight":1}"#), "\(json)")
@@ -85,7 +85,7 @@ import Training
 
     var requirement: MitigationRequirement? { nil }
 
-    func replacingHead(of network: Network) -> Network {
+    func replacingHead(of network: Network, for format: ImageFormat) -> Network {
       (try? network.replacingClassifier(classCount: 5)) ?? network
     }
 

@@ -111,7 +111,7 @@ import Training
   @Test(arguments: scenarios + (isThorough ? variants : []))
   func `robust accuracy is within 5 points of the truth, or undefined with a reason`(scenario: Scenario) throws {
     let (sets, truth) = scenario.images()
-    for mitigation in scenario.isCured || isThorough ? [nil, MitigationSettings.recommended] : [nil] {
+    for mitigation in scenario.isCured || isThorough ? [nil, MitigationSettings(.backgroundExchange)] : [nil] {
       let name = mitigation == nil ? "plain" : "recommended"
       let model = try Self.model(of: scenario, sets, mitigation)
       let actual = try model.evaluator.validate(model.parameters, ModelInput(truth)).balancedAccuracy

@@ -200,8 +200,8 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     (
       "mitigation: {type: energy, weight: 0.5}", "mitigation: yes",
       """
-      14: experiments[0].arms[1].mitigation: expected `recommended`, `none` or the fields of a mitigation, such as \
-      type and weight, found `yes`
+      14: experiments[0].arms[1].mitigation: expected `recommended`, `none`, or the name or the fields of a \
+      mitigation, found `yes`
       """
     ),
     (

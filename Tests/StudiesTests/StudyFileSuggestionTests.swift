@@ -20,15 +20,15 @@ import Testing
     (
       "{type: energy, weight: 0.5}", "recomended",
       """
-      14: experiments[0].arms[1].mitigation: expected `recommended`, `none` or the fields of a mitigation, such as \
-      type and weight, found `recomended`; did you mean `recommended`?
+      14: experiments[0].arms[1].mitigation: expected `recommended`, `none`, or the name or the fields of a \
+      mitigation, found `recomended`; did you mean `recommended`?
       """
     ),
     (
       "{type: energy, weight: 0.5}", "energy",
       """
-      14: experiments[0].arms[1].mitigation: expected `recommended`, `none` or the fields of a mitigation, such as \
-      type and weight, found `energy`; write `{type: energy}`
+      14: experiments[0].arms[1].mitigation: expected `recommended`, `none`, or the name or the fields of a \
+      mitigation, found `energy`; write `{type: energy}`
       """
     ),
     (

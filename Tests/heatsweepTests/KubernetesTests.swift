@@ -21,9 +21,10 @@ extension EndToEndTests {
 
     private func submit(_ arguments: String...) throws -> ProgramRun {
       // The fake `kubectl` and its Python take precedence.
+      let python = URL(filePath: try #require(pythonWithValidator).path)
       let programs = [
-        repositoryRoot.appending(path: "Tests/Fixtures"), repositoryRoot.appending(path: ".build-test/bin"),
-        ProgramRun.program.deletingLastPathComponent(),
+        repositoryRoot.appending(path: "Tests/Fixtures"), ProgramRun.program.deletingLastPathComponent(),
+        python.deletingLastPathComponent(),
       ]
       let path = programs.map(\.path) + [ProcessInfo.processInfo.environment["PATH"] ?? ""]
       return try ProgramRun(

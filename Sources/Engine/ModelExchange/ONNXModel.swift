@@ -7,7 +7,8 @@ import SwiftProtobuf
 
 /// A trained network as an ONNX model, with PyTorch's names and layout of the weights. It has opset 17 and IR version 8
 /// unless a layer needs a newer opset. Input: `images` (N x channels x height x width). Outputs: `logits` (N x classes)
-/// and `activations` of the first attribution layer (N x channels x rows x columns).
+/// and `activations` of the first attribution layer (N x channels x rows x columns); with a locator also `region_map`
+/// (N x (1 + regions) x rows x columns).
 public struct ONNXModel {
   private let message: Onnx_ModelProto
   private let name: String
@@ -123,6 +124,12 @@ private struct ONNXGraph {
         let operands = op.startsWithParameters ? parameters + source : source + parameters
         let output = step == operators.count - 1 ? outputName(index) : "\(layer.name)/step\(step)"
         previousOutput = addOperator(op.opType, operands, to: output, op.attributes, name: name)
+      }
+      if index == network.regionLayerIndex {
+        let map = transposing(outputName(index), rank: layer.shape.rank, from: layout, to: .channelsFirst)
+        addOperator("Identity", [map], to: "region_map")
+        let explanation = "The probabilities of the background and of each region"
+        message.output.append(Self.declaration("region_map", layer.shape.channelsFirst, explanation))
       }
       if index == attributionIndex, isImage == false, let grid = layer.grid {
         addImage(

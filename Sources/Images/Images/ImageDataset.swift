@@ -277,6 +277,18 @@ public struct ImageDataset: Sendable {
     return subset
   }
 
+  /// Returns the only image of a dataset with other contents.
+  /// - Parameters:
+  ///   - pixels: height x width x channels, from -1 (black) to 1 (white).
+  ///   - mask: height x width.
+  package func replacingImage(pixels: [Float], mask: [UInt8]) -> ImageDataset {
+    precondition(count == 1 && pixels.count == format.valuesPerImage, "expected one image of the same format")
+    var image = subset([0], masks: mask, hasMask: hasMask)
+    image.intensities = Intensities(normalized: pixels, bits: format.bits)
+    image.metadata.intensityPositions = [0]
+    return image
+  }
+
   /// height x width.
   public func mask(of region: Region, image index: Int) -> [Bool] {
     let isMember = format.membership(of: region)

@@ -134,3 +134,56 @@ public struct ImageSets: Sendable {
     return sha256([training, validation, test].map { Array($0.digest.utf8) })
   }
 }
+
+/// The images of a dataset in an order that is the same for all its folds: a position counts the training, validation
+/// and test images of `original`.
+extension ImageSets {
+  /// The sets that these were selected from.
+  package var original: ImageSets { origin?.sets ?? self }
+
+  /// Returns the positions of the images of a split.
+  package func positions(of split: DatasetSplit) -> [Int] {
+    if let origin { return origin.positions[split] ?? [] }
+    let first = DatasetSplit.allCases.prefix { $0 != split }.reduce(0) { $0 + self[$1].count }
+    return Array(first..<first + self[split].count)
+  }
+
+  /// Returns the same selection of the images of other sets, whose splits are parts of one file.
+  package func selected(from other: ImageSets) -> ImageSets {
+    guard let origin else { return other }
+    let all = other.training.appending(other.validation).appending(other.test)
+    var sets = ImageSets(
+      training: all.subset(positions(of: .training)), validation: all.subset(positions(of: .validation)),
+      test: all.subset(positions(of: .test)))
+    sets.origin = Origin(other, fold: origin.fold, origin.positions)
+    return sets
+  }
+
+  /// Returns the original sets with other pixels and masks, in main memory.
+  /// - Parameters:
+  ///   - change: a text that identifies the change, from which the new digests are derived.
+  ///   - image: returns the image at a position with its new pixels and mask, given the old one.
+  package func changingImages(
+    _ change: String, _ image: (_ position: Int, _ old: ImageDataset) -> ImageDataset
+  ) -> ImageSets {
+    var file = Data()
+    var splits: [SplitMetadata] = []
+    for split in DatasetSplit.allCases {
+      let images = original[split]
+      var metadata = images.metadata
+      metadata.digest = sha256([Array("\(images.digest) \(change)".utf8)])
+      for (index, position) in original.positions(of: split).enumerated() {
+        let changed = image(position, images.subset([index]))
+        metadata.intensityPositions[index] = file.count
+        changed.intensities.slice(changed.valueRange(of: 0)).withUnsafeBytes { file.append(contentsOf: $0) }
+        metadata.maskPositions[index] = file.count
+        file.append(contentsOf: changed.mask(of: 0))
+        // Values of 16 bits begin at an even position.
+        if !file.count.isMultiple(of: 2) { file.append(0) }
+      }
+      splits.append(metadata)
+    }
+    let datasets = splits.map { ImageDataset(format: training.format, file: file, metadata: $0) }
+    return ImageSets(training: datasets[0], validation: datasets[1], test: datasets[2])
+  }
+}

@@ -64,6 +64,13 @@ public enum Intensities: Sendable {
       uint8: { normalized($0[range], middle: 127.5) }, uint16: { normalized($0[range], middle: 32767.5) })
   }
 
+  /// Rounds values from -1, black, to 1, white.
+  init(normalized values: [Float], bits: Int) {
+    let middle: Float = bits == 8 ? 127.5 : 32767.5
+    let levels = values.lazy.map { ((min(max($0, -1), 1) + 1) * middle).rounded() }
+    self = bits == 8 ? .uint8(levels.map { UInt8($0) }) : .uint16(levels.map { UInt16($0) })
+  }
+
   /// The mean of the channels of each pixel.
   package static func gray(_ values: [Float], channels: Int) -> [Float] {
     guard channels > 1 else { return values }

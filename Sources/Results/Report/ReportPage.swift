@@ -20,7 +20,7 @@ extension StudyReport {
     ]
     let limitations = furtherCaveats + texts(.warning, .note) + pictureNotes(pictures)
     let evidence: [Section?] = [
-      predictionSection, shortcutSection, evidenceSection,
+      try regionSection(showsPictures: pictures != .none), predictionSection, shortcutSection, evidenceSection,
       list("limitations", "Limitations", style: .expandedInPrint, limitations),
       list("dataset-notes", "Dataset notes", style: .expandedInPrint, texts(.datasetNote)),
     ]

@@ -34,6 +34,8 @@ public struct StudyReport: Sendable {
   /// Heatmaps of a model of each arm.
   let examples: [ExampleMap]
 
+  let regions: [RegionExample]
+
   let dataWarnings: [DataWarning]
   let testSets: TestSets
 
@@ -54,7 +56,8 @@ public struct StudyReport: Sendable {
   /// - Parameter records: one per trial, in any order; trials without a record count as pending.
   public init(
     study: Study, studyText: String, analysisPlan: AnalysisPlan? = nil, records: [TrialRecord],
-    images: [ExampleImage], examples: [ExampleMap], datasets: [DatasetRecord] = [], externalTests: [ExternalTest] = [],
+    images: [ExampleImage], examples: [ExampleMap], regions: [RegionExample] = [], datasets: [DatasetRecord] = [],
+    externalTests: [ExternalTest] = [],
     versions: SoftwareVersions, resamples: Int = 10_000, isContinuing: Bool = false
   ) {
     self.study = study
@@ -64,6 +67,7 @@ public struct StudyReport: Sendable {
     analysis = Analysis(study: study, plan: analysisPlan, records: records, testSets: testSets, resamples: resamples)
     self.images = images
     self.examples = examples
+    self.regions = regions
     dataWarnings = datasets.warnings
     self.versions = versions
     isInterim = isContinuing && analysis.counts.pending > 0

@@ -3,6 +3,7 @@ import Coordination
 import Documents
 import Files
 import Foundation
+import Images
 import Networks
 import Processes
 import Report
@@ -134,11 +135,14 @@ package struct StudyDirectory: Sendable {
     format: StudyReport.Format = .html
   ) throws -> (report: StudyReport, file: URL, warnings: [String]) {
     // The summary has no images, so they need not be read.
-    let examples = format == .json ? nil : ModelExamples(records: records, study: study, models: modelsDirectory)
+    let examples =
+      format == .json
+      ? nil : ModelExamples(records: records, study: study, models: modelsDirectory, externalTests: externalTests)
     let report = StudyReport(
       study: study, studyText: stored.sweep.studyText,
       analysisPlan: try? JSONDecoder().decode(AnalysisPlan.self, from: stored.sweep.analysisPlan), records: records,
-      images: examples?.images ?? [], examples: examples?.maps ?? [], datasets: datasets, externalTests: externalTests,
+      images: examples?.images ?? [], examples: examples?.maps ?? [], regions: examples?.regions ?? [],
+      datasets: datasets, externalTests: externalTests,
       versions: .current, isContinuing: stored.isRunning || stored.trials.contains { $0.state == .otherShard })
     return (report, try report.write(to: url, format: format), report.warnings + (examples?.warnings ?? []))
   }
@@ -217,8 +221,7 @@ package struct StudyDirectory: Sendable {
   /// A trained model, ready to classify images.
   package struct Model {
     package let record: TrialRecord
-    package let network: Network
-    package let parameters: Parameters
+    package let trained: TrainedModel
 
     /// See `calibrationTemperature`.
     package let temperature: Double
@@ -237,7 +240,8 @@ package struct StudyDirectory: Sendable {
   package func meanModel(of best: TrialRecord) throws -> Model {
     let trial = best.trial
     let headLayers = Set(trial.network.headParameterNames.map { $0.prefix { $0 != "/" } })
-    guard trial.weights != nil, trial.arm.trainableLayers == .head, headLayers.count == 1 else {
+    let predictsRegions = trial.arm.mitigations.contains(where: \.type.predictsRegions)
+    guard trial.weights != nil, trial.arm.trainableLayers == .head, headLayers.count == 1, !predictsRegions else {
       return try model(of: best)
     }
     let others = records.included(experiment: trial.experiment.name, arm: trial.arm.name)
@@ -246,11 +250,12 @@ package struct StudyDirectory: Sendable {
   }
 
   private func mean(of records: [TrialRecord]) throws -> Model {
-    let network = records[0].trial.network
-    let models = try records.map { try $0.trial.parameters(contentsOf: weightsFile(of: $0.trial)) }
+    let models = try records.map { try TrainedModel($0.trial, weights: weightsFile(of: $0.trial)) }
+    var mean = models[0]
+    mean.parameters = .mean(of: models.map(\.parameters), for: mean.network.headParameterNames)
     let temperatures = records.map { $0.result?.selectedEpoch?.temperature ?? 1 }
     return Model(
-      record: records[0], network: network, parameters: .mean(of: models, for: network.headParameterNames),
+      record: records[0], trained: mean,
       temperature: temperatures.reduce(0, +) / Double(records.count), count: records.count)
   }
 
@@ -294,10 +299,7 @@ package struct StudyDirectory: Sendable {
       guard let first = models.first else { continue }
       let images = try first.trial.experiment.source.preprocessing.labeledImages(at: path, warn: warn)
       let trained = try models.map { try TrainedModel($0.trial, weights: weightsFile(of: $0.trial)) }
-      let probabilities = zip(models.map(\.trial.id), TrainedModel.probabilities(of: trained, for: images))
-      test.add(
-        Dictionary(uniqueKeysWithValues: probabilities), of: experiment, on: TestImages(images),
-        trueClasses: images.classIndices)
+      try test.add(ModelPredictions.all(of: trained, for: images), of: models.map(\.trial), to: experiment, on: images)
     }
     guard !test.metrics.isEmpty else {
       throw HeatsweepError("\(url.path): no trained model is included in the comparisons")
@@ -331,4 +333,25 @@ extension TrialRecord {
 
 extension Study {
   fileprivate var hasSweptArms: Bool { experiments.flatMap(\.arms).contains { $0.sweep != nil } }
+}
+
+extension ExternalTest {
+  /// Adds the predictions of an experiment's models, in the order of their trials.
+  fileprivate mutating func add(
+    _ all: [ModelPredictions], of trials: [Trial], to experiment: Experiment, on images: ImageDataset
+  ) throws {
+    let byID = Dictionary(uniqueKeysWithValues: zip(trials.map(\.id), all))
+    add(byID.mapValues(\.probabilities), of: experiment, on: TestImages(images), trueClasses: images.classIndices)
+    predictions?[experiment.name]?.patientProbabilities = byID.compactMapValues(\.patientProbabilities)
+    var overlaps = regionOverlaps ?? [:]
+    var examples = regionExamples ?? [:]
+    var shownArms: Set<String> = []
+    for (trial, predictions) in zip(trials, all) where !predictions.regionMaps.isEmpty {
+      overlaps[trial.id] = RegionOverlap(predictions.regionMaps, of: images)
+      guard shownArms.insert(trial.arm.name).inserted else { continue }
+      examples[trial.id] = try TrialExamples(regions: predictions.regionMaps, of: images).encoded(format: images.format)
+    }
+    regionOverlaps = overlaps
+    regionExamples = examples
+  }
 }

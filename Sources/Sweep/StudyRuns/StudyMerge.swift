@@ -110,10 +110,13 @@ package struct StudyMerge {
           return nil
         }
         test.metrics.merge(other.metrics) { own, _ in own }
+        test.regionOverlaps?.merge(other.regionOverlaps ?? [:]) { own, _ in own }
         test.predictions?.merge(other.predictions ?? [:]) { own, others in
           var all = own
           // Probabilities are stored in the order of the images.
-          if own.images == others.images { all.probabilities.merge(others.probabilities) { first, _ in first } }
+          guard own.images == others.images else { return all }
+          all.probabilities.merge(others.probabilities) { first, _ in first }
+          all.patientProbabilities?.merge(others.patientProbabilities ?? [:]) { first, _ in first }
           return all
         }
       }

@@ -1,4 +1,5 @@
 import Attribution
+import Autodiff
 import Images
 import Networks
 
@@ -18,7 +19,10 @@ package protocol Mitigation: Sendable {
   func unsupportedLayer(of network: Network) -> String?
 
   /// Returns the network that is trained, tested and exported, which may compute its logits in another way.
-  func replacingHead(of network: Network) -> Network
+  func replacingHead(of network: Network, for format: ImageFormat) -> Network
+
+  /// Prepares the model or its images before the first epoch. Called again if the training is resumed.
+  func willBeginTraining(_ model: inout some UntrainedModel) throws
 
   /// Returns new pixels for an image of a batch, or `nil` to leave it unchanged. Called on several threads, and only
   /// if `input` is `.changedImages`.
@@ -36,9 +40,11 @@ extension Mitigation {
     nil
   }
 
-  package func replacingHead(of network: Network) -> Network {
+  package func replacingHead(of network: Network, for format: ImageFormat) -> Network {
     network
   }
+
+  package func willBeginTraining(_ model: inout some UntrainedModel) throws {}
 
   package func changedPixels(of image: BatchImage) -> [Float]? {
     nil
@@ -111,6 +117,38 @@ package struct BatchImage {
     self.channels = channels
     self.pixels = pixels
   }
+}
+
+/// A model before its first epoch.
+package protocol UntrainedModel {
+  /// With the head that the mitigations need.
+  var network: Network { get }
+
+  /// The network with its own head.
+  var backbone: Network { get }
+
+  var isPretrained: Bool { get }
+
+  var images: ImageSets { get }
+
+  /// The same for all trials of an experiment.
+  var imageSeed: UInt64 { get }
+
+  /// Returns the initial parameters of a network that begins with the backbone's layers.
+  func initialParameters(of network: Network) -> Parameters
+
+  /// Returns what the locator of such a network takes for some images, batch x rows x columns x channels.
+  /// - Parameter positions: see `ImageSets.positions(of:)`.
+  func locatorInputs(of network: Network, at positions: [Int]) throws -> Tensor
+
+  /// Replaces initial parameters of `network`, by their names.
+  mutating func setInitialWeights(_ weights: [String: Tensor])
+
+  /// Replaces each image by its `RegionCrop`.
+  /// - Parameters:
+  ///   - maps: one for each position in the dataset.
+  ///   - locator: the one that has found the regions of the test images, and is saved with the model.
+  mutating func cropImages(to maps: [RegionMap], locator: RegionLocator)
 }
 
 /// A model whose training has ended.

@@ -3,7 +3,8 @@ import Attribution
 /// A type of mitigation: everything that study files and reports say about it, and how it is created.
 public struct MitigationKind: Sendable, Hashable, CaseIterable {
   /// All types, in the order in which they are listed.
-  public static let allCases = namedLosses.map(MitigationKind.init) + [.backgroundExchange, .lastLayerRetraining]
+  public static let allCases =
+    namedLosses.map(MitigationKind.init) + [.regionPooling, .secondPass, .backgroundExchange, .lastLayerRetraining]
 
   /// In study files, such as `right_reasons`.
   public let name: String
@@ -27,6 +28,12 @@ public struct MitigationKind: Sendable, Hashable, CaseIterable {
 
   package var weightMeaning = WeightMeaning.factor
 
+  /// Whether the model has a locator, which predicts the regions of the masks.
+  package var predictsRegions = false
+
+  /// Whether the network sees crops, which a locator on the pretrained network chooses.
+  package var cropsImages = false
+
   /// The default of the field `fill`; `nil` if the mitigation has no such field.
   package var defaultFill: RegionFill?
 
@@ -37,7 +44,7 @@ public struct MitigationKind: Sendable, Hashable, CaseIterable {
     /// From 0 to 1.
     case fractionOfImages
 
-    /// The mitigation changes neither images nor loss, and has no settings.
+    /// The mitigation adds no loss, and applies to all images.
     case unused
   }
 

@@ -27,7 +27,7 @@ package struct MitigationMasks: Sendable {
   /// Whether the mask of each image exists and is used.
   private let isUsed: [Bool]
 
-  private let imagesWithMask: [Int]
+  let imagesWithMask: [Int]
 
   // By fold. An image is mixed only with those of its own fold, so that the result suits all models of a
   // cross-validation.
@@ -259,6 +259,17 @@ package struct BatchMasks {
       return masks.penalties(maskOf: position, in: augmented, for: image, geometry)
     }
     return Tensor([indices.count, geometry.rows.cellCount, geometry.columns.cellCount], cells)
+  }
+
+  /// Returns the fractions of each cell of a map that show the background and each of the `MaskRegions`: batch x rows x
+  /// columns x (1 + regions).
+  package func regionFractions(_ geometry: MapGeometry) -> Tensor {
+    let regions = MaskRegions(masks.images.format)
+    let downsampling = AreaDownsampling(geometry)
+    let fractions = indices.enumerated().flatMap { position, image in
+      regions.fractions(of: augmented?.mask(of: position) ?? masks.images.mask(of: image), downsampling)
+    }
+    return Tensor([indices.count, geometry.rows.cellCount, geometry.columns.cellCount, 1 + regions.count], fractions)
   }
 
   /// Whether each pixel is irrelevant according to the mask that the loss uses.

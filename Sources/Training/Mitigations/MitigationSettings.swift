@@ -51,9 +51,6 @@ public struct MitigationSettings: Codable, Sendable, Equatable {
     scalesWeight = type.penalizesInputGradients ? true : nil
   }
 
-  /// The most accurate mitigation in comparisons with shortcuts, and one of the cheapest (`cluster/studies/README.md`).
-  public static let recommended = MitigationSettings(.backgroundExchange)
-
   /// The mitigation with these settings.
   package var implementation: any Mitigation { type.make(self) }
 

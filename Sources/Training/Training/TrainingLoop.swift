@@ -24,6 +24,9 @@ struct TrainingLoop {
 
   var checkpointInterval: Duration = .seconds(30)
 
+  /// `nil` unless `images` are crops.
+  var firstPass: FirstPass?
+
   init(trial: Trial, images: TrialImages, featureCache: FeatureCache, isCancelled: @escaping () -> Bool) {
     self.trial = trial
     self.images = images
@@ -58,6 +61,14 @@ struct TrainingLoop {
 
   /// The images of a split, with the outputs of frozen layers if these are the same in every epoch.
   func input(_ split: DatasetSplit, _ state: inout TrainingState, needsHeatmaps: Bool) throws -> ModelInput {
+    var input = try networkInput(split, &state, needsHeatmaps: needsHeatmaps)
+    input.uncropped = firstPass?[split]
+    return input
+  }
+
+  private func networkInput(
+    _ split: DatasetSplit, _ state: inout TrainingState, needsHeatmaps: Bool
+  ) throws -> ModelInput {
     guard trial.hasConstantFeatures else { return images.input(split) }
     let start = ContinuousClock.now
     defer { state.featureSeconds += (ContinuousClock.now - start) / .seconds(1) }
@@ -175,6 +186,14 @@ struct TrainingLoop {
     guard areFinite else { throw Divergence(reason: "a weight is not finite after epoch \(state.epochs.count + 1)") }
   }
 
+  /// Whether the best model of an arm is chosen by its robust accuracy, which takes long to measure.
+  private var comparesModelsByRobustness: Bool {
+    trial.experiment.evaluation.skipsRobustness != true && RelatedObjects.doubt(about: originalImages) == nil
+  }
+
+  /// The images that the model as a whole takes.
+  var originalImages: ImageSets { firstPass?.images ?? images.sets }
+
   /// The result of an epoch whose batches are completed.
   private func validate(
     _ state: TrainingState, _ input: ModelInput, after progress: EpochProgress
@@ -183,9 +202,10 @@ struct TrainingLoop {
     let number = state.epochs.count + 1
     let result = try evaluator.validate(parameters, input)
     var robustAccuracy: Double?
-    // Models are compared after the last epoch, and epochs if one of them is selected.
-    if number == trial.arm.epochs || trial.arm.comparesEpochs {
-      let test = RobustnessTest(evaluator, parameters, on: input.images, logits: result.logits, seed: trial.imageSeed)
+    if trial.arm.comparesEpochs || (number == trial.arm.epochs && comparesModelsByRobustness) {
+      let test = RobustnessTest(
+        evaluator, parameters, on: input.originalImages, logits: result.logits, seed: trial.imageSeed,
+        firstPass: input.uncropped?.locator)
       robustAccuracy = try test?.withMisleadingRegions().accuracy
     }
     try DefaultDevice.current?.throwPendingError()

@@ -18,6 +18,15 @@ struct TrainingRun {
     try replaceHead(by: loop.with(loop.trial, images: loop.images.sets.trainingWithValidation))
   }
 
+  /// Returns a classifier of the patients of the training and validation images; `nil` if the trial needs none.
+  mutating func trainPatientClassifier() throws -> PatientClassifier? {
+    guard loop.trial.hasMitigatedHeadInputs, PatientClassifier.isNeeded(for: loop.images.training) else { return nil }
+    let patientLoop = loop.with(loop.trial, images: loop.images.sets.trainingWithValidation)
+    let input = try patientLoop.input(.training, &state, needsHeatmaps: false)
+    let rows = try loop.evaluator.headInputs(input, state.bestParameters ?? state.evaluatedParameters)
+    return PatientClassifier(trainedOn: input.images, headInputs: rows)
+  }
+
   /// Trains a head from its initial weights. That takes seconds, so an interrupted trial begins it again.
   private mutating func replaceHead(by headLoop: TrainingLoop) throws {
     var headState = TrainingState(of: headLoop.trial, pretrained: pretrained)
@@ -77,7 +86,7 @@ private struct HeadOnly: Mitigation {
 
   var requirement: MitigationRequirement? { nil }
 
-  func replacingHead(of network: Network) -> Network {
-    base.replacingHead(of: network)
+  func replacingHead(of network: Network, for format: ImageFormat) -> Network {
+    base.replacingHead(of: network, for: format)
   }
 }

@@ -30,7 +30,7 @@ package struct TrainingState {
   package init(of trial: Trial, pretrained weights: PretrainedWeights? = nil) {
     let network = trial.network
     parameters = network.initialParameters(
-      seed: RandomGenerator.derive(trial.seed, "weights"), pretrained: weights,
+      seed: trial.weightSeed, pretrained: weights,
       lastLayer: trial.arm.lastLayerInit == .uniform ? .fanInUniform : .nearZero)
     optimizer = trial.arm.newOptimizer
     average = trial.arm.averageDecay.map { [parameters] decay in
@@ -45,6 +45,11 @@ package struct TrainingState {
 
   /// The parameters of the model that is validated, tested and saved.
   package var evaluatedParameters: Parameters { average.map { parameters.replacing($0.values) } ?? parameters }
+}
+
+extension Trial {
+  /// The seed of the initial weights.
+  var weightSeed: UInt64 { RandomGenerator.derive(seed, "weights") }
 }
 
 package struct EpochProgress: Codable, Sendable, Equatable {

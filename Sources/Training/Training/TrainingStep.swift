@@ -148,9 +148,11 @@ struct TrainingStep {
     }
     let model = TrainingBatch.Model(network, parameters, trainedParameterNames: trainableNames, mode: mode)
     let batches = active.filter { $0.applied.lossTerm != nil }.map { _, masks in
-      TrainingBatch(
+      var trainingBatch = TrainingBatch(
         outputs, classes: trainingImages.classIndices(batch), hasMask: masks.hasMask, model: model, seed: mode.seed,
         outside: masks.penalties)
+      trainingBatch.regionFractions = masks.regionFractions
+      return trainingBatch
     }
     return ForwardPass(objective: objective, outputs: outputs, batches: batches)
   }

@@ -43,14 +43,21 @@ public struct TrialTrainer {
 
   /// Throws `Cancelled`, `FileError`, and the errors of `didSaveCheckpoint` and of the device.
   public func run() throws -> TrialResult {
-    var model = TrainingRun(loop: makeLoop(), pretrained: weights, state: try latestState(), reportWarning: warn)
+    let preparation = try ModelPreparation(trial, images: images, pretrained: weights, featureCache: featureCache) {
+      if isCancelled() { throw Cancelled() }
+      if let text = $0 { reportProgress(0, text) }
+    }
+    var model = TrainingRun(
+      loop: makeLoop(preparation), pretrained: preparation.weights, state: try latestState(preparation.weights),
+      reportWarning: warn)
     var result: TrialResult
     do {
       try model.train()
       for mitigation in trial.arm.mitigations {
         try mitigation.implementation.didEndTraining(&model)
       }
-      result = try test(&model.state, model.loop)
+      let patientClassifier = try model.trainPatientClassifier()
+      result = try test(&model.state, model.loop, patientClassifier)
     } catch let divergence as Divergence {
       result = TrialResult(divergence: divergence.reason, test: nil, testByClass: [:])
     }
@@ -62,15 +69,17 @@ public struct TrialTrainer {
     return result
   }
 
-  private func makeLoop() -> TrainingLoop {
-    var loop = TrainingLoop(trial: trial, images: images, featureCache: featureCache, isCancelled: isCancelled)
+  private func makeLoop(_ preparation: ModelPreparation) -> TrainingLoop {
+    var loop = TrainingLoop(
+      trial: trial, images: preparation.trialImages, featureCache: featureCache, isCancelled: isCancelled)
+    loop.firstPass = preparation.firstPass
     loop.reportProgress = reportProgress
     loop.checkpointInterval = checkpointInterval
     loop.save = { try didSaveCheckpoint(try Checkpoints(directory: directory).save($0, of: trial)) }
     return loop
   }
 
-  private func latestState() throws -> TrainingState {
+  private func latestState(_ weights: PretrainedWeights?) throws -> TrainingState {
     let checkpoints = Checkpoints(directory: directory)
     let state = try checkpoints.load(trial, pretrained: weights, warn: warn)
     // The previous attempt may have ended before it could report its latest checkpoint.
@@ -81,25 +90,38 @@ public struct TrialTrainer {
   }
 
   /// Tests the trained model, and saves its weights and example heatmaps.
-  private func test(_ state: inout TrainingState, _ loop: TrainingLoop) throws -> TrialResult {
+  private func test(
+    _ state: inout TrainingState, _ loop: TrainingLoop, _ patientClassifier: PatientClassifier?
+  ) throws -> TrialResult {
     let parameters = state.bestParameters ?? state.evaluatedParameters
     let validation = try loop.input(.validation, &state, needsHeatmaps: true)
     let test = try loop.input(.test, &state, needsHeatmaps: true)
     let start = ContinuousClock.now
     let tester = Tester(loop.evaluator, parameters, evaluation: trial.experiment.evaluation)
     var result = try tester.run(test, validation: validation, seed: trial.imageSeed)
-    if let accuracy = result.robustness?.robustAccuracy, let doubt = RelatedObjects.doubt(about: images) {
+    if let accuracy = result.robustness?.robustAccuracy, let doubt = RelatedObjects.doubt(about: images.sets) {
       result.robustness?.robustAccuracy = nil
       result.robustness?.maxRobustAccuracy = accuracy
       result.robustness?.doubt = doubt
     }
-    let examples = try tester.examples(of: result, test)
+    var examples = try tester.examples(of: result, test)
+    if let maps = try loop.evaluator.regionMaps(test, parameters) {
+      result.regionOverlap = RegionOverlap(maps, of: images.test)
+      examples.append(TrialExamples(regions: maps, of: images.test))
+    }
+    if let patientClassifier {
+      let input = try loop.input(.test, &state, needsHeatmaps: false)
+      let headInputs = try loop.evaluator.headInputs(input, parameters)
+      result.patientProbabilities = patientClassifier.probabilities(for: images.test, headInputs: headInputs)
+    }
     state.evaluationSeconds += (ContinuousClock.now - start) / .seconds(1)
     // First, since the results of a device that has failed would look like those of a diverged model.
     try DefaultDevice.current?.throwPendingError()
     guard result.hasFiniteLosses else { throw Divergence(reason: "the loss on the test images is not finite") }
     result.testedEpoch = trial.arm.keptEpoch(of: state.epochs).map { $0 + 1 }
-    try trial.safetensors(of: parameters).write(to: artifactDirectory.appending(path: TrialResult.weightsFileName))
+    let model = TrainedModel(
+      trial, parameters, firstPass: loop.firstPass?.locator, patientClassifier: patientClassifier)
+    try model.safetensors.write(to: artifactDirectory.appending(path: TrialResult.weightsFileName))
     try examples.write(to: artifactDirectory.appending(path: TrialExamples.fileName), format: images.test.format)
     return result
   }

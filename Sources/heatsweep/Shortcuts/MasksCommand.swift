@@ -9,6 +9,7 @@ import Foundation
 import Images
 import Kernels
 import Logging
+import Mitigations
 import Patches
 import Processes
 import Studies
@@ -90,10 +91,13 @@ struct MasksCommand: ParsableCommand {
       }, report: { progress.update($0) })
     try editor.writePage()
     progress.update(nil)
+    let candidates = Recommendation.candidates(
+      masksMarkObjects: !irrelevant, isBackboneFrozen: original.isBackboneFrozen)
+    let mitigatedArms = candidates.map { (name: $0.name, mitigation: YAMLValue.text($0.name)) }
     let studyFile = try original.write(
       suffix: "masked", command: command,
       heading: ["The masks are in \(url.relativePath), where masks.html shows some of them."],
-      arms: [(name: "baseline", mitigation: "none"), (name: "mitigated", mitigation: "recommended")], data: data)
+      arms: [(name: "baseline", mitigation: "none")] + mitigatedArms, data: data)
     print(
       """
       masks of \(imageCounts[0]) of \(sets.imageCount.counted("image")): \(url.appending(path: "masks").relativePath)

@@ -221,7 +221,8 @@ private struct ExaminedModels {
   init(_ records: [TrialRecord], from directory: URL, datasets: DatasetStore) throws {
     let results = try StudyDirectory(directory)
     let trial = records[0].trial
-    ensemble = ModelEnsemble(trial, models: try records.map { try results.model(of: $0).parameters })
+    let models = try records.map { try results.model(of: $0).trained }
+    ensemble = ModelEnsemble(trial, models: models.map(\.parameters), firstPass: models[0].firstPass)
     sets = try ImageSets(ImageSets.Source(of: trial), from: datasets)
     seed = trial.imageSeed
     trialIDs = records.map(\.trial.id)
@@ -259,7 +260,7 @@ private struct ShortcutCure {
         "heatsweep shortcuts \(study.file(suffix: "cured", command: directory.command).path.shellWord) --arm mitigated",
       ], question: "Do models still depend on \(list)?",
       arms: [
-        (name: "plain", mitigation: "none"), (name: "mitigated", mitigation: "recommended"),
+        (name: "plain", mitigation: "none"), (name: "mitigated", mitigation: "background_exchange"),
         // The same method with the masks in the wrong place: without an effect if the masks are what matters.
         (name: "control", mitigation: ["type": "background_exchange", "mask": "shifted"]),
       ], data: data, trials: max(study.trialsPerArm ?? 0, Self.minTrials),

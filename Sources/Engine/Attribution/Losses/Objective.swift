@@ -93,6 +93,10 @@ public struct TrainingBatch {
   /// Only called by heatmap losses.
   public let fractionOutsideMask: FractionOutsideMask
 
+  /// Returns the fractions of each cell of a map that show the background and each region of the masks: batch x rows x
+  /// columns x (1 + regions). `nil` unless the trainer sets it.
+  package var regionFractions: ((MapGeometry) -> Tensor)?
+
   private let optionalModel: Model?
 
   /// - Parameter model: the network that computed the outputs; may be `nil` if the loss makes no further passes.

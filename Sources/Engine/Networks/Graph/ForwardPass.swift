@@ -84,10 +84,11 @@ extension Network {
   }
 
   /// Runs the remaining layers on the output of `forwardFeatures`.
+  /// - Parameter layers: those among them whose activations are needed, in addition to the attribution layers.
   public func forwardFromFeatures(
-    _ features: Tensor, _ parameters: Parameters, training: TrainingMode? = nil
+    _ features: Tensor, _ parameters: Parameters, layers: [String] = [], training: TrainingMode? = nil
   ) -> Outputs {
-    outputs(features, after: featureLayerIndex, parameters, [], images: nil, training)
+    outputs(features, after: featureLayerIndex, parameters, layers, images: nil, training)
   }
 
   /// Runs the layers between the output of `forwardFeatures` and the head, whose input is much smaller.

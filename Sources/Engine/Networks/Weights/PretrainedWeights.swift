@@ -14,6 +14,12 @@ public struct PretrainedWeights: Sendable {
     self.values = values.mapValues(\.value)
   }
 
+  /// Returns the same weights and further ones, by parameter name.
+  package func adding(_ others: [String: Tensor]) -> PretrainedWeights {
+    let own = values.mapValues { Tensor($0.shape, $0.buffer) }
+    return PretrainedWeights(own.merging(others) { _, other in other })
+  }
+
   /// Reads only the network's weights: names and layout of heatsweep, Keras, torchvision or timm, and any prefix.
   public init(of network: Network, data: Data, name: String) throws {
     // The first pass reads only the names, since a file can contain much more data than is needed.

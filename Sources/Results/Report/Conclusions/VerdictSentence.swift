@@ -23,7 +23,9 @@ extension Verdict {
       return ["No verdict yet: \(counts.pending) of \(counts.planned.counted("trial")) pending."]
     case .noModels:
       let own = TrialCounts(experiment.arms.flatMap(\.records))
-      guard own.included > 0 else { return ["All trials are excluded: \(own.outcomeSummary)."] }
+      guard own.included > 0 else {
+        return ["All trials are excluded: \((counts.included == 0 ? counts : own).outcomeSummary)."]
+      }
       return ["No model has a value of \(name(metric))."]
     case .notCompared(let comparison):
       let short = "No verdict: no arm can be compared with \(reference) in \(name(metric))."

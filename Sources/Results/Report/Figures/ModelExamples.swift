@@ -8,11 +8,14 @@ public struct ModelExamples: Sendable {
   public private(set) var images: [ExampleImage] = []
   public private(set) var maps: [ExampleMap] = []
 
+  /// The regions that a model of each arm predicts, for the arms that do.
+  public private(set) var regions: [RegionExample] = []
+
   /// Warnings about files that couldn't be read, one line each; their pictures are missing.
   public private(set) var warnings: [String] = []
 
   /// - Parameter models: the directory with a folder for each trained trial.
-  public init(records: [TrialRecord], study: Study, models: URL) {
+  public init(records: [TrialRecord], study: Study, models: URL, externalTests: [ExternalTest] = []) {
     // Earlier versions have saved no examples.
     let saved = records.filter { FileManager.default.fileExists(atPath: $0.examplesFile(in: models).path) }
     for experiment in study.experiments {
@@ -28,7 +31,11 @@ public struct ModelExamples: Sendable {
       let shown = chosen.map { read($0, in: models).filter { $0.error == nil } }
       images += (shown.first ?? []).filter { $0.rank == nil }.map(ExampleImage.init)
       maps += shown.joined()
+      regions += chosen.flatMap { $0.regionExamples(in: models) }
       if experiment.arms.count == 1 { maps += errors(of: arms[0].modelsByFold, in: models) }
+    }
+    for test in externalTests {
+      regions += records.flatMap { $0.regionExamples(on: test) }
     }
   }
 
@@ -70,11 +77,24 @@ extension TrialRecord {
     models.appending(path: trial.id).appending(path: TrialExamples.fileName)
   }
 
+  /// Empty if the file cannot be read, which `examples(in:)` reports.
+  fileprivate func regionExamples(in models: URL) -> [RegionExample] {
+    let saved = try? TrialExamples(contentsOf: examplesFile(in: models), of: trial)
+    return RegionExample.all(in: saved, of: trial, testSet: nil)
+  }
+
+  fileprivate func regionExamples(on test: ExternalTest) -> [RegionExample] {
+    guard let data = test.regionExamples?[trial.id] else { return [] }
+    let saved = try? TrialExamples(
+      encoded: data, name: test.name, format: trial.experiment.source.format, imageCount: .max)
+    return RegionExample.all(in: saved, of: trial, testSet: test.name)
+  }
+
   fileprivate func examples(in models: URL) throws -> [ExampleMap] {
     guard let result else { return [] }
     let format = trial.experiment.source.format
     let saved = try TrialExamples(contentsOf: examplesFile(in: models), of: trial)
-    return saved.examples.filter { $0.image < result.trueClasses.count }.map { example in
+    return saved.examples.filter { $0.role != .region && $0.image < result.trueClasses.count }.map { example in
       var map = ExampleMap(
         experiment: trial.experiment.name, arm: trial.arm.name, trialID: trial.id,
         className: format.classes[result.trueClasses[example.image]], format: format, pixels: example.pixels,

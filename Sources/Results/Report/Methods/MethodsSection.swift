@@ -7,7 +7,7 @@ import Studies
 /// A methods section for publications, generated from the study file and the tests that were done.
 extension StudyReport {
   var methodsSection: Section {
-    let texts = [models, training, losses, metrics, pooledTests, rankTests, software].compactMap { $0 }
+    let texts = [models, training, losses, patients, metrics, pooledTests, rankTests, software].compactMap { $0 }
     let references = Reference.all.filter { reference in texts.contains { $0.contains(reference.citation) } }
     var blocks: [Block] = texts.map { .paragraph(RichText($0)) }
     if !references.isEmpty { blocks += [.heading("References"), .list(references.map(\.text))] }
@@ -75,8 +75,28 @@ extension StudyReport {
     let masks = MaskKind.allCases.filter { kind in kind != .inside && terms.contains { $0.mask == kind } }
     let controls = masks.isEmpty ? "" : " Control arms used \(masks.map(\.title).joined(separator: ", "))."
     let definitions = kinds.map { "\($0.title): \($0.definition)\(Reference.citation($0.reference))" }
-    return "\(start) Heatmap losses were added with the weights listed in the table of arms: "
-      + "\(definitions.joined(separator: "; ")). Heatmaps without positive values had the maximum loss.\(controls)"
+    let emptyMaps =
+      kinds.contains(where: \.addsLossTerm) ? " Heatmaps without positive values had the maximum loss." : ""
+    let recommended = arms.compactMap { arm in arm.recommendedIndex.map { arm.mitigations[$0].type.title } }.uniqued()
+    let recommendation = recommended.enumeration.map { " The setting “recommended” stood for \($0)." } ?? ""
+    return """
+      \(start) Mitigations had the settings in the table of arms: \(definitions.joined(separator: "; ")).\
+      \(emptyMaps)\(controls)\(recommendation)
+      """
+  }
+
+  /// How predictions per patient were made; `nil` if there are none.
+  private var patients: String? {
+    let records = analysis.records.filter { $0.scopedMetrics[Metric(.testAccuracy, scope: .patients)] != nil }
+    let texts = records.map { record in
+      record.result?.patientProbabilities == nil
+        ? "the mean probabilities of their images"
+        : """
+        a logistic regression on the inputs of the network’s head, averaged over the images of each view, with the \
+        views side by side, which was fitted to the patients of the training and validation images
+        """
+    }
+    return texts.uniqued().enumeration.map { "Patients were classified by \($0)." }
   }
 
   private var metrics: String? {

@@ -15,6 +15,9 @@ public struct Arm: Codable, Sendable, Equatable {
 
   private var mitigation: MitigationList?
 
+  /// The index of the mitigation that the study file calls `recommended`; `nil` if it names all.
+  public var recommendedIndex: Int?
+
   public var trainableLayers: TrainableLayers
   public var optimizer: OptimizerKind
 

@@ -9,6 +9,10 @@ public struct EvaluationPlan: Codable, Sendable, Equatable {
   /// Test images per class for slow methods and the metrics `deletion` and `insertion`; 0 to skip them.
   public var slowMethodImages: Int
 
+  /// `true` if models are not tested on images with changed regions, which takes most of the time if only the head is
+  /// trained; otherwise `nil`.
+  public var skipsRobustness: Bool?
+
   public init(methods: [AttributionMethodKind], slowMethodImages: Int) {
     self.methods = methods
     self.slowMethodImages = slowMethodImages
@@ -24,7 +28,7 @@ public struct EvaluationPlan: Codable, Sendable, Equatable {
   }
 
   package init(_ field: StudyField) throws {
-    let fields = try field.fields(known: ["methods", "slow_method_images"])
+    let fields = try field.fields(known: ["methods", "slow_method_images", "robustness"])
     let list = try fields.required("methods")
     if list.node.text != nil {
       // Throws for any other text than `all`.
@@ -39,6 +43,7 @@ public struct EvaluationPlan: Codable, Sendable, Equatable {
       }
     }
     slowMethodImages = try fields["slow_method_images"]?.integer(in: 0...ImageCounts.maxCount) ?? 0
+    skipsRobustness = try fields["robustness"]?.bool() == false ? true : nil
     if let slow = methods.first(where: \.isSlow), slowMethodImages == 0 {
       throw list.error(
         "`\(slow.rawValue)` is slow; set `slow_method_images`, the test images per class for such methods")

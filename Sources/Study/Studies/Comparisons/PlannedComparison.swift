@@ -143,7 +143,9 @@ extension Experiment {
 
   public func evaluates(_ metric: Metric) -> Bool {
     guard metric.isDefined(for: source) else { return false }
-    guard let method = metric.method else { return true }
+    guard let method = metric.method else {
+      return evaluation.skipsRobustness != true || !metric.quantity.changesMaskedRegions
+    }
     let isSlow = method.isSlow || metric.quantity.isSlow
     return evaluation.methods.contains(method) && (!isSlow || evaluation.slowMethodImages > 0)
   }

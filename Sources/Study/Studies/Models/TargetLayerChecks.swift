@@ -1,5 +1,6 @@
 import Documents
 import Files
+import Images
 import Mitigations
 import Networks
 
@@ -31,6 +32,27 @@ extension Network {
 }
 
 extension Arm {
+  /// Returns why a mitigation that predicts regions does not fit the other settings, and how to fix it; `nil` if it
+  /// does, or if there is none.
+  func locatorError(in backbone: Network, format: ImageFormat, isPretrained: Bool) -> String? {
+    if let cropping = mitigations.first(where: \.type.cropsImages) {
+      guard isPretrained else {
+        return "`\(cropping.type.name)` finds the region with a pretrained network; set `weights`"
+      }
+      guard mitigations.first(where: \.type.predictsRegions) == cropping else {
+        return "`\(cropping.type.name)` changes the images that the other mitigations learn from; list it first"
+      }
+    }
+    let network = network(from: backbone, for: format)
+    guard network.regionLayerIndex != nil else { return nil }
+    var errors = [layerError(in: network)]
+    for mitigation in mitigations where !mitigation.type.predictsRegions {
+      errors.append(network.layerNameError(in: mitigation.targetLayers)?.description)
+      errors.append(mitigation.unsupportedLayerError(in: network))
+    }
+    return errors.compactMap(\.self).first.map { "with the head that pools by regions, \($0)" }
+  }
+
   /// Returns why a mitigation cannot change the weights of a network, and how to fix it; `nil` if all can.
   func ineffectiveMitigationError(in network: Network) -> String? {
     mitigations.lazy.compactMap { error(ofIneffective: $0, in: network) }.first

@@ -1,3 +1,5 @@
+import Foundation
+
 /// The results of a study's models on an external test set: images that were used neither for training nor for any
 /// decision.
 public struct ExternalTest: Codable, Sendable, Equatable {
@@ -15,6 +17,12 @@ public struct ExternalTest: Codable, Sendable, Equatable {
   /// By experiment, since these may have different classes; `nil` in the files of earlier versions.
   public var predictions: [String: Predictions]?
 
+  /// By trial ID, for the models that predict regions.
+  public var regionOverlaps: [String: RegionOverlap]?
+
+  /// By trial ID, for one model of each arm that predicts regions: see `TrialExamples.encoded(format:)`.
+  public var regionExamples: [String: Data]?
+
   /// The predictions of an experiment's models.
   public struct Predictions: Codable, Sendable, Equatable {
     public var images: TestImages
@@ -22,6 +30,9 @@ public struct ExternalTest: Codable, Sendable, Equatable {
 
     /// By trial ID.
     public var probabilities: [String: ClassProbabilities] = [:]
+
+    /// By trial ID; see `TrialResult.patientProbabilities`.
+    public var patientProbabilities: [String: ClassProbabilities]?
 
     public init(images: TestImages, trueClasses: [Int]) {
       self.images = images

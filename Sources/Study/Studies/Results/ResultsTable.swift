@@ -13,7 +13,8 @@ public struct ResultsTable: Sendable {
   public init(_ records: some Sequence<TrialRecord>, external: [ExternalTest] = []) {
     let sorted = records.sorted { $0.trial.number < $1.trial.number }
     let methods = Set(sorted.flatMap(\.trial.experiment.evaluation.methods))
-    let scoped = ResultsColumn.scoped(of: sorted) + (external.count > 1 ? ResultsColumn.columns(of: external) : [])
+    var scoped = ResultsColumn.scoped(of: sorted) + (external.count > 1 ? ResultsColumn.columns(of: external) : [])
+    if sorted.contains(where: { $0.result?.regionOverlap != nil }) { scoped += ResultsColumn.regions(external) }
     let columns = ResultsColumn.all(classes: Self.classes(sorted), groups: Self.groups(sorted), scoped: scoped)
       .filter { $0.method.map(methods.contains) ?? true }.addingSettings(of: sorted.map(\.trial))
     let matchIDs = Self.matchIDs(sorted)
@@ -97,6 +98,15 @@ extension ResultsColumn {
     Metric.scoped.filter { metric in records.contains { metric.value(of: $0) != nil } }.map { metric in
       ResultsColumn(metric.name, number: { metric.value(of: $0) })
     }
+  }
+
+  /// The overlap of predicted regions and masks; for several external test sets, its mean.
+  fileprivate static func regions(_ tests: [ExternalTest]) -> [ResultsColumn] {
+    let own = ResultsColumn("region_dice", number: { $0.result?.regionOverlap?.dice })
+    let external = ResultsColumn(
+      "external_region_dice",
+      number: { record in try? mean(tests.compactMap { $0.regionOverlaps?[record.trial.id]?.dice }) })
+    return tests.isEmpty ? [own] : [own, external]
   }
 
   /// Such as `external1_montgomery_auroc`. The numbers keep the names unique.

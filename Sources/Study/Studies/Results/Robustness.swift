@@ -9,6 +9,9 @@ public struct Robustness: Codable, Sendable, Equatable {
     /// Too few masks to rule out `relatedObjects`.
     case uncheckedObjects
 
+    /// See `EvaluationPlan.skipsRobustness`.
+    case notTested
+
     /// In results of earlier versions: as `relatedObjects`, but misleading surroundings change many predictions.
     case decisiveSurroundings
 
@@ -37,6 +40,7 @@ public struct Robustness: Codable, Sendable, Equatable {
       case .uncheckedObjects:
         "fewer than \(Robustness.minMasksPerClass) images of a class have a mask, too few to check that objects do not "
           + "depend on their surroundings"
+      case .notTested: "the study sets `robustness: false`"
       case .other: "the masks do not allow a reliable estimate"
       }
     }

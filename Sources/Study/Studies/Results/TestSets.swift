@@ -22,6 +22,9 @@ public struct TestSets: Sendable {
 
     /// The patient of each prediction. Numbers are unique among all folds, or among all external test sets.
     public fileprivate(set) var patients: [Int]
+
+    /// For each image, the prediction of the patient classifier; `nil` without one.
+    fileprivate var patientPredictions: ClassifierPredictions?
   }
 
   /// Returns the same sets with only one of the external ones.
@@ -45,7 +48,7 @@ public struct TestSets: Sendable {
     guard scope.contains(.patients) else { return sets }
     guard sets.contains(where: { !$0.images.patientNames.isEmpty && !$0.images.patients.isEmpty }) else { return [] }
     let pooledSets = sets.compactMap { set in
-      set.predictions.pooled(byPatient: set.patients).map { predictions, patients in
+      (set.patientPredictions ?? set.predictions).pooled(byPatient: set.patients).map { predictions, patients in
         Tested(name: set.name, images: set.images, predictions: predictions, patients: patients)
       }
     }
@@ -63,7 +66,9 @@ public struct TestSets: Sendable {
     let folds = datasets.first { $0.experiment == record.trial.experiment.name }?.folds ?? []
     let first = folds.prefix(record.trial.fold ?? 0).reduce(0) { $0 + $1.files.count }
     let patients = images.patients.isEmpty ? Array(first..<first + images.files.count) : images.patients
-    return Tested(name: nil, images: images, predictions: predictions, patients: patients)
+    return Tested(
+      name: nil, images: images, predictions: predictions, patients: patients,
+      patientPredictions: result.patientProbabilities?.predictions(trueClasses: result.trueClasses))
   }
 
   private func externalSets(of record: TrialRecord) -> [Tested] {
@@ -71,24 +76,29 @@ public struct TestSets: Sendable {
     var first = 0
     for test in externalTests(of: record.trial.experiment.name) {
       guard let stored = test.predictions?[record.trial.experiment.name],
-        let probabilities = stored.probabilities[record.trial.id], probabilities.imageCount == stored.trueClasses.count,
-        let predictions = ClassifierPredictions(
-          classCount: probabilities.classCount, trueClasses: stored.trueClasses,
-          predictedClasses: probabilities.values.predictedClasses(classCount: probabilities.classCount),
-          probabilities: probabilities.values)
+        let predictions = stored.probabilities[record.trial.id]?.predictions(trueClasses: stored.trueClasses)
       else { return [] }
       let patients = stored.images.patients.isEmpty ? Array(stored.trueClasses.indices) : stored.images.patients
-      sets.append(
-        Tested(name: test.name, images: stored.images, predictions: predictions, patients: patients.map { first + $0 }))
+      var set = Tested(
+        name: test.name, images: stored.images, predictions: predictions, patients: patients.map { first + $0 })
+      if record.result?.patientProbabilities != nil {
+        let probabilities = stored.patientProbabilities?[record.trial.id]
+        set.patientPredictions = probabilities?.predictions(trueClasses: stored.trueClasses)
+      }
+      sets.append(set)
       first += stored.trueClasses.count
     }
     return sets
   }
 
-  /// Returns the records with their `scopedMetrics`.
+  /// Returns the records with their `scopedMetrics`. Patient classifiers count only if all models of an experiment have
+  /// one, since a comparison would otherwise include their effect.
   public func completing(_ records: [TrialRecord]) -> [TrialRecord] {
+    let withoutClassifier = records.filter { $0.result?.test != nil && $0.result?.patientProbabilities == nil }
+    let withoutClassifiers = Set(withoutClassifier.map(\.trial.experiment.name))
     var completed = records.map { record in
       var record = record
+      if withoutClassifiers.contains(record.trial.experiment.name) { record.result?.patientProbabilities = nil }
       record.scopedMetrics = scopedMetrics(of: record)
       return record
     }
@@ -176,5 +186,15 @@ extension TestSets {
       meanOverClasses(record.result?.robustness?.outcomes?[quantity]?.values)
     case let quantity: set.predictions.linearized(quantity)
     }
+  }
+}
+
+extension ClassProbabilities {
+  /// Returns `nil` unless there are probabilities for all images.
+  fileprivate func predictions(trueClasses: [Int]) -> ClassifierPredictions? {
+    guard imageCount == trueClasses.count else { return nil }
+    return ClassifierPredictions(
+      classCount: classCount, trueClasses: trueClasses,
+      predictedClasses: values.predictedClasses(classCount: classCount), probabilities: values)
   }
 }

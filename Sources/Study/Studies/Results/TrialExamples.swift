@@ -1,6 +1,7 @@
 import Files
 import Foundation
 import Images
+import Mitigations
 
 /// A few test images with the HiResCAM heatmaps of one model for its predicted classes. The worker saves them beside
 /// the weights, so that a report needs neither the model nor the dataset.
@@ -17,6 +18,10 @@ public struct TrialExamples: Sendable, Equatable {
 
     /// One of the wrong predictions with the highest probability.
     case error
+
+    /// One of the common images. Its heatmap is the probability of the predicted region, and its mask is 255 in the
+    /// relevant region and 0 elsewhere.
+    case region
   }
 
   public struct Example: Sendable, Equatable {
@@ -35,7 +40,7 @@ public struct TrialExamples: Sendable, Equatable {
     public let heatmap: [Float]
   }
 
-  public let examples: [Example]
+  public private(set) var examples: [Example]
 
   /// Of at most this many classes, one image is common.
   private static let maxCommonCount = 8
@@ -45,7 +50,7 @@ public struct TrialExamples: Sendable, Equatable {
 
   public static let maxErrorCount = 8
 
-  private static let maxCount = maxCommonCount + 3 + maxErrorCount
+  private static let maxCount = maxCommonCount + 3 + maxErrorCount + minCommonCount
 
   /// Chooses the examples of a tested model.
   /// - Parameter heatmaps: returns the map of each of some test images; `nil` for maps without a positive value.
@@ -60,6 +65,20 @@ public struct TrialExamples: Sendable, Equatable {
         role: role, image: image, pixels: images.bytes(of: image), mask: images.mask(of: image),
         heatmap: heatmap ?? emptyMap)
     }
+  }
+
+  /// Creates examples of predicted regions.
+  /// - Parameter maps: one per image.
+  package init(regions maps: [RegionMap], of images: ImageDataset) {
+    examples = Self.commonImages(images).prefix(Self.minCommonCount).map { image in
+      let mask: [UInt8] = images.mask(of: .inside, image: image).map { $0 && images.hasMask[image] ? 255 : 0 }
+      return Example(
+        role: .region, image: image, pixels: images.bytes(of: image), mask: mask, heatmap: maps[image].probabilities)
+    }
+  }
+
+  package mutating func append(_ other: TrialExamples) {
+    examples += other.examples
   }
 
   /// The first images of each class, preferably those with a mask. The choice does not depend on the model.
@@ -101,14 +120,21 @@ extension TrialExamples {
   /// Reads the examples of a trial, which may come from another machine.
   /// - Throws: `HeatsweepError` if the file is missing, damaged, or for other images.
   public init(contentsOf url: URL, of trial: Trial) throws {
-    let format = trial.experiment.source.format
     guard let data = try? Data(contentsOf: url) else { throw HeatsweepError("\(url.path): cannot read the file") }
-    let damaged = HeatsweepError("\(url.path): the file is damaged")
+    try self.init(
+      encoded: data, name: url.path, format: trial.experiment.source.format, imageCount: trial.experiment.images.test)
+  }
+
+  /// Decodes the result of `encoded(format:)`.
+  /// - Parameter name: the file, for the error message.
+  /// - Throws: `HeatsweepError` if the data are damaged, or for other images.
+  public init(encoded data: Data, name: String, format: ImageFormat, imageCount: Int) throws {
+    let damaged = HeatsweepError("\(name): the file is damaged")
     guard let stored = try? JSONDecoder().decode([Stored].self, from: data), stored.count <= Self.maxCount else {
       throw damaged
     }
     examples = try stored.map { example in
-      guard (0..<trial.experiment.images.test).contains(example.image),
+      guard (0..<imageCount).contains(example.image),
         let pixels = example.pixels.bytes(count: format.valuesPerImage, channels: format.channels),
         let mask = example.mask.bytes(count: format.pixelsPerImage),
         let roots = example.heatmap.bytes(count: format.pixelsPerImage)
@@ -119,6 +145,11 @@ extension TrialExamples {
   }
 
   package func write(to url: URL, format: ImageFormat) throws {
+    try DurableFile.write(try encoded(format: format), to: url.path)
+  }
+
+  /// Returns the examples as JSON, with compressed pixels.
+  package func encoded(format: ImageFormat) throws -> Data {
     let stored = examples.map { example in
       Stored(
         role: example.role, image: example.image, pixels: CompressedBytes(example.pixels, channels: format.channels),
@@ -126,7 +157,7 @@ extension TrialExamples {
     }
     let encoder = JSONEncoder()
     encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-    try DurableFile.write(try encoder.encode(stored), to: url.path)
+    return try encoder.encode(stored)
   }
 }
 

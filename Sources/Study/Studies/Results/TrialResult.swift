@@ -33,6 +33,12 @@ public struct TrialResult: Codable, Sendable, Equatable {
   public var predictionMetrics: PredictionMetrics?
   public var probabilities: ClassProbabilities?
 
+  /// For each test image, the probabilities that the patient classifier gives its patient; `nil` without one.
+  public var patientProbabilities: ClassProbabilities?
+
+  /// `nil` unless the model predicts regions.
+  public var regionOverlap: RegionOverlap?
+
   /// `nil` if the images have no marker that can be changed.
   public var markerInterventions: MarkerInterventionResult?
 

@@ -42,6 +42,7 @@ extension TrialResult {
   private var hasNoTestResults: Bool {
     testByClass.isEmpty && iouThresholds.isEmpty && imageMetrics.isEmpty && trueClasses.isEmpty && predictions.isEmpty
       && predictionMetrics == nil && probabilities == nil && markerInterventions == nil && robustness == nil
+      && patientProbabilities == nil && regionOverlap == nil
   }
 
   private func rejectionReason(in test: Evaluation, of experiment: Experiment) -> String? {
@@ -72,7 +73,7 @@ extension TrialResult {
         return "imageMetrics: \(error)"
       }
     }
-    if let probabilities {
+    for probabilities in [probabilities, patientProbabilities].compactMap(\.self) {
       let hasValidSize = probabilities.classCount == classNames.count && probabilities.imageCount <= trueClasses.count
       guard probabilities.areValid, hasValidSize else {
         return "probabilities: expected numbers from 0 to 1, one per image and class"
@@ -94,6 +95,7 @@ extension TrialResult {
       fractions += evaluation.mapMetrics.values.flatMap(\.fractions)
     }
     fractions += predictionMetrics?.fractions ?? []
+    fractions += [regionOverlap?.dice, regionOverlap?.missingFraction].compactMap(\.self)
     for outcome in markerInterventions?.outcomes.values.map(\.self) ?? [] {
       fractions += [outcome.accuracy, outcome.flipRate].compactMap(\.self)
     }

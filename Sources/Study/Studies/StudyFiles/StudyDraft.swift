@@ -3,6 +3,7 @@ import Datasets
 import Documents
 import Files
 import Foundation
+import Mitigations
 import Networks
 
 /// A new study file for a folder of images. The study trains a few models within minutes.
@@ -148,8 +149,11 @@ extension StudyDraft {
     if options.counterexamples != nil {
       arms.append(.item(["name": "retrained", "mitigation": "last_layer_retraining"]))
     }
-    let mitigated = YAMLEntry.item(["name": "mitigated", "mitigation": "recommended"])
-    return arms + [survey.hasMasks ? mitigated : .disabled(mitigated)]
+    guard survey.hasMasks else { return arms + [.disabled(.item(["name": "mitigated", "mitigation": "recommended"]))] }
+    let isFrozen = architecture.pretrainedWeights != nil
+    let candidates = Recommendation.candidates(masksMarkObjects: true, isBackboneFrozen: isFrozen)
+    arms.append(.comment("The mitigations that can win with masks of objects. The first is the recommended one."))
+    return arms + candidates.map { .item(["name": .text($0.name), "mitigation": .text($0.name)]) }
   }
 
   /// The number of folds. Last layers are trained so fast that all images can be tested by models not trained on them.

@@ -86,6 +86,24 @@ extension Study {
     return trials
   }
 
+  /// Returns the study in which `recommended` means what it meant in an earlier run, perhaps of another version.
+  public func keepingRecommendations(of earlier: Study) -> Study {
+    func kept(_ experiment: Experiment) -> Experiment {
+      let earlierArms = earlier.experiments.first { $0.name == experiment.name }?.arms ?? []
+      var experiment = experiment
+      for (index, arm) in experiment.arms.enumerated() {
+        let same = earlierArms.first { $0.name == arm.name && $0.recommendedIndex == arm.recommendedIndex }
+        if let same { experiment.arms[index].keepRecommendation(of: same) }
+      }
+      return experiment
+    }
+
+    var study = self
+    study.experiments = experiments.map(kept)
+    study.subset?.fullExperiments = fullExperiments.map(kept)
+    return study
+  }
+
   /// Completes a study whose file was parsed without reading the files that it names.
   /// - Parameter trials: those from when the study began, which contain the formats and digests of these files.
   public func resolvingFiles(from trials: [Trial]) -> Study {
@@ -102,6 +120,7 @@ extension Study {
         experiment.arms[index].batchSize = trial.arm.batchSize
         // These defaults may have changed since the study began.
         experiment.arms[index].lastLayerInit = trial.arm.lastLayerInit
+        experiment.arms[index].keepRecommendation(of: trial.arm)
         for (position, stored) in zip(arm.mitigations.indices, trial.arm.mitigations) where stored.weightRange == nil {
           experiment.arms[index].mitigations[position].weight = stored.weight
         }
@@ -124,5 +143,12 @@ extension Study {
     study.experiments = experiments.map { resolved($0, isFull: false) }
     study.subset?.fullExperiments = fullExperiments.map { resolved($0, isFull: true) }
     return study
+  }
+}
+
+extension Arm {
+  fileprivate mutating func keepRecommendation(of earlier: Arm) {
+    guard let recommendedIndex, earlier.mitigations.indices.contains(recommendedIndex) else { return }
+    mitigations[recommendedIndex] = earlier.mitigations[recommendedIndex]
   }
 }

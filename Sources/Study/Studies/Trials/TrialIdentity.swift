@@ -36,6 +36,7 @@ extension Trial {
     trial.experiment.weights?.path = ""
     trial.arm.name = ""
     trial.arm.sweep = nil
+    trial.arm.recommendedIndex = nil
     // The experiment of a trial has the model of its arm.
     trial.arm.model = nil
     let searchedRanges = arm.ranges(of: .bayesian)

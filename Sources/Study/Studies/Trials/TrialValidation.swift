@@ -39,6 +39,9 @@ extension Trial {
         if let error = network.layerNameError(in: mitigation.targetLayers) { return "target_layers: \(error)" }
         if let error = mitigation.unsupportedLayerError(in: network) { return "mitigation: \(error)" }
       }
+      if let error = arm.locatorError(in: network, format: format, isPretrained: weights != nil) {
+        return "mitigation: \(error)"
+      }
       if let error = experiment.evaluation.unsupportedMethod(of: network) { return "evaluation: \(error)" }
     } catch {
       return "model: \(error)"

@@ -21,6 +21,9 @@ package struct DerivedStudy {
   /// The first arm without a mitigation, or else the first arm.
   package let plainArm: String
 
+  /// Whether that arm trains only the head of a pretrained network.
+  package let isBackboneFrozen: Bool
+
   private let file: String
   private let root: [(name: String, value: YAMLNode)]
   private let experimentFields: [(name: String, value: YAMLNode)]
@@ -58,6 +61,9 @@ package struct DerivedStudy {
     let plain = unmitigated ?? arms.first
     armFields = (plain ?? []).filter { !["name", "mitigation"].contains($0.name) }
     plainArm = field("name", in: plain ?? [])?.text ?? "plain"
+    let settings = armFields + experimentFields + root
+    let isPretrained = (field("weights", in: settings)?.text ?? "none") != "none"
+    isBackboneFrozen = isPretrained && field("trainable_layers", in: settings)?.text == "head"
   }
 
   package var trialsPerArm: Int? {

@@ -1,5 +1,6 @@
 import Attribution
 import Images
+import Mitigations
 import Networks
 import Studies
 
@@ -49,6 +50,26 @@ package struct Evaluator {
       if batch.lowerBound > 0, isCancelled() { throw TrialTrainer.Cancelled() }
       let outputs = try input.outputs(of: network, parameters, batch)
       try body(batch, outputs, outputs.predictedClasses)
+    }
+  }
+
+  /// Returns the inputs of the network's head, a row for each version of each image.
+  func headInputs(_ input: ModelInput, _ parameters: Parameters) throws -> [[Float]] {
+    try Self.batchRanges(input.versionCount * input.images.count).flatMap { batch in
+      if isCancelled() { throw TrialTrainer.Cancelled() }
+      return try input.headInputs(of: network, parameters, batch)
+    }
+  }
+
+  /// Returns the predicted region of each image; `nil` unless the model has a locator.
+  func regionMaps(_ input: ModelInput, _ parameters: Parameters) throws -> [RegionMap]? {
+    if let uncropped = input.uncropped { return uncropped.maps }
+    guard network.regionLayerIndex != nil else { return nil }
+    let layer = Network.regionLayer
+    return try Self.batchRanges(input.images.count).flatMap { batch in
+      if isCancelled() { throw TrialTrainer.Cancelled() }
+      let outputs = try input.outputs(of: network, parameters, batch, layers: [layer])
+      return RegionMap.all(in: outputs.activations(of: layer), geometry: outputs.mapGeometry(of: layer))
     }
   }
 

@@ -1,6 +1,7 @@
 import Autodiff
 import Images
 import Kernels
+import Mitigations
 import Networks
 import Studies
 
@@ -12,17 +13,22 @@ package struct ModelEnsemble {
   /// Whether the models differ only in their heads, so that all other layers are run once for all of them.
   private let sharesFeatures: Bool
 
-  package init(network: Network, models: [Parameters], sharesFeatures: Bool = false) {
+  /// Crops the images before the network sees them; `nil` if it sees them whole.
+  private let firstPass: RegionLocator?
+
+  package init(network: Network, models: [Parameters], sharesFeatures: Bool = false, firstPass: RegionLocator? = nil) {
+    self.firstPass = firstPass
     self.network = network
     self.models = models.map { $0.requiringGradients(for: []) }
     self.sharesFeatures = sharesFeatures
   }
 
   /// - Parameter trial: that of one of the models, which differ only in their seeds.
-  package init(_ trial: Trial, models: [Parameters]) {
-    self.init(
-      network: trial.network, models: models,
-      sharesFeatures: trial.weights != nil && trial.arm.trainableLayers == .head)
+  package init(_ trial: Trial, models: [Parameters], firstPass: RegionLocator? = nil) {
+    let network = trial.network
+    // Each model has a locator of its own.
+    let differInHeads = trial.weights != nil && trial.arm.trainableLayers == .head && network.regionLayerIndex == nil
+    self.init(network: network, models: models, sharesFeatures: differInHeads, firstPass: firstPass)
   }
 
   /// Multiplications and additions for an image and all models.
@@ -40,7 +46,8 @@ package struct ModelEnsemble {
     var logits = [[[Float]]](repeating: [], count: models.count)
     for batch in Evaluator.batchRanges(count) {
       if batch.lowerBound > 0 { try betweenBatches() }
-      let images = Tensor(Shape([batch.count] + network.inputShape.sizes), batch.flatMap(pixels))
+      let whole = Tensor(Shape([batch.count] + network.inputShape.sizes), batch.flatMap(pixels))
+      let images = firstPass?.cropping(whole) ?? whole
       var headInput: Tensor?
       if sharesFeatures {
         let features = network.forwardFeatures(images, models[0])

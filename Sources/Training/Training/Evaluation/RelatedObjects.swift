@@ -26,11 +26,11 @@ package struct RelatedObjects {
   /// The results for the datasets of this process. They are the same for all models.
   private static let results = Mutex<[String: Robustness.Doubt?]>([:])
 
-  static func doubt(about images: TrialImages) -> Robustness.Doubt? {
+  static func doubt(about images: ImageSets) -> Robustness.Doubt? {
     // Both are known already: a new digest of all images would take long.
-    let digest = images.origin?.sets.digest ?? images.digest
+    let digest = images.original.digest
     if let result = results.withLock({ $0[digest] }) { return result }
-    let result = RelatedObjects((images.origin?.sets ?? images.sets).trainingWithAll.training).doubt
+    let result = RelatedObjects(images.original.trainingWithAll.training).doubt
     results.withLock { $0[digest] = .some(result) }
     return result
   }

@@ -1,4 +1,5 @@
 import Images
+import Mitigations
 import Networks
 import Randomness
 import Studies
@@ -20,16 +21,19 @@ package struct RobustnessTest {
   /// highest confidence. If the model relies on irrelevant regions, it associates these with the class.
   private var sourceImages: [[Int]] = []
 
-  /// - Parameter logits: those of each unchanged image.
+  /// - Parameters:
+  ///   - logits: those of each unchanged image.
+  ///   - firstPass: crops the changed images before the network sees them.
   /// - Returns: `nil` unless there are irrelevant regions, and known ones in images of several classes.
   package init?(
-    _ evaluator: Evaluator, _ parameters: Parameters, on images: ImageDataset, logits: [Float], seed: UInt64
+    _ evaluator: Evaluator, _ parameters: Parameters, on images: ImageDataset, logits: [Float], seed: UInt64,
+    firstPass: RegionLocator? = nil
   ) {
     let hasIrrelevantRegion = (0..<images.count).map(images.hasIrrelevantPixels)
     let known = (0..<images.count).filter { images.format.masksMarkIrrelevantRegion || hasIrrelevantRegion[$0] }
     guard hasIrrelevantRegion.contains(true), Set(known.map { images.classIndices[$0] }).count > 1 else { return nil }
     interventions = RegionInterventions(
-      ModelEnsemble(network: evaluator.network, models: [parameters]), images: images,
+      ModelEnsemble(network: evaluator.network, models: [parameters], firstPass: firstPass), images: images,
       isCancelled: evaluator.isCancelled)
     self.images = images
     self.hasIrrelevantRegion = hasIrrelevantRegion

@@ -2,6 +2,7 @@ import Attribution
 import Autodiff
 import Images
 import Kernels
+import Mitigations
 import Networks
 import Studies
 
@@ -65,14 +66,14 @@ package struct Tester {
     result.imageMetrics = imageMetrics
     result.trueClasses = images.classIndices
     result.predictions = predictions
-    let groups = images.groupNames
+    let groups = input.originalImages.groupNames
     result.predictionMetrics = PredictionMetrics(
       trueClasses: images.classIndices, predictedClasses: predictions, probabilities: probabilities, classes: classes,
       groups: groups)
     result.probabilities = ClassProbabilities(probabilities, classCount: network.classCount)
     result.slowMethodSeconds = plan.slowMethodImages > 0 ? slowMethodTime.seconds : nil
-    result.markerInterventions = try markerInterventions(images, predictions)
-    result.robustness = try robustness(images, logits, predictions, groups: groups, seed: seed)
+    result.markerInterventions = try markerInterventions(input, predictions)
+    result.robustness = try robustness(input, logits, predictions, groups: groups, seed: seed)
     return result
   }
 
@@ -80,10 +81,14 @@ package struct Tester {
   /// - Parameter result: that of `run` for the same input.
   func examples(of result: TrialResult, _ input: ModelInput) throws -> TrialExamples {
     let generator = HeatmapGenerator(.hirescam, network: network, parameters: parameters)
-    return try TrialExamples(of: result, on: input.images) { indices in
+    return try TrialExamples(of: result, on: input.originalImages) { indices in
       let outputs = try input.outputs(of: network, parameters, indices)
       let classes = indices.map { result.predictions[$0] }
-      return generator.maps(input.images, indices, outputs: outputs, classes: classes).map { $0?.pixels }
+      let heatmaps = generator.maps(input.images, indices, outputs: outputs, classes: classes).map { $0?.pixels }
+      guard let uncropped = input.uncropped else { return heatmaps }
+      return zip(indices, heatmaps).map { image, heatmap in
+        heatmap.map(RegionCrop(uncropped.maps[image]).placingInImage)
+      }
     }
   }
 
@@ -145,30 +150,35 @@ package struct Tester {
   }
 
   private func robustness(
-    _ images: ImageDataset, _ logits: [Float], _ predictions: [Int], groups: [String], seed: UInt64
+    _ input: ModelInput, _ logits: [Float], _ predictions: [Int], groups: [String], seed: UInt64
   ) throws -> Robustness? {
+    let images = input.originalImages
     var accuracies: [String: Mean] = [:]
     for (image, group) in groups.enumerated() {
       let name = "\(images.className(of: image)) \(group)"
       let isCorrect = predictions[image] == images.classIndices[image]
       accuracies[name, default: Mean()].add(isCorrect ? 1 : 0)
     }
-    let test = RobustnessTest(evaluator, parameters, on: images, logits: logits, seed: seed)
-    var robustness = try test?.run() ?? Robustness(robustAccuracy: nil)
+    var robustness = Robustness(robustAccuracy: nil)
+    let firstPass = input.uncropped?.locator
+    if let test = RobustnessTest(evaluator, parameters, on: images, logits: logits, seed: seed, firstPass: firstPass) {
+      robustness = plan.skipsRobustness == true ? Robustness(robustAccuracy: nil, doubt: .notTested) : try test.run()
+    }
     robustness.accuracyByGroup = accuracies.mapValues(\.value)
     return robustness.accuracies.isEmpty && robustness.doubt == nil ? nil : robustness
   }
 
   /// - Parameter predictions: those for the unchanged images.
-  private func markerInterventions(_ images: ImageDataset, _ predictions: [Int]) throws -> MarkerInterventionResult? {
+  private func markerInterventions(_ input: ModelInput, _ predictions: [Int]) throws -> MarkerInterventionResult? {
+    let images = input.originalImages
+    let model = ModelEnsemble(network: network, models: [parameters], firstPass: input.uncropped?.locator)
     guard images.markers != nil else { return nil }
     var outcomes: [MarkerIntervention: MarkerInterventionResult.Outcome] = [:]
     for intervention in MarkerIntervention.allCases {
       guard let changedImages = images.applying(intervention) else { continue }
-      var newPredictions: [Int] = []
-      try evaluator.forEachBatch(ModelInput(changedImages), parameters) { _, _, predicted in
-        newPredictions += predicted
-      }
+      let interventions = RegionInterventions(model, images: changedImages, isCancelled: evaluator.isCancelled)
+      let logits = try interventions.logits(of: Array(0..<changedImages.count), after: { _ in [] })[0]
+      let newPredictions = logits.map(\.indexOfMaximum)
       let changed = newPredictions.indices.filter {
         changedImages.intensities.slice(changedImages.valueRange(of: $0))
           != images.intensities.slice(images.valueRange(of: $0))

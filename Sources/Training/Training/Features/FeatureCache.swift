@@ -17,15 +17,33 @@ public final class FeatureCache: Sendable {
   /// Larger features of a split without a file are computed whenever they are needed.
   private static let maxBytesInMemory = 1_000_000_000
 
+  /// What is in memory for some images and weights.
+  private final class Entry: Sendable {
+    /// Identifies the images and the weights.
+    let source: String
+
+    let sets = Mutex<[String: FeatureSet]>([:])
+    let roundingDigest = Mutex<String?>(nil)
+
+    init(source: String) {
+      self.source = source
+    }
+
+    /// Returns the set of a name, which is computed if it is not in memory.
+    func set(named name: String, _ compute: () throws -> FeatureSet) rethrows -> FeatureSet {
+      if let cached = sets.withLock({ $0[name] }) { return cached }
+      let set = try compute()
+      sets.withLock { $0[name] = set }
+      return set
+    }
+  }
+
   private struct State {
-    /// Identifies the images and weights of `sets`.
-    var source = ""
+    /// The latest last. There are two if a second pass needs the features of the images and those of their crops.
+    var entries: [Entry] = []
 
-    var sets: [String: FeatureSet] = [:]
-    var roundingDigest: String?
-
-    /// The latest ones. Pretrained weights are the same objects in all trials of a worker.
-    var weights: (buffers: [Buffer], digest: String) = ([], "")
+    /// The digests of the latest weights. Pretrained weights are the same objects in all trials of a worker.
+    var digests: [(buffers: [Buffer], digest: String)] = []
 
     var exchange: (any FileExchange)?
     var hasWarned = false
@@ -49,7 +67,7 @@ public final class FeatureCache: Sendable {
   package func share(through exchange: (any FileExchange)?) {
     state.withLock { state in
       // Features in memory may have come from other hosts.
-      if exchange == nil, state.exchange != nil { state.source = "" }
+      if exchange == nil, state.exchange != nil { state.entries = [] }
       state.exchange = exchange
     }
   }
@@ -87,61 +105,109 @@ public final class FeatureCache: Sendable {
     of source: FeatureSource, in images: TrialImages, network: Network, parameters: Parameters, isShared: Bool,
     forHead: Bool, progress: ProgressHandler
   ) throws -> FeatureSet {
-    let dataset = selectSource(images, network, parameters)
-    let name = (forHead ? "head " : "") + source.name
-    if let cached = state.withLock({ $0.sets[name] }) { return cached }
-    let set: FeatureSet
-    if forHead {
-      let features = try features(
-        of: source, in: images, network: network, parameters: parameters, isShared: isShared, forHead: false,
-        progress: progress)
-      var batches: [Buffer] = []
-      for first in stride(from: 0, to: source.imageCount, by: FeatureExtractor.batchSize) {
-        try progress(nil)
-        let batch = try features.tensor(first..<min(first + FeatureExtractor.batchSize, source.imageCount))
-        batches.append(network.headInput(fromFeatures: batch, parameters).buffer.inMainMemory)
-      }
-      set = FeatureSet(
-        .memory(batches), shape: network.layers[network.headInputIndex].shape, areHeadInputs: true)
-    } else {
-      let extractor = FeatureExtractor(network: network, parameters: parameters, source: source)
-      var stored: FeatureSet?
-      if isShared, let directory {
-        do {
-          let rounding =
-            state.withLock { $0.roundingDigest }
-            ?? FeatureExtractor.roundingDigest(network: network, parameters: parameters)
-          state.withLock { $0.roundingDigest = rounding }
-          stored = try storedFeatures(extractor, of: "\(dataset) \(rounding)", in: directory, progress)
-        } catch let error as FileError {
-          warnOnce("\(error); continuing without stored features, which is slower and needs more memory")
-        }
-      }
-      set = try stored ?? computedFeatures(extractor, progress)
-    }
-    state.withLock {
-      if $0.source == dataset { $0.sets[name] = set }
-    }
-    return set
+    let request = Request(
+      source: source, entry: entry(for: images, network, parameters, isShared: isShared), network: network,
+      parameters: parameters, isShared: isShared)
+    guard forHead else { return try features(request, progress) }
+    return try outputs(ofLayer: network.headInputIndex, request, progress)
   }
 
-  /// Removes the features of other images and weights from memory. Returns a text that identifies the given ones.
-  private func selectSource(_ images: TrialImages, _ network: Network, _ parameters: Parameters) -> String {
-    // If only the head is trained, the layers between the features and the head are frozen too.
-    let lastFrozenIndex = max(
-      network.featureLayerIndex, network.firstTrainedLayerIndex == nil ? network.headInputIndex : Network.imagesIndex)
-    let names = network.layers[...lastFrozenIndex].flatMap(\.parameterDeclarations).map(\.name)
+  /// Returns what a network's locator takes for some images of a dataset: batch x rows x columns x channels.
+  /// - Parameter positions: see `ImageSets.positions(of:)`.
+  func locatorInputs(
+    at positions: [Int], in images: TrialImages, network: Network, parameters: Parameters, isShared: Bool,
+    progress: ProgressHandler
+  ) throws -> Tensor {
+    let dataset = images.sets.original
+    let entry = entry(for: images, network, parameters, isShared: isShared)
+    let requests = DatasetSplit.allCases.map { split in
+      Request(
+        source: FeatureSource(split, of: dataset, for: network), entry: entry, network: network,
+        parameters: parameters, isShared: isShared)
+    }
+    let start = startOfLocator(in: network, imageCount: requests.map(\.source.imageCount).max() ?? 0)
+    let sets = try requests.map { request in
+      try start == network.featureLayerIndex ? features(request, progress) : outputs(ofLayer: start, request, progress)
+    }
+    let origins = DatasetSplit.allCases.enumerated().flatMap { set, split in
+      (0..<dataset[split].count).map { (set: set, index: $0) }
+    }
+    try progress(nil)
+    let batch = try FeatureSet(.selection(sets, origins), shape: sets[0].shape).tensor(positions)
+    return network.output(of: network.locatorInputIndex ?? start, batch, after: start, parameters)
+  }
+
+  /// Some images, and the network whose outputs are needed.
+  private struct Request {
+    let source: FeatureSource
+    let entry: Entry
+    let network: Network
+    let parameters: Parameters
+    let isShared: Bool
+  }
+
+  private func features(_ request: Request, _ progress: ProgressHandler) throws -> FeatureSet {
+    try request.entry.set(named: request.source.name) {
+      let extractor = FeatureExtractor(network: request.network, parameters: request.parameters, source: request.source)
+      guard request.isShared, let directory else { return try computedFeatures(extractor, progress) }
+      let rounding =
+        request.entry.roundingDigest.withLock { $0 }
+        ?? FeatureExtractor.roundingDigest(network: request.network, parameters: request.parameters)
+      request.entry.roundingDigest.withLock { $0 = rounding }
+      do {
+        let source = "\(request.entry.source) \(rounding)"
+        if let stored = try storedFeatures(extractor, of: source, in: directory, progress) { return stored }
+      } catch let error as FileError {
+        warnOnce("\(error); continuing without stored features, which is slower and needs more memory")
+      }
+      return try computedFeatures(extractor, progress)
+    }
+  }
+
+  /// Returns the outputs of a frozen layer after the features, which are kept in memory.
+  private func outputs(ofLayer index: Int, _ request: Request, _ progress: ProgressHandler) throws -> FeatureSet {
+    let network = request.network
+    let imageCount = request.source.imageCount
+    let layers = network.layers.prefix(index + 1).dropFirst(network.featureLayerIndex + 1)
+    let weights = digest(of: request.parameters, layers.flatMap(\.parameterDeclarations).map(\.name))
+    let isHeadInput = index != network.locatorInputIndex
+    let name = "\(request.source.name) \(isHeadInput) \(network.layers[index].name) \(weights)"
+    return try request.entry.set(named: name) {
+      let start = isHeadInput ? startOfLocator(in: network, imageCount: imageCount) : network.featureLayerIndex
+      let inputs =
+        try start == network.featureLayerIndex
+        ? features(request, progress) : outputs(ofLayer: start, request, progress)
+      var batches: [Buffer] = []
+      for first in stride(from: 0, to: imageCount, by: FeatureExtractor.batchSize) {
+        try progress(nil)
+        let batch = try inputs.tensor(first..<min(first + FeatureExtractor.batchSize, imageCount))
+        batches.append(network.output(of: index, batch, after: start, request.parameters).buffer.inMainMemory)
+      }
+      return FeatureSet(.memory(batches), shape: network.layers[index].shape, areHeadInputs: isHeadInput)
+    }
+  }
+
+  /// Returns the last layer whose outputs are kept for the locators of all folds: their input if that fits in memory,
+  /// and otherwise the layer of the features.
+  private func startOfLocator(in network: Network, imageCount: Int) -> Int {
+    guard let index = network.locatorInputIndex, index > network.featureLayerIndex,
+      4 * network.layers[index].shape.count * imageCount <= Self.maxBytesInMemory
+    else { return network.featureLayerIndex }
+    return index
+  }
+
+  /// Returns the entry for some images and weights, and removes older ones from memory.
+  private func entry(for images: TrialImages, _ network: Network, _ parameters: Parameters, isShared: Bool) -> Entry {
+    let names = network.layers.prefix(network.featureLayerIndex + 1).flatMap(\.parameterDeclarations).map(\.name)
     let normalization = network.inputNormalization.map { "\($0)" } ?? ""
     let imageDigest = images.origin?.sets.digest ?? images.digest
     let weightDigest = digest(of: parameters, names)
     let source = "\(network.name) \(network.featureLayerIndex) \(normalization) \(imageDigest) \(weightDigest)"
-    state.withLock { state in
-      guard state.source != source else { return }
-      state.source = source
-      state.sets = [:]
-      state.roundingDigest = nil
+    return state.withLock { state in
+      let entry = state.entries.first { $0.source == source } ?? Entry(source: source)
+      state.entries = state.entries.filter { $0 !== entry }.suffix(isShared ? 1 : 0) + [entry]
+      return entry
     }
-    return source
   }
 
   /// The features in files, which several processes create together; `nil` if they would exceed the size limit.
@@ -165,11 +231,12 @@ public final class FeatureCache: Sendable {
   private func digest(of parameters: Parameters, _ names: [String]) -> String {
     let buffers = names.map { parameters[$0].buffer }
     let cached = state.withLock { state in
-      state.weights.buffers.elementsEqual(buffers, by: ===) ? state.weights.digest : nil
+      state.digests.first { $0.buffers.elementsEqual(buffers, by: ===) }?.digest
     }
     if let cached { return cached }
     let digest = parameters.digest(of: names)
-    state.withLock { $0.weights = (buffers, digest) }
+    // Those of the features, of the input of a locator, and of the input of the head.
+    state.withLock { $0.digests = $0.digests.suffix(2) + [(buffers, digest)] }
     return digest
   }
 
@@ -215,6 +282,12 @@ package final class FeatureSet: Sendable {
     self.storage = storage
     self.shape = shape
     self.areHeadInputs = areHeadInputs
+  }
+
+  /// The number of images that were selected from other sets; `nil` if this is no selection.
+  var selectedCount: Int? {
+    guard case .selection(_, let origins) = storage else { return nil }
+    return origins.count
   }
 
   func selecting(_ indices: [Int]) -> FeatureSet {

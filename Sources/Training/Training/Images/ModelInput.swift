@@ -1,5 +1,6 @@
 import Autodiff
 import Images
+import Mitigations
 import Networks
 
 /// A dataset as input of a network: its pixels, or the precomputed features of frozen convolutions.
@@ -12,6 +13,19 @@ package struct ModelInput {
   /// The same images on the default device; `nil` if it is the CPU or has not enough memory.
   let resident: ResidentImages?
 
+  /// The images before they were cropped, and what a first pass has found in them.
+  struct Uncropped {
+    let images: ImageDataset
+    let maps: [RegionMap]
+    let locator: RegionLocator
+  }
+
+  /// `nil` unless `images` are crops.
+  var uncropped: Uncropped?
+
+  /// The images that the model as a whole takes.
+  var originalImages: ImageDataset { uncropped?.images ?? images }
+
   package init(_ images: ImageDataset, features: FeatureSet? = nil, resident: ResidentImages? = nil) {
     self.images = images
     self.features = features
@@ -19,7 +33,7 @@ package struct ModelInput {
   }
 
   /// The network's outputs for the images at `indices`. With precomputed features, only the remaining layers are run,
-  /// and `layers`, `needsInputGradients` and `transform` have no effect.
+  /// and `needsInputGradients` and `transform` have no effect.
   /// - Parameters:
   ///   - layers: the layers whose activations are returned, in addition to the attribution layers.
   ///   - training: `nil` for inference.
@@ -31,11 +45,27 @@ package struct ModelInput {
       let values = try features.tensor(indices)
       return features.areHeadInputs
         ? network.forwardFromHeadInput(values, parameters, training: training)
-        : network.forwardFromFeatures(values, parameters, training: training)
+        : network.forwardFromFeatures(values, parameters, layers: layers, training: training)
     }
     let channels = network.imageChannels
     let pixels = resident?.tensor(indices, channels: channels) ?? images.tensor(indices, channels: channels)
     return network(
       transform(pixels), parameters, layers: layers, needsInputGradients: needsInputGradients, training: training)
   }
+
+  /// The inputs of the network's head for the images at `indices`, a row per image.
+  func headInputs(of network: Network, _ parameters: Parameters, _ indices: Range<Int>) throws -> [[Float]] {
+    let inputs: Tensor
+    if let features {
+      let values = try features.tensor(indices)
+      inputs = features.areHeadInputs ? values : network.headInput(fromFeatures: values, parameters)
+    } else {
+      let pixels = images.tensor(indices, channels: network.imageChannels)
+      inputs = network.output(of: network.headInputIndex, pixels, parameters)
+    }
+    return inputs.array.rows(ofLength: inputs.shape.count / indices.count)
+  }
+
+  /// The number of versions that each image has, one after the other; more than 1 if changed images are stored.
+  var versionCount: Int { (features?.selectedCount ?? images.count) / images.count }
 }

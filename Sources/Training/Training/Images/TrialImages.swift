@@ -26,6 +26,17 @@ public struct TrialImages: Sendable {
     digest = sets.digest
   }
 
+  private init(_ sets: ImageSets, counterexamples: ImageSets?) {
+    self.sets = sets
+    self.counterexamples = counterexamples
+    digest = sets.digest
+  }
+
+  /// Returns the same selections of changed images; see `ImageSets.selected(from:)`.
+  func selected(from other: ImageSets) -> TrialImages {
+    TrialImages(sets.selected(from: other), counterexamples: counterexamples?.selected(from: other))
+  }
+
   public subscript<Value>(dynamicMember path: KeyPath<ImageSets, Value>) -> Value { sets[keyPath: path] }
 
   /// - Parameter features: the features of the same images; `nil` if the convolutions are trained.

@@ -4,6 +4,7 @@ import Datasets
 import Foundation
 import Images
 import Kernels
+import Mitigations
 import ModelExchange
 import Networks
 import Studies
@@ -24,6 +25,11 @@ public struct Classifier: Sendable {
   /// See `calibrationTemperature`.
   private let temperature: Double
 
+  /// Crops the images before the network sees them; `nil` if it sees them whole.
+  private var firstPass: RegionLocator?
+
+  private var patientClassifier: PatientClassifier?
+
   public struct Prediction: Sendable {
     /// The image as the network has seen it. Its name is the path of the file, with the index or slice if the file
     /// contains several images; a generated image has none.
@@ -36,6 +42,12 @@ public struct Classifier: Sendable {
 
     /// One per requested method.
     public let heatmaps: [Heatmap]
+
+    /// `nil` unless the model predicts regions.
+    public let region: RegionMap?
+
+    /// Empty unless the model has a classifier of patients.
+    package let headInput: [Float]
   }
 
   /// An attribution map that explains the logit of a class for one image.
@@ -64,6 +76,12 @@ public struct Classifier: Sendable {
       self.methods = methods
       self.classIndex = classIndex
     }
+  }
+
+  public init(_ model: TrainedModel, temperature: Double) {
+    self.init(model.network, model.parameters, source: model.trial.experiment.source, temperature: temperature)
+    firstPass = model.firstPass
+    patientClassifier = model.patientClassifier
   }
 
   public init(_ network: Network, _ parameters: Parameters, source: ImageSource, temperature: Double) {
@@ -143,33 +161,61 @@ public struct Classifier: Sendable {
     return (metrics, imageCounts)
   }
 
+  /// Returns the probability of each class for a patient; `nil` unless the model has a classifier of patients that
+  /// knows a view of these images.
+  package func probabilities(ofPatient images: [PatientClassifier.Observation]) -> [Double]? {
+    patientClassifier?.probabilities(for: images)?.map(Double.init)
+  }
+
   /// Returns the predictions for all images of some datasets, which have the format of `preprocessing`.
   public func predictions(for datasets: [ImageDataset], heatmaps: HeatmapRequest = HeatmapRequest()) -> [Prediction] {
     let parameters = Parameters(weights.map { ($0.name, Tensor($0.value.shape, $0.value.buffer)) })
-    let generators = heatmaps.methods.map { HeatmapGenerator($0, network: network, parameters: parameters) }
     let images = datasets.flatMap { dataset in (0..<dataset.count).map { dataset.subset([$0]) } }
-    return Evaluator.batchRanges(images.count).flatMap { range -> [Prediction] in
-      let batch = Array(images[range])
-      let pixels = Tensor(
-        Shape([batch.count] + network.inputShape.sizes), batch.flatMap { $0.pixels(of: 0, for: network) })
-      let outputs = network(pixels, parameters)
-      let predicted = outputs.predictedClasses
-      let probabilities = softmax(outputs.logits.detached * Float(1 / temperature)).array.rows(ofLength: classes.count)
-      let byMethod = generators.map { generator -> [Heatmap] in
-        let explainsTrueClass = heatmaps.hasLabels && generator.kind.type.explainsTrueClass
-        let defaultClasses = explainsTrueClass ? batch.map { $0.classIndices[0] } : predicted
-        let explained = defaultClasses.map { heatmaps.classIndex ?? $0 }
-        return generator.maps(outputs: outputs, classes: explained) { pixels }.enumerated().map { row, map in
-          Heatmap(
-            method: generator.kind, classIndex: explained[row], values: map?.pixels,
-            metrics: map.map { MaskedHeatmap($0, ImageMasks(batch[row], image: 0)).metrics() } ?? [:])
-        }
+    return Evaluator.batchRanges(images.count).flatMap { range in
+      predictions(forBatch: Array(images[range]), parameters, heatmaps)
+    }
+  }
+
+  /// - Parameter batch: datasets of one image each.
+  private func predictions(
+    forBatch batch: [ImageDataset], _ parameters: Parameters, _ request: HeatmapRequest
+  ) -> [Prediction] {
+    func tensor(_ images: [ImageDataset]) -> Tensor {
+      Tensor(Shape([images.count] + network.inputShape.sizes), images.flatMap { $0.pixels(of: 0, for: network) })
+    }
+
+    var regions = firstPass?.maps(from: tensor(batch))
+    let crops = regions?.map(RegionCrop.init)
+    let seen = crops.map { zip($0, batch).map { crop, image in crop.apply(to: image) } } ?? batch
+    let pixels = tensor(seen)
+    let regionLayer = regions == nil && network.regionLayerIndex != nil ? Network.regionLayer : nil
+    let outputs = network(pixels, parameters, layers: regionLayer.map { [$0] } ?? [])
+    if let regionLayer {
+      regions = RegionMap.all(in: outputs.activations(of: regionLayer), geometry: outputs.mapGeometry(of: regionLayer))
+    }
+    var headInputs = [[Float]](repeating: [], count: batch.count)
+    if patientClassifier != nil {
+      let inputs = network.output(of: network.headInputIndex, pixels, parameters)
+      headInputs = inputs.array.rows(ofLength: network.headInputSize)
+    }
+    let predicted = outputs.predictedClasses
+    let probabilities = softmax(outputs.logits.detached * Float(1 / temperature)).array.rows(ofLength: classes.count)
+    let byMethod = request.methods.map { method -> [Heatmap] in
+      let explainsTrueClass = request.hasLabels && method.type.explainsTrueClass
+      let defaultClasses = explainsTrueClass ? batch.map { $0.classIndices[0] } : predicted
+      let explained = defaultClasses.map { request.classIndex ?? $0 }
+      let generator = HeatmapGenerator(method, network: network, parameters: parameters)
+      return generator.maps(outputs: outputs, classes: explained) { pixels }.enumerated().map { row, map in
+        Heatmap(
+          method: method, classIndex: explained[row],
+          values: map.map { crops?[row].placingInImage($0.pixels) ?? $0.pixels },
+          metrics: map.map { MaskedHeatmap($0, ImageMasks(seen[row], image: 0)).metrics() } ?? [:])
       }
-      return batch.enumerated().map { row, image in
-        Prediction(
-          image: image, classIndex: predicted[row], probabilities: probabilities[row].map(Double.init),
-          heatmaps: byMethod.map { $0[row] })
-      }
+    }
+    return batch.enumerated().map { row, image in
+      Prediction(
+        image: image, classIndex: predicted[row], probabilities: probabilities[row].map(Double.init),
+        heatmaps: byMethod.map { $0[row] }, region: regions?[row], headInput: headInputs[row])
     }
   }
 }

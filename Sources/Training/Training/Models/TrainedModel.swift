@@ -1,47 +1,61 @@
 import Autodiff
 import Foundation
-import Images
+import Mitigations
 import Networks
 import Studies
 
-/// The model of a finished trial.
+/// The model of a finished trial: everything that is needed to classify new images and patients.
 public struct TrainedModel {
   public let trial: Trial
-  private let network: Network
-  private let parameters: Parameters
+  package let network: Network
+  package var parameters: Parameters
 
-  public init(_ trial: Trial, weights: URL) throws {
+  /// Crops the images before the network sees them; `nil` if it sees them whole.
+  package let firstPass: RegionLocator?
+
+  /// `nil` if patients are classified by the mean probabilities of their images.
+  package let patientClassifier: PatientClassifier?
+
+  private static let firstPassPrefix = "first_pass/"
+
+  init(_ trial: Trial, _ parameters: Parameters, firstPass: RegionLocator?, patientClassifier: PatientClassifier?) {
     self.trial = trial
+    self.parameters = parameters
+    self.firstPass = firstPass
+    self.patientClassifier = patientClassifier
     network = trial.network
-    parameters = try trial.parameters(contentsOf: weights)
   }
 
-  private static let batchSize = 10
+  /// Reads the weights file of a trial.
+  /// - Throws: `WeightsError` if it is damaged, or if the pretrained weights are missing.
+  public init(_ trial: Trial, weights url: URL) throws {
+    let file = try Safetensors(contentsOf: url)
+    self.init(
+      trial, try trial.parameters(from: file, name: url.path),
+      firstPass: trial.cropsImages ? try Self.firstPass(of: trial, from: file, name: url.path) : nil,
+      patientClassifier: try PatientClassifier(in: file, for: trial.network, name: url.path))
+  }
 
-  /// Returns for each of several models of an experiment its probabilities, images x classes. The outputs of frozen
-  /// layers are computed once for all of them.
-  public static func probabilities(of models: [TrainedModel], for images: ImageDataset) -> [[Float]] {
-    var probabilities = [[Float]](repeating: [], count: models.count)
-    for start in stride(from: 0, to: images.count, by: batchSize) {
-      let indices = Array(start..<min(images.count, start + batchSize))
-      // By the weights file that the models have in common.
-      var headInputs: [WeightsFile: Tensor] = [:]
-      for (index, model) in models.enumerated() {
-        let network = model.network
-        let parameters = model.parameters.requiringGradients(for: [])
-        let pixels = images.tensor(indices, channels: network.imageChannels)
-        let batch: Network.Outputs
-        if let file = model.trial.weights, model.trial.arm.trainableLayers == .head {
-          let input =
-            headInputs[file] ?? network.headInput(fromFeatures: network.forwardFeatures(pixels, parameters), parameters)
-          headInputs[file] = input
-          batch = network.forwardFromHeadInput(input, parameters)
-        } else {
-          batch = network(pixels, parameters)
-        }
-        probabilities[index] += softmax(batch.logits).array
-      }
+  private static func firstPass(of trial: Trial, from file: Safetensors, name: String) throws -> RegionLocator? {
+    let regionCount = MaskRegions(trial.experiment.source.format).count
+    let network = try trial.experiment.network.locating(regionCount: regionCount)
+    var parameters = network.initialParameters(seed: 0, pretrained: try WeightsCache.shared.weights(for: trial))
+    for parameter in Network.locatorParameterNames {
+      guard let tensor = file[firstPassPrefix + parameter], tensor.shape == parameters[parameter].shape,
+        tensor.buffer.isFinite
+      else { throw WeightsError("\(name): the tensor \"\(firstPassPrefix + parameter)\" is missing or invalid") }
+      parameters[parameter] = tensor
     }
-    return probabilities
+    return RegionLocator(in: network, parameters)
+  }
+
+  /// The contents of the weights file.
+  var safetensors: Safetensors {
+    let file = trial.safetensors(of: parameters)
+    var tensors = file.tensors + (patientClassifier?.tensors ?? [])
+    if let firstPass {
+      tensors += Network.locatorParameterNames.map { (Self.firstPassPrefix + $0, firstPass.parameters[$0]) }
+    }
+    return Safetensors(tensors: tensors, metadata: file.metadata.merging(patientClassifier?.metadata ?? [:]) { $1 })
   }
 }

@@ -1,5 +1,6 @@
 import Autodiff
 import Foundation
+import Mitigations
 import Networks
 import Studies
 
@@ -7,30 +8,48 @@ import Studies
 extension Trial {
   private var omitsFrozenLayers: Bool { weights != nil && arm.trainableLayers != .all }
 
+  /// Those that training updates, and those of a locator that was fitted before it.
+  private func learnedParameterNames(of network: Network) -> [String] {
+    let locator = network.regionLayerIndex == nil ? [] : Network.locatorParameterNames
+    return (locator + arm.updatedParameterNames(of: network)).uniqued()
+  }
+
   func safetensors(of parameters: Parameters) -> Safetensors {
     let network = network
     let metadata = ["trial": id, "model": network.name]
       .merging((network.inputNormalization ?? .inception).metadata) { own, _ in own }
     guard omitsFrozenLayers else { return parameters.safetensors(metadata: metadata) }
-    let tensors = arm.updatedParameterNames(of: network).map { (name: $0, tensor: parameters[$0]) }
+    let tensors = learnedParameterNames(of: network).map { (name: $0, tensor: parameters[$0]) }
     return Safetensors(tensors: tensors, metadata: metadata)
   }
 
   package func parameters(contentsOf url: URL) throws -> Parameters {
+    try parameters(from: Safetensors(contentsOf: url), name: url.path)
+  }
+
+  /// - Parameter name: that of the file, for error messages.
+  func parameters(from file: Safetensors, name: String) throws -> Parameters {
     let network = network
-    guard omitsFrozenLayers else { return try network.parameters(contentsOf: url) }
-    let trained = try Safetensors(contentsOf: url).tensors
+    guard omitsFrozenLayers else { return try network.parameters(from: file, name: name) }
     let pretrained = network.initialParameters(seed: 0, pretrained: try WeightsCache.shared.weights(for: self))
-    let trainedNames = Set(arm.updatedParameterNames(of: network))
+    let trainedNames = Set(learnedParameterNames(of: network))
     let frozen = pretrained.names.filter { !trainedNames.contains($0) }.map { (name: $0, tensor: pretrained[$0]) }
-    return try network.parameters(from: Safetensors(tensors: trained + frozen), name: url.path)
+    return try network.parameters(from: Safetensors(tensors: file.tensors + frozen), name: name)
   }
 
   /// Bytes of a tensor's entry in a file's header, except its name.
   private static let tensorHeaderSize = 200
 
   /// In bytes.
-  public var maxWeightsFileSize: Int { maxFileSize(copies: 1) }
+  public var maxWeightsFileSize: Int {
+    let network = network
+    let hasPatients = experiment.source.customDataset != nil
+    let patientValues =
+      hasPatients ? PatientClassifier.maxViewCount * network.headInputSize * (network.classCount + 1) : 0
+    let channels = network.layers.compactMap { $0.grid == nil ? nil : $0.shape.sizes.last }.max() ?? 0
+    let firstPassValues = cropsImages ? (channels + 1) * (MaskRegions(experiment.source.format).count + 1) : 0
+    return maxFileSize(copies: 1) + (patientValues + firstPassValues) * MemoryLayout<Float>.size
+  }
 
   /// In bytes: the weights, and two numbers per weight for the optimizer.
   public var maxCheckpointSize: Int { maxFileSize(copies: 3) + arm.epochs * 2000 }
@@ -47,7 +66,7 @@ extension Trial {
   /// The reason to reject a weights file: a missing tensor, a wrong shape, or a weight that is not finite.
   public func rejectionReason(ofWeightsAt url: URL) -> String? {
     do {
-      let parameters = try parameters(contentsOf: url)
+      let parameters = try TrainedModel(self, weights: url).parameters
       return parameters.areFinite ? nil : "\(url.lastPathComponent): a weight is not finite"
     } catch {
       return "\(error)"

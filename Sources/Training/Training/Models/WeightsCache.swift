@@ -23,7 +23,7 @@ public final class WeightsCache: Sendable {
     for trial: Trial, remoteData: (_ name: String) throws -> RemoteData? = { _ in nil }
   ) throws -> PretrainedWeights? {
     guard let file = trial.weights else { return nil }
-    let network = trial.network
+    let network = trial.experiment.network
     let key = Key(file: file, model: trial.experiment.model, channels: network.imageChannels)
     if let weights = latest.withLock({ $0?.key == key ? $0?.weights : nil }) { return weights }
     let weights: PretrainedWeights

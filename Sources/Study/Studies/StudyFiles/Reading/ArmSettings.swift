@@ -1,4 +1,5 @@
 import DatasetSources
+import Images
 import Mitigations
 import Networks
 
@@ -9,7 +10,7 @@ extension Arm {
     ("classification_loss", { $0.classificationLoss = try $1.choice(ClassificationLossKind.self) }),
     ("class_weights", { $0.classWeights = try ClassWeights($1) }),
     ("label_smoothing", { $0.labelSmoothing = try $1.positiveNumber(in: StudyLimits.fraction) }),
-    ("mitigation", { $0.mitigations = try MitigationSettings.list($1) }),
+    ("mitigation", { try $0.readMitigations($1) }),
     ("trainable_layers", { $0.trainableLayers = try TrainableLayers($1) }),
     ("last_layer_init", { $0.lastLayerInit = try $1.choice(LastLayerInit.self) }),
     ("batch_norm", { $0.batchNorm = try $1.choice(BatchNormMode.self) }),
@@ -53,6 +54,7 @@ extension Arm {
     self.init(name: armFields.name)
     sweep = armFields.sweep
     try fields.read(Self.settings, into: &self)
+    try resolveRecommendation(for: experiment.source.format, isPretrained: isPretrained, at: field)
     setDefaults(except: fields, isPretrained: isPretrained, imageCount: experiment.images.training)
     try armFields.readRanges(into: &self)
     guard batchSize <= experiment.images.training else {
@@ -68,6 +70,9 @@ extension Arm {
         if let error = network.layerNameError(in: mitigation.targetLayers) { throw field.error("mitigation: \(error)") }
         if let error = mitigation.unsupportedLayerError(in: network) { throw field.error(error) }
       }
+      if let error = locatorError(in: network, format: experiment.source.format, isPretrained: isPretrained) {
+        throw field.error(error)
+      }
     }
     if let field = fields["class_weights"], let classWeights {
       try classWeights.check(field, classCount: network?.classCount, batchSize: batchSize)
@@ -80,6 +85,25 @@ extension Arm {
         throw field.error("`\(mitigation.type.name)` needs images: set `counterexamples` in `data`")
       case .counterexamples, nil: break
       }
+    }
+  }
+
+  private mutating func readMitigations(_ field: StudyField) throws {
+    mitigations = try MitigationSettings.list(field)
+    recommendedIndex = try MitigationSettings.recommendedIndex(in: field)
+  }
+
+  /// Replaces `recommended` by the best mitigation for the kind of masks and of network. No image takes part in this.
+  private mutating func resolveRecommendation(for format: ImageFormat, isPretrained: Bool, at field: StudyField) throws
+  {
+    guard let recommendedIndex else { return }
+    let type = Recommendation.candidates(
+      masksMarkObjects: !format.masksMarkIrrelevantRegion, isBackboneFrozen: isPretrained && trainableLayers == .head)[
+        0]
+    mitigations[recommendedIndex] = MitigationSettings(type)
+    // Without segments, the masks have not been read.
+    guard mitigations.count(where: { $0.type == type }) == 1 || format.segments.isEmpty else {
+      throw field.error("mitigation: `recommended` is `\(type.name)` here, which the list has already; remove one")
     }
   }
 

@@ -7,14 +7,16 @@ extension MitigationSettings {
   static func list(_ field: StudyField) throws -> [MitigationSettings] {
     guard field.node.list != nil else { return field.node.text == "none" ? [] : [try MitigationSettings(field)] }
     var list: [MitigationSettings] = []
+    var names: Set<String> = []
     for item in try field.items(expected: "mitigations") {
       guard item.node.text != "none" else {
         throw item.error(
           "all mitigations of a list are applied together; remove `none`, and add an arm with `mitigation: none`")
       }
       let settings = try MitigationSettings(item)
-      guard !list.contains(where: { $0.type == settings.type }) else {
-        throw item.error("duplicate mitigation `\(settings.type.name)`; to compare its settings, add an arm for each")
+      let name = item.node.text == "recommended" ? "recommended" : settings.type.name
+      guard names.insert(name).inserted else {
+        throw item.error("duplicate mitigation `\(name)`; to compare its settings, add an arm for each")
       }
       guard settings.weightRange == nil || list.allSatisfy({ $0.weightRange == nil }) else {
         throw item.error("only the weight of one mitigation can be searched; set `weight` to a number")
@@ -38,16 +40,22 @@ extension MitigationSettings {
     try fields.read(Self.settings, into: &self)
   }
 
-  /// Reads `recommended`, or the name of a mitigation that has no settings.
+  /// Returns the position of `recommended` in the field `mitigation`; `nil` if it is not there.
+  static func recommendedIndex(in field: StudyField) throws -> Int? {
+    let items = field.node.list == nil ? [field] : try field.items(expected: "mitigations")
+    return items.firstIndex { $0.node.text == "recommended" }
+  }
+
+  /// Reads the name of a mitigation, which gets its default settings, or `recommended`.
   private static func named(by field: StudyField) throws -> MitigationSettings {
     let text = field.node.text ?? ""
-    if text == "recommended" { return .recommended }
-    let type = MitigationKind(rawValue: text)
-    if let type, type.weightMeaning == .unused { return MitigationSettings(type) }
-    let suggestion =
-      type == nil ? SpellingSuggestion.text(for: text, among: ["recommended", "none"]) : "; write `{type: \(text)}`"
+    // A placeholder until the masks and the network are known.
+    if text == "recommended" { return MitigationSettings(.backgroundExchange) }
+    if let type = MitigationKind(rawValue: text) { return MitigationSettings(type) }
+    let names = ["recommended", "none"] + MitigationKind.allCases.map(\.name)
     throw field.error(
-      expected: "`recommended`, `none` or the fields of a mitigation, such as type and weight", suggestion: suggestion)
+      expected: "`recommended`, `none`, or the name or the fields of a mitigation",
+      suggestion: SpellingSuggestion.text(for: text, among: names))
   }
 
   private static let settings: SettingTable<MitigationSettings> = [
@@ -92,7 +100,10 @@ extension MitigationKind {
     }
     if explainsContrast { try reject(["target_class"], because: "compares the maps of all classes") }
     if defaultFill == nil { try reject(["fill"], because: "changes no images") }
-    if weightMeaning == .unused {
+    if predictsRegions {
+      try reject(["mask", "start_epoch"], because: "learns each image's own mask before the first epoch")
+      if weightMeaning == .unused { try reject(["weight"], because: "adds no loss") }
+    } else if weightMeaning == .unused {
       try reject(["mask", "weight", "mask_fraction", "start_epoch"], because: "changes neither images nor loss")
     }
     if !penalizesInputGradients { try reject(["scale"], because: "penalizes no input gradients") }

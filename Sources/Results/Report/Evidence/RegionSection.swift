@@ -1,0 +1,69 @@
+import Images
+import Statistics
+import Studies
+
+extension StudyReport {
+  /// Where the models that predict regions have looked; `nil` if no model does.
+  func regionSection(showsPictures: Bool) throws -> Section? {
+    let blocks = try analysis.experiments.flatMap { experiment -> [Block] in
+      guard let table = experiment.regionTable else { return [] }
+      let examples = showsPictures ? regions.filter { $0.experiment == experiment.name } : []
+      let figures = try examples.map(\.testSet).uniqued().enumerated().compactMap { number, testSet in
+        try experiment.regionFigure(examples.filter { $0.testSet == testSet }, number: number + 1)
+      }
+      return [.table(table)] + figures.map(Block.figure)
+    }
+    return blocks.isEmpty ? nil : Section(id: "regions", title: "Predicted regions", blocks: blocks)
+  }
+}
+
+extension ExperimentAnalysis {
+  fileprivate var regionTable: Table? {
+    let tests = mainReference.testSets.externalTests(of: name)
+    let rows = arms.flatMap { arm -> [[RichText]] in
+      let own = (name: "test images", overlaps: arm.included.compactMap { $0.result?.regionOverlap })
+      let external = tests.map { test in
+        (name: test.name, overlaps: arm.included.compactMap { test.regionOverlaps?[$0.trial.id] })
+      }
+      return ([own] + external).filter { !$0.overlaps.isEmpty }.map { name, overlaps in
+        let dice = try? mean(overlaps.compactMap(\.dice))
+        let missing = try? mean(overlaps.map(\.missingFraction))
+        let texts = [name, dice == nil ? "no masks" : NumberText.percent(dice), NumberText.percent(missing)]
+        return [.arm(arm)] + texts.map { RichText($0) }
+      }
+    }
+    guard !rows.isEmpty else { return nil }
+    let caption = """
+      Experiment \(name): the regions that the models find without masks; means of the models. The Dice coefficient is \
+      100\u{A0}% if the predicted region equals the mask, and 0 if they do not overlap.
+      """
+    return Table(
+      caption: RichText(caption),
+      columns: [.text("arm"), .text("images"), .number("Dice with the masks"), .number("no region found")], rows: rows)
+  }
+
+  /// - Parameter examples: those of one test set.
+  fileprivate func regionFigure(_ examples: [RegionExample], number: Int) throws -> Figure? {
+    var format = source.format
+    format.hasSoftMasks = nil
+    format.segments = [Segment(value: 255, name: "mask", region: .inside)]
+    let panels = try examples.map(\.arm).uniqued().map { arm in
+      let items = try examples.filter { $0.arm == arm }.map(\.example).map { example in
+        try PictureGrid.Item(
+          example.pixels, format, mask: example.mask, map: example.heatmap, label: "image \(example.image)",
+          description: "the predicted region of image \(example.image)")
+      }
+      return PictureGrid(title: arm, format: format, items: items, pictureWidth: 168).panel
+    }
+    let images = examples.first?.testSet.map { "images of “\($0)”" } ?? "test images"
+    return figure(
+      "regions-\(number)", title: "Predicted regions in \(images)",
+      caption: """
+        the first \(images) of each class, with the probability of the region by one model of each arm (yellow is \
+        highest). White: the mask, which the locator has not seen.
+        """,
+      panels: panels,
+      data: DataTable(
+        columns: ["arm", "trial_id", "image"], rows: examples.map { [$0.arm, $0.trialID, "\($0.example.image)"] }))
+  }
+}

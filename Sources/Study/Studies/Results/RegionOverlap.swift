@@ -1,0 +1,25 @@
+import Images
+import Mitigations
+
+/// How well a model's locator has found the regions of the masks in some images.
+public struct RegionOverlap: Codable, Sendable, Equatable {
+  /// The mean Dice coefficient of the predicted region and the mask, from 0 to 1; `nil` if no image has a mask.
+  public var dice: Double?
+
+  /// The fraction of the images in which no region was found.
+  public var missingFraction: Double
+
+  public init(dice: Double?, missingFraction: Double) {
+    self.dice = dice
+    self.missingFraction = missingFraction
+  }
+
+  /// - Parameter maps: one per image, and at least one.
+  package init(_ maps: [RegionMap], of images: ImageDataset) {
+    let coefficients = maps.enumerated().compactMap { image, map in
+      images.hasMask[image] ? map.dice(with: images.mask(of: .inside, image: image)) : nil
+    }
+    dice = coefficients.isEmpty ? nil : coefficients.reduce(0, +) / Double(coefficients.count)
+    missingFraction = Double(maps.count { $0.area == 0 }) / Double(maps.count)
+  }
+}

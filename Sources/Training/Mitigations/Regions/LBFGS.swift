@@ -1,0 +1,71 @@
+/// The limited-memory BFGS method with a backtracking line search, for smooth convex functions (Nocedal and Wright,
+/// 2006, "Numerical Optimization", algorithm 7.5).
+enum LBFGS {
+  typealias Evaluation = (value: Float, gradient: [Float])
+
+  private static let historyLength = 10
+
+  /// Returns the point with the lowest value that was found. Stops when no step lowers it.
+  static func minimum(from start: [Float], maxIterations: Int, of function: ([Float]) -> Evaluation) -> [Float] {
+    var point = start
+    var current = function(point)
+    var history: [(step: [Float], gradientChange: [Float])] = []
+    for _ in 0..<maxIterations {
+      let direction = descentDirection(gradient: current.gradient, history: history)
+      guard let next = lineSearch(from: point, current, along: direction, function) else { break }
+      let step = adding(point, times: -1, to: next.point)
+      let gradientChange = adding(current.gradient, times: -1, to: next.evaluation.gradient)
+      // Rounding errors can hide the curvature near the minimum.
+      if dot(step, gradientChange) > 0 { history.append((step, gradientChange)) }
+      if history.count > historyLength { history.removeFirst() }
+      point = next.point
+      current = next.evaluation
+    }
+    return point
+  }
+
+  /// Returns the first of ever shorter steps that meets Armijo's condition; `nil` if there is none.
+  private static func lineSearch(
+    from point: [Float], _ current: Evaluation, along direction: [Float], _ function: ([Float]) -> Evaluation
+  ) -> (point: [Float], evaluation: Evaluation)? {
+    let slope = dot(current.gradient, direction)
+    var length: Float = 1
+    for _ in 0..<12 {
+      let candidate = adding(direction, times: length, to: point)
+      let evaluation = function(candidate)
+      if evaluation.value < current.value + 1e-4 * length * slope { return (candidate, evaluation) }
+      length /= 3
+    }
+    return nil
+  }
+
+  /// The two-loop recursion.
+  private static func descentDirection(
+    gradient: [Float], history: [(step: [Float], gradientChange: [Float])]
+  ) -> [Float] {
+    var direction = gradient.map { -$0 }
+    var coefficients: [Float] = []
+    for (step, change) in history.reversed() {
+      let coefficient = dot(step, direction) / dot(step, change)
+      direction = adding(change, times: -coefficient, to: direction)
+      coefficients.append(coefficient)
+    }
+    if let (step, change) = history.last {
+      let scale = dot(step, change) / dot(change, change)
+      direction = direction.map { $0 * scale }
+    }
+    for ((step, change), coefficient) in zip(history, coefficients.reversed()) {
+      let correction = dot(change, direction) / dot(step, change)
+      direction = adding(step, times: coefficient - correction, to: direction)
+    }
+    return direction
+  }
+
+  private static func dot(_ first: [Float], _ second: [Float]) -> Float {
+    Float(zip(first, second).reduce(0) { $0 + Double($1.0) * Double($1.1) })
+  }
+
+  private static func adding(_ vector: [Float], times factor: Float, to base: [Float]) -> [Float] {
+    zip(base, vector).map { $0 + factor * $1 }
+  }
+}

@@ -1,0 +1,39 @@
+import Attribution
+import Images
+
+/// The regions that a locator tells apart: each structure that the masks mark as relevant, such as the cavities and
+/// the muscle of a heart.
+package struct MaskRegions: Sendable {
+  /// Masks with more values number their objects, or have smooth edges.
+  private static let maxCount = 8
+
+  /// For each region, the weight of each of the 256 mask values.
+  private let weights: [[Float]]
+
+  package init(_ format: ImageFormat) {
+    let values = format.segments.filter { $0.region == .inside }.map(\.value)
+    let marksStructures = format.hasSoftMasks != true && !format.masksMarkIrrelevantRegion
+    guard marksStructures, (2...Self.maxCount).contains(values.count) else {
+      weights = [format.maskWeights]
+      return
+    }
+    weights = values.map { value in
+      (UInt8.min...UInt8.max).map { $0 == value ? 1 : 0 }
+    }
+  }
+
+  package var count: Int { weights.count }
+
+  /// Returns the fractions of each cell that show the background and each region: cells x (1 + `count`).
+  /// - Parameter mask: height x width.
+  func fractions(of mask: [UInt8], _ downsampling: AreaDownsampling) -> [Float] {
+    let byRegion = weights.map { weights in
+      downsampling.downsample(mask.map { weights[Int($0)] })
+    }
+    return (0..<downsampling.geometry.cellCount).flatMap { cell -> [Float] in
+      let regions = byRegion.map { $0[cell] }
+      let background = max(1 - regions.reduce(0, +), 0)
+      return [background] + regions
+    }
+  }
+}

@@ -1,0 +1,61 @@
+import Attribution
+import Autodiff
+import Files
+import Networks
+
+/// A locator's prediction for one image: the probability that each place shows any of the regions.
+public struct RegionMap: Sendable {
+  /// rows x columns.
+  private let cells: [Float]
+
+  private let upsampling: BilinearUpsampling
+
+  private static let threshold: Float = 0.5
+
+  /// Returns the map of each image.
+  /// - Parameter output: that of `Network.regionLayer`, batch x rows x columns x (1 + regions).
+  package static func all(in output: Tensor, geometry: MapGeometry) -> [RegionMap] {
+    let upsampling = BilinearUpsampling(geometry)
+    let values = output.array
+    let channels = output.shape[3]
+    return (0..<output.shape[0]).map { image in
+      let cells = (image * geometry.cellCount..<(image + 1) * geometry.cellCount).map { cell -> Float in
+        let background = values[cell * channels]
+        return background.isFinite ? 1 - background : 0
+      }
+      return RegionMap(cells: cells, upsampling: upsampling)
+    }
+  }
+
+  /// Returns a text that identifies some maps.
+  package static func digest(of maps: [RegionMap]) -> String {
+    let hash = BLAKE2b()
+    for map in maps {
+      map.cells.withUnsafeBytes { hash.update($0) }
+    }
+    return hash.hexDigest
+  }
+
+  var width: Int { upsampling.geometry.columns.pixelCount }
+
+  /// height x width, from 0 to 1.
+  public var probabilities: [Float] { upsampling.upsample(cells) }
+
+  /// Whether each pixel more probably shows a region than the background: height x width.
+  public var region: [Bool] { probabilities.map { $0 >= Self.threshold } }
+
+  /// The fraction of the image that `region` covers; 0 if no region was found.
+  public var area: Double {
+    let region = region
+    return Double(region.count { $0 }) / Double(region.count)
+  }
+
+  /// Returns the Dice coefficient of `region` and a mask of height x width; `nil` if the mask is empty.
+  package func dice(with mask: [Bool]) -> Double? {
+    let maskCount = mask.count { $0 }
+    guard maskCount > 0 else { return nil }
+    let region = region
+    let commonCount = zip(region, mask).count { $0 && $1 }
+    return Double(2 * commonCount) / Double(maskCount + region.count { $0 })
+  }
+}

@@ -1,0 +1,192 @@
+import Attribution
+import Autodiff
+import Foundation
+import Images
+import Kernels
+import Mitigations
+import ModelExchange
+import Networks
+import Studies
+import StudyTestKit
+import Testing
+import Training
+
+/// The parts of the mitigations that predict regions.
+@Suite struct RegionTests {
+  /// From scikit-learn 1.9: `LogisticRegression(C=1 / (0.1 * 30), tol=1e-10)` after a `StandardScaler`.
+  @Test func `logistic regression equals that of scikit-learn`() {
+    let inputs = (0..<30).flatMap { sample -> [Float] in
+      let x = Float(sample)
+      return [sin(x), 50 + 2 * cos(3 * x), Float(sample % 3) + sin(7 * x)]
+    }
+    let targets = (0..<30).flatMap { sample in (0..<3).map { Float($0 == sample % 3 ? 1 : 0) } }
+    let regression = LogisticRegression(
+      inputs: Tensor([30, 3], inputs), targets: Tensor([30, 3], targets), scaling: .eachInput, penalty: 0.1)
+    let probabilities = softmax(matrixProduct(Tensor([30, 3], inputs), regression.kernel, bias: regression.bias)).array
+    let expected: [Float] = [0.6172, 0.2799, 0.1029, 0.1659, 0.4309, 0.4032, 0.0346, 0.1921, 0.7733]
+    #expect(zip(probabilities, expected).allSatisfy { abs($0 - $1) < 2e-3 }, "\(probabilities.prefix(9))")
+  }
+
+  /// A network whose feature map is the image itself, of 2 x 2 pixels with 3 channels.
+  private static func pooled(regionCount: Int) throws -> Network {
+    var network = Network(name: "identity", inputShape: [2, 2, 3])
+    try network.add("features", Activation(.clip(-100, 100)))
+    try network.add("flatten", Reshaping([12]))
+    try network.add("classifier", Dense(2))
+    return try network.poolingByRegions(regionCount: regionCount)
+  }
+
+  @Test func `each region is pooled by its squared probabilities`() throws {
+    let network = try Self.pooled(regionCount: 2)
+    var parameters = network.initialParameters(seed: 1)
+    parameters[Network.locatorKernel] = Tensor([3, 3], [1, 0, 0, 0, 1, 0, 0, 0, 1])
+    // With this locator, the features are the logarithms of the probabilities.
+    let probabilities: [[Float]] = [[0.1, 0.8, 0.1], [0.2, 0.4, 0.4], [0.98, 0.01, 0.01], [0.3, 0.1, 0.6]]
+    let image = Tensor([1, 2, 2, 3], probabilities.joined().map { log($0) })
+    let expected = [1, 2].flatMap { region in
+      let weights = probabilities.map { $0[region] * $0[region] }
+      return (0..<3).map { channel in
+        zip(weights, probabilities).reduce(0) { $0 + $1.0 * log($1.1[channel]) } / weights.reduce(0, +)
+      }
+    }
+    let pooled = network.output(of: network.headInputIndex, image, parameters).array
+    #expect(pooled.count == 6 && zip(pooled, expected).allSatisfy { abs($0 - $1) < 1e-5 }, "\(pooled)")
+    #expect(network.headParameterNames == ["region_classifier/kernel", "region_classifier/bias"])
+  }
+
+  @Test(arguments: ["compact", "resnet18", "mobilenet_v2", "dinov2_small"])
+  func `pooled network shares the features of its backbone`(model: String) throws {
+    let format = ImageFormat(height: 168, width: 168, classes: ["a", "b", "c"], segments: [])
+    let backbone = try ModelKind.named(model).network(for: format)
+    for network in [try backbone.poolingByRegions(regionCount: 3), try backbone.locating(regionCount: 3)] {
+      #expect(network.featureLayerIndex == backbone.featureLayerIndex)
+      #expect(network.mapGeometry(ofLayer: Network.regionLayer)?.cellCount ?? 0 >= 25)
+    }
+  }
+
+  @Test func `exported network has the same logits and regions`() throws {
+    let network = try Network.compact.poolingByRegions(regionCount: 2)
+    let parameters = network.initialParameters(seed: 2, lastLayer: .fanInUniform)
+    let classes = (0..<network.classCount).map { "\($0)" }
+    let file = try ONNXModel(network, parameters, classNames: classes, preprocessing: "pixels").encoded()
+    let imported = try ImportedNetwork(onnx: file, name: "pooled.onnx")
+    let importedParameters = Parameters(imported.weights.map { ($0.key, Tensor($0.value.shape, $0.value.buffer)) })
+    let images = TrainingSamples.images.test.tensor(0..<2, channels: network.imageChannels)
+    let logits = imported.network(images, importedParameters).logits.array
+    #expect(zip(logits, network(images, parameters).logits.array).allSatisfy { abs($0 - $1) < 1e-4 })
+    let original = try #require(RegionLocator(in: network, parameters)).maps(from: images)[1].probabilities
+    let copy = try #require(RegionLocator(in: imported.network, importedParameters)).maps(from: images)[1].probabilities
+    #expect(zip(original, copy).allSatisfy { abs($0 - $1) < 1e-4 })
+  }
+
+  /// The map of an image of 100 x 100 pixels, with a probability of 0.9 in some rectangles.
+  private static func map(_ rectangles: [(rows: Range<Int>, columns: Range<Int>)]) -> RegionMap {
+    let values = (0..<100 * 100).flatMap { pixel -> [Float] in
+      let isInside = rectangles.contains { $0.rows.contains(pixel / 100) && $0.columns.contains(pixel % 100) }
+      return isInside ? [0.1, 0.9] : [1, 0]
+    }
+    return RegionMap.all(in: Tensor([1, 100, 100, 2], values), geometry: MapGeometry(height: 100, width: 100))[0]
+  }
+
+  @Test func `crop keeps large parts with a margin, and nothing between them`() {
+    let crop = RegionCrop(Self.map([(20..<60, 10..<30), (20..<60, 60..<80), (90..<93, 90..<93)]))
+    #expect(crop.rows == 18..<62 && crop.columns == 8..<82)
+    // Each pixel has the number of its column.
+    let image = Tensor([1, 100, 100, 1], (0..<100 * 100).map { Float($0 % 100) })
+    let row = Array(RegionCrop.apply([crop], to: image).array[5000..<5100])
+    #expect(row[0] == 8 && row[99] == 81 && row[50] == 0)
+    #expect(abs(row[20] - (8 + 20.5 * 0.74 - 0.5)) < 1e-3)
+    let placed = crop.placingInImage([Float](repeating: 1, count: 100 * 100))
+    #expect(placed.count { $0 == 1 } == 44 * 74 && placed[18 * 100 + 8] == 1 && placed[17 * 100 + 8] == 0)
+  }
+
+  @Test func `map without a region has no area, and its crop is the whole image`() {
+    let map = Self.map([])
+    #expect(map.area == 0 && RegionCrop(map).rows == 0..<100 && RegionCrop(map).columns == 0..<100)
+    let mask = (0..<100 * 100).map { $0 < 2000 }
+    #expect(map.dice(with: mask) == 0 && Self.map([(10..<30, 0..<100)]).dice(with: mask) == 0.5)
+  }
+}
+
+/// Trials with mitigations that predict regions.
+@Suite struct RegionTrialTests {
+  private static func weights() throws -> PretrainedWeights {
+    let data = try Network.compact.initialParameters(seed: 77).safetensors().encoded()
+    return try PretrainedWeights(of: .compact, data: data, name: "shared")
+  }
+
+  private static func trial(_ types: [MitigationKind], _ layers: TrainableLayers) -> Trial {
+    var arm = TrainingSamples.arm(trainedLayers: layers)
+    arm.mitigations = types.map(MitigationSettings.init)
+    return TrainingSamples.trial(arm, weights: WeightsFile(path: "shared", digest: ""))
+  }
+
+  @Test(
+    arguments: [[MitigationKind.regionPooling], [.secondPass], [.secondPass, .regionPooling]],
+    [TrainableLayers.head, .from("conv4"), .all])
+  func `resumed trial equals an undisturbed one, and finds the heart`(
+    types: [MitigationKind], layers: TrainableLayers
+  ) throws {
+    let trial = Self.trial(types, layers)
+    let undisturbed = try TrialDirectory()
+    let result = try undisturbed.train(trial, pretrained: Self.weights())
+    #expect(try #require(result.regionOverlap?.dice) > 0.4)
+    #expect(result.rejectionReason(for: trial, files: TrialResult.fileNames) == nil)
+    #expect(try undisturbed.weights().count <= trial.maxWeightsFileSize)
+    let disturbed = try TrialDirectory()
+    var checks = 4
+    while (try? disturbed.train(trial, pretrained: Self.weights(), cancelAfter: checks)) == nil, checks < 500 {
+      checks += 7
+    }
+    #expect(try disturbed.weights() == undisturbed.weights())
+  }
+
+  @Test func `locator is trained only if the layers before it are`() throws {
+    for layers in [TrainableLayers.head, .all] {
+      let result = try TrialDirectory().train(Self.trial([.regionPooling], layers), pretrained: Self.weights())
+      #expect((result.epochs[0].gradientNorms != nil) == (layers == .all))
+    }
+  }
+
+  @Test func `pooling needs no further features, and a second pass one set`() throws {
+    let sandbox = FeatureSandbox()
+    for (types, fileCount) in [([MitigationKind](), 3), ([.regionPooling], 3), ([.secondPass], 6)] {
+      try TrialDirectory().train(Self.trial(types, .head), pretrained: Self.weights(), features: sandbox.cache())
+      #expect(sandbox.files().count == fileCount, "\(types.map(\.name))")
+    }
+  }
+
+  @Test(arguments: [
+    ("second_pass", "`second_pass` finds the region with a pretrained network; set `weights`"),
+    ("{type: region_pooling, mask: shuffled}", "mask: does not apply to `region_pooling`"),
+    ("{type: second_pass, weight: 2}", "weight: does not apply to `second_pass`, which adds no loss"),
+    ("[recommended, background_exchange]", "`recommended` is `background_exchange` here"),
+    ("[region_pooling, cdep]", "with the head that pools by regions, `cdep` does not support"),
+  ])
+  func `invalid setting is rejected`(mitigation: String, message: String) {
+    let failure = StudySamples.failure(StudySamples.valid(replacing: "{type: energy, weight: 0.5}", by: mitigation))
+    #expect(failure?.contains(message) == true, "\(failure ?? "no error")")
+  }
+
+  @Test func `recommended depends on the network, and a study that was begun keeps its own`() throws {
+    func study(_ settings: String) throws -> Study {
+      let text = StudySamples.valid(replacing: "{type: energy, weight: 0.5}", by: "recommended")
+      return try StudyFile.parse(text: settings + text, name: "study.yaml")
+    }
+
+    func type(in study: Study) -> MitigationKind {
+      study.experiments[0].arms[1].mitigations[0].type
+    }
+
+    let frozen = try study("model: resnet18\nweights: timm/resnet18.a1_in1k\ntrainable_layers: head\n")
+    #expect(type(in: frozen) == .regionPooling)
+    #expect(try type(in: study("")) == .backgroundExchange)
+    var begun = frozen
+    begun.experiments[0].arms[1].mitigations = [MitigationSettings(.backgroundExchange)]
+    #expect(frozen.resolvingFiles(from: begun.trials()) == begun)
+    #expect(frozen.keepingRecommendations(of: begun) == begun)
+    // A user who changes a named mitigation to `recommended` wants another one.
+    begun.experiments[0].arms[1].recommendedIndex = nil
+    #expect(frozen.keepingRecommendations(of: begun) == frozen)
+  }
+}

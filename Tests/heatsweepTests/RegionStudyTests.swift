@@ -1,0 +1,153 @@
+import Autodiff
+import Documents
+import Foundation
+import Images
+import Networks
+import Randomness
+import TestKit
+import Testing
+
+extension EndToEndTests {
+  /// Mitigations that predict regions, and patients with two views, from image files to predictions.
+  @Suite struct RegionStudyTests {
+    private static let side = 96
+    private let sandbox: StudySandbox
+
+    init() throws {
+      sandbox = try StudySandbox()
+      let network = try #require(Architecture(named: "compact"))
+        .network(imageHeight: Self.side, imageWidth: Self.side, imageChannels: 1, classCount: 2)
+      try network.initialParameters(seed: 3).safetensors().write(to: sandbox.root.appending(path: "start.safetensors"))
+    }
+
+    /// Writes a table of patients with a bright disc, which is brighter in one view than in the other. The class says
+    /// in which, so that no single image reveals it.
+    /// - Parameter misplacedMasks: the patients whose masks are in the wrong place.
+    private func writePatients(_ patients: Range<Int>, to folder: String, misplacedMasks: Set<Int> = []) throws {
+      let url = sandbox.root.appending(path: folder)
+      try FileManager.default.createDirectory(at: url, withIntermediateDirectories: true)
+      var table = "image,mask,label,patient,phase\n"
+      for patient in patients {
+        for view in 0..<2 {
+          var random = RandomGenerator(seed: UInt64(2 * patient + view))
+          let row = 25 + random.uniform(below: 46)
+          let column = 25 + random.uniform(below: 46)
+          let isInside = (0..<Self.side * Self.side).map { pixel in
+            hypot(Double(pixel / Self.side - row), Double(pixel % Self.side - column)) < 22
+          }
+          let brightness = (patient + view).isMultiple(of: 2) ? 140 : 220
+          let pixels = isInside.map { UInt8(($0 ? brightness : 20) + random.uniform(below: 30)) }
+          let mask = isInside.map { UInt8($0 != misplacedMasks.contains(patient) ? 255 : 0) }
+          let name = "\(patient)-\(view)"
+          for (values, file) in [(pixels, "\(name).png"), (mask, "\(name)-mask.png")] {
+            let png = try PNGWriter.encode(values, width: Self.side, height: Self.side, as: .gray)
+            try png.write(to: url.appending(path: file))
+          }
+          let label = patient.isMultiple(of: 2) ? "rising" : "falling"
+          table += "\(name).png,\(name)-mask.png,\(label),\(patient),\(["ED", "ES"][view])\n"
+        }
+      }
+      try sandbox.write(table, to: "\(folder)/images.csv")
+    }
+
+    private func runStudy(arms: [String], output: String = "output", settings: String = "") throws {
+      try sandbox.write(
+        """
+        name: discs
+        weights: start.safetensors
+        trainable_layers: head
+        epochs: 2
+        trials_per_arm: 4
+        evaluation: {methods: [hirescam], robustness: false}
+        \(settings)
+        experiments:
+          - name: discs
+            data: {table: scans/images.csv, split: {folds: 4}}
+            arms: [{name: plain}, \(arms.map { "{name: \($0), mitigation: \($0)}" }.joined(separator: ", "))]
+
+        """, to: "discs.yaml")
+      let run = try sandbox.start(["run", "discs.yaml", "--workers", "2", "--output", output])
+      #expect(try run.waitForExit() == 0, "\(run.errors)")
+    }
+
+    private func rows(_ file: String) throws -> [[String: String]] {
+      let table = try CSVTable(path: sandbox.root.appending(path: file).path)
+      return table.rows.map { Dictionary(uniqueKeysWithValues: zip(table.columns, $0.cells)) }
+    }
+
+    @Test func `models find regions in new images, and classify patients by both views`() throws {
+      try writePatients(0..<32, to: "scans")
+      try writePatients(100..<110, to: "new")
+      try runStudy(arms: ["region_pooling", "second_pass"], settings: "external: new")
+      for (id, row) in try sandbox.results() {
+        func number(_ column: String) -> Double {
+          row[column].flatMap(Double.init) ?? .nan
+        }
+
+        guard row["arm"] != "plain" else {
+          #expect(row["region_dice"] == "")
+          continue
+        }
+        #expect(number("region_dice") > 0.7 && number("external_region_dice") > 0.7, "\(id)")
+        #expect(number("patient_accuracy") == 1 && number("external_patient_accuracy") == 1, "\(id)")
+        #expect(number("external_accuracy") < 0.85, "\(id)")
+      }
+      let report = try String(contentsOf: sandbox.file("report.html"), encoding: .utf8)
+      #expect(report.contains("Predicted regions in test images") && report.contains("regions in images of “new”"))
+
+      let black = [UInt8](repeating: 20, count: Self.side * Self.side)
+      try PNGWriter.encode(black, width: Self.side, height: Self.side, as: .gray)
+        .write(to: sandbox.root.appending(path: "empty.png"))
+      for arm in ["region_pooling", "second_pass"] {
+        _ = try sandbox.run("predict", "output", "new/images.csv", "--arm", arm, "--heatmaps", arm, "--output", "p.csv")
+        for row in try rows("p.csv") {
+          let patient = try #require(row["patient"].flatMap { Int($0) })
+          #expect(row["patient_predicted"] == (patient.isMultiple(of: 2) ? "rising" : "falling"))
+          // The disc covers a sixth of the image.
+          #expect(abs(try #require(row["region_area"].flatMap(Double.init)) - 0.165) < 0.07)
+          #expect(FileManager.default.fileExists(atPath: sandbox.root.appending(path: row["region"] ?? "?").path))
+        }
+        #expect(try sandbox.run("predict", "output", "empty.png", "--arm", arm).output.contains("none found"))
+      }
+
+      _ = try sandbox.run("model", "export", "output", "--best", "--arm", "region_pooling", "--output", "pooled.onnx")
+      #expect(try sandbox.run("predict", "pooled.onnx", "empty.png").output.contains("none found"))
+      let refused = try sandbox.run("model", "export", "output", "--best", "--arm", "second_pass")
+      #expect(refused.errors.contains("a model with a second pass cannot be exported"), "\(refused.errors)")
+    }
+
+    @Test func `locators do not see the masks of the images that they are tested on`() throws {
+      func locators(in output: String) throws -> [[Float]?] {
+        try [("region_pooling", "locator/kernel"), ("second_pass", "first_pass/locator/kernel")].map { arm, tensor in
+          let file = sandbox.root.appending(path: "\(output)/models/discs-\(arm)-01/weights.safetensors")
+          return try Safetensors(contentsOf: file)[tensor]?.array
+        }
+      }
+
+      func tested(by trial: String, in output: String) throws -> Set<Int> {
+        let images = try rows("\(output)/images.csv").filter { $0["trial_id"] == trial }
+        return Set(images.compactMap { $0["patient"].flatMap { Int($0) } })
+      }
+
+      try writePatients(0..<32, to: "scans")
+      try runStudy(arms: ["region_pooling", "second_pass"])
+      let original = try locators(in: "output")
+      #expect(!original.contains(nil))
+      let patients = try tested(by: "discs-plain-01", in: "output")
+      try writePatients(0..<32, to: "scans", misplacedMasks: patients)
+      try runStudy(arms: ["region_pooling", "second_pass"], output: "changed")
+      #expect(try tested(by: "discs-plain-01", in: "changed") == patients)
+      #expect(try locators(in: "changed") == original)
+      let dice = try rows("changed/results.csv").filter { $0["replicate"] == "1" }.compactMap { $0["region_dice"] }
+      #expect(dice.compactMap(Double.init).filter { $0 < 0.2 }.count == 2, "\(dice)")
+    }
+
+    @Test func `patient classifiers are not used unless all arms have one`() throws {
+      try writePatients(0..<32, to: "scans")
+      try runStudy(arms: ["region_pooling", "energy"])
+      let accuracies = try sandbox.results().values.filter { $0["arm"] == "region_pooling" }
+        .compactMap { $0["patient_accuracy"].flatMap(Double.init) }
+      #expect(accuracies.count == 4 && accuracies.reduce(0, +) / 4 < 0.85, "\(accuracies)")
+    }
+  }
+}

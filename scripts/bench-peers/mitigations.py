@@ -1,0 +1,200 @@
+#!/usr/bin/env python3
+"""Compares the mitigations that use masks, on real patients and on photographs with natural shortcuts.
+
+    mitigations.py [--only TASK]... [--network NETWORK]... [--heatsweep PROGRAM] [--directory DIRECTORY]
+
+Downloads the datasets from GitHub, writes a study for each task and network, runs it, and prints its verdict. The results are in cluster/evidence.md.
+Needs git, Pillow, NumPy, pandas, openpyxl and h5py, and for the photographs what nature.py needs. The datasets serve for measurements, under the
+terms of their authors.
+"""
+
+import argparse
+import csv
+import io
+import re
+import shutil
+import subprocess
+from pathlib import Path
+
+import numpy as np
+from PIL import Image
+
+from folders import clone
+
+FROZEN = "trainable_layers: head"
+LOSSES = ["paper", "energy", "contrastive"]
+REGIONS = ["region_pooling", "second_pass"]
+
+# The fields of the study, the side of the images, and the mitigations that are compared with none.
+NETWORKS = {
+    "dinov2": (["model: dinov2_small", "weights: facebook/dinov2-small", FROZEN], 224, [*REGIONS, "background_exchange"]),
+    "resnet18": (["model: resnet18", "weights: timm/resnet18.a1_in1k", FROZEN], 224, [*LOSSES, *REGIONS, "background_exchange"]),
+    "fine-tuned": (
+        ["model: resnet18", "weights: timm/resnet18.a1_in1k", "trainable_layers: layer3", "target_layers: layer3", "epochs: 5"],
+        128,
+        ["contrastive", *REGIONS],
+    ),
+}
+
+# The dataset with which models are trained, and the external test set.
+PATIENTS = {"busi": ("busi", "breast"), "shenzhen": ("shenzhen", "montgomery"), "acdc": ("acdc", None)}
+PHOTOGRAPHS = {
+    "bees": "bees on flowers, ants elsewhere",
+    "dogs": "dogs in green surroundings, cats elsewhere",
+    "tomatoes": "two diseases of tomatoes, each from a laboratory",
+    "pneumonia": "pneumonia in children, healthy adults",
+    "faces": "young women, old men",
+}
+MAX_SIDE = 512
+
+
+class Repository:
+    """The files of a repository's last commit."""
+
+    def __init__(self, name, directory):
+        self.git = ["git", "-c", "core.quotePath=false", "-C", clone(name, directory)]
+        self.paths = subprocess.check_output([*self.git, "ls-tree", "-r", "--name-only", "HEAD"], text=True).splitlines()
+
+    def matches(self, pattern):
+        return [match for path in self.paths if (match := re.fullmatch(pattern, path))]
+
+    def open(self, path):
+        return io.BytesIO(subprocess.check_output([*self.git, "show", f"HEAD:{path}"]))
+
+    def image(self, path):
+        return Image.open(self.open(path))
+
+    def mask(self, *paths):
+        """1 where any of the files is bright, otherwise 0."""
+        layers = [np.asarray(self.image(path).convert("RGB").convert("L")) > 127 for path in paths]
+        return Image.fromarray(np.any(layers, axis=0).astype(np.uint8))
+
+
+def busi(directory):
+    """Al-Dhabyani et al., 2020."""
+    files = Repository("yirutsai/Breast-ultrasound-dataset", directory)
+    for match in files.matches(r"data/(benign|malignant)/images/(.*)\.png"):
+        label, name = match.groups()
+        masks = [mask[0] for mask in files.matches(rf"data/{label}/mask/{re.escape(name)}_mask.*\.png")]
+        yield files.image(match[0]), files.mask(*masks), {"label": label, "patient": name}
+
+
+def breast(directory):
+    """BrEaST: Pawlowska et al., 2024."""
+    import pandas
+
+    files = Repository("nbayt/CSC-752-Project", directory)
+    folder = "BrEaST-Lesions_USG-images_and_masks"
+    for case in pandas.read_excel(files.open(files.matches(r"BrEaST[^/]*\.xlsx")[0][0])).itertuples():
+        if case.Classification != "normal":
+            image = files.image(f"{folder}/{case.Image_filename}")
+            yield image, files.mask(f"{folder}/{case.Mask_tumor_filename}"), {"label": case.Classification, "patient": case.CaseID}
+
+
+def chest_x_rays(directory, prefix):
+    """Jaeger et al., 2014."""
+    files = Repository("rochadiego/MultiResUNet-lung-segmentation", directory)
+    for match in files.matches(rf"data/cxr/(({prefix}.*)_([01])\.png)"):
+        name, patient, diagnosis = match.groups()
+        yield files.image(match[0]), files.mask(f"data/masks/{name}"), {"label": ["normal", "tuberculosis"][int(diagnosis)], "patient": patient}
+
+
+def acdc(directory):
+    """Bernard et al., 2018: three middle slices in both phases, and their central 224 x 224 pixels."""
+    import h5py
+
+    files = Repository("HiLab-git/WSL4MIS", directory)
+    for patient in range(1, 101):
+        volumes = [h5py.File(files.open(match[0])) for match in files.matches(rf"data/ACDC/ACDC_training_volumes/patient{patient:03}_.*\.h5")]
+        slices_with_heart = np.flatnonzero(volumes[0]["label"][:].any(axis=(1, 2)))
+        middle = slices_with_heart[len(slices_with_heart) // 2]
+        diagnosis = ["DCM", "HCM", "MINF", "NOR", "RV"][(patient - 1) // 20]
+        for phase, volume in zip(["ED", "ES"], volumes):
+            intensities = volume["image"][:]
+            gray = 255 * np.clip(intensities / np.percentile(intensities, 99.5), 0, 1)
+            top, left = gray.shape[1] // 2 - 112, gray.shape[2] // 2 - 112
+            box = (left, top, left + 224, top + 224)
+            for index in range(middle - 2, middle + 1):
+                image = Image.fromarray(gray[index].astype(np.uint8)).crop(box)
+                mask = Image.fromarray(volume["label"][index].astype(np.uint8)).crop(box)
+                yield image, mask, {"label": diagnosis, "patient": patient, "phase": phase}
+
+
+READERS = {
+    "busi": busi,
+    "breast": breast,
+    "shenzhen": lambda directory: chest_x_rays(directory, "CHNCXR"),
+    "montgomery": lambda directory: chest_x_rays(directory, "MCUCXR"),
+    "acdc": acdc,
+}
+
+
+def prepare(name, directory):
+    """Writes the images and masks of a dataset and the table images.csv, unless it exists."""
+    folder = directory / name
+    if (folder / "images.csv").exists():
+        return
+    (folder / "images").mkdir(parents=True, exist_ok=True)
+    (folder / "masks").mkdir(exist_ok=True)
+    rows = []
+    for number, (image, mask, fields) in enumerate(READERS[name](directory)):
+        image = image if image.mode == "L" else image.convert("RGB")
+        image.thumbnail((MAX_SIDE, MAX_SIDE))
+        row = {"image": f"images/{number}.png", "mask": f"masks/{number}.png", **fields}
+        image.save(folder / row["image"], compress_level=1)
+        mask.resize(image.size, Image.NEAREST).save(folder / row["mask"])
+        rows.append(row)
+    with open(folder / "images.csv", "w", newline="") as file:
+        table = csv.DictWriter(file, list(rows[0]))
+        table.writeheader()
+        table.writerows(rows)
+
+
+def run_study(program, directory, name, network, data, external, metric):
+    settings, side, mitigations = NETWORKS[network]
+    lines = [f"name: {name}", *settings, "trials_per_arm: 5", "evaluation: {methods: [hirescam], robustness: false}"]
+    if external:
+        lines.append(f"external: {external}")
+    lines += ["experiments:", f"  - name: {name}", f"    data: {{{data}, size: [{side}, {side}], split: {{folds: 5}}}}", "    arms:", "      - {name: none}"]
+    lines += [f"      - {{name: {mitigation}, mitigation: {mitigation}}}" for mitigation in mitigations]
+    lines.append(f"comparisons: [{{reference: none, arms: [{', '.join(mitigations)}], metrics: [{metric}]}}]")
+    (directory / f"{name}.yaml").write_text("\n".join(lines) + "\n")
+    subprocess.run([program, "run", f"{name}.yaml"], cwd=directory, check=True)
+
+
+def run_patients(program, directory, task, network):
+    training, external = PATIENTS[task]
+    for name in filter(None, [training, external]):
+        prepare(name, directory)
+    metric = "external_auroc" if external else "patient_accuracy"
+    run_study(program, directory, f"{task}-{network}", network, f"table: {training}/images.csv", external, metric)
+
+
+def run_photographs(program, directory, task, network):
+    """These have no masks, so that `heatsweep masks` makes some."""
+    import nature
+
+    folder = nature.prepare(PHOTOGRAPHS[task], directory)
+    if not (folder / "train-masked.yaml").exists():
+        subprocess.run([program, "masks", "train"], cwd=folder, check=True)
+    data = "folder: train, masks: heatsweep-masks-train/masks"
+    run_study(program, folder, f"{task}-{network}", network, data, "truth", "external_balanced_accuracy")
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--only", action="append", choices=[*PATIENTS, *PHOTOGRAPHS])
+    parser.add_argument("--network", action="append", choices=list(NETWORKS), help="default: dinov2")
+    parser.add_argument("--heatsweep", default="heatsweep", help="the program")
+    parser.add_argument("--directory", type=Path, default=Path.home() / ".cache" / "heatsweep-datasets", help="for the datasets and results")
+    options = parser.parse_args()
+    options.directory.mkdir(parents=True, exist_ok=True)
+    program = Path(shutil.which(options.heatsweep) or parser.error(f"{options.heatsweep}: no such program")).resolve()
+    for task in options.only or [*PATIENTS, *PHOTOGRAPHS]:
+        for network in options.network or ["dinov2"]:
+            run = run_patients if task in PATIENTS else run_photographs
+            run(program, options.directory, task, network)
+
+
+if __name__ == "__main__":
+    main()
