@@ -39,7 +39,7 @@ import Training
   @Test func `each region is pooled by its squared probabilities`() throws {
     let network = try Self.pooled(regionCount: 2)
     var parameters = network.initialParameters(seed: 1)
-    parameters[Network.locatorKernel] = Tensor([3, 3], [1, 0, 0, 0, 1, 0, 0, 0, 1])
+    parameters[Network.locatorKernel] = Tensor([1, 1, 3, 3], [1, 0, 0, 0, 1, 0, 0, 0, 1])
     // With this locator, the features are the logarithms of the probabilities.
     let probabilities: [[Float]] = [[0.1, 0.8, 0.1], [0.2, 0.4, 0.4], [0.98, 0.01, 0.01], [0.3, 0.1, 0.6]]
     let image = Tensor([1, 2, 2, 3], probabilities.joined().map { log($0) })

@@ -93,7 +93,7 @@ extension EndToEndTests {
         #expect(number("external_accuracy") < 0.85, "\(id)")
       }
       let report = try String(contentsOf: sandbox.file("report.html"), encoding: .utf8)
-      #expect(report.contains("Predicted regions in test images") && report.contains("regions in images of “new”"))
+      #expect(report.contains("Dice with the masks") && report.contains("the first images of “new” of each class"))
 
       let black = [UInt8](repeating: 20, count: Self.side * Self.side)
       try PNGWriter.encode(black, width: Self.side, height: Self.side, as: .gray)

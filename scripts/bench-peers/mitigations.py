@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares the mitigations that use masks, on real patients and on photographs with natural shortcuts.
 
-    mitigations.py [--only TASK]... [--network NETWORK]... [--heatsweep PROGRAM] [--directory DIRECTORY]
+    mitigations.py [--only TASK]... [--network NETWORK]... [--without MITIGATION]... [--heatsweep PROGRAM] [--directory DIRECTORY]
 
 Downloads the datasets from GitHub, writes a study for each task and network, runs it, and prints its verdict. The results are in cluster/evidence.md.
 Needs git, Pillow, NumPy, pandas, openpyxl and h5py, and for the photographs what nature.py needs. The datasets serve for measurements, under the
@@ -22,17 +22,16 @@ from PIL import Image
 from folders import clone
 
 FROZEN = "trainable_layers: head"
-LOSSES = ["paper", "energy", "contrastive"]
-REGIONS = ["region_pooling", "second_pass"]
+MITIGATIONS = ["paper", "energy", "contrastive", "region_pooling", "second_pass", "background_exchange"]
 
 # The fields of the study, the side of the images, and the mitigations that are compared with none.
 NETWORKS = {
-    "dinov2": (["model: dinov2_small", "weights: facebook/dinov2-small", FROZEN], 224, [*REGIONS, "background_exchange"]),
-    "resnet18": (["model: resnet18", "weights: timm/resnet18.a1_in1k", FROZEN], 224, [*LOSSES, *REGIONS, "background_exchange"]),
+    "dinov2": (["model: dinov2_small", "weights: facebook/dinov2-small", FROZEN], 224, MITIGATIONS),
+    "resnet18": (["model: resnet18", "weights: timm/resnet18.a1_in1k", FROZEN], 224, MITIGATIONS),
     "fine-tuned": (
         ["model: resnet18", "weights: timm/resnet18.a1_in1k", "trainable_layers: layer3", "target_layers: layer3", "epochs: 5"],
         128,
-        ["contrastive", *REGIONS],
+        ["contrastive", "region_pooling", "second_pass"],
     ),
 }
 
@@ -185,11 +184,14 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", action="append", choices=[*PATIENTS, *PHOTOGRAPHS])
     parser.add_argument("--network", action="append", choices=list(NETWORKS), help="default: dinov2")
+    parser.add_argument("--without", action="append", default=[], metavar="MITIGATION", help="background_exchange takes more time than all others")
     parser.add_argument("--heatsweep", default="heatsweep", help="the program")
     parser.add_argument("--directory", type=Path, default=Path.home() / ".cache" / "heatsweep-datasets", help="for the datasets and results")
     options = parser.parse_args()
     options.directory.mkdir(parents=True, exist_ok=True)
     program = Path(shutil.which(options.heatsweep) or parser.error(f"{options.heatsweep}: no such program")).resolve()
+    for _, _, mitigations in NETWORKS.values():
+        mitigations[:] = [name for name in mitigations if name not in options.without]
     for task in options.only or [*PATIENTS, *PHOTOGRAPHS]:
         for network in options.network or ["dinov2"]:
             run = run_patients if task in PATIENTS else run_photographs

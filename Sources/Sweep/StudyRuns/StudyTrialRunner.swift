@@ -58,8 +58,13 @@ package struct StudyTrialRunner: TrialRunner {
     trainer.featureCache = features
     features.share(through: session.fileExchange)
     trainer.warn = { session.log("warning: \($0)") }
-    trainer.reportProgress = { session.report(fraction: $0, description: $1) }
-    trainer.isCancelled = { session.isCancelled }
+    let progress = ProgressRelay { session.report(fraction: $0, description: $1) }
+    trainer.reportProgress = { progress.report($0, $1) }
+    // The trainer asks between all batches.
+    trainer.isCancelled = {
+      progress.didAdvance()
+      return session.isCancelled
+    }
     trainer.didSaveCheckpoint = { try session.didSaveCheckpoint($0) }
     // A study for CPUs may have workers that could use a GPU.
     let device = trial.usesGPU == false ? .cpu : device

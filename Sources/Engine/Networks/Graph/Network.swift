@@ -27,6 +27,9 @@ public struct Network: Sendable {
   /// The index of the first layer that is trained; `nil` for that of the head.
   public var firstTrainedLayerIndex: Int?
 
+  /// Lets a network that was derived from another one share its stored features.
+  var maxFeatureLayerIndex = Int.max
+
   /// The indices of the layers that use each layer's output, ascending.
   private(set) var consumers: [[Int]] = []
 
@@ -206,7 +209,7 @@ extension Network {
   package var featureLayerIndex: Int {
     let lastUntrained = min(headStartIndex, firstTrainedLayerIndex ?? .max) - 1
     let firstAttribution = attributionLayers.compactMap(index(ofLayer:)).min() ?? Int.max
-    return lastLayerWithSoleOutput(upTo: min(lastUntrained, firstAttribution))
+    return lastLayerWithSoleOutput(upTo: min(lastUntrained, firstAttribution, maxFeatureLayerIndex))
   }
 
   /// The index of the layer whose output is the input of the first trained layer of the head, such as the pooled

@@ -3,7 +3,7 @@ import Kernels
 
 /// Layers that predict where the regions of the masks are, and a head that pools the features of each region.
 extension Network {
-  /// The dense layer that gives each cell of the feature map a logit for the background and one for each region.
+  /// The 1 x 1 convolution that gives each cell of the feature map a logit for the background and for each region.
   package static let locatorLayer = "locator"
 
   /// The softmax of the locator's logits.
@@ -22,7 +22,7 @@ extension Network {
   /// The index of `regionLayer`; `nil` without a locator.
   package var regionLayerIndex: Int? {
     layers.lastIndex { layer in
-      layer.name == Self.regionLayer && layer.operation is Softmax && layer.shape.rank == 3 && layer.geometry != nil
+      layer.name == Self.regionLayer && layer.operation is Softmax && layer.geometry != nil
     }
   }
 
@@ -43,7 +43,8 @@ extension Network {
         offset: grid.leadingTokens * channels, sizes: [grid.rows * grid.columns, channels], strides: [channels, 1])
       try network.add("feature_map", Rearrangement(patches, shape: [grid.rows, grid.columns, channels]))
     }
-    try network.add(Self.locatorLayer, Dense(1 + regionCount, initializer: .fanInUniform))
+    let locator = Convolution(filters: 1 + regionCount, window: Window(1), hasBias: true, initializer: .fanInUniform)
+    try network.add(Self.locatorLayer, locator)
     try network.add(Self.regionLayer, Softmax())
     return network
   }
@@ -72,13 +73,14 @@ extension Network {
     return network
   }
 
-  /// Returns the layers up to an index, with the same target layers as far as they are among these.
+  /// Returns the layers up to an index, with the same features and target layers as far as they are among these.
   package func prefix(through index: Int) throws -> Network {
     var network = Network(name: name, inputShape: inputShape)
     for layer in layers[...index] {
       try network.add(layer.name, layer.operation, layer.inputs, aliases: layer.aliases)
     }
     network.inputNormalization = inputNormalization
+    network.maxFeatureLayerIndex = featureLayerIndex
     let remaining = attributionLayers.filter { network.index(ofLayer: $0) != nil }
     network.attributionLayers = remaining.isEmpty ? network.attributionLayers : remaining
     return network

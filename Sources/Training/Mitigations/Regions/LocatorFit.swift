@@ -5,7 +5,7 @@ import Kernels
 import Networks
 import Randomness
 
-/// The fit of a locator's dense layer to masks, while all layers before it are constant.
+/// The fit of a locator's last layer to masks, while all layers before it are constant.
 struct LocatorFit {
   /// A linear layer gains nothing from more images and cells.
   private static let maxImageCount = 400
@@ -54,7 +54,8 @@ struct LocatorFit {
     let regression = LogisticRegression(
       inputs: Tensor([count, inputs.count / count], inputs), targets: Tensor([count, classCount], targets),
       scaling: .eachInput, penalty: Self.penalty)
-    return [Network.locatorKernel: regression.kernel, Network.locatorBias: regression.bias]
+    let kernel = regression.kernel.reshaped(Shape([1, 1] + regression.kernel.shape.sizes))
+    return [Network.locatorKernel: kernel, Network.locatorBias: regression.bias]
   }
 }
 

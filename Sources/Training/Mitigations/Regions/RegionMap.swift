@@ -17,7 +17,7 @@ public struct RegionMap: Sendable {
   package static func all(in output: Tensor, geometry: MapGeometry) -> [RegionMap] {
     let upsampling = BilinearUpsampling(geometry)
     let values = output.array
-    let channels = output.shape[3]
+    let channels = output.shape.count / output.shape[0] / geometry.cellCount
     return (0..<output.shape[0]).map { image in
       let cells = (image * geometry.cellCount..<(image + 1) * geometry.cellCount).map { cell -> Float in
         let background = values[cell * channels]

@@ -187,10 +187,11 @@ public final class FeatureCache: Sendable {
     }
   }
 
-  /// Returns the last layer whose outputs are kept for the locators of all folds: their input if that fits in memory,
-  /// and otherwise the layer of the features.
+  /// Returns the last layer whose outputs are kept for the locators of all folds: their input if that takes time to
+  /// compute and fits in memory, and otherwise the layer of the features.
   private func startOfLocator(in network: Network, imageCount: Int) -> Int {
     guard let index = network.locatorInputIndex, index > network.featureLayerIndex,
+      network.layers[(network.featureLayerIndex + 1)...index].contains(where: { $0.multiplyAccumulates > 0 }),
       4 * network.layers[index].shape.count * imageCount <= Self.maxBytesInMemory
     else { return network.featureLayerIndex }
     return index
