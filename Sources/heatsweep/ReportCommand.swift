@@ -60,6 +60,12 @@ struct TestCommand: ParsableCommand {
 
   @Argument(help: .value("folder", "Folder of new images, or a table."), completion: .directory) var folder: String
 
+  @OptionGroup var patterns: PatternOptions
+
+  private var dataset: ExternalDataset {
+    ExternalDataset(path: folder, filePattern: patterns.files, labelPattern: patterns.labels)
+  }
+
   func run() throws {
     Threads.setCount(AvailableCores.count)
     guard !study.lowercased().hasSuffix(".onnx") else {
@@ -67,7 +73,7 @@ struct TestCommand: ParsableCommand {
       return
     }
     let results = try StudyDirectory(ofStudy: study)
-    try results.test(on: folder) { Logger.console.warning("\($0)") }
+    try results.test(on: dataset) { Logger.console.warning("\($0)") }
     let (report, file, _) = try results.writeReport()
     print(report.summary(directory: results.url.relativePath).joined(separator: "\n"))
     print("\nreport: \(file.path)")
@@ -76,11 +82,13 @@ struct TestCommand: ParsableCommand {
   private func testNetwork() throws {
     let classifier: Classifier
     do {
-      classifier = try Classifier(onnx: URL(filePath: study), classes: DatasetSurvey(folder: folder).classes)
+      classifier = try Classifier(
+        onnx: URL(filePath: study),
+        classes: DatasetSurvey(folder: folder, filePattern: patterns.files, labelPattern: patterns.labels).classes)
     } catch let error as NetworkError {
       throw HeatsweepError("\(error)")
     }
-    let (metrics, counts) = try classifier.metrics(onImagesAt: folder) { Logger.console.warning("\($0)") }
+    let (metrics, counts) = try classifier.metrics(on: dataset) { Logger.console.warning("\($0)") }
     guard let metrics else { throw HeatsweepError("\(study): the outputs are not finite") }
     print(zip(classifier.classes, counts).map { "\($1) of \($0)" }.joined(separator: ", "))
     let positive = classifier.classes.count == 2 ? " (\(classifier.classes[1]))" : ""

@@ -54,7 +54,8 @@ struct StudyArgument: ParsableArguments {
     guard isFolder else {
       guard options == StudyDraft.Options() else {
         throw HeatsweepError(
-          "--model, --epochs and --counterexamples are for folders of images; set these fields in \(study)")
+          "--files, --labels, --model, --epochs and --counterexamples are for folders of images; set these fields in "
+            + study)
       }
       let folder = study.lastIndex(of: "/").map { study[..<$0] } ?? "."
       let advice = "run its folder: heatsweep run \(String(folder).shellWord)"
@@ -129,6 +130,8 @@ struct DraftOptions: ParsableArguments {
     help: .value("folder", "For a folder of images: others in which a shortcut misleads."), completion: .directory)
   var counterexamples: String?
 
+  @OptionGroup var patterns: PatternOptions
+
   func validate() throws {
     if let counterexamples, !FileManager.default.fileExists(atPath: counterexamples) {
       throw ValidationError("--counterexamples: \(counterexamples) does not exist")
@@ -141,7 +144,12 @@ struct DraftOptions: ParsableArguments {
         + SpellingSuggestion.text(for: model, among: names))
   }
 
-  var options: StudyDraft.Options { StudyDraft.Options(model: model, epochs: epochs, counterexamples: counterexamples) }
+  var options: StudyDraft.Options {
+    var options = StudyDraft.Options(model: model, epochs: epochs, counterexamples: counterexamples)
+    options.filePattern = patterns.files
+    options.labelPattern = patterns.labels
+    return options
+  }
 }
 
 /// Options that limit a run to a subset of the study.

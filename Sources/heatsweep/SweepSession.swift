@@ -234,10 +234,10 @@ struct SweepSession {
 
   private func writeReport() throws -> (report: StudyReport, conclusion: DashboardConclusion) {
     let results = try StudyDirectory(directory)
-    for path in results.dueExternalTests {
+    for dataset in results.dueExternalTests {
       // The study is complete without these tests, which can be repeated.
       do {
-        try results.test(on: path) { Logger.console.warning("\($0)") }
+        try results.test(on: dataset) { Logger.console.warning("\($0)") }
       } catch {
         Logger.console.warning("\(error)")
       }

@@ -268,18 +268,18 @@ import Testing
       (
         ["0.jpg", "1.jpg"],
         """
-        images that are not in folders. Move them, list them in a `table`, or set `annotations` if they define the \
-        classes
+        images that are not in folders. Move them, list them in a `table`, or set `labels` or `annotations` if names \
+        or objects define the classes
         """
       ),
-      (images(["cat"]), "only `cat`"), (images(["photos/cat", "photos/dog"]), "only `photos`. Use PHOTOS/photos"),
+      (images(["cat"]), "only `cat`"),
     ]
     for (paths, found) in cases {
       try inFolder(paths) { folder in
         try folder.write("no image", to: "notes.txt")
         let path = folder.url.standardizedFileURL.path
         let message = message { _ = try prepare(folder) }?.replacingOccurrences(of: path, with: "PHOTOS")
-        #expect(message == "PHOTOS: \(expected)\(found)")
+        #expect(message?.prefix { $0 != "\n" } == "PHOTOS: \(expected)\(found)")
       }
     }
   }

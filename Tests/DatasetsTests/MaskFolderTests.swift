@@ -209,7 +209,7 @@ import Testing
     ),
     ("ignore: {box: [0, 0, 0, 20]}", "with left < right and top < bottom, found [0, 0, 0, 20]"),
     ("ignore: {boxes: [0, 0, 9, 9]}", "study.yaml:3: data.ignore.boxes: unknown field"),
-    ("masks: none", "study.yaml:3: data.masks: file not found"),
+    ("masks: missing", "study.yaml:3: data.masks: file not found"),
     (
       "masks: table\nannotations: table",
       "study.yaml:3: data.masks: not allowed: `annotations` already defines the masks"

@@ -55,9 +55,9 @@ import Testing
       #expect(
         folder.message(yaml)
           == """
-          Data_Entry_2017.csv line 8: the label `Effusion|Infiltration` lists several classes, but an image needs \
-          exactly one. Correct the label, or keep only images with a single one by listing the classes, such as \
-          `classes: [Effusion, Hernia]`
+          Data_Entry_2017.csv line 8: the label `Effusion|Infiltration` lists several classes, but several labels per \
+          image are not supported. To train one label against its absence, set `single_label: Effusion`. To keep only \
+          images with a single class, list the classes, such as `classes: [Effusion, Hernia]`
           """
       )
     }
@@ -112,7 +112,7 @@ import Testing
 
       // An image of two classes, and columns that need not be classes.
       try folder.write(text.replacing("1.0,0.0,0.0", with: "1.0,1.0,0.0"), to: "truth.csv")
-      #expect(folder.message("table: truth.csv")?.hasPrefix("truth.csv: missing column `label`; the table has") == true)
+      #expect(folder.message("table: truth.csv")?.contains("the image has the labels `MEL` and `NV`") == true)
       let sexes = ids.indices.map { "\(ids[$0]),arm,\($0 % 2),\(1 - $0 % 2)\n" }
       try folder.write("image,place,male,female\n" + sexes.joined(), to: "truth.csv")
       #expect(folder.message("table: truth.csv")?.hasPrefix("truth.csv: missing column `label`; the table has") == true)
@@ -162,7 +162,8 @@ import Testing
       #expect(images["stage_2_train_images/\(ids[0]).png"]?.mask == nil)
       #expect(try DatasetSurvey(folder: folder.url.path).hasMasks)
       try folder.write(header + rows.joined() + "\(ids[1]),2.0,3.0,10.0,5.0,0\n", to: "stage_2_train_labels.csv")
-      #expect(folder.message(yaml) == "stage_2_train_labels.csv line 14: the image is already listed in line 3")
+      let problem = "stage_2_train_labels.csv line 14: the image is already listed in line 3 with another label"
+      #expect(folder.message(yaml)?.hasPrefix(problem) == true)
     }
   }
 

@@ -91,17 +91,21 @@ private struct TableFolder {
       let cases = [
         (changed("i1.npy", to: ""), "images.csv line 3: column `image`: expected a path, found an empty cell"),
         (
-          changed("i1.npy", to: "i1.jpg"),
-          "images.csv line 3: column `image`: file not found: `i1.jpg`"
+          changed("m1.npy", to: "m1.jpg"),
+          "images.csv line 3: column `mask`: file not found: `m1.jpg`"
         ),
-        (changed("i1.npy", to: "i0.npy"), "images.csv line 3: the image is already listed in line 2"),
+        (
+          changed("i1.npy", to: "i0.npy"),
+          "images.csv line 3: the image is already listed in line 2 with another label, but several labels per image "
+            + "are not supported. To train one label against its absence, set `single_label: b`"
+        ),
         (
           changed("m1.npy", to: "i1.npy"),
           "images.csv line 3: column `mask`: expected another file than the image, found `i1.npy`"
         ),
         (
-          changed("i1.npy", to: "./i0.npy"),
-          "images.csv line 3: the image is already listed in line 2"
+          changed("i2.npy", to: "./i0.npy"),
+          "images.csv line 4: the image is already listed in line 2"
         ),
         (
           changed("i1.npy", to: "images.csv"),
@@ -221,15 +225,13 @@ private struct TableFolder {
 
   @Test func `labels that list several classes are rejected`() throws {
     try inFolder { folder in
-      let reason =
-        """
-         lists several classes, but an image needs exactly one. Correct the label, or keep only images with a single \
-        one by listing the classes, such as `classes: [a, b]`
-        """
-      for list in ["a|b", "b | c", "a;b"] {
-        #expect(
-          folder.message(changed("i5.npy,b", to: "i5.npy,\(list)")) == "images.csv line 7: the label `\(list)`\(reason)"
-        )
+      for (list, first) in [("a|b", "a"), ("b | c", "b"), ("a;b", "a")] {
+        let expected = """
+          images.csv line 7: the label `\(list)` lists several classes, but several labels per image are not \
+          supported. To train one label against its absence, set `single_label: \(first)`. To keep only images with a \
+          single class, list the classes, such as `classes: [a, b]`
+          """
+        #expect(folder.message(changed("i5.npy,b", to: "i5.npy,\(list)")) == expected)
       }
       let named = Self.good + "i5.npy,a|b,m5.npy\n"
       #expect(

@@ -58,7 +58,7 @@ import Testing
           images.csv line 4: column `image`: 2 files match `c`, such as `part_1/c.jpg` and `part_3/c.png`. Set `root` \
           to the folder with the right files
           """)
-      try folder.write(table("image,label", ["E.png", "b.png", "c.jpg", "d", "e.png", "f"]), to: "images.csv")
+      try folder.write(table("image,label", ["E.png"]), to: "images.csv")
       #expect(folder.message("table: images.csv") == "images.csv line 2: column `image`: file not found: `E.png`")
     }
   }
@@ -103,9 +103,7 @@ import Testing
         #expect(labels == Dictionary(uniqueKeysWithValues: files.enumerated().map { ($1, $0 % 2 == 0 ? "a" : "b") }))
       }
       try folder.write(table("image,label", absolute + ["/kaggle/input/cats/test/a/3.png"]), to: "images.csv")
-      #expect(
-        folder.message("table: images.csv")
-          == "images.csv line 8: column `image`: file not found: `/kaggle/input/cats/test/a/3.png`")
+      #expect(try folder.prepare("table: images.csv").hasWarning("`/kaggle/input/cats/test/a/3.png` in line 8"))
     }
   }
 

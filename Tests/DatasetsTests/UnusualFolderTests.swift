@@ -33,12 +33,12 @@ import Testing
 
   @Test func `images of unsupported formats are not ignored if a class has no others`() throws {
     try inFolder(["cat", "dog"]) { folder in
-      try folder.write("BM", to: "cat/4.bmp")
+      try folder.write("8BPS", to: "cat/4.psd")
       let warnings = try folder.prepare("folder: .").summary.warnings.map(\.text)
       #expect(
-        warnings.contains("Ignored images of formats that cannot be read: 1, such as `cat/4.bmp`."), "\(warnings)")
-      try folder.write("BM", to: "bird/1.BMP")
-      let problem = "`bird/1.BMP` is a file of the format BMP, which cannot be read. Convert such files to PNG"
+        warnings.contains("Ignored images of formats that cannot be read: 1, such as `cat/4.psd`."), "\(warnings)")
+      try folder.write("8BPS", to: "bird/1.PSD")
+      let problem = "`bird/1.PSD` is a file of the format PSD, which cannot be read. Convert such files to PNG"
       #expect(folder.message("folder: .")?.hasSuffix(problem) == true)
     }
     try inFolder([]) { folder in

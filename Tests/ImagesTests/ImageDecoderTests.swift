@@ -191,7 +191,7 @@ private struct GoldenImage: Decodable, Sendable {
       ("imagej.tif", "the TIFF file cannot be read: expected 2 images, found only the first one"),
       ("bands.tif", "the TIFF file cannot be read: expected 3 or 4 samples per pixel, found 6"),
       ("animation.webp", "the WebP file cannot be read: expected a single image, found an animation"),
-      ("images.json", "expected a PNG, JPEG, TIFF, WebP, DICOM or PNM file, found other contents"),
+      ("images.json", "expected a PNG, JPEG, TIFF, WebP, BMP, DICOM or PNM file, found other contents"),
     ]
     for (name, reason) in cases {
       let url = try Golden.url("formats/\(name)")

@@ -1,3 +1,4 @@
+import DatasetSources
 import Datasets
 import Foundation
 import Images
@@ -134,6 +135,35 @@ import Testing
         return p * Double(study.plannedComparisons.count) < GroupComparison.significanceLevel
       }
       #expect(canBeSignificant == [false, true])
+    }
+  }
+
+  @Test func `patterns are written into the study file, and select external images`() throws {
+    try withPhotos { directory in
+      var options = Self.options
+      options.filePattern = PathPattern(#"/\d\."#)
+      options.labelPattern = PathPattern(#"^(\w)"#)
+      let draft = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory, options: options)
+      #expect(draft.text.contains(#" --files '/\d\.' --labels '^(\w)'` for 10 images"#), "\(draft.text)")
+      let text = draft.text + "external: {folder: photos, files: '/1\\d'}\n"
+      let study = try StudyFile.parse(text: text, name: "photos.yaml", directory: directory)
+      let source = study.experiments[0].source
+      #expect(source.format.classes == ["c", "d"])
+      #expect(try source.preprocessing.labeledImages(of: study.external[0]).names == ["cat/10.png", "dog/11.png"])
+    }
+  }
+
+  @Test func `recognized masks of a table are written into the study file`() throws {
+    try withPhotos { directory in
+      let photos = directory.appending(path: "photos")
+      let rows = (0..<12).map { "\($0),\($0 % 2)\n" }
+      try Data(("id,ill\n" + rows.joined()).utf8).write(to: photos.appending(path: "labels.csv"))
+      for number in 0..<12 {
+        try write((0..<120 * 160).map { $0 < 5000 ? 255 : 0 }, to: photos.appending(path: "gt/\(number)_gt.png"))
+      }
+      let draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
+      #expect(draft.text.contains("\n      masks: auto "), "\(draft.text)")
+      #expect(try study(draft, directory).experiments[0].source.format.regions == [.inside])
     }
   }
 

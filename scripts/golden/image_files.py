@@ -337,7 +337,7 @@ def orientation_cases():
 
 if __name__ == "__main__":
     FOLDER.mkdir(parents=True, exist_ok=True)
-    # The folder `formats` belongs to image_formats.py.
+    # The folders `formats` and `bmp` belong to image_formats.py and bmp_files.py.
     for path in FOLDER.iterdir():
         if path.is_file():
             path.unlink()

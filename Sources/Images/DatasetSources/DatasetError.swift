@@ -2,7 +2,7 @@ import Documents
 import Foundation
 import Images
 
-/// A problem with the files of a dataset, in one line: `LOCATION: PROBLEM`.
+/// A problem with the files of a dataset, in one line: `LOCATION: PROBLEM`, which `details` may follow.
 public struct DatasetError: Error, Equatable, Sendable, CustomStringConvertible, LocalizedError {
   /// The file, and the line or entry in it.
   public let location: String
@@ -11,6 +11,9 @@ public struct DatasetError: Error, Equatable, Sendable, CustomStringConvertible,
 
   /// The path of an image file that cannot be read. Reading then continues, so that an error can name all such files.
   package private(set) var damagedFile: String?
+
+  /// Further lines, such as how a folder was understood.
+  public private(set) var details: [String] = []
 
   package init(_ location: String, expected: String, found: String) {
     self.init(location, "expected \(expected), found \(found)")
@@ -35,7 +38,13 @@ public struct DatasetError: Error, Equatable, Sendable, CustomStringConvertible,
     if let error = error as? ImageFileError { damagedFile = DocumentField.sanitized(error.file.unicodeScalars) }
   }
 
-  public var description: String { "\(location): \(problem)" }
+  func adding(details lines: [String]) -> DatasetError {
+    var error = self
+    error.details += lines.map { DocumentField.sanitized($0.unicodeScalars) }
+    return error
+  }
+
+  public var description: String { (["\(location): \(problem)"] + details).joined(separator: "\n") }
 
   public var errorDescription: String? { description }
 }

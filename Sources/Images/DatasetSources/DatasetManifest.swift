@@ -18,6 +18,9 @@ package struct DatasetManifest {
   /// Remarks for the user, such as unused columns.
   package var notes: [String] = []
 
+  /// The one of `notes` that counts the rows of a table whose images are absent; `nil` if there are none.
+  package var absenceNote: String?
+
   /// CelebA, a common dataset with shortcuts, has 202,599 images.
   package static let maxImages = 300_000
 }

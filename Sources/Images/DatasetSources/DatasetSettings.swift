@@ -10,6 +10,12 @@ public struct DatasetSettings: Codable, Sendable, Equatable {
   /// The cardiac phases to read from the ACDC layout: the field `frames`.
   public var phases = CardiacPhase.allCases
 
+  /// Selects the images whose paths match: the field `files`. `nil` for all.
+  public var filePattern: PathPattern?
+
+  /// Finds the class of an image in its path: the field `labels`. `nil` if folders or a table define the classes.
+  public var labelPattern: PathPattern?
+
   /// In this order, without other classes; `nil` for all, in the order of `ACDCInfo.diagnoses` or sorted.
   public var classes: [String]?
 
@@ -20,6 +26,9 @@ public struct DatasetSettings: Codable, Sendable, Equatable {
 
   /// A folder with a mask file per image: the field `masks`. `nil` for the masks that the source lists.
   public var maskFolder: String?
+
+  /// The field `masks` if it names no folder; otherwise `nil`.
+  public var maskSearch: MaskSearch?
 
   /// A folder of further images per class, in which a shortcut is absent or misleads: the field `counterexamples`.
   public var counterexampleFolder: String?
@@ -67,9 +76,9 @@ public struct DatasetSettings: Codable, Sendable, Equatable {
 
   private static let fieldNames =
     DatasetSource.fieldNames + [
-      "slices", "frames", "classes", "positive", "masks", "soft_masks", "counterexamples", "annotations", "ignore",
-      "relevant", "irrelevant", "regions", "spacing", "crop", "size", "resolution", "intensities", "color", "patients",
-      "split", "balance",
+      "files", "labels", "slices", "frames", "classes", "positive", "masks", "soft_masks", "counterexamples",
+      "annotations", "ignore", "relevant", "irrelevant", "regions", "spacing", "crop", "size", "resolution",
+      "intensities", "color", "patients", "split", "balance",
     ]
 
   /// - Parameter directory: the base of relative paths; `nil` to keep paths as written, without looking for files.
@@ -82,7 +91,9 @@ public struct DatasetSettings: Codable, Sendable, Equatable {
     classes = try fields["classes"].map(Self.classes)
     positive = try fields["positive"]?.text(expected: ClassName.requirement, where: ClassName.isValid)
     maskValues = try MaskValues(fields, defaults: .defaults(for: source))
-    maskFolder = try fields["masks"]?.path(directory, expected: "a folder of masks", isDirectory: true)
+    filePattern = try fields["files"].map(PathPattern.files)
+    labelPattern = try fields["labels"].map(PathPattern.labels)
+    try readMasks(fields, directory: directory)
     counterexampleFolder = try fields["counterexamples"]?.path(directory, expected: "a folder", isDirectory: true)
     annotations = try fields["annotations"]?.path(directory, expected: "annotations", isDirectory: nil)
     ignoredBoxes = try fields["ignore"].map(PixelBox.list)
@@ -102,6 +113,16 @@ public struct DatasetSettings: Codable, Sendable, Equatable {
     if folds != nil, balance != .none {
       try fields["balance"]?.reject("images are divided into folds; set `class_weights: balanced` instead")
     }
+  }
+
+  private mutating func readMasks(_ fields: DocumentFields, directory: URL?) throws {
+    guard let field = fields["masks"] else { return }
+    maskSearch = field.node.text.flatMap(MaskSearch.init)
+    guard maskSearch != nil else {
+      maskFolder = try field.path(directory, expected: "a folder of masks", isDirectory: true)
+      return
+    }
+    if fields["annotations"] != nil { try field.reject("`annotations` already defines the masks") }
   }
 
   private func checkedResolution(_ field: DocumentField) throws -> Int {
@@ -145,6 +166,14 @@ public struct DatasetSettings: Codable, Sendable, Equatable {
         try fields[name]?.reject("arrays have no volumes")
       }
     case .folder, .table, .acdc: break
+    }
+    switch source {
+    case .folder: break
+    case .table: try fields["labels"]?.reject("the table defines the classes")
+    case .archive, .arrays, .acdc:
+      for name in ["files", "labels"] {
+        try fields[name]?.reject("it applies to the paths of image files in a `folder`")
+      }
     }
     if case .acdc = source { return }
     try fields["frames"]?.reject("only `acdc` has frames")

@@ -9,9 +9,9 @@ package struct FileTree {
   /// The beginnings of the names, in lower case, of heatsweep's output folders, and of folders in which systems and
   /// network drives keep thumbnails, old versions and deleted files.
   private static let ignoredFolders = [
-    "heatsweep-data-", "heatsweep-explain", "heatsweep-images-", "heatsweep-output", "heatsweep-shortcuts-",
-    "__macosx", "@eadir", "@recently-snapshot", "@recycle", "#recycle", "#snapshot", "$recycle.bin", "lost+found",
-    "system volume information",
+    "heatsweep-data-", "heatsweep-explain", "heatsweep-images-", "heatsweep-masks-", "heatsweep-output",
+    "heatsweep-shortcuts-", "__macosx", "@eadir", "@recently-snapshot", "@recycle", "#recycle", "#snapshot",
+    "$recycle.bin", "lost+found", "system volume information",
   ]
 
   /// Relative paths, sorted by folder and name, also in linked folders, but not in hidden and ignored ones.

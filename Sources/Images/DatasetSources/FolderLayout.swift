@@ -5,13 +5,18 @@ import Images
 /// A dataset with a folder per class, which may be in folders such as `train`, `val` and `test`, or contain them, and
 /// have other subfolders. Folders such as `images` have no meaning.
 ///
-/// Without class folders, as in datasets for object detection, the class of an image is the category of its objects.
+/// Without class folders, the class of an image is a part of its path or, as in datasets for object detection, the
+/// category of its objects. Masks are recognized wherever they are, and are no images.
 struct FolderLayout {
   private let path: String
   private let settings: DatasetSettings
   private let folder: DatasetFolder
   private let images: [Image]
   private let unsupportedImages: [Image]
+  private let masks: FoundMasks
+
+  /// The paths of the files that are no images.
+  private let otherFiles: [String]
 
   /// The classes that files such as `val/val_annotations.txt` in Tiny ImageNet list, by the path without `images`.
   private var listedClasses: [String: String] = [:]
@@ -23,8 +28,8 @@ struct FolderLayout {
     let name: Substring
     private let allFolders: [Substring]
 
-    /// Those in the path, outermost first, without folders such as `images`.
-    let folders: [Substring]
+    /// Those in the path, outermost first, without folders such as `images` and those around the whole dataset.
+    private(set) var folders: [Substring]
 
     init(_ path: String) {
       self.path = path
@@ -36,7 +41,14 @@ struct FolderLayout {
 
     /// The path of a file in the same folders.
     func neighbor(_ name: Substring) -> String {
-      (folders + [name]).joined(separator: "/")
+      let folders = allFolders.filter { !ImagePath.imageFolders.contains($0.lowercased()) }
+      return (folders + [name]).joined(separator: "/")
+    }
+
+    func droppingOuterFolders(_ count: Int) -> Image {
+      var image = self
+      image.folders = Array(folders.dropFirst(count))
+      return image
     }
 
     /// The folders that contain the first one with one of these names; `nil` if there is none.
@@ -80,6 +92,10 @@ struct FolderLayout {
         others.append(file)
       }
     }
+    let masks = MaskFinder.masks(
+      among: MaskFinder.files(allImages.map(\.path), in: folder.url), classes: settings.classes ?? [])
+    self.masks = masks
+    otherFiles = others
     // Folders such as `masks` beside `images` contain no images.
     let parents = Set(allImages.compactMap { $0.parents(of: ImagePath.imageFolders) })
 
@@ -90,10 +106,32 @@ struct FolderLayout {
     allImages.removeAll(where: isMask)
     unsupported.removeAll(where: isMask)
     let maskFolders = Self.maskFolders(allImages)
-    images = allImages.filter { image in !image.folders.prefix(1).contains(where: maskFolders.contains) }
-    unsupportedImages = unsupported
+    allImages.removeAll { image in
+      masks.paths.contains(image.path) || image.folders.prefix(1).contains(where: maskFolders.contains)
+    }
+    if let pattern = settings.filePattern { allImages = try pattern.select(allImages, by: \.path, location: path) }
+    let outerFolders = Self.outerFolders(of: allImages + unsupported, settings)
+    images = allImages.map { $0.droppingOuterFolders(outerFolders.count) }
+    unsupportedImages = unsupported.map { $0.droppingOuterFolders(outerFolders.count) }
+    if !outerFolders.isEmpty, settings.labelPattern == nil {
+      notes.append("The classes are the folders in \(quoted(outerFolders.joined(separator: "/"))).")
+    }
     note(ignored: others, "files that are not images")
     note(ignored: tree.emptyFolders, "empty folders")
+  }
+
+  /// The folders around all those of classes or splits, as in repositories and unpacked archives, outermost first.
+  private static func outerFolders(of images: [Image], _ settings: DatasetSettings) -> [Substring] {
+    // With annotations, a single folder means that they define the classes.
+    guard settings.annotations == nil else { return [] }
+    var outer: [Substring] = []
+    while true {
+      let names = Set(images.compactMap { $0.folders.dropFirst(outer.count).first })
+      guard let name = names.first else { return [] }
+      let isClass = settings.classes?.contains(String(name)) == true
+      guard names.count == 1, !isClass, DatasetSplit(name: String(name)) == nil else { return outer }
+      outer.append(name)
+    }
   }
 
   /// Whether a file is a DICOM file without an extension, which many scanners omit.
@@ -153,21 +191,100 @@ struct FolderLayout {
 
   /// Rejects folders of patients without folders of classes, which would become the classes.
   private func checkForPatients(_ classes: Set<String>) throws {
-    guard classes.allSatisfy({ ImageNameParts(path: $0, className: "").namesPatient }),
-      let name = classes.min()
-    else { return }
+    let namesPatients = classes.allSatisfy { ImageNameParts(path: $0, className: "").namesPatient }
+    // Names such as `D007` can also be classes, but not with fewer images than there are splits.
+    let isNumbered = classes.allSatisfy { ImageNameParts.isPatient(folder: $0[...]) }
+    let hasFewImages = images.count < DatasetSplit.allCases.count * classes.count
+    guard namesPatients || (isNumbered && hasFewImages), let name = classes.min() else { return }
     throw DatasetError(
       path,
       """
       the folders, such as \(quoted(name)), seem to be patients or series, not classes. Put them into a folder per \
       class, or list the images in a `table`. If they are the classes, name them in `classes`
-      """)
+      """
+    ).adding(details: outline)
   }
 
   private mutating func manifest() throws -> DatasetManifest {
     guard images.count <= DatasetManifest.maxImages else {
       throw DatasetError(path, expected: "at most \(DatasetManifest.maxImages) images", found: "\(images.count)")
     }
+    let entries: [ManifestEntry]
+    if let pattern = settings.labelPattern {
+      entries = try self.entries(labeledBy: pattern)
+    } else {
+      entries = try entriesOfFolders()
+    }
+    note(ignored: unsupportedImages.map(\.path), "images of formats that cannot be read")
+    var manifest = DatasetManifest(entries: entries, randomSplits: [], notes: notes)
+    if let mask = maskBesideImage {
+      try manifest.addMasks(in: path)
+      manifest.notes.append("Files such as \(quoted(mask)) are read as masks.")
+    }
+    addRecognizedMasks(to: &manifest)
+    return manifest
+  }
+
+  private func addRecognizedMasks(to manifest: inout DatasetManifest) {
+    guard !masks.paths.isEmpty, settings.maskFolder == nil, settings.annotations == nil,
+      settings.maskSearch != .disabled
+    else { return }
+    // Study files name a folder such as `masks` beside the classes if it is to be used, and so can omit it on purpose.
+    let isOptional = masks.paths.allSatisfy { path in
+      ImagePath.annotationFolders.contains(path.prefix { $0 != "/" }.lowercased())
+    }
+    if isOptional, settings.maskSearch == nil, settings.labelPattern == nil, let example = masks.paths.min() {
+      manifest.notes.append(MaskSearch.unusedMasksNote(example: example))
+      return
+    }
+    masks.add(to: &manifest)
+    if let example = masks.unpairedPaths.min() {
+      manifest.notes.append(
+        "Ignored masks that belong to no single image: \(masks.unpairedPaths.count), such as \(quoted(example)).")
+    }
+  }
+
+  /// The lines for errors about the classes.
+  private var outline: [String] {
+    FolderOutline(images: images.map(\.path), masks: Array(masks.paths), otherFiles: otherFiles).lines
+  }
+
+  /// The entries of all images without their classes, in the splits of their folders.
+  private func unlabeledEntries() throws -> [ManifestEntry] {
+    let splits = [0, 1].map(splitFolders).first { !$0.isEmpty } ?? [:]
+    return try images.map { image in
+      try entry(image.path, label: nil, split: image.folders.lazy.compactMap { splits[$0] }.first)
+    }
+  }
+
+  /// The images in whose paths a pattern finds a class.
+  private mutating func entries(labeledBy pattern: PathPattern) throws -> [ManifestEntry] {
+    var entries: [ManifestEntry] = []
+    var ignored: [String] = []
+    for (unlabeled, label) in zip(try unlabeledEntries(), pattern.captures(in: images.map(\.path))) {
+      guard let label else {
+        ignored.append(unlabeled.name)
+        continue
+      }
+      guard ClassName.isValid(label) else {
+        throw DatasetError(unlabeled.location, "`labels`: expected \(ClassName.requirement), found \(quoted(label))")
+      }
+      var entry = unlabeled
+      entry.label = label
+      entries.append(entry)
+    }
+    let classes = Set(entries.map(\.label))
+    guard classes.count > 1 else {
+      let found = classes.first.map { "only \(quoted($0))" } ?? "none"
+      let problem = "`labels`: expected that \(quoted(pattern.text)) finds 2 or more classes, found \(found)"
+      throw DatasetError(path, problem).adding(details: outline)
+    }
+    note(ignored: ignored, "images in whose paths `labels` finds no class")
+    return entries
+  }
+
+  /// The images in folders of classes or, without such folders, those with annotated objects.
+  private mutating func entriesOfFolders() throws -> [ManifestEntry] {
     var splits = splitFolders(level: 0)
     // The positions of the class and the split among an image's folders.
     var classLevel = splits.isEmpty ? 0 : 1
@@ -223,15 +340,7 @@ struct FolderLayout {
       if splits.isEmpty, classLevel == 0 { try checkOuterFolders() }
       if settings.classes == nil { try checkForPatients(classes) }
     }
-    note(ignored: unsupportedImages.map(\.path), "images of formats that cannot be read")
-    var manifest = DatasetManifest(entries: entries, randomSplits: [], notes: notes)
-    if let mask = maskBesideImage {
-      try manifest.addMasks(in: path)
-      manifest.notes.append("Files such as \(quoted(mask)) are read as masks.")
-    } else if let mask = manifest.addMasksBesidePhotographs() {
-      manifest.notes.append("Files such as \(quoted(mask)) beside photographs are read as masks.")
-    }
-    return manifest
+    return entries
   }
 
   /// Rejects class folders that seem to be those of splits, and notes that they may contain the folders of the classes.
@@ -273,10 +382,7 @@ struct FolderLayout {
     // Categories such as `ruler`, which models should ignore, are no classes.
     let otherRegions = settings.maskValues.fat + settings.maskValues.marker
     let otherCategories = (settings.maskValues.labels ?? []).filter { otherRegions.contains($0.value) }.map(\.name)
-    let splits = [0, 1].map(splitFolders).first { !$0.isEmpty } ?? [:]
-    let entries = try images.map { image in
-      try entry(image.path, label: nil, split: image.folders.lazy.compactMap { splits[$0] }.first)
-    }
+    let entries = try unlabeledEntries()
     var categories = [Set<String>](repeating: [], count: entries.count)
     let matcher = ImageMatcher(entries)
     let indices = try matcher.imageIndices(for: files.images.map(\.imagePaths), location: annotations)
@@ -324,7 +430,7 @@ struct FolderLayout {
     }
   }
 
-  /// - Parameter label: the folder's name; `nil` if annotations define the class.
+  /// - Parameter label: the folder's name; `nil` if annotations or a pattern define the class.
   private func entry(_ file: String, label: String?, split: DatasetSplit?) throws -> ManifestEntry {
     let location = "\(path)/\(file)"
     if let label, !ClassName.isValid(label) {
@@ -341,16 +447,18 @@ struct FolderLayout {
   private func checkClasses(_ classes: Set<String>, hasOtherImages: Bool) throws {
     guard classes.count < 2 else { return }
     let expected = "a folder per class with images, such as \(path)/cat and \(path)/dog"
-    guard let name = classes.first else {
-      guard hasOtherImages else { throw DatasetError(path, expected: expected, found: "no images") }
-      throw DatasetError(
-        path, expected: expected,
-        found: "images that are not in folders. Move them, list them in a `table`, or set `annotations` if they define "
-          + "the classes")
+    let found: String
+    if let name = classes.first {
+      let advice = masks.paths.isEmpty ? "" : ". If the masks are images of a class, list all classes in `classes`"
+      found = "only \(quoted(name))\(advice)"
+    } else if hasOtherImages {
+      found = """
+        images that are not in folders. Move them, list them in a `table`, or set `labels` or `annotations` if names \
+        or objects define the classes
+        """
+    } else {
+      found = "no images"
     }
-    // Unpacked archives often have an outer folder, which contains the class folders.
-    let innerFolders = Set(images.filter { $0.folders.count > 1 && $0.folders[0] == name }.map { $0.folders[1] })
-    throw DatasetError(
-      path, expected: expected, found: "only \(quoted(name))" + (innerFolders.count > 1 ? ". Use \(path)/\(name)" : ""))
+    throw DatasetError(path, expected: expected, found: found).adding(details: outline)
   }
 }

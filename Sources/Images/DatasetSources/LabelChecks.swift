@@ -62,7 +62,7 @@ extension DatasetSettings {
   /// Rejects labels that list several classes, such as `Effusion|Infiltration`: each combination would become a class.
   private func rejectLists(_ labels: Set<String>, _ manifest: DatasetManifest) throws {
     func isList(_ label: String) -> Bool {
-      ["|", ";", ","].contains { separator in
+      SeveralLabels.separators.contains { separator in
         let parts = label.split(separator: separator).map { $0.trimmingCharacters(in: .whitespaces) }
         guard parts.count > 1 else { return false }
         // Commas and semicolons also occur in class names. They separate classes only if all parts are labels
@@ -73,11 +73,15 @@ extension DatasetSettings {
 
     guard let entry = manifest.entries.first(where: { isList($0.label) }) else { return }
     let classes = ClassName.sorted(labels.filter { !isList($0) }).prefix(2).map(YAMLText.scalar)
+    var advice = ""
+    if case .table = source, let label = SeveralLabels.labels(in: entry.label).first {
+      advice = "\(SeveralLabels.advice(label: label)). "
+    }
     throw DatasetError(
       entry.location,
       """
-      the label \(quoted(entry.label)) lists several classes, but an image needs exactly one. Correct the label, or \
-      keep only images with a single one by listing the classes, such as `classes: [\(classes.joined(separator: ", "))]`
+      the label \(quoted(entry.label)) lists several classes, but \(SeveralLabels.problem). \(advice)To keep only \
+      images with a single class, list the classes, such as `classes: [\(classes.joined(separator: ", "))]`
       """)
   }
 }

@@ -24,12 +24,8 @@ public enum PatientRule: Codable, Sendable, Equatable {
 
   /// Returns the patient that the pattern finds in each path; `nil` for paths without a match.
   public func patients(inPaths paths: [String]) -> [String?] {
-    let regex = pattern.flatMap { try? Regex($0) }
-    return paths.map { path in
-      guard let match = regex.flatMap({ path.firstMatch(of: $0) }) else { return nil }
-      let range = match.output.count > 1 ? match.output[1].range : match.range
-      return range.map { String(path[$0]) }
-    }
+    guard let pattern = pattern.flatMap({ PathPattern($0) }) else { return paths.map { _ in nil } }
+    return pattern.captures(in: paths)
   }
 }
 

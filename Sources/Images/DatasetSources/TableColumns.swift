@@ -12,8 +12,8 @@ package struct TableColumns {
       "patientid",
     ],
     .label: [
-      "label", "labels", "labelname", "class", "classname", "category", "target", "y", "diagnosis", "dx",
-      "findinglabels", "finding",
+      "label", "labels", "labelname", "class", "classname", "category", "target", "y", "classification", "diagnosis",
+      "dx", "findinglabels", "finding",
     ],
     .patient: ["patient", "patientid", "subject", "subjectid", "lesionid", "participantid", "caseid", "studyid"],
   ]
@@ -73,7 +73,7 @@ package struct TableColumns {
   }
 
   /// The index of the column with the most likely common name.
-  fileprivate static func suggestion(for column: TableFormat.Column, among names: [String]) -> Int? {
+  static func suggestion(for column: TableFormat.Column, among names: [String]) -> Int? {
     let normalized = names.map(normalized)
     return commonNames[column]?.lazy.compactMap { normalized.firstIndex(of: $0) }.first
   }
@@ -85,17 +85,17 @@ package struct TableColumns {
   /// The columns that probably contain image, label and patient, without default names; `nil` without image or label.
   static func suggestions(for names: [String]) -> [TableFormat.Column: String]? {
     guard let image = suggestion(for: .image, among: names) else { return nil }
-    var columns: [TableFormat.Column: String] = [:]
-    if suggestion(for: .label, among: names) == nil {
-      // In a table of two columns, such as `id,breed`, the other one is the label.
-      guard names.count == 2 else { return nil }
-      columns[.label] = names[1 - image]
-    }
-    for column in commonNames.keys {
-      guard let name = suggestion(for: column, among: names).map({ names[$0] }) else { continue }
-      if name.lowercased() != column.rawValue { columns[column] = name }
-    }
-    return columns
+    guard names.count == 2 || suggestion(for: .label, among: names) != nil else { return nil }
+    return suggestions(for: names, image: image)
+  }
+
+  /// The same if the index of the column with the images is known. The label may be missing.
+  static func suggestions(for names: [String], image: Int) -> [TableFormat.Column: String] {
+    var indices: [TableFormat.Column: Int] = [.image: image]
+    indices[.patient] = suggestion(for: .patient, among: names)
+    // In a table of two columns, such as `id,breed`, the other one is the label.
+    indices[.label] = suggestion(for: .label, among: names) ?? (names.count == 2 ? 1 - image : nil)
+    return indices.mapValues { names[$0] }.filter { $0.value.lowercased() != $0.key.rawValue }
   }
 
   private func missingColumnError(_ missing: [TableFormat.Column], hasHeader: Bool, path: String) -> DatasetError {
@@ -187,7 +187,7 @@ extension CSVTable {
   }
 }
 
-/// How a table lists images: the fields `columns`, `root` and `label_threshold` of `data`.
+/// How a table lists images: the fields `columns`, `root`, `label_threshold` and `single_label` of `data`.
 public struct TableFormat: Codable, Sendable, Equatable {
   /// The columns that are read, with their default names.
   public enum Column: String, Codable, CodingKeyRepresentable, CaseIterable, Sendable {
@@ -211,9 +211,13 @@ public struct TableFormat: Codable, Sendable, Equatable {
   /// Divides numeric labels into two classes, below the threshold and others; `nil` if every label is a class.
   public var labelThreshold: Double?
 
+  /// Divides the images into two classes, those with this one among their labels and others; `nil` if every label is a
+  /// class.
+  public var singleLabel: String?
+
   public init() {}
 
-  static let fieldNames = ["columns", "root", "label_threshold"]
+  package static let fieldNames = ["columns", "root", "label_threshold", "single_label"]
 
   /// - Parameter directory: the base of relative paths; `nil` to keep them as written.
   package init(_ fields: DocumentFields, directory: URL?) throws {
@@ -225,5 +229,7 @@ public struct TableFormat: Codable, Sendable, Equatable {
     }
     root = try fields["root"]?.path(directory, expected: "a directory", isDirectory: true)
     labelThreshold = try fields["label_threshold"]?.number(in: -1e30...1e30)
+    singleLabel = try fields["single_label"]?.text(expected: ClassName.requirement, where: ClassName.isValid)
+    if labelThreshold != nil { try fields["single_label"]?.reject("`label_threshold` already defines the classes") }
   }
 }

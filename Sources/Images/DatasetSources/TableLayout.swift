@@ -5,7 +5,7 @@ import Images
 /// A table that lists images.
 package struct TableLayout {
   /// 300,000 rows of long paths take a fifth of this.
-  private static let maxBytes = 200_000_000
+  static let maxBytes = 200_000_000
 
   private let path: String
   private let format: TableFormat
@@ -18,22 +18,31 @@ package struct TableLayout {
   /// For each file, the indices of its entries and the lines that list them.
   private var rowsByFile: [PixelSource: [(index: Int, line: Int)]] = [:]
 
-  static func manifest(path: String, format: TableFormat) throws -> DatasetManifest {
+  /// The rows whose images are absent.
+  private var absentRows: [Row] = []
+
+  /// The cells of the images that have the label `format.singleLabel`, in any of their rows.
+  private var imagesWithLabel: Set<String> = []
+
+  static func manifest(path: String, format: TableFormat, filePattern: PathPattern?) throws -> DatasetManifest {
     var layout = try TableLayout(path: path, format)
-    for row in layout.table.rows {
+    let columns = layout.columns
+    let rows = layout.table.rows.map { Row(cells: $0.cells, columns: columns, path: path, line: $0.line) }
+    try layout.findImagesWithLabel(in: rows)
+    for row in rows {
       try layout.add(row)
     }
-    return layout.manifest
+    if layout.entries.isEmpty, let row = layout.absentRows.first {
+      throw layout.files.folder.missingFileError(row[.image] ?? "", location: row.location(of: .image))
+    }
+    var manifest = layout.manifest
+    if let filePattern { manifest.entries = try filePattern.select(manifest.entries, by: \.name, location: path) }
+    return manifest
   }
 
   private init(path: String, _ format: TableFormat) throws {
     self.path = path
     self.format = format
-    (table, columns) = try Self.read(path, format)
-    guard !table.rows.isEmpty else { throw DatasetError(path, "the table has no rows") }
-    guard table.rows.count <= DatasetManifest.maxImages else {
-      throw DatasetError(path, expected: "at most \(DatasetManifest.maxImages) rows", found: "\(table.rows.count)")
-    }
     let folder =
       if let root = format.root {
         DatasetFolder(URL(fileURLWithPath: root), followsLinks: true)
@@ -42,7 +51,13 @@ package struct TableLayout {
           URL(fileURLWithPath: path).deletingLastPathComponent(),
           advice: "To allow it, set `root` to the folder where the table's paths begin")
       }
-    files = TableFileFinder(folder)
+    var files = TableFileFinder(folder)
+    (table, columns) = try Self.read(path, format, files: &files)
+    self.files = files
+    guard !table.rows.isEmpty else { throw DatasetError(path, "the table has no rows") }
+    guard table.rows.count <= DatasetManifest.maxImages else {
+      throw DatasetError(path, expected: "at most \(DatasetManifest.maxImages) rows", found: "\(table.rows.count)")
+    }
     if let index = columns[.split] {
       let names = table.rows.map { trimmed($0.cells[index]) }
       splits = DatasetSplit.splits(named: Set(names))
@@ -51,18 +66,31 @@ package struct TableLayout {
     }
   }
 
-  private static func read(_ path: String, _ format: TableFormat) throws -> (CSVTable, TableColumns) {
+  /// Whether the first row has a file name, which no header has.
+  static func isFirstRowData(_ cells: [String]) -> Bool {
+    cells.contains { ImageFileName(trimmed($0)).fileExtension != nil }
+  }
+
+  private static func read(
+    _ path: String, _ format: TableFormat, files: inout TableFileFinder
+  ) throws -> (CSVTable, TableColumns) {
     var hasHeader = true
     var table = try withErrorLocation(path) {
       let data = try DocumentFile.data(path: path, expected: "a CSV file", maxBytes: maxBytes)
       return try CSVTable(parsing: data, file: path) { cells in
-        // A header contains no file name.
-        hasHeader = !cells.contains { ImageFileName(trimmed($0)).fileExtension != nil }
+        hasHeader = !isFirstRowData(cells)
+        // The names of files may lack their extension.
+        if hasHeader, let number = format.columns[.image].flatMap({ Int($0) }), (1...cells.count).contains(number) {
+          hasHeader = (try? files.file(trimmed(cells[number - 1]), role: .image, location: path)) == nil
+        }
         return hasHeader
       }
     }
     table.removeEmptyRows()
     if hasHeader { table.joinColumns(format) }
+    if hasHeader, format.columns[.label] == nil, TableColumns.suggestion(for: .label, among: table.columns) == nil {
+      try SeveralLabels.rejectColumns(of: table)
+    }
     var columns = try TableColumns(table.columns, format, hasHeader: hasHeader, path: path)
     columns.findPhases(in: table.rows)
     return (table, columns)
@@ -80,7 +108,10 @@ package struct TableLayout {
       let image = layout.columns[.image]
     else { return nil }
     var files = layout.files
-    return (try? files.file(trimmed(row.cells[image]), location: path)) == nil ? nil : format
+    guard (try? files.file(trimmed(row.cells[image]), role: .image, location: path)) != nil else { return nil }
+    guard layout.columns[.mask] == nil, layout.columns[.box] == nil else { return format }
+    var suggestion = TableSuggestion(path: path)
+    return suggestion?.addingMaskColumn(to: format) ?? format
   }
 
   /// The manifest, with the entries of each volume adjacent, so that each volume is read once.
@@ -95,6 +126,15 @@ package struct TableLayout {
     }
     var manifest = DatasetManifest(
       entries: sorted.map(\.element), randomSplits: [], suspectedPatientColumn: suspectedPatientColumn)
+    manifest.classOrder = format.singleLabel.map(SeveralLabels.classes)
+    if let first = absentRows.first {
+      let note = """
+        Left out \(absentRows.count) of \(table.rows.count.counted("row")) of the table, whose images are absent, such \
+        as \(quoted(first[.image] ?? "")) in line \(first.line).
+        """
+      manifest.absenceNote = note
+      manifest.notes.append(note)
+    }
     if !columns.unused.isEmpty {
       manifest.notes.append("Unused columns of the table: \(TableColumns.list(columns.unused)).")
     }
@@ -115,7 +155,10 @@ package struct TableLayout {
   private struct Row {
     let cells: [String]
     let columns: TableColumns
-    let location: String
+    let path: String
+    let line: Int
+
+    var location: String { "\(path) line \(line)" }
 
     /// The text in a column; `nil` for an empty cell, or if the table does not have the column.
     subscript(_ column: TableFormat.Column) -> String? {
@@ -132,12 +175,23 @@ package struct TableLayout {
     }
   }
 
-  private mutating func add(_ tableRow: CSVTable.Row) throws {
-    let row = Row(cells: tableRow.cells, columns: columns, location: "\(path) line \(tableRow.line)")
-    let (pixels, name) = try file(.image, of: row)
-    // Images without a label are left out later.
-    let label = row[.label] ?? ""
-    guard label.isEmpty || ClassName.isValid(label) else { throw row.error(.label, expected: ClassName.requirement) }
+  private mutating func findImagesWithLabel(in rows: [Row]) throws {
+    guard let label = format.singleLabel else { return }
+    let labels = rows.map { SeveralLabels.labels(in: $0[.label] ?? "") }
+    for (row, rowLabels) in zip(rows, labels) where rowLabels.contains(label) {
+      imagesWithLabel.insert(row[.image] ?? "")
+    }
+    guard imagesWithLabel.isEmpty else { return }
+    let known = TableColumns.list(Set(labels.joined()).sorted())
+    throw DatasetError(path, "`single_label`: no image has the label \(quoted(label)); the table has \(known)")
+  }
+
+  private mutating func add(_ row: Row) throws {
+    guard let (pixels, name) = try file(.image, of: row) else {
+      absentRows.append(row)
+      return
+    }
+    let label = try className(of: row)
     var slice: Int?
     if let text = row[.slice] {
       guard let number = Int(text), number >= 0 else { throw row.error(.slice, expected: "a slice number from 0") }
@@ -151,14 +205,16 @@ package struct TableLayout {
     let patient = row[.patient].map(Patient.named) ?? .unknown(file: name)
     try append(
       ManifestEntry(
-        pixels: pixels, mask: mask(of: row, image: pixels), slice: slice, label: className(label, row),
+        pixels: pixels, mask: mask(of: row, image: pixels), slice: slice, label: label,
         patient: patient, split: split, group: row[.group], view: row[.view], location: row.location, name: name),
-      line: tableRow.line)
+      line: row.line)
   }
 
-  private mutating func file(_ column: TableFormat.Column, of row: Row) throws -> (pixels: PixelSource, path: String) {
+  /// Returns `nil` if the file is absent.
+  private mutating func file(_ column: TableFormat.Column, of row: Row) throws -> (pixels: PixelSource, path: String)? {
     guard let path = row[column] else { throw row.error(column, expected: "a path") }
-    let file = try files.file(path, location: row.location(of: column))
+    let role: TableFileFinder.Role = column == .mask ? .mask : .image
+    guard let file = try files.file(path, role: role, location: row.location(of: column)) else { return nil }
     guard let pixels = PixelSource(file: file.url) else {
       throw row.error(column, expected: "a \(ImageFileName.formats) file")
     }
@@ -174,8 +230,10 @@ package struct TableLayout {
       }
       return .shapes([shape])
     }
-    guard row[.mask] != nil else { return nil }
-    let mask = try file(.mask, of: row).pixels
+    guard let maskPath = row[.mask] else { return nil }
+    guard let mask = try file(.mask, of: row)?.pixels else {
+      throw files.folder.missingFileError(maskPath, location: row.location(of: .mask))
+    }
     // If there is no file at the mask's path, a file with the same name is used, which can be the image.
     guard mask != image else { throw row.error(.mask, expected: "another file than the image") }
     guard mask.isVolume == image.isVolume else {
@@ -184,9 +242,22 @@ package struct TableLayout {
     return .pixels(mask)
   }
 
-  /// The label, or one of two classes if there is a threshold.
-  private func className(_ label: String, _ row: Row) throws -> String {
-    guard let threshold = format.labelThreshold, !label.isEmpty else { return label }
+  /// The label, or one of two classes if there is a threshold or a single label.
+  private func className(of row: Row) throws -> String {
+    if let singleLabel = format.singleLabel {
+      let classes = SeveralLabels.classes(ofSingleLabel: singleLabel)
+      return imagesWithLabel.contains(row[.image] ?? "") ? classes[1] : classes[0]
+    }
+    // Images without a label are left out later.
+    guard let label = row[.label] else { return "" }
+    guard ClassName.isValid(label) else {
+      // Lists of labels are often too long for a class.
+      guard label.contains("|"), let first = SeveralLabels.labels(in: label).first else {
+        throw row.error(.label, expected: ClassName.requirement)
+      }
+      throw DatasetError(row.location(of: .label), "\(SeveralLabels.problem). \(SeveralLabels.advice(label: first))")
+    }
+    guard let threshold = format.labelThreshold else { return label }
     guard let number = decimalNumber(label) else {
       throw row.error(.label, expected: "a number, as `label_threshold` is set")
     }
@@ -205,7 +276,11 @@ package struct TableLayout {
     }
     if let same {
       guard entries[same.index].addObjects(of: entry) else {
-        throw DatasetError(entry.location, "the image is already listed in line \(same.line)")
+        var problem = "the image is already listed in line \(same.line)"
+        if entries[same.index].label != entry.label, !entry.label.isEmpty, format.labelThreshold == nil {
+          problem += " with another label, but \(SeveralLabels.problem). \(SeveralLabels.advice(label: entry.label))"
+        }
+        throw DatasetError(entry.location, problem)
       }
       return
     }
@@ -237,69 +312,4 @@ extension ManifestEntry {
 /// Without surrounding spaces.
 func trimmed(_ cell: String) -> String {
   cell.trimmingCharacters(in: .whitespaces)
-}
-
-/// Finds the image files that a table names: at their path or, in the folder and its subfolders, at a path that ends
-/// with it, also without the extension or in another case or Unicode form.
-struct TableFileFinder {
-  private let folder: DatasetFolder
-
-  /// The image files below the folder by name without extension, in any Unicode form; `nil` until they are needed.
-  private var filesByName: [Substring: [String]]?
-
-  init(_ folder: DatasetFolder) {
-    self.folder = folder
-  }
-
-  /// Finds a file, and its path relative to the folder.
-  mutating func file(_ path: String, location: String) throws -> (url: URL, path: String) {
-    let isForeign = folder.relativePath(path).hasPrefix("/") && DatasetFolder.resolve(path) == nil
-    if !isForeign, let url = try folder.existingFile(path, location: location) {
-      return (url, folder.relativePath(path))
-    }
-    // Tables from Windows have backslashes.
-    let components = path.split { $0 == "/" || $0 == "\\" }.filter { $0 != "." }.map(String.init)
-    // The first folders of a path, such as `/kaggle/input`, may exist only on another computer.
-    for start in components.indices.dropFirst().dropLast() {
-      let rest = components[start...].joined(separator: "/")
-      if let url = try folder.existingFile(rest, location: location) { return (url, rest) }
-    }
-    let isAbsolute = isForeign || components.first?.wholeMatch(of: /[A-Za-z]:/) != nil
-    let matches = try matches(components, isAbsolute: isAbsolute)
-    guard let match = matches.first, let url = try folder.existingFile(match, location: location) else {
-      throw folder.missingFileError(path, location: location)
-    }
-    guard matches.count == 1 else {
-      throw DatasetError(
-        location,
-        "\(matches.count) files match \(quoted(path)), such as \(quoted(match)) and \(quoted(matches[1])). "
-          + "Set `root` to the folder with the right files")
-    }
-    return (url, match)
-  }
-
-  private mutating func matches(_ components: [String], isAbsolute: Bool) throws -> [String] {
-    guard let last = components.last else { return [] }
-    let name = ImageFileName(last)
-    if filesByName == nil {
-      let files = try FileTree(below: folder.url, skipsUnreadable: true).files.filter(ImageFileName.isVisibleImage)
-      filesByName = Dictionary(grouping: files) { Self.name(of: $0).stem }
-    }
-    let candidates = (filesByName?[name.stem] ?? []).filter { candidate in
-      name.fileExtension == nil || Self.name(of: candidate).fileExtension == name.fileExtension
-    }
-
-    // The number of folders, from the innermost one, that a file has in common with the path in the table.
-    func agreement(_ candidate: String) -> Int {
-      let folders = candidate.split(separator: "/").dropLast().reversed()
-      return zip(folders, components.dropLast().reversed()).prefix { $0 == $1 }.count
-    }
-
-    let minAgreement = isAbsolute ? candidates.map(agreement).max() ?? 0 : components.count - 1
-    return candidates.filter { agreement($0) >= minAgreement }
-  }
-
-  private static func name(of path: String) -> ImageFileName {
-    ImageFileName(path.lastIndex(of: "/").map { String(path[path.index(after: $0)...]) } ?? path)
-  }
 }

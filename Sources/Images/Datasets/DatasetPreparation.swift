@@ -27,6 +27,7 @@ extension DatasetSettings {
     selected.entries.removeAll { !classes.contains($0.label) }
     try selected.completeSplits(classes: classes, location: source.path)
     selected.groupAugmentedCopies()
+    if let note = noteOnUnusedMasks(manifest) { selected.notes.append(note) }
     let entries = selected.entries
     var images = try ImageDecoder.withReusedMemory {
       try DatasetReader(settings: self, classes: classes, entries: entries, draft: draft).read(progress: progress)

@@ -34,28 +34,14 @@ public struct DatasetSurvey: Sendable {
   private static let minClassSample = 5
 
   /// Looks at the images that a table in the folder lists or, without such a table, at those in a folder per class.
-  public init(folder: String) throws {
-    var settings = DatasetSettings(source: try Self.source(in: folder))
-    let plain = Result { try settings.manifest() }
-    var found = try? plain.get()
-    var notes: [String] = []
-    if found?.entries.contains(where: { $0.mask != nil }) != true {
-      for candidate in Self.settingsWithMasks(settings, folder: folder) {
-        do {
-          // Without folders of classes, as in datasets for object detection, annotations define the classes.
-          var candidateSettings = candidate
-          var candidateManifest = try candidate.manifest()
-          try candidateSettings.applyAnnotations(to: &candidateManifest)
-          // Not `candidateSettings`, to which `applyAnnotations` has added mask values that a study file does not need.
-          settings = candidate
-          found = candidateManifest
-          break
-        } catch {
-          if found != nil { notes.append("\(error)") }
-        }
-      }
-    }
-    let manifest = try found ?? plain.get()
+  /// - Parameters:
+  ///   - filePattern: see `DatasetSettings.filePattern`.
+  ///   - labelPattern: see `DatasetSettings.labelPattern`. Tables are then ignored.
+  public init(folder: String, filePattern: PathPattern? = nil, labelPattern: PathPattern? = nil) throws {
+    var plain = DatasetSettings(source: .folder(path: folder))
+    plain.filePattern = filePattern
+    plain.labelPattern = labelPattern
+    let (settings, manifest, notes) = try Self.layout(of: folder, plain)
     let classes = try settings.classNames(manifest)
     let entries = manifest.entries.filter { classes.contains($0.label) }
     let sample = stride(from: 0, to: entries.count, by: max(1, entries.count / Self.sampleSize)).map { entries[$0] }
@@ -85,22 +71,50 @@ public struct DatasetSurvey: Sendable {
     self.notes = notes
   }
 
-  /// The table in the folder that lists images, or else the folder.
-  static func source(in folder: String) throws -> DatasetSource {
-    let names = ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).sorted()
-    let tables = names.compactMap { name -> (name: String, format: TableFormat)? in
-      let fileExtension = NSString(string: name).pathExtension.lowercased()
-      guard !name.hasPrefix("."), ["csv", "tsv", "tab"].contains(fileExtension) else { return nil }
-      return TableLayout.suggestedFormat(path: "\(folder)/\(name)").map { (name, $0) }
+  /// Settings that describe a folder, the images that they list, and why other masks cannot be used.
+  private typealias Layout = (settings: DatasetSettings, manifest: DatasetManifest, notes: [String])
+
+  /// Tries a table with common column names, folders of classes, and any other table that names images.
+  /// - Parameter plain: the settings for folders of classes.
+  private static func layout(of folder: String, _ plain: DatasetSettings) throws -> Layout {
+    guard plain.labelPattern == nil else { return try addingMasks(to: plain, folder: folder) }
+    var settings = plain
+    if let table = try DatasetTables.withCommonNames(in: folder) {
+      settings.source = table
+      return try addingMasks(to: settings, folder: folder)
     }
-    guard let table = tables.first else { return .folder(path: folder) }
-    guard tables.count == 1 else {
-      throw DatasetError(
-        folder,
-        "several tables list images: \(TableColumns.list(tables.map(\.name))). Name one in a study file, such as "
-          + "`data: {table: \(YAMLText.scalar(table.name))}`")
+    do {
+      return try addingMasks(to: plain, folder: folder)
+    } catch {
+      guard let table = try DatasetTables.namingImages(in: folder) else { throw error }
+      settings.source = table
+      return try addingMasks(to: settings, folder: folder)
     }
-    return .table(path: "\(folder)/\(table.name)", format: table.format)
+  }
+
+  /// Lists the images and, unless they have masks already, adds the first masks or annotations that fit them.
+  private static func addingMasks(to settings: DatasetSettings, folder: String) throws -> Layout {
+    let plain = Result { try settings.manifest() }
+    let found = try? plain.get()
+    if let found, found.entries.contains(where: { $0.mask != nil }) { return (settings, found, []) }
+    var notes: [String] = []
+    for candidate in settingsWithMasks(settings, folder: folder) {
+      do {
+        // Without folders of classes, as in datasets for object detection, annotations define the classes.
+        var candidateSettings = candidate
+        var candidateManifest = try candidate.manifest()
+        try candidateSettings.applyAnnotations(to: &candidateManifest)
+        // Not `candidateSettings`, to which `applyAnnotations` has added mask values that a study file does not need.
+        return (candidate, candidateManifest, notes)
+      } catch {
+        if found != nil { notes.append("\(error)") }
+      }
+    }
+    var manifest = try plain.get()
+    guard try settings.addRecognizedMasks(to: &manifest) else { return (settings, manifest, notes) }
+    var searching = settings
+    searching.maskSearch = .automatic
+    return (searching, manifest, notes)
   }
 
   /// For each existing folder or file that may contain masks, a copy of the settings that uses it.

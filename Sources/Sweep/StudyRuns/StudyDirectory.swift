@@ -1,5 +1,6 @@
 import Cluster
 import Coordination
+import Datasets
 import Documents
 import Files
 import Foundation
@@ -268,36 +269,40 @@ package struct StudyDirectory: Sendable {
   }
 
   /// The external test sets of the study file, and the others that some models have not been tested on.
-  package var dueExternalTests: [String] {
+  package var dueExternalTests: [ExternalDataset] {
     let ids = records.filter(\.isIncluded).map(\.trial.id)
     let incomplete = externalTests.filter { test in ids.contains { test.metrics[$0] == nil } }
-    return (study.external + incomplete.compactMap(\.path)).uniqued()
+    let others = incomplete.compactMap(\.dataset).filter { !study.external.contains(where: $0.hasSameImages) }
+    return study.external + others
   }
 
-  /// Returns the last components of a path: as few as distinguish it from other test sets that still exist.
-  private func nameOfTestSet(at location: URL) -> String {
+  /// Returns the last components of a path: as few as distinguish it from other test sets that still exist. The
+  /// pattern that selects its files follows them.
+  private func nameOfTestSet(_ dataset: ExternalDataset) -> String {
+    let location = URL(fileURLWithPath: dataset.path)
+    let selection = dataset.filePattern.map { " \($0.text)" } ?? ""
     let others = externalTests.filter { test in
-      guard let path = test.path, path != location.path else { return false }
-      return FileManager.default.fileExists(atPath: path)
+      guard let other = test.dataset, !other.hasSameImages(as: dataset) else { return false }
+      return FileManager.default.fileExists(atPath: other.path)
     }
     // Tables of different datasets often have the same name, so that of their folder is added.
     let counts = (location.hasDirectoryPath ? 1 : 2)..<max(location.pathComponents.count, 2)
-    let names = counts.map { location.pathComponents.suffix($0).joined(separator: "/") }
-    return names.first { name in !others.contains { $0.name == name } } ?? location.path
+    let names = counts.map { location.pathComponents.suffix($0).joined(separator: "/") + selection }
+    return names.first { name in !others.contains { $0.name == name } } ?? location.path + selection
   }
 
   /// Tests all models that are included in comparisons on other images. The results replace earlier ones on the same
   /// images.
-  /// - Parameter path: a folder with a folder per class or a table, or a table.
-  package func test(on path: String, warn: (String) -> Void) throws {
-    let location = URL(fileURLWithPath: path).standardizedFileURL
-    let name = externalTests.first { $0.path == location.path }?.name ?? nameOfTestSet(at: location)
+  package func test(on dataset: ExternalDataset, warn: (String) -> Void) throws {
+    let dataset = dataset.withAbsolutePath
+    let earlier = externalTests.first { $0.dataset?.hasSameImages(as: dataset) == true }
+    let name = earlier?.name ?? nameOfTestSet(dataset)
     var test = ExternalTest(name: name)
-    test.path = location.path
+    test.dataset = dataset
     for experiment in study.experiments {
       let models = records.filter { $0.isIncluded && $0.trial.experiment.name == experiment.name }
       guard let first = models.first else { continue }
-      let images = try first.trial.experiment.source.preprocessing.labeledImages(at: path, warn: warn)
+      let images = try first.trial.experiment.source.preprocessing.labeledImages(of: dataset, warn: warn)
       let trained = try models.map { try TrainedModel($0.trial, weights: weightsFile(of: $0.trial)) }
       try test.add(ModelPredictions.all(of: trained, for: images), of: models.map(\.trial), to: experiment, on: images)
     }

@@ -5,6 +5,7 @@ import Images
 extension DatasetSettings {
   /// Assigns masks from `maskFolder` or `annotations` to the images, and adds their values and those of `ignoredBoxes`.
   package mutating func applyAnnotations(to manifest: inout DatasetManifest) throws {
+    try applyMaskSearch(to: &manifest)
     if maskFolder != nil || annotations != nil {
       let field = maskFolder != nil ? "masks" : "annotations"
       let count = manifest.entries.count { $0.mask != nil }
@@ -29,6 +30,21 @@ extension DatasetSettings {
     // Not 255, which is the most common value in mask files.
     maskValues.ignoredValue = (1...254).last {
       !maskValues.assignedValues.contains($0) && maskValues.name(of: $0) == nil
+    }
+  }
+
+  private func applyMaskSearch(to manifest: inout DatasetManifest) throws {
+    switch maskSearch {
+    case nil: break
+    case .disabled:
+      for index in manifest.entries.indices {
+        manifest.entries[index].mask = nil
+      }
+    case .automatic:
+      guard try !addRecognizedMasks(to: &manifest), manifest.entries.allSatisfy({ $0.mask == nil }) else { return }
+      throw DatasetError(
+        source.path,
+        "`masks: auto`: no file looks like a mask and has the name of an image. Set `masks` to their folder")
     }
   }
 

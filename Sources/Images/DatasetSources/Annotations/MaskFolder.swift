@@ -35,6 +35,8 @@ extension DatasetManifest {
       }
     }
     guard !masksByImage.isEmpty else {
+      // The names may differ in other ways, such as `1_tumor.png` or `mask_1.png` for `img_1.png`.
+      if try findMasks(in: folder).add(to: &self) { return }
       guard unmatched.count == masks.count else {
         throw DatasetError(folder, "the folder contains the images, but no masks such as `1_mask.png` for `1.png`")
       }
@@ -63,37 +65,6 @@ extension DatasetManifest {
         """
       )
     }
-  }
-
-  /// Gives photographs the masks with the same name, such as `1.png` beside `1.jpg`. Returns the name of such a mask.
-  mutating func addMasksBesidePhotographs() -> String? {
-    func isPhotograph(_ entry: ManifestEntry) -> Bool {
-      ["jpg", "jpeg"].contains(ImageFileName(entry.name).fileExtension)
-    }
-
-    let photographIndices = entries.indices.filter { isPhotograph(entries[$0]) }
-    let stems = photographIndices.map { ImageFileName(entries[$0].name).stem }
-    let photographs = Dictionary(zip(stems, photographIndices), uniquingKeysWith: { first, _ in first })
-    let masks = entries.indices.filter {
-      !isPhotograph(entries[$0]) && photographs[ImageFileName(entries[$0].name).stem] != nil
-    }
-    // Other datasets have each photograph in two formats.
-    let sample = stride(from: 0, to: masks.count, by: max(1, masks.count / 5)).map { entries[masks[$0]] }
-    guard let first = sample.first, sample.allSatisfy(Self.looksLikeMask) else { return nil }
-    for index in masks {
-      guard let photograph = photographs[ImageFileName(entries[index].name).stem] else { continue }
-      entries[photograph].mask = .pixels(entries[index].pixels)
-    }
-    let indices = Set(masks)
-    entries = entries.enumerated().filter { !indices.contains($0.offset) }.map(\.element)
-    return first.name
-  }
-
-  /// Whether nearly all pixels have one of a few values.
-  private static func looksLikeMask(_ entry: ManifestEntry) -> Bool {
-    guard case .image(let url) = entry.pixels, let values = try? ImageDecoder.read(url).values else { return false }
-    let counts = Dictionary(grouping: values) { $0 }.values.map(\.count).sorted(by: >)
-    return Double(counts.prefix(8).reduce(0, +)) > 0.95 * Double(values.count)
   }
 }
 

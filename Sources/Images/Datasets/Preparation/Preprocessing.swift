@@ -24,6 +24,7 @@ public struct Preprocessing: Codable, Sendable {
   public var withoutPaths: Preprocessing {
     var preprocessing = self
     preprocessing.settings.source = .folder(path: "")
+    preprocessing.settings.filePattern = nil
     preprocessing.settings.maskFolder = nil
     preprocessing.settings.annotations = nil
     preprocessing.settings.counterexampleFolder = nil
@@ -93,62 +94,40 @@ public struct Preprocessing: Codable, Sendable {
   ///   - warn: receives a line for each file of an unusual size, or whose mask may be misaligned.
   public func images(files: [URL], masks: [URL], warn: (String) -> Void = { _ in }) throws -> ImageDataset {
     let preprocessing = !masks.isEmpty && format.segments.isEmpty ? withBinaryMasks : self
-    return try preprocessing.images(entries(files, masks), hasMasks: !masks.isEmpty, warn: warn)
+    return try preprocessing.images(entries(files, masks), selectsSlices: !masks.isEmpty, isExternal: false, warn: warn)
   }
 
   /// Prepares all images of another dataset: a folder with a folder per class or a table, or a table.
   public func labeledImages(at path: String, warn: (String) -> Void = { _ in }) throws -> ImageDataset {
-    let url = URL(fileURLWithPath: path)
-    var isFolder: ObjCBool = false
-    guard FileManager.default.fileExists(atPath: url.path, isDirectory: &isFolder) else {
-      throw DatasetError(path, "no such folder")
-    }
-    let source: DatasetSource =
-      if isFolder.boolValue {
-        try DatasetSurvey.source(in: url.path)
-      } else {
-        .table(path: url.path, format: TableLayout.suggestedFormat(path: url.path) ?? TableFormat())
-      }
-    var manifestSettings = DatasetSettings(source: source)
-    manifestSettings.classes = format.classes
-    let entries = try manifestSettings.manifest().entries.compactMap { entry -> (URL, URL?, ManifestEntry)? in
-      var entry = entry
-      entry.mask = nil
-      return format.classes.contains(entry.label) ? (URL(fileURLWithPath: entry.location), nil, entry) : nil
-    }
-    guard !entries.isEmpty else {
-      let classes = format.classes.prefix(20).map(quoted).joined(separator: ", ")
-      throw DatasetError(path, "no images of the classes \(classes)")
-    }
+    try labeledImages(of: ExternalDataset(path: path), warn: warn)
+  }
+
+  /// Prepares all images of an external test set, with their masks in the values of the training masks. A mask that
+  /// cannot be used causes a warning, since predictions do not need it.
+  public func labeledImages(of dataset: ExternalDataset, warn: (String) -> Void = { _ in }) throws -> ImageDataset {
+    let entries = try ExternalLayout(dataset: dataset, classes: format.classes, training: settings).entries(warn: warn)
+    let hasMasks = entries.contains { $0.mask != nil }
+    let preprocessing = hasMasks && format.segments.isEmpty ? withBinaryMasks : self
+    let files = entries.map { (file: URL(fileURLWithPath: $0.location), mask: URL?.none, entry: $0) }
     var warnings: [String] = []
-    // Small images were enlarged for the training as well.
-    let images = try images(assigningPatients(entries), hasMasks: false, warnsOfSmallImages: false) {
-      warnings.append($0)
-    }
+    let images = try preprocessing.images(files, selectsSlices: false, isExternal: true) { warnings.append($0) }
     if let first = warnings.first { warn(first) }
-    if warnings.count > 1 { warn("\(path): \(warnings.count - 1) more images have such problems") }
+    if warnings.count > 1 { warn("\(dataset.path): \(warnings.count - 1) more images have such problems") }
     return images
   }
 
-  /// Finds the patients of files in their paths, unless a table names them: by the rule of the training images, or by
-  /// names such as `patient07`.
-  private func assigningPatients(_ entries: [(URL, URL?, ManifestEntry)]) -> [(URL, URL?, ManifestEntry)] {
-    guard !entries.contains(where: \.2.patient.isNamed) else { return entries }
-    let paths = entries.map(\.2.name)
-    let patients: [Patient?]
-    if let rule = settings.patients {
-      patients = rule.patients(inPaths: paths).map { $0.map(Patient.named) }
-    } else {
-      patients = entries.map { _, _, entry in
-        let parts = ImageNameParts(path: entry.name, className: entry.label)
-        let key = ImageNameParts.words.lazy.compactMap { word in parts.number(after: word).map { word[0] + $0 } }.first
-        return key.map(Patient.recognized)
-      }
-    }
-    return zip(entries, patients).map { original, patient in
-      var entry = original.2
-      entry.patient = patient ?? entry.patient
-      return (original.0, original.1, entry)
+  /// Reads an image of an external test set, without its mask if only that cannot be read.
+  private static func readExternalStack(
+    _ entry: ManifestEntry, _ settings: DatasetSettings, warn: (String) -> Void
+  ) throws -> PixelStack {
+    do {
+      return try settings.readStack(entry)
+    } catch let error where entry.mask != nil {
+      var image = entry
+      image.mask = nil
+      let stack = try settings.readStack(image)
+      warn("\(error); the image is tested without its mask")
+      return stack
     }
   }
 
@@ -161,12 +140,15 @@ public struct Preprocessing: Codable, Sendable {
     return Preprocessing(settings, format: format)
   }
 
+  /// - Parameters:
+  ///   - selectsSlices: whether to select the slices of volumes as for the training, instead of using all.
+  ///   - isExternal: whether the images are an external test set, and not single files.
   private func images(
-    _ entries: [(file: URL, mask: URL?, entry: ManifestEntry)], hasMasks: Bool, warnsOfSmallImages: Bool = true,
+    _ entries: [(file: URL, mask: URL?, entry: ManifestEntry)], selectsSlices: Bool, isExternal: Bool,
     warn: (String) -> Void
   ) throws -> ImageDataset {
     var settings = settings
-    if !hasMasks { settings.slices = .all }
+    if !selectsSlices { settings.slices = .all }
     let drawnMaskValues = settings.drawnMaskValues(format)
     if let drawnMaskValues { settings.maskValues = drawnMaskValues.maskValues }
     let isRelevant = format.membership(of: .inside)
@@ -183,6 +165,7 @@ public struct Preprocessing: Codable, Sendable {
         .labels
       }
     settings = settings.resolving(encoding)
+    let externalValues = isExternal && encoding != .weights ? ExternalMaskValues(format, settings.maskValues) : nil
     var names: [String] = []
     var intensities = Intensities.uint16([])
     var maskValues: [UInt8] = []
@@ -191,14 +174,16 @@ public struct Preprocessing: Codable, Sendable {
     var patients: [Patient] = []
     var views: [String?] = []
     for (file, mask, entry) in entries {
-      var stack = try settings.readStack(entry)
+      var stack = try isExternal ? Self.readExternalStack(entry, settings, warn: warn) : settings.readStack(entry)
       stack.masks = stack.masks.map { masks in
+        if let externalValues { return masks.map(externalValues.convert) }
         // A binary mask may have 1 instead of 255.
         let isZeroOrOne = encoding == .noisyBinary && masks.allSatisfy { ($0.max() ?? 0) <= 1 }
         return isZeroOrOne ? masks.map { $0.map { $0 * 255 } } : encoding.normalized(masks)
       }
       if let value = drawnMaskValues?.markedValue { stack.masks = stack.masks?.map { $0.map { $0 == 0 ? 0 : value } } }
-      if let warning = sizeWarning(for: stack, includesSmallImages: warnsOfSmallImages) {
+      // In a dataset, small images were enlarged for the training as well.
+      if let warning = sizeWarning(for: stack, includesSmallImages: !isExternal) {
         warn("\(file.path): \(warning)")
       }
       if !stack.hasConsistentMaskPosition {

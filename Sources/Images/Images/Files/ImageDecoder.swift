@@ -28,8 +28,8 @@ public struct DecodedImage: Sendable {
   /// frameCount x height x width x channels.
   public var values: [Float]
 
-  /// Of a PNG file: the red, green and blue of each index, blended with black.
-  public private(set) var palette: [UInt8]?
+  /// Of a PNG or BMP file: the red, green and blue of each index, blended with black.
+  public internal(set) var palette: [UInt8]?
 
   /// How rows and columns must be turned, 1 to 8 as defined by EXIF and TIFF; 0 and 1 are upright.
   private var orientation = 0

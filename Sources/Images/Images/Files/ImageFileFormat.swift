@@ -21,13 +21,13 @@ protocol DecodableImageFormat: ImageFileFormat {
 
 /// All formats of image files, in the order in which they are listed.
 public let imageFileFormats: [any ImageFileFormat.Type] = [
-  PNG.self, JPEG.self, TIFF.self, WebP.self, DICOM.self, PNM.self, NumPyArray.self, Volume.self,
+  PNG.self, JPEG.self, TIFF.self, WebP.self, BMP.self, DICOM.self, PNM.self, NumPyArray.self, Volume.self,
 ]
 
 /// The extensions of formats that cannot be read, by the format to which such files should be converted.
 package let unsupportedFileExtensions: [String: Set<String>] = [
   "PNG": [
-    "avif", "bmp", "gif", "heic", "heif", "j2k", "jp2", "jxl", "pbm", "psd", "svs", "tga",
+    "avif", "gif", "heic", "heif", "j2k", "jp2", "jxl", "pbm", "psd", "svs", "tga",
   ],
   "NIfTI": ["mgz", "mha", "mhd", "nhdr", "nrrd"],
 ]

@@ -1,3 +1,4 @@
+import Datasets
 import Foundation
 
 /// The results of a study's models on an external test set: images that were used neither for training nor for any
@@ -5,8 +6,8 @@ import Foundation
 public struct ExternalTest: Codable, Sendable, Equatable {
   public var name: String
 
-  /// The folder or table of the images, on which later models are tested too; `nil` in the files of earlier versions.
-  public var path: String?
+  /// The location of the images, on which later models are tested too; `nil` in the files of earlier versions.
+  public var dataset: ExternalDataset?
 
   /// By class.
   public var imageCounts: [String: Int]

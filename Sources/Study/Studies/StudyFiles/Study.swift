@@ -1,3 +1,4 @@
+import Datasets
 import Images
 import Kernels
 import Networks
@@ -24,7 +25,7 @@ public struct Study: Codable, Sendable, Equatable {
   public var published: [PublishedComparison] = []
 
   /// Folders or tables of images on which all models are tested after the training.
-  public var external: [String] = []
+  public var external: [ExternalDataset] = []
 
   public var subset: StudySubset?
 

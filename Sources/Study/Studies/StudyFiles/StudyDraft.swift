@@ -18,6 +18,12 @@ public struct StudyDraft: Sendable {
     /// A folder for the field `counterexamples`; `nil` for none.
     public var counterexamples: String?
 
+    /// The field `files`; `nil` for none.
+    public var filePattern: PathPattern?
+
+    /// The field `labels`; `nil` for none.
+    public var labelPattern: PathPattern?
+
     public init(model: String? = nil, epochs: Int? = nil, counterexamples: String? = nil) {
       self.model = model
       self.epochs = epochs
@@ -29,6 +35,8 @@ public struct StudyDraft: Sendable {
       if let model { text += " --model \(model)" }
       if let epochs { text += " --epochs \(epochs)" }
       if let counterexamples { text += " --counterexamples \(counterexamples.shellWord)" }
+      if let filePattern { text += " --files \(filePattern.text.shellWord)" }
+      if let labelPattern { text += " --labels \(labelPattern.text.shellWord)" }
       return text
     }
   }
@@ -58,7 +66,8 @@ public struct StudyDraft: Sendable {
     guard let architecture = Self.architecture(named: options.model ?? "best") else {
       preconditionFailure("unknown model \(options.model ?? "")")
     }
-    survey = try DatasetSurvey(folder: folder.standardizedFileURL.path)
+    survey = try DatasetSurvey(
+      folder: folder.standardizedFileURL.path, filePattern: options.filePattern, labelPattern: options.labelPattern)
     self.name = name ?? Self.name(of: folder)
     self.folder = folder
     self.directory = directory
@@ -128,6 +137,12 @@ extension StudyDraft {
 
   private var data: [YAMLEntry] {
     var fields = source
+    if let pattern = options.filePattern {
+      fields.append(.field("files", .text(pattern.text), comment: "only images whose paths match"))
+    }
+    if let pattern = options.labelPattern {
+      fields.append(.field("labels", .text(pattern.text), comment: "finds the class in the path of an image"))
+    }
     if let folder = options.counterexamples {
       fields.append(.field("counterexamples", path(folder), comment: "images in which the shortcut misleads"))
     }
@@ -229,6 +244,9 @@ extension StudyDraft {
     guard survey.hasMasks else { return maskExamples }
     var fields: [YAMLEntry] = []
     if let folder = survey.settings.maskFolder { fields.append(.field("masks", path(folder))) }
+    if let search = survey.settings.maskSearch {
+      fields.append(.field("masks", .text(search.rawValue), comment: "recognized by their pixels and names"))
+    }
     if let annotations = survey.settings.annotations { fields.append(.field("annotations", path(annotations))) }
     let hint = "If masks mark what models should ignore, such as a ruler, set `irrelevant` to their values:"
     return fields + [.comment("\(hint) irrelevant: [255]")]

@@ -138,13 +138,7 @@ extension Study {
     published = try publishedItems.map { try PublishedComparison($0, in: experiments) }
     if let field = fields["external"] {
       let items = field.node.list == nil ? [field] : try field.items(expected: "folders of images")
-      external = try items.map { item in
-        let path = try item.text(expected: "the path of a folder of images") { !$0.isEmpty && !$0.utf8.contains(0) }
-        guard let directory = files?.directory else { return path }
-        let url = URL(fileURLWithPath: path, relativeTo: directory).standardizedFileURL
-        guard FileManager.default.fileExists(atPath: url.path) else { throw item.error("file not found: \(url.path)") }
-        return url.path
-      }
+      external = try items.map { try ExternalDataset($0, directory: files?.directory) }
     }
     if let subset = fields["subset"] { try applySubset(subset) }
   }

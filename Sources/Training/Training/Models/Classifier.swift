@@ -149,9 +149,9 @@ public struct Classifier: Sendable {
 
   /// The metrics, `nil` if a probability is NaN, and the number of images of each class.
   public func metrics(
-    onImagesAt path: String, warn: (String) -> Void
+    on dataset: ExternalDataset, warn: (String) -> Void
   ) throws -> (metrics: PredictionMetrics?, imageCounts: [Int]) {
-    let images = try preprocessing.labeledImages(at: path, warn: warn)
+    let images = try preprocessing.labeledImages(of: dataset, warn: warn)
     if let warning { warn(warning) }
     let predictions = predictions(for: [images])
     let metrics: PredictionMetrics? = PredictionMetrics(

@@ -1,0 +1,56 @@
+import Documents
+
+/// The masks that `MaskFinder` has recognized among the files of a dataset.
+struct FoundMasks {
+  /// The paths of all masks, also of those without an image.
+  private(set) var paths: Set<String> = []
+
+  /// The paths of the masks without an image.
+  private(set) var unpairedPaths: Set<String> = []
+
+  private var masksByImage: [PixelSource: [MaskFinder.File]] = [:]
+
+  /// For the path of each mask, a number that the masks of a series have in common.
+  private var seriesByPath: [String: Int] = [:]
+
+  /// - Parameter masks: each with its image, if it has one.
+  mutating func addSeries(_ masks: [(mask: MaskFinder.File, image: MaskFinder.File?)]) {
+    let series = paths.count
+    for (mask, image) in masks {
+      paths.insert(mask.path)
+      seriesByPath[mask.path] = series
+      if let image, image.source.isVolume == mask.source.isVolume {
+        masksByImage[image.source, default: []].append(mask)
+      } else {
+        unpairedPaths.insert(mask.path)
+      }
+    }
+  }
+
+  func masks(of image: PixelSource) -> [MaskFinder.File] {
+    masksByImage[image] ?? []
+  }
+
+  /// Gives their masks to the images that have none yet, and notes which files these are.
+  /// - Returns: whether any image got a mask.
+  @discardableResult
+  func add(to manifest: inout DatasetManifest) -> Bool {
+    var examples: [Int: String] = [:]
+    var unitedCount = 0
+    for index in manifest.entries.indices where manifest.entries[index].mask == nil {
+      let masks = masks(of: manifest.entries[index].pixels)
+      guard !masks.isEmpty else { continue }
+      manifest.entries[index].mask = masks.count == 1 ? .pixels(masks[0].source) : .files(masks.map(\.source))
+      if masks.count > 1 { unitedCount += 1 }
+      for mask in masks {
+        guard let series = seriesByPath[mask.path], examples[series] == nil else { continue }
+        examples[series] = mask.path
+      }
+    }
+    guard !examples.isEmpty else { return false }
+    let names = examples.sorted { $0.key < $1.key }.prefix(3).map { quoted($0.value) }.list("and")
+    let united = unitedCount > 0 ? " Several masks of an image are united, in \(unitedCount.counted("case"))." : ""
+    manifest.notes.append("Files such as \(names) are read as masks.\(united)")
+    return true
+  }
+}

@@ -1,0 +1,157 @@
+import Foundation
+
+/// Tells masks from images by their pixels, and pairs them by their names.
+///
+/// Files are divided into series of the same kind, such as all files `*_tumor.png` in a folder, and a few files of each
+/// series are read. A series consists of masks if these look like masks, and if its paths have a word such as `mask`,
+/// or its files belong to images that do not look like masks. Thus digits and silhouettes remain images.
+struct MaskFinder {
+  /// An image file, and its path in the dataset.
+  struct File {
+    var path: String
+    var source: PixelSource
+  }
+
+  /// Files whose paths differ only in the part that names an image.
+  private struct Series {
+    var indices: [Int]
+
+    /// The number of files that share their name, or its beginning, with another file.
+    var namesakeCount: Int
+  }
+
+  private struct SeriesKey: Hashable {
+    var folders: [[String]]
+    var roles: [String]
+    var ending: String?
+    var fileExtension: String
+  }
+
+  private static let sampleSize = 8
+
+  /// Without a word such as `mask`, this fraction of a series must belong to images.
+  private static let minPairedFraction = 0.8
+
+  private let files: [File]
+  private let paths: [PathWords]
+
+  /// - Parameter classes: the names of folders that are classes, whatever their images look like.
+  static func masks(among files: [File], classes: [String] = []) -> FoundMasks {
+    let finder = MaskFinder(files: files, paths: files.map { PathWords($0.path) })
+    return finder.pair(finder.maskSeries(), classes: classes)
+  }
+
+  /// The files among some paths in a folder that are images by their extension.
+  static func files(_ paths: [String], in folder: URL) -> [File] {
+    paths.filter(ImageFileName.isVisibleImage).compactMap { path in
+      let url = folder.appendingPathComponent(path, isDirectory: false).standardizedFileURL
+      return PixelSource(file: url).map { File(path: path, source: $0) }
+    }
+  }
+
+  /// The indices of the files in each series of masks.
+  private func maskSeries() -> [[Int]] {
+    var named: [[Int]] = []
+    var unnamed: [(indices: [Int], isBlank: Bool)] = []
+    for series in allSeries() {
+      let mentionsMask = paths[series.indices[0]].mentionsMask
+      guard mentionsMask || 2 * series.namesakeCount >= series.indices.count else { continue }
+      let content = content(of: series.indices)
+      guard content != .photograph else { continue }
+      if mentionsMask {
+        named.append(series.indices)
+      } else {
+        unnamed.append((series.indices, content == .blank))
+      }
+    }
+    guard !unnamed.isEmpty else { return named }
+    let pairing = pairing(without: named + unnamed.map(\.indices))
+    let paired = unnamed.filter { belongsToPhotographs($0.indices, pairing) }
+    // Blank files are masks only beside others, such as those of healthy patients beside those of tumors.
+    guard !named.isEmpty || paired.contains(where: { !$0.isBlank }) else { return [] }
+    return named + paired.map(\.indices)
+  }
+
+  /// In the order of their first files.
+  private func allSeries() -> [Series] {
+    var keyCounts: [[String]: Int] = [:]
+    for path in paths {
+      keyCounts[path.key, default: 0] += 1
+    }
+    // The last word by which a name is longer than another one: `tumor` for `7_tumor` beside `7`, empty for `7_1`.
+    let endings = paths.map { path -> String? in
+      guard let shorter = path.shorterKeys.first(where: { keyCounts[$0] != nil }) else { return nil }
+      return path.key.dropFirst(shorter.count).last { !PathWords.isNumber($0) } ?? ""
+    }
+    let knownEndings = Set(endings.compactMap(\.self))
+    var series: [SeriesKey: Series] = [:]
+    for (index, path) in paths.enumerated() {
+      // `8_tumor` is in the series of `7_tumor`, even if the image `8` is missing.
+      let lastWord = path.key.dropFirst().last { !PathWords.isNumber($0) }
+      let ending = endings[index] ?? lastWord.flatMap { knownEndings.contains($0) ? $0 : nil }
+      let key = SeriesKey(
+        folders: path.folderPattern, roles: path.roles, ending: ending, fileExtension: path.fileExtension)
+      series[key, default: Series(indices: [], namesakeCount: 0)].indices.append(index)
+      if endings[index] != nil || keyCounts[path.key] != 1 { series[key]?.namesakeCount += 1 }
+    }
+    return series.values.sorted { $0.indices[0] < $1.indices[0] }
+  }
+
+  /// What a sample of files shows. A single photograph decides, as does the lack of any readable file.
+  private func content(of indices: [Int]) -> FileAppearance.Content {
+    var contents: Set<FileAppearance.Content> = []
+    for index in indices.evenSample(of: Self.sampleSize) {
+      guard let content = FileAppearance(files[index].source)?.content else { continue }
+      guard content != .photograph else { return .photograph }
+      contents.insert(content)
+    }
+    guard !contents.isEmpty else { return .photograph }
+    return contents.contains(.mask) ? .mask : .blank
+  }
+
+  private func belongsToPhotographs(_ indices: [Int], _ pairing: MaskPairing) -> Bool {
+    let pairs = indices.compactMap { mask in pairing.image(ofMask: mask).map { (mask: mask, image: $0) } }
+    guard Double(pairs.count) >= Self.minPairedFraction * Double(indices.count) else { return false }
+    return pairs.evenSample(of: Self.sampleSize).contains { pair in
+      guard let image = FileAppearance(files[pair.image].source), image.content == .photograph else { return false }
+      return FileAppearance(files[pair.mask].source)?.hasShape(of: image) == true
+    }
+  }
+
+  private func pairing(without masks: [[Int]]) -> MaskPairing {
+    let maskIndices = Set(masks.joined())
+    return MaskPairing(paths, images: files.indices.lazy.filter { !maskIndices.contains($0) })
+  }
+
+  private func pair(_ candidates: [[Int]], classes: [String]) -> FoundMasks {
+    var found = FoundMasks()
+    guard !candidates.isEmpty else { return found }
+    let series = removingClasses(classes, from: candidates)
+    // If there are no other files, the masks themselves are to be classified.
+    guard series.joined().count < files.count else { return found }
+    let pairing = pairing(without: series)
+    // Exports of CVAT and Pascal VOC repeat the masks of classes with a color per object.
+    let hasClassMasks = series.contains { paths[$0[0]].folders.contains(["segmentationclass"]) }
+    for indices in series {
+      let isRepeated = hasClassMasks && paths[indices[0]].folders.contains(["segmentationobject"])
+      found.addSeries(
+        indices.map { index in
+          let image = isRepeated ? nil : pairing.image(ofMask: index)
+          return (mask: files[index], image: image.map { files[$0] })
+        })
+    }
+    return found
+  }
+
+  /// Removes the series without which the folder of a class would have no images.
+  private func removingClasses(_ classes: [String], from series: [[Int]]) -> [[Int]] {
+    func folders(_ index: Int) -> [String] {
+      files[index].path.split(separator: "/").dropLast().map(String.init)
+    }
+
+    let maskIndices = Set(series.joined())
+    let imageFolders = files.indices.filter { !maskIndices.contains($0) }.flatMap(folders)
+    let emptied = Set(classes).subtracting(imageFolders)
+    return series.filter { emptied.isDisjoint(with: folders($0[0])) }
+  }
+}

@@ -1,0 +1,61 @@
+import Documents
+import Foundation
+import Images
+
+/// The values of the field `masks` that name no folder.
+public enum MaskSearch: String, Codable, Sendable {
+  /// The masks that are recognized anywhere in the dataset's folder.
+  case automatic = "auto"
+
+  /// No masks, even if the dataset has some.
+  case disabled = "none"
+
+  /// The note for masks that the study file has to ask for.
+  static func unusedMasksNote(example: String) -> String {
+    "Files such as \(quoted(example)) seem to be masks, and are not used. To use them, set `masks: auto`."
+  }
+}
+
+extension DatasetManifest {
+  /// Recognizes the masks of the images among the files below a folder, which may also contain the images.
+  func findMasks(in folder: String) throws -> FoundMasks {
+    let url = URL(fileURLWithPath: folder)
+    var sources: Set<PixelSource> = []
+    let images = entries.filter { sources.insert($0.pixels).inserted }.map { entry in
+      MaskFinder.File(path: entry.name, source: entry.pixels)
+    }
+    // The folder of a table may contain much else, which is not read.
+    let keys = Set(images.map { PathWords($0.path).key })
+    let paths = try FileTree(below: url, skipsUnreadable: true).files.filter { path in
+      PathWords(path).imageKeys.contains(where: keys.contains)
+    }
+    let others = MaskFinder.files(paths, in: url).filter { !sources.contains($0.source) }
+    return MaskFinder.masks(among: images + others)
+  }
+}
+
+extension DatasetSettings {
+  /// Gives the images of a table the masks that are recognized in its folder. Returns whether there are any.
+  /// `FolderLayout` does the same for folders, since it must tell masks from images anyway.
+  package func addRecognizedMasks(to manifest: inout DatasetManifest) throws -> Bool {
+    guard let folder = source.tableFolder else { return false }
+    return try manifest.findMasks(in: folder).add(to: &manifest)
+  }
+
+  /// A note if a table lists no masks, although its folder has some; otherwise `nil`.
+  package func noteOnUnusedMasks(_ manifest: DatasetManifest) -> String? {
+    guard maskSearch == nil, let folder = source.tableFolder, manifest.entries.allSatisfy({ $0.mask == nil }),
+      let found = try? manifest.findMasks(in: folder)
+    else { return nil }
+    let example = manifest.entries.lazy.compactMap { found.masks(of: $0.pixels).first }.first
+    return example.map { MaskSearch.unusedMasksNote(example: $0.path) }
+  }
+}
+
+extension DatasetSource {
+  /// The folder in which the paths of a table begin; `nil` for other sources.
+  fileprivate var tableFolder: String? {
+    guard case .table(let path, let format) = self else { return nil }
+    return format.root ?? URL(fileURLWithPath: path).deletingLastPathComponent().path
+  }
+}

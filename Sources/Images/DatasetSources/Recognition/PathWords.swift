@@ -1,0 +1,96 @@
+/// The words and numbers in the path of an image file, by which masks are paired with images.
+struct PathWords {
+  /// Words that are evidence of a mask.
+  private static let maskWords: Set = [
+    "annotation", "annotations", "groundtruth", "gt", "label", "labels", "seg", "segmentation", "segmentationclass",
+    "segmentationobject", "segmentations", "segs", "truth",
+  ]
+
+  /// Other words that tell the role of a file, but not which image it belongs to. `lesion` can also be a class.
+  private static let otherRoleWords: Set = [
+    "ground", "image", "images", "img", "imgs", "jpegimages", "lesion", "lesions",
+  ]
+
+  /// The maximum number of words and numbers by which the name of a mask is longer than that of its image.
+  private static let maxEndingLength = 4
+
+  /// The words of each folder, outermost first.
+  let folders: [[String]]
+
+  /// The words of the file's name, without the extension.
+  let name: [String]
+
+  /// The same without words for roles: equal for `img_07.png` and `07_mask.png`.
+  let key: [String]
+
+  let fileExtension: String
+
+  init(_ path: String) {
+    let components = path.split(separator: "/")
+    let fileName = ImageFileName(String(components.last ?? ""))
+    folders = components.dropLast().map(Self.words)
+    name = Self.words(in: fileName.stem)
+    key = name.filter { !Self.isRole($0) }
+    fileExtension = fileName.fileExtension ?? ""
+  }
+
+  /// Whether the file's name or one of its folders has a word such as `mask`.
+  var mentionsMask: Bool { (name + folders.joined()).contains(where: Self.isMaskWord) }
+
+  /// The words for roles in the file's name.
+  var roles: [String] { name.filter(Self.isRole) }
+
+  /// The beginnings of `key`, longest first: `case7` for `case7_tumor`.
+  var shorterKeys: [[String]] {
+    key.indices.dropFirst().suffix(Self.maxEndingLength).reversed().map { Array(key[..<$0]) }
+  }
+
+  /// The possible keys of the file's image if the file is a mask, the most likely first.
+  var imageKeys: [[String]] {
+    let keys = [key] + shorterKeys
+    let ending = Array(name.dropFirst().suffix(2))
+    guard ending.count == 2, Self.isMaskWord(ending[0]), Self.isNumber(ending[1]) else { return keys }
+    // `7_mask_1` is a further mask of `7`, even if there is an image `7_1`.
+    return [Array(key.dropLast())] + keys
+  }
+
+  /// The folders without words for roles: equal for `p7/p7_image` and `p7/p7_mask`, or for `cat` and `masks/cat`.
+  var places: [[String]] {
+    folders.map { $0.filter { !Self.isRole($0) } }.filter { !$0.isEmpty }
+  }
+
+  /// The folders without their numbers and identifiers: equal for the folders of all patients.
+  var folderPattern: [[String]] {
+    folders.map { words in
+      guard words.contains(where: Self.isNumber) else { return words }
+      return words.filter { !$0.allSatisfy(\.isHexDigit) }
+    }
+  }
+
+  static func isNumber(_ word: String) -> Bool {
+    word.first?.isNumber == true
+  }
+
+  private static func isMaskWord(_ word: String) -> Bool {
+    maskWords.contains(word) || word.hasSuffix("mask") || word.hasSuffix("masks")
+  }
+
+  private static func isRole(_ word: String) -> Bool {
+    isMaskWord(word) || otherRoleWords.contains(word)
+  }
+
+  /// The runs of letters and those of digits, in lower case.
+  private static func words(in text: Substring) -> [String] {
+    var words: [String] = []
+    var word = ""
+    for character in text.lowercased() {
+      let isWordCharacter = character.isLetter || character.isNumber
+      if !word.isEmpty, !isWordCharacter || character.isNumber != isNumber(word) {
+        words.append(word)
+        word = ""
+      }
+      if isWordCharacter { word.append(character) }
+    }
+    return word.isEmpty ? words : words + [word]
+  }
+}

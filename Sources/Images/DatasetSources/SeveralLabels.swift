@@ -1,0 +1,45 @@
+import Documents
+
+/// The ways in which tables give an image several labels, which models cannot be trained on.
+enum SeveralLabels {
+  /// The characters between the labels in a cell, as in `Effusion|Infiltration`.
+  static let separators: [Character] = ["|", ";", ","]
+
+  /// The beginning of errors, before the advice.
+  static let problem = "several labels per image are not supported"
+
+  /// The advice for labels in one column.
+  static func advice(label: String) -> String {
+    "To train one label against its absence, set `single_label: \(YAMLText.scalar(label))`"
+  }
+
+  static func labels(in cell: String) -> [String] {
+    cell.split(whereSeparator: separators.contains).map { trimmed(String($0)) }
+  }
+
+  /// The two classes of the field `single_label`, the positive one last.
+  static func classes(ofSingleLabel label: String) -> [String] {
+    ["no \(label)", label]
+  }
+
+  /// Rejects a table with a column of 0 and 1 per label if a row has several.
+  static func rejectColumns(of table: CSVTable) throws {
+    // In tables such as CheXpert's, -1 and empty cells stand for unknown findings.
+    let columns = table.columns.indices.filter { column in
+      table.rows.allSatisfy { row in
+        let cell = trimmed(row.cells[column])
+        return cell.isEmpty || decimalNumber(cell).map([-1.0, 0, 1].contains) == true
+      }
+    }
+    for row in table.rows {
+      let names = columns.filter { decimalNumber(trimmed(row.cells[$0])) == 1 }.map { table.columns[$0] }
+      guard names.count > 1 else { continue }
+      throw DatasetError(
+        "\(table.file) line \(row.line)",
+        """
+        the image has the labels \(quoted(names[0])) and \(quoted(names[1])), but \(problem). To train one label \
+        against its absence, name its column: `columns: {label: \(YAMLText.scalar(names[0]))}`
+        """)
+    }
+  }
+}

@@ -1,0 +1,116 @@
+import Foundation
+
+/// Finds the image files that a table names: at their path or, in the folder and its subfolders, at a path that ends
+/// with it, also without the extension or in another case or Unicode form.
+struct TableFileFinder {
+  /// What a column lists. It decides between an image and a mask with the same name.
+  enum Role {
+    case image
+    case mask
+  }
+
+  /// The image files below the folder.
+  private struct Index {
+    /// By name without extension, in any Unicode form.
+    let filesByName: [Substring: [String]]
+
+    let masks: FoundMasks
+  }
+
+  let folder: DatasetFolder
+
+  /// `nil` until it is needed.
+  private var cachedIndex: Index?
+
+  init(_ folder: DatasetFolder) {
+    self.folder = folder
+  }
+
+  /// Finds a file, and its path relative to the folder; `nil` if it is absent.
+  mutating func file(_ path: String, role: Role, location: String) throws -> (url: URL, path: String)? {
+    let relativePath = folder.relativePath(path)
+    let isForeign = relativePath.hasPrefix("/") && DatasetFolder.resolve(path) == nil
+    if !isForeign, !isFolderOfCase(relativePath), let url = try folder.existingFile(path, location: location) {
+      return (url, relativePath)
+    }
+    // Tables from Windows have backslashes.
+    let components = path.split { $0 == "/" || $0 == "\\" }.filter { $0 != "." }.map(String.init)
+    // The first folders of a path, such as `/kaggle/input`, may exist only on another computer.
+    for start in components.indices.dropFirst().dropLast() {
+      let rest = components[start...].joined(separator: "/")
+      if let url = try folder.existingFile(rest, location: location) { return (url, rest) }
+    }
+    let isAbsolute = isForeign || components.first?.wholeMatch(of: /[A-Za-z]:/) != nil
+    let namesakes = try matches(components, isAbsolute: isAbsolute)
+    let matches = try select(namesakes, role: role)
+    guard let match = matches.first else { return nil }
+    // The file is listed in its folder, so that it is a broken link if it does not exist.
+    let url = try folder.file(match, location: location)
+    guard matches.count == 1 else {
+      throw DatasetError(
+        location,
+        "\(matches.count) files match \(quoted(path)), such as \(quoted(match)) and \(quoted(matches[1])). "
+          + "Set `root` to the folder with the right files")
+    }
+    return (url, match)
+  }
+
+  /// Whether a path relative to the folder is that of a mask.
+  mutating func isMask(_ path: String) throws -> Bool {
+    try index().masks.paths.contains(path)
+  }
+
+  /// Whether a cell such as `case7` names a folder, which may contain the image `case7.png`.
+  private func isFolderOfCase(_ path: String) -> Bool {
+    guard ImageFileName(path).fileExtension == nil, !path.contains("/") else { return false }
+    var isFolder: ObjCBool = false
+    let exists = FileManager.default.fileExists(atPath: folder.url.appending(path: path).path, isDirectory: &isFolder)
+    return exists && isFolder.boolValue
+  }
+
+  /// Selects the files with a role among some with the same name.
+  private mutating func select(_ matches: [String], role: Role) throws -> [String] {
+    guard !matches.isEmpty else { return [] }
+    let masks = try index().masks
+    switch role {
+    case .image:
+      // A mask without an image is what remains of an absent image. Others may be listed on purpose.
+      let excluded = matches.count == 1 ? masks.unpairedPaths : masks.paths
+      return matches.filter { !excluded.contains($0) }
+    case .mask:
+      let selected = matches.filter(masks.paths.contains)
+      return selected.isEmpty ? matches : selected
+    }
+  }
+
+  private mutating func index() throws -> Index {
+    if let cachedIndex { return cachedIndex }
+    let paths = try FileTree(below: folder.url, skipsUnreadable: true).files.filter(ImageFileName.isVisibleImage)
+    let index = Index(
+      filesByName: Dictionary(grouping: paths) { Self.name(of: $0).stem },
+      masks: MaskFinder.masks(among: MaskFinder.files(paths, in: folder.url)))
+    cachedIndex = index
+    return index
+  }
+
+  private mutating func matches(_ components: [String], isAbsolute: Bool) throws -> [String] {
+    guard let last = components.last else { return [] }
+    let name = ImageFileName(last)
+    let candidates = (try index().filesByName[name.stem] ?? []).filter { candidate in
+      name.fileExtension == nil || Self.name(of: candidate).fileExtension == name.fileExtension
+    }
+
+    // The number of folders, from the innermost one, that a file has in common with the path in the table.
+    func agreement(_ candidate: String) -> Int {
+      let folders = candidate.split(separator: "/").dropLast().reversed()
+      return zip(folders, components.dropLast().reversed()).prefix { $0 == $1 }.count
+    }
+
+    let minAgreement = isAbsolute ? candidates.map(agreement).max() ?? 0 : components.count - 1
+    return candidates.filter { agreement($0) >= minAgreement }
+  }
+
+  private static func name(of path: String) -> ImageFileName {
+    ImageFileName(path.lastIndex(of: "/").map { String(path[path.index(after: $0)...]) } ?? path)
+  }
+}

@@ -1,0 +1,84 @@
+import DatasetSources
+import Documents
+import Foundation
+
+/// The location of an external test set: an item of the field `external`.
+public struct ExternalDataset: Sendable, Equatable {
+  /// A folder with a folder per class or a table, or a table.
+  public var path: String
+
+  /// See `DatasetSettings.filePattern`.
+  public var filePattern: PathPattern?
+
+  /// See `DatasetSettings.labelPattern`; `nil` for that of the training images, if folders define no classes.
+  public var labelPattern: PathPattern?
+
+  /// `nil` to guess the columns of a table.
+  public var tableFormat: TableFormat?
+
+  /// `nil` for the masks that the table lists, or that are recognized beside the images.
+  public var maskFolder: String?
+
+  public init(path: String, filePattern: PathPattern? = nil, labelPattern: PathPattern? = nil) {
+    self.path = path
+    self.filePattern = filePattern
+    self.labelPattern = labelPattern
+  }
+
+  /// Reads a path, or the fields of `data` that say where images, classes and masks are.
+  /// - Parameter directory: the base of relative paths; `nil` to keep paths as written, without looking for files.
+  package init(_ field: DocumentField, directory: URL?) throws {
+    guard field.node.fields != nil else {
+      self.init(path: try field.path(directory, expected: "a folder of images", isDirectory: nil))
+      return
+    }
+    let fields = try field.fields(known: ["folder", "table", "files", "labels", "masks"] + TableFormat.fieldNames)
+    guard fields["folder"] != nil || fields["table"] != nil else {
+      throw field.error("missing field `folder` or `table`")
+    }
+    let source = try DatasetSource(fields, directory: directory)
+    self.init(
+      path: source.path, filePattern: try fields["files"].map(PathPattern.files),
+      labelPattern: try fields["labels"].map(PathPattern.labels))
+    if case .table(_, let format) = source {
+      try fields["labels"]?.reject("the table defines the classes")
+      if format != TableFormat() { tableFormat = format }
+    }
+    if let masks = fields["masks"], masks.node.text != MaskSearch.automatic.rawValue {
+      maskFolder = try masks.path(directory, expected: "a folder of masks", isDirectory: true)
+    }
+  }
+
+  /// The same dataset, independent of the current directory.
+  public var withAbsolutePath: ExternalDataset {
+    var dataset = self
+    dataset.path = URL(fileURLWithPath: path).standardizedFileURL.path
+    return dataset
+  }
+
+  /// Whether both select the same files of the same folder or table, however they find classes and masks.
+  public func hasSameImages(as other: ExternalDataset) -> Bool {
+    path == other.path && filePattern == other.filePattern
+  }
+}
+
+extension ExternalDataset: Codable {
+  private enum CodingKeys: CodingKey {
+    case path, filePattern, labelPattern, tableFormat, maskFolder
+  }
+
+  public init(from decoder: any Decoder) throws {
+    // Studies of earlier versions store only the path.
+    if let path = try? String(from: decoder) {
+      self.init(path: path)
+      return
+    }
+    let container = try decoder.container(keyedBy: CodingKeys.self)
+    self.init(
+      path: try container.decode(String.self, forKey: .path),
+      filePattern: try container.decodeIfPresent(PathPattern.self, forKey: .filePattern),
+      labelPattern: try container.decodeIfPresent(PathPattern.self, forKey: .labelPattern))
+    tableFormat = try container.decodeIfPresent(TableFormat.self, forKey: .tableFormat)
+    maskFolder = try container.decodeIfPresent(String.self, forKey: .maskFolder)
+  }
+}

@@ -1,0 +1,317 @@
+import DatasetSources
+import Datasets
+import Foundation
+import Images
+import Testing
+
+/// Expects that a dataset has exactly the images of a `LesionFolder`, each with its own mask and class.
+private func expectLesions(
+  _ prepared: PreparedDataset, images: String, label: String = "C", sourceLocation: SourceLocation = #_sourceLocation
+) {
+  let found = prepared.byName
+  #expect(found.count == LesionFolder.numbers.count, "\(found.keys.sorted())", sourceLocation: sourceLocation)
+  for number in LesionFolder.numbers {
+    let image = found[LesionFolder.path(images, number)]
+    let hasOwnMask = image?.mask == LesionFolder.mask(number)
+    #expect(hasOwnMask, "\(number)", sourceLocation: sourceLocation)
+    #expect(image?.label == LesionFolder.path(label, number), sourceLocation: sourceLocation)
+  }
+}
+
+/// Masks wherever public datasets have them.
+@Suite struct MaskRecognitionTests {
+  @Test(arguments: [
+    ("C/images/C (N).png", "C/mask/C (N)_mask.png"),
+    ("repository/data/C/images/N.png", "repository/data/C/mask/N_mask.png"),
+    ("C/caseN.png", "C/caseN_tumor.png"),
+    ("C/img_N.png", "C/mask_N.png"),
+    ("scans/C/N.png", "outlines/C/N.png"),
+    ("C/N.png", "contours/N.png"),
+    ("C/pN/image.png", "C/pN/mask.png"),
+    ("C/N.jpg", "C/N.png"),
+  ])
+  func `masks are paired with their images and are no class`(images: String, masks: String) throws {
+    try LesionFolder.with { set in
+      try set.write(images: images, masks: masks)
+      expectLesions(try set.survey(), images: images)
+      expectLesions(try set.folder.prepare("folder: ."), images: images)
+      let unmasked = try set.folder.prepare("folder: .\nmasks: none").byName
+      #expect(unmasked.count == 12 && unmasked.values.allSatisfy { $0.mask == nil })
+    }
+  }
+
+  @Test func `several masks of an image are united, and a mask without an image is ignored`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "C/images/C (N).png", masks: "C/mask/C (N)_mask.png")
+      try set.writeMask(11, to: "benign/mask/benign (100)_mask_1.png")
+      try set.writeMask(0, to: "benign/mask/benign (7)_mask.png")
+      let prepared = try set.survey()
+      let united = zip(LesionFolder.mask(0), LesionFolder.mask(11)).map { max($0, $1) }
+      #expect(prepared.byName["benign/images/benign (100).png"]?.mask == united)
+      #expect(prepared.byName.count == 12)
+      #expect(prepared.hasWarning("Several masks of an image are united, in 1 case."))
+      #expect(prepared.hasWarning("Ignored masks that belong to no single image: 1"))
+    }
+  }
+
+  @Test func `mask does not go to an image with the same name in another class`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "C/N.png", masks: "gt/C/N.png")
+      try FileManager.default.moveItem(
+        at: set.url.appending(path: "benign/100.png"), to: set.url.appending(path: "malignant/100.png"))
+      let image = try #require(try set.survey().byName["malignant/100.png"])
+      #expect(image.mask == nil)
+    }
+  }
+
+  @Test func `folder of masks with other names is no class`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "C/N.png", masks: "segmentations/x9N.png")
+      #expect(try set.survey().training.format.classes == ["benign", "malignant"])
+    }
+  }
+
+  @Test func `silhouettes with the same names in all classes are images`() throws {
+    try LesionFolder.with { set in
+      for number in LesionFolder.numbers {
+        try set.writeMask(number, to: "\(LesionFolder.label(number))/\(number / 2).png")
+      }
+      #expect(try set.survey().byName.count == 12)
+    }
+  }
+
+  @Test func `listed class is not taken for masks`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "photo/N.png", masks: "sketch/N.png")
+      #expect(set.surveyError().first?.hasSuffix("list all classes in `classes`") == true)
+      #expect(try set.folder.prepare("folder: .\nclasses: [photo, sketch]").byName.count == 24)
+    }
+  }
+
+  @Test func `folder masks beside the classes is used only on request`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "C/N.png", masks: "masks/C/N_roi.png")
+      let unmasked = try set.folder.prepare("folder: .")
+      #expect(unmasked.byName.values.allSatisfy { $0.mask == nil })
+      #expect(unmasked.hasWarning("To use them, set `masks: auto`."))
+      expectLesions(try set.folder.prepare("folder: .\nmasks: auto"), images: "C/N.png")
+      expectLesions(try set.folder.prepare("folder: .\nmasks: masks"), images: "C/N.png")
+    }
+  }
+
+  @Test func `search without masks is rejected`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "C/N.png")
+      #expect(set.folder.message("folder: .\nmasks: auto")?.contains("no file looks like a mask") == true)
+    }
+  }
+
+  @Test(arguments: ["masks", "gaze"])
+  func `fading masks are weights`(folder: String) throws {
+    try LesionFolder.with { set in
+      try set.write(images: "images/C/N.png")
+      for number in LesionFolder.numbers {
+        let weights = LesionFolder.distances(number).map { (distance: Double) in UInt8(255 * exp(-pow(distance / 6, 2)))
+        }
+        try set.write(weights, to: LesionFolder.path("\(folder)/C/N.png", number))
+      }
+      let prepared = try set.survey()
+      #expect(prepared.training.format.hasSoftMasks == true)
+      #expect(prepared.hasWarning("are used as weights"))
+    }
+  }
+}
+
+/// Classes and patients in the names of files.
+@Suite struct NamePatternTests {
+  @Test func `error shows the folder and the line that takes the class from the name`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "cxr/x_N_D.png", masks: "masks/x_N_D.png")
+      let line = #"labels: '_([^/_]+)\.\w+$'"#
+      let expected = [
+        "The folder was understood as:",
+        "  cxr/: 12 images, such as x_100_0.png",
+        "  masks/: 12 masks, such as x_100_0.png",
+        "If the names of the files contain the classes, `data` in a study file needs one line:",
+        "  \(line)    # the classes 0, 1",
+        #"Without a study file, add the option: --labels '_([^/_]+)\.\w+$'"#,
+      ]
+      #expect(Array(set.surveyError().dropFirst()) == expected)
+      expectLesions(try set.folder.prepare("folder: .\n\(line)"), images: "cxr/x_N_D.png", label: "D")
+    }
+  }
+
+  @Test func `suggested pattern finds the patients`() throws {
+    try LesionFolder.with { set in
+      for number in LesionFolder.numbers {
+        try set.writeImage(number, to: "ab\(number / 2)-\(number)-\(number < 6 ? "ill" : "well").png")
+      }
+      let lines = set.surveyError().filter { $0.hasPrefix("  labels:") || $0.hasPrefix("  patients:") }
+      let prepared = try set.folder.prepare("folder: .\n" + lines.map { $0.dropFirst(2) }.joined(separator: "\n"))
+      #expect(prepared.training.format.classes == ["well", "ill"])
+      #expect(prepared.training.patientNames == prepared.training.names.map { String($0.prefix(3)) })
+    }
+  }
+
+  @Test func `files are selected by their paths`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "cxr/a_N_D.png", masks: "masks/a_N_D.png")
+      try set.write(images: "cxr/b_N_D.png", masks: "masks/b_N_D.png")
+      let yaml = "folder: .\nlabels: '_(\\d)\\.png'\n"
+      expectLesions(try set.folder.prepare(yaml + "files: /b_"), images: "cxr/b_N_D.png", label: "D")
+      #expect(set.folder.message(yaml + "files: z")?.contains("`files`: `z` matches no image") == true)
+      #expect(set.folder.message(yaml + "files: '('")?.contains("data.files: expected a regular expression") == true)
+      #expect(set.folder.message("folder: .\nlabels: png")?.contains("found only `png`") == true)
+      let partial = try set.folder.prepare("folder: .\nlabels: 'a_.*_(\\d)'")
+      #expect(partial.hasWarning("Ignored images in whose paths `labels` finds no class: 12"))
+    }
+  }
+
+  @Test func `stored pattern is no path`() throws {
+    let pattern = try #require(PathPattern("/test/"))
+    let json = try JSONEncoder().encode(pattern)
+    #expect(try JSONDecoder().decode(PathPattern.self, from: json) == pattern)
+    #expect(try !JSONDecoder().decode(String.self, from: json).hasPrefix("/"))
+  }
+}
+
+/// Tables that are matched with the files beside them.
+@Suite struct TableMatchingTests {
+  @Test(arguments: ["resized_masks/s_N_segmentation.png", "outlines/s_N.png"])
+  func `absent images are counted and left out`(masks: String) throws {
+    try LesionFolder.with { set in
+      try set.write(images: "resized_images/s_N.jpg", masks: masks)
+      // The mask of an absent image must not stand in for it.
+      try set.writeMask(0, to: masks.replacing("N", with: "900"))
+      try set.writeTable(header: "image_id,melanoma\ns_900,0", row: "s_N,D", more: ["s_901,1"], to: "truth.csv")
+      let prepared = try set.survey()
+      expectLesions(prepared, images: "resized_images/s_N.jpg", label: "D")
+      #expect(prepared.hasWarning("Left out 2 of 14 rows of the table, whose images are absent, such as `s_900`"))
+
+      let unmasked = try set.folder.prepare("table: truth.csv\ncolumns: {image: image_id, label: melanoma}")
+      #expect(unmasked.byName.values.allSatisfy { $0.mask == nil })
+      #expect(unmasked.hasWarning("To use them, set `masks: auto`."))
+    }
+  }
+
+  @Test func `table without any existing image is rejected`() throws {
+    try LesionFolder.with { set in
+      try set.writeTable(header: "image,label", row: "N.png,C", to: "images.csv")
+      #expect(set.folder.message("table: images.csv") == "images.csv line 2: column `image`: file not found: `100.png`")
+    }
+  }
+
+  @Test func `table names the folders of cases`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "dN/dN_Image/dN.bmp", masks: "dN/dN_lesion/dN_lesion.bmp")
+      try set.folder.write("", to: "cases.xlsx")
+      let lines = set.surveyError()
+      #expect(lines.contains("  d100/d100_lesion/ and 11 similar folders: 12 masks, such as d100_lesion.bmp"))
+      #expect(lines.last == "If the workbook `cases.xlsx` has the classes, save it as CSV in the same folder.")
+      try set.writeTable(header: "Name,Diagnosis", row: "dN,C", more: [","], to: "cases.csv")
+      expectLesions(try set.survey(), images: "dN/dN_Image/dN.bmp")
+    }
+  }
+
+  @Test func `column of masks is found by its name and its cells`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "scans/caseN.png", masks: "scans/caseN_tumor.png")
+      try set.writeMask(11, to: "scans/case100_other1.png")
+      try set.writeTable(
+        header: "CaseID,Image_filename,Has_mask,Mask_tumor_filename,Diagnosis,Classification",
+        row: "N,caseN.png,yes,caseN_tumor.png,type N,C", to: "clinical.csv")
+      expectLesions(try set.survey(), images: "scans/caseN.png")
+    }
+  }
+
+  @Test(arguments: ["s_N,C", "s_N.png,C"])
+  func `first row of a table without a header is an image`(row: String) throws {
+    try LesionFolder.with { set in
+      try set.write(images: "s_N.png", masks: "s_N_mask.png")
+      try set.writeTable(header: nil, row: row, to: "list.csv")
+      expectLesions(try set.survey(), images: "s_N.png")
+      #expect(try set.folder.prepare("table: list.csv\ncolumns: {image: 1, label: 2}").byName.count == 12)
+    }
+  }
+
+  @Test func `table of other properties does not replace folders of classes`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "C/sN.png")
+      try set.writeTable(header: "name,age", row: "sN,N", to: "ages.csv")
+      #expect(try set.survey().training.format.classes == ["benign", "malignant"])
+    }
+  }
+
+  @Test func `several columns of labels are rejected with the line that selects one`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "N.png")
+      try set.writeTable(header: "scan,Edema,Mass", row: "N.png,D,1", to: "findings.csv")
+      let expected = """
+        set/findings.csv line 3: the image has the labels `Edema` and `Mass`, but several labels per image are not \
+        supported. To train one label against its absence, name its column: `columns: {label: Edema}`
+        """
+      #expect(set.surveyError() == [expected])
+    }
+  }
+
+  @Test func `single label is trained against its absence`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "N.png")
+      try set.writeTable(header: "image,label", row: "N.png,Mass | C", more: ["100.png,malignant"], to: "images.csv")
+      let prepared = try set.folder.prepare("table: images.csv\nsingle_label: malignant")
+      #expect(prepared.training.format.classes == ["no malignant", "malignant"])
+      #expect(
+        ["100.png", "101.png", "102.png"].map { prepared.labels[$0] } == ["malignant", "malignant", "no malignant"])
+      #expect(set.folder.message("table: images.csv\nsingle_label: x")?.contains("no image has the label `x`") == true)
+    }
+  }
+}
+
+/// External test sets in the same layouts.
+@Suite struct ExternalLayoutTests {
+  /// The preprocessing of a model that was trained on the files `a_*`, whose masks have the value 1.
+  private func preprocessing(_ set: LesionFolder) throws -> Preprocessing {
+    for number in LesionFolder.numbers {
+      try set.writeImage(number, to: LesionFolder.path("cxr/a_N_D.png", number))
+      try set.writeMask(number, to: LesionFolder.path("masks/a_N_D.png", number), value: 1)
+    }
+    let data = try settings("folder: .\nfiles: a_\nlabels: '_(\\d)\\.png'", in: set.url)
+    return Preprocessing(data, format: try data.prepare(seed: 1).training.format)
+  }
+
+  @Test func `selected files get the pattern and the mask values of the training images`() throws {
+    try LesionFolder.with { set in
+      let preprocessing = try preprocessing(set)
+      try set.write(images: "cxr/b_N_D.png", masks: "masks/b_N_D.png")
+      let images = try preprocessing.labeledImages(
+        of: ExternalDataset(path: set.url.path, filePattern: PathPattern("b_")))
+      #expect(images.names == LesionFolder.numbers.map { LesionFolder.path("cxr/b_N_D.png", $0) })
+      #expect(images.classIndices == LesionFolder.numbers.map { $0 % 2 })
+      for number in LesionFolder.numbers {
+        #expect(images.mask(of: .inside, image: number) == LesionFolder.mask(number).map { $0 != 0 })
+      }
+    }
+  }
+
+  @Test func `absent images and unusable masks cause warnings`() throws {
+    try LesionFolder.with { set in
+      let preprocessing = try preprocessing(set)
+      try set.write(images: "new/N.png", masks: "new/N_gt.png")
+      try set.folder.write("no image", to: "new/101_gt.png")
+      try set.writeTable(header: "image,label", row: "N.png,D", more: ["9.png,0"], to: "new/images.csv")
+      var warnings: [String] = []
+      let images = try preprocessing.labeledImages(at: set.url.appending(path: "new").path) { warnings.append($0) }
+      #expect(images.hasMask == LesionFolder.numbers.map { $0 != 1 })
+      try #require(warnings.count == 2, "\(warnings)")
+      #expect(warnings[0].contains("Left out 1 of 13 rows"))
+      #expect(warnings[1].hasSuffix("the image is tested without its mask"))
+    }
+  }
+
+  @Test func `path of an earlier version and patterns are decoded`() throws {
+    let old = try JSONDecoder().decode(ExternalDataset.self, from: Data(#""/new""#.utf8))
+    #expect(old == ExternalDataset(path: "/new"))
+    let dataset = ExternalDataset(path: "/new", filePattern: PathPattern("a"), labelPattern: PathPattern("b"))
+    #expect(try JSONDecoder().decode(ExternalDataset.self, from: JSONEncoder().encode(dataset)) == dataset)
+  }
+}
