@@ -79,6 +79,12 @@ import Training
     #expect(zip(original, copy).allSatisfy { abs($0 - $1) < 1e-4 })
   }
 
+  @Test(arguments: [([1, 2, 3], 3), ([255], 1), ([1, 255], 1), (Array(1...40), 1)] as [([UInt8], Int)])
+  func `structures of masks are regions, unless they are binary or many`(values: [UInt8], count: Int) {
+    let segments = values.map { Segment(value: $0, name: "\($0)", region: .inside) }
+    #expect(MaskRegions(ImageFormat(height: 32, width: 32, classes: ["a", "b"], segments: segments)).count == count)
+  }
+
   /// The map of an image of 100 x 100 pixels, with a probability of 0.9 in some rectangles.
   private static func map(_ rectangles: [(rows: Range<Int>, columns: Range<Int>)]) -> RegionMap {
     let values = (0..<100 * 100).flatMap { pixel -> [Float] in

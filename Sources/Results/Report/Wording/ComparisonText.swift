@@ -107,6 +107,7 @@ extension ShortcutReliance {
   func sentence(about subject: String, shortcut: String) -> String {
     let (usual, misled) = MetricUnit.fraction.texts(accuracy, accuracyWhenMisled ?? accuracy)
     let verb = conclusion == .strong || isUpperBound ? "rely" : "partly rely"
+    let unit = arm.values(of: Metric(.testAccuracy, scope: .patients)).isEmpty ? "" : " per image"
     let limit = isUpperBound ? " or less" : ""
     return switch conclusion {
     case .strong, .partial:
@@ -118,8 +119,8 @@ extension ShortcutReliance {
       "\(subject) show no clear reliance on \(shortcut): accuracy is \(usual), and \(misled) if it misleads."
     case .learnedTooLittle(let chance):
       """
-      Whether \(subject.lowercasedStart) rely on \(shortcut) is unknown: their accuracy is only \(usual) (chance: \
-      \(NumberText.shortPercent(chance))).
+      Whether \(subject.lowercasedStart) rely on \(shortcut) is unknown: their accuracy\(unit) is only \(usual) \
+      (chance: \(NumberText.shortPercent(chance))).
       """
     case .undetermined(let reason): "Whether \(subject.lowercasedStart) rely on \(shortcut) is unknown: \(reason)."
     }

@@ -12,7 +12,9 @@ package struct MaskRegions: Sendable {
 
   package init(_ format: ImageFormat) {
     let values = format.segments.filter { $0.region == .inside }.map(\.value)
-    let marksStructures = format.hasSoftMasks != true && !format.masksMarkIrrelevantRegion
+    // Binary masks have 1 in some file formats and 255 in others, and a dataset may mix these.
+    let areBinary = Set(values) == [1, 255]
+    let marksStructures = format.hasSoftMasks != true && !format.masksMarkIrrelevantRegion && !areBinary
     guard marksStructures, (2...Self.maxCount).contains(values.count) else {
       weights = [format.maskWeights]
       return
