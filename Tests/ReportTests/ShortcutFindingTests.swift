@@ -171,7 +171,8 @@ import Testing
     }
     let cells = try cells(study)
     #expect(cells.contains(["98.1 %", "at most 25.0 %", "relies on it"]))
-    #expect(cells.contains { $0.hasPrefix("unknown: fewer than 100 images of a class have a mask") })
+    #expect(cells.contains(["at most 96.0 %", "unknown"]))
+    #expect(try study.report().html().contains("Unknown: fewer than 100 images of a class have a mask"))
   }
 
   @Test func `images without masks have no robust accuracy`() throws {

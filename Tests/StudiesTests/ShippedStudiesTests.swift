@@ -103,6 +103,7 @@ import Testing
         arm.name = "cce"
         arm.classificationLoss = .crossEntropy
         arm.mitigation = nil
+        arm.recommendedIndex = nil
         #expect(arm == experiment.arms[0])
         #expect(arm.trainableLayers == .all)
       }
@@ -120,6 +121,7 @@ import Testing
         arm.name = "mse"
         arm.classificationLoss = .meanSquaredError
         arm.mitigation = nil
+        arm.recommendedIndex = nil
         #expect(arm == experiment.arms[0])
       }
     }

@@ -2,7 +2,6 @@ import DatasetSources
 import Datasets
 import Foundation
 import Images
-import Statistics
 import Studies
 import StudyTestKit
 import Testing
@@ -128,13 +127,9 @@ import Testing
         folder: directory.appending(path: "photos"), directory: directory, options: Self.options)
       #expect(draft.text.contains("\n      masks: masks\n"), "\(draft.text)")
       let study = try study(draft, directory)
-      #expect(study.experiments[0].arms.map(\.name) == ["baseline", "mitigated"])
-      // As the comment on `trials_per_arm` says.
-      let canBeSignificant = [6, 7].map { count in
-        let p = smallestPossibleP((count, count), isMatched: true) ?? 0
-        return p * Double(study.plannedComparisons.count) < GroupComparison.significanceLevel
-      }
-      #expect(canBeSignificant == [false, true])
+      #expect(study.experiments[0].arms.map(\.name) == ["baseline", "background_exchange", "region_pooling"])
+      // The study names the methods, so that it means the same to later versions.
+      #expect(study.experiments[0].arms.allSatisfy { $0.recommendedIndex == nil })
     }
   }
 

@@ -25,10 +25,10 @@ import Testing
       """
     ),
     (
-      "{type: energy, weight: 0.5}", "energy",
+      "{type: energy, weight: 0.5}", "enrgy",
       """
       14: experiments[0].arms[1].mitigation: expected `recommended`, `none`, or the name or the fields of a \
-      mitigation, found `energy`; write `{type: energy}`
+      mitigation, found `enrgy`; did you mean `energy`?
       """
     ),
     (

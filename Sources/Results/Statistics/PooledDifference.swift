@@ -52,8 +52,8 @@ public struct ModelScores: Sendable {
 ///
 /// - That of the patients is the sum of their squared influences on the difference. Arms are paired by patient.
 /// - That of the models is the variance of the differences between matched models, divided by their number. In a
-///   cross-validation, the units are the folds, and the factor 1 / n becomes 1 / n + 1 / (folds - 1), since the training
-///   sets overlap (Nadeau and Bengio, Machine Learning 52, 2003).
+///   cross-validation, the units are the folds, and the factor 1 / n becomes 1 / n + 1 / (folds - 1), since the
+///   training sets overlap (Nadeau and Bengio, Machine Learning 52, 2003).
 ///
 /// Both contain the chance errors of single models on single patients, so that the test is somewhat conservative. It is
 /// a t-test with Satterthwaite's degrees of freedom.

@@ -73,8 +73,8 @@ struct HeatmapFigures {
     return experiment.figure(
       "maps", title: "Heatmaps",
       caption: """
-        HiResCAM heatmaps for the predicted class, \(models); yellow is highest. All arms show the same images, whatever \
-        the results: the first test images of \(classes)\(source.hasMasks ? " that have a mask" : "").\(masks)
+        HiResCAM heatmaps for the predicted class, \(models); yellow is highest. All arms show the same images, \
+        whatever the results: the first test images of \(classes)\(source.hasMasks ? " that have a mask" : "").\(masks)
         """,
       panels: [column("Image", images)] + heatmaps, data: Self.data(shown.flatMap(\.maps)))
   }
