@@ -27,7 +27,7 @@ package struct BenchStepCommand: ParsableCommand {
   @Option(
     help: ArgumentHelp(
       "Loss. cce: cross-entropy. heatmap: mean squared error and the heatmap loss of the paper in README.md. Others: "
-        + "cross-entropy and the heatmap loss of that name, as in study files."))
+        + "cross-entropy and the heatmap loss of that name, or a formula, as in study files."))
   var loss = BenchLoss.heatmap
 
   @Option(help: "Batch size.") var batchSize = 16
@@ -151,8 +151,13 @@ package struct BenchLoss: ExpressibleByArgument, CustomStringConvertible, Sendab
   }
 
   package init?(argument: String) {
-    guard let loss = Self.all.first(where: { $0.name == argument }) else { return nil }
-    self = loss
+    if let loss = Self.all.first(where: { $0.name == argument }) {
+      self = loss
+      return
+    }
+    guard let formula = try? Formula(argument) else { return nil }
+    let term = Objective.WeightedLoss(MapFunctionLoss(formula, method: HiResCAM()), weight: 1)
+    self = BenchLoss(formula.text, Objective(classification: CrossEntropy(), heatmap: term))
   }
 
   package static var allValueStrings: [String] { all.map(\.name) }

@@ -1,3 +1,4 @@
+import Attribution
 import Foundation
 import Mitigations
 import Networks
@@ -226,6 +227,18 @@ import Testing
 
   private static var citation: Regex<(Substring, Substring)> {
     /[(;] ?([A-Z][A-Za-zöé-]+(?: and [A-Za-z]+| et al\.)?, (?:19|20)\d\d)/
+  }
+
+  @Test func `methods and table of arms have each formula`() throws {
+    var study = SyntheticStudy.evidence(trials: 6)
+    let formulas = ["mean(relu(map) * outside)", "ratio(sum(contrast^2 * outside), sum(contrast^2))"]
+    for (index, formula) in formulas.enumerated() {
+      study.study.experiments[0].arms[index + 1].mitigation?.type = MitigationKind(formula: try Formula(formula))
+    }
+    let text = try text(study)
+    #expect(text.contains("In paper, the formula was \(formulas[0]) for each image, where “map” is the class"))
+    #expect(text.contains("In energy-weak, the formula was \(formulas[1]) for each image, where “contrast” is"))
+    #expect(text.components(separatedBy: formulas[1]).count > 2)
   }
 
   @Test func `every citation has a reference`() throws {

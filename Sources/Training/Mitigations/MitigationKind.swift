@@ -23,8 +23,11 @@ public struct MitigationKind: Sendable, Hashable, CaseIterable {
   /// The name in earlier versions. Study files may use it, and stored trials do, so that studies can be resumed.
   package var formerName: String?
 
-  /// The loss that the mitigation adds; `nil` if it adds none.
+  /// The built-in loss that the mitigation adds; `nil` if it adds none.
   package var loss: (any NamedLoss.Type)?
+
+  /// The loss that the mitigation adds, if it is defined outside heatsweep; otherwise `nil`.
+  package var function: (any MapFunction)?
 
   package var weightMeaning = WeightMeaning.factor
 
@@ -59,11 +62,14 @@ public struct MitigationKind: Sendable, Hashable, CaseIterable {
     self.make = make
   }
 
-  public var addsLossTerm: Bool { loss != nil }
+  public var addsLossTerm: Bool { loss != nil || function != nil }
 
-  public var usesActivationMaps: Bool { loss is any HeatmapLoss.Type }
+  public var usesActivationMaps: Bool { function?.usesActivationMaps ?? (loss is any HeatmapLoss.Type) }
 
-  public var explainsContrast: Bool { (loss as? any HeatmapLoss.Type)?.explainsContrast ?? false }
+  public var explainsContrast: Bool {
+    if let function { return function.maps.contains(.contrast) && !function.maps.contains(.classMap) }
+    return (loss as? any HeatmapLoss.Type)?.explainsContrast ?? false
+  }
 
   public var penalizesInputGradients: Bool { (loss?.weightScaleExponent ?? 0) > 0 }
 
@@ -71,8 +77,8 @@ public struct MitigationKind: Sendable, Hashable, CaseIterable {
 
   public var defaultWeight: Double { loss?.defaultWeight ?? 1 }
 
-  /// See `NamedLoss.needsUniformLastLayer`.
-  public var needsUniformLastLayer: Bool { loss?.needsUniformLastLayer ?? false }
+  /// See `NamedLoss.needsUniformLastLayer`. Nothing is known about a function, so it gets the safer start.
+  public var needsUniformLastLayer: Bool { loss?.needsUniformLastLayer ?? (function != nil) }
 }
 
 extension MitigationKind: RawRepresentable {
@@ -88,6 +94,18 @@ extension MitigationKind: RawRepresentable {
 }
 
 extension MitigationKind: Codable {
+  public init(from decoder: any Decoder) throws {
+    let name = try String(from: decoder)
+    if let kind = MitigationKind(rawValue: name) {
+      self = kind
+    } else if let formula = try? Formula(name) {
+      self = MitigationKind(formula: formula)
+    } else {
+      throw DecodingError.dataCorrupted(
+        DecodingError.Context(codingPath: decoder.codingPath, debugDescription: "unknown mitigation \(name)"))
+    }
+  }
+
   public func encode(to encoder: any Encoder) throws {
     try (formerName ?? name).encode(to: encoder)
   }

@@ -57,7 +57,7 @@ public struct MitigationSettings: Codable, Sendable, Equatable {
   /// The method whose maps the loss changes: an activation map or the input gradient; `nil` for other mitigations.
   public var optimizedMethod: AttributionMethodKind? {
     if type.usesActivationMaps { return method }
-    return type.penalizesInputGradients ? .inputGradient : nil
+    return type.penalizesInputGradients || type.function != nil ? .inputGradient : nil
   }
 }
 

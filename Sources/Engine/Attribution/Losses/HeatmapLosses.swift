@@ -230,12 +230,17 @@ enum SafeRatio {
   /// Returns numerator / denominator where the denominator is above `minDenominator`, otherwise `worst`, plus the
   /// amount by which the map's mean inside the mask is below zero, so that training leads to a positive value there.
   static func of(_ numerator: Tensor, over denominator: Tensor, worst: Tensor, map: Tensor, outside: Tensor) -> Tensor {
+    of(numerator, over: denominator) { worst - relativeMeanInsideMask(map, outside) }
+  }
+
+  /// Returns numerator / denominator where the denominator is above `minDenominator`, otherwise `fallback`.
+  static func of(_ numerator: Tensor, over denominator: Tensor, fallback: () -> Tensor) -> Tensor {
     let undefined = undefinedIndicator(denominator)
     guard !undefined.isKnownToBeZero else { return numerator / denominator }
     let defined = 1 - undefined
     // 0 / 1 for undefined maps, since 0 / 0 would make the sum below NaN.
     let ratio = numerator * defined / (denominator * defined + undefined)
-    return ratio + undefined * (worst - relativeMeanInsideMask(map, outside))
+    return ratio + undefined * fallback()
   }
 
   /// Returns 1 for each sample whose denominator is not above `minDenominator`, and 0 for the others.

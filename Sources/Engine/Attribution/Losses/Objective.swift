@@ -181,16 +181,13 @@ public struct ActivationMapLoss: ExplanationLoss {
   /// The gradient is of second order, since the maps are computed from gradients.
   public func callAsFunction(_ batch: TrainingBatch, _: any ClassificationLoss, _: Tensor) -> Tensor {
     let outputs = batch.outputs
-    let hasMask = batch.hasMask
     let layers = layers.isEmpty ? outputs.attributionLayers : layers
     let activations = layers.map(outputs.activations)
     let gradients = outputs.gradients(of: explainedScores(batch), wrt: activations, isDifferentiable: true)
     let layerLosses = layers.indices.map { index in
       let map = method.map(activations: activations[index], gradient: gradients[index])
       let outside = batch.fractionOutsideMask(outputs.mapGeometry(of: layers[index]))
-      let losses = loss.perSample(map: map, outside: outside)
-      guard let hasMask, hasMask.contains(false) else { return losses.mean() }
-      return (losses * Tensor(losses.shape, hasMask.map { $0 ? 1 : 0 })).mean()
+      return batch.meanCountingMaskedSamples(loss.perSample(map: map, outside: outside))
     }
     guard layerLosses.count > 1 else { return layerLosses[0] }
     return layerLosses.dropFirst().reduce(layerLosses[0], +) / Float(layerLosses.count)
@@ -198,14 +195,7 @@ public struct ActivationMapLoss: ExplanationLoss {
 
   /// The number that the map of each sample explains.
   private func explainedScores(_ batch: TrainingBatch) -> Tensor {
-    let logits = batch.outputs.logits
-    if type(of: loss).explainsContrast {
-      let contrasts = ContrastiveLoss.randomContrasts(
-        batchSize: logits.shape[0], classCount: logits.shape[1], seed: batch.seed)
-      return (logits * contrasts).sum(axes: [1])
-    }
-    // The logit of the predicted class is the largest one.
-    return explainsPredictedClass ? logits.maximumOfRows() : logits.gathered(columns: batch.classes)
+    type(of: loss).explainsContrast ? batch.contrastScores : batch.classScores(isPredicted: explainsPredictedClass)
   }
 }
 

@@ -63,7 +63,8 @@ public struct BetterReasonsLoss: ExplanationLoss, NamedLoss {
 }
 
 extension TrainingBatch {
-  fileprivate var logProbabilityGradient: Tensor {
+  /// The gradient of the summed log probabilities with respect to the images.
+  var logProbabilityGradient: Tensor {
     gradient(of: logSoftmax(outputs.logits).sum(), wrt: [images], constants: outputs.batchStatistics)[0]
   }
 }

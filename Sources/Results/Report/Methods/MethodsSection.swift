@@ -7,7 +7,8 @@ import Studies
 /// A methods section for publications, generated from the study file and the tests that were done.
 extension StudyReport {
   var methodsSection: Section {
-    let texts = [models, training, losses, patients, metrics, pooledTests, rankTests, software].compactMap { $0 }
+    let texts = [models, training, losses, formulas, patients, metrics, pooledTests, rankTests, software]
+      .compactMap { $0 }
     let references = Reference.all.filter { reference in texts.contains { $0.contains(reference.citation) } }
     var blocks: [Block] = texts.map { .paragraph(RichText($0)) }
     if !references.isEmpty { blocks += [.heading("References"), .list(references.map(\.text))] }
@@ -74,6 +75,7 @@ extension StudyReport {
     let kinds = MitigationKind.allCases.filter { kind in terms.contains { $0.type == kind } }
     let masks = MaskKind.allCases.filter { kind in kind != .inside && terms.contains { $0.mask == kind } }
     let controls = masks.isEmpty ? "" : " Control arms used \(masks.map(\.title).joined(separator: ", "))."
+    guard !kinds.isEmpty else { return start + controls }
     let definitions = kinds.map { "\($0.title): \($0.definition)\(Reference.citation($0.reference))" }
     let emptyMaps =
       kinds.contains(where: \.addsLossTerm) ? " Heatmaps without positive values had the maximum loss." : ""
@@ -97,6 +99,19 @@ extension StudyReport {
         """
     }
     return texts.uniqued().enumeration.map { "Patients were classified by \($0)." }
+  }
+
+  /// `nil` unless the study file defines losses by formulas.
+  private var formulas: String? {
+    let arms = study.experiments.flatMap(\.arms)
+    let kinds = arms.flatMap(\.mitigations).map(\.type).filter { $0.formula != nil }.uniqued()
+    guard !kinds.isEmpty else { return nil }
+    let sentences = kinds.map { kind in
+      let names = arms.filter { $0.mitigations.map(\.type).contains(kind) }.map(\.name).uniqued()
+      return "In \(names.joined(separator: ", ")), the formula was \(kind.definition)."
+    }
+    return "The means of formulas over each batch were added to the loss, with the weights listed in the table of "
+      + "arms. \(sentences.joined(separator: " "))"
   }
 
   private var metrics: String? {

@@ -76,7 +76,7 @@ extension Arm {
       case nil: nil
       }
     case .labelSmoothing: labelSmoothing.map(NumberText.significant)
-    case .mitigation: joined(\.type.title) ?? "none"
+    case .mitigation: joined { $0.type.formula?.text ?? $0.type.title } ?? "none"
     case .attributionMethod: joined(\.optimizedMethod?.title)
     case .targetLayers: joined(\.targetLayersTitle)
     case .targetClass: joined(\.targetClassTitle)

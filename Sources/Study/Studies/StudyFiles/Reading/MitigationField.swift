@@ -31,10 +31,10 @@ extension MitigationSettings {
       self = try Self.named(by: field)
       return
     }
-    let fields = try field.fields(known: ["type"] + Self.settings.map { $0.name })
-    let typeField = try fields.required("type")
-    // `choice` does not know former names.
-    let type = try MitigationKind(rawValue: typeField.node.text ?? "") ?? typeField.choice(MitigationKind.self)
+    // First, since the rest of a formula without quotes looks like an unknown field.
+    let formula = try MitigationKind.formula(in: field)
+    let fields = try field.fields(known: ["type", "formula"] + Self.settings.map { $0.name })
+    let type = try formula ?? MitigationKind(typeField: fields.required("type"))
     try type.rejectInapplicable(fields)
     self.init(type)
     try fields.read(Self.settings, into: &self)
@@ -88,6 +88,11 @@ extension MitigationSettings {
 }
 
 extension MitigationKind {
+  fileprivate init(typeField field: StudyField) throws {
+    // `choice` does not know former names.
+    self = try MitigationKind(rawValue: field.node.text ?? "") ?? field.choice(MitigationKind.self)
+  }
+
   fileprivate func rejectInapplicable(_ fields: StudyFields) throws {
     func reject(_ names: [String], because reason: String) throws {
       if let field = names.compactMap({ fields[$0] }).first {
@@ -106,6 +111,7 @@ extension MitigationKind {
     } else if weightMeaning == .unused {
       try reject(["mask", "weight", "mask_fraction", "start_epoch"], because: "changes neither images nor loss")
     }
+    if function != nil { try reject(["scale"], because: "is not built in") }
     if !penalizesInputGradients { try reject(["scale"], because: "penalizes no input gradients") }
   }
 }

@@ -1,0 +1,15 @@
+import Autodiff
+
+/// A loss that is defined outside heatsweep, by a `Formula` or by another package, as a function of maps and masks.
+package protocol MapFunction: Sendable {
+  /// The maps that are computed for the function; at least one.
+  var maps: Set<LossMap> { get }
+
+  /// Computes the loss of each sample: shape [batch].
+  /// - Parameter inputs: one for each of `maps`.
+  func perSample(_ inputs: [LossMap: MaskedMap]) -> Tensor
+}
+
+extension MapFunction {
+  package var usesActivationMaps: Bool { maps.contains(where: \.isActivationMap) }
+}

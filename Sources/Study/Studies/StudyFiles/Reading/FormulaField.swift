@@ -1,0 +1,35 @@
+import Attribution
+import Documents
+import Mitigations
+
+extension MitigationKind {
+  /// Reads the field `formula` among the fields of a mitigation; `nil` if there is none.
+  static func formula(in mitigation: StudyField) throws -> MitigationKind? {
+    let entries = try mitigation.entries(expected: "fields")
+    guard let field = entries.first(where: { $0.name.node.text == "formula" })?.value else { return nil }
+    if let type = entries.first(where: { $0.name.node.text == "type" })?.value {
+      throw type.error("cannot be combined with `formula`; remove one of them")
+    }
+    guard case .text(let text, let isPlain) = field.node.content else {
+      throw field.error(expected: "a formula in quotes, such as \"mean(relu(map) * outside)\"")
+    }
+    do throws(FormulaError) {
+      let formula = try Formula(text)
+      try formula.checkOnExamples()
+      return MitigationKind(formula: formula)
+    } catch {
+      // Between braces, YAML ends a text without quotes at its first comma.
+      let isCutOff = isPlain && error.column > text.unicodeScalars.count && entries.count > 1
+      throw field.error("\(error)" + (isCutOff ? "; put the formula in quotes" : error.nameSuggestion))
+    }
+  }
+}
+
+extension FormulaError {
+  /// Begins with a semicolon, or is empty.
+  fileprivate var nameSuggestion: String {
+    guard let unknownName else { return "" }
+    let suggestion = SpellingSuggestion.text(for: unknownName, among: Formula.names)
+    return suggestion.isEmpty ? "; known are \(Formula.names.joined(separator: ", "))" : suggestion
+  }
+}
