@@ -50,8 +50,9 @@ let engine = group(
       swiftSettings: [.unsafeFlags(["-Ounchecked"] + vectorInstructions)]),
     .target(name: "Autodiff", dependencies: ["Kernels"]),
     .target(
-      name: "Networks", dependencies: ["Autodiff", "Files", "Kernels", "Randomness"], swiftSettings: fastBuildSettings),
-    .target(name: "Attribution", dependencies: ["Autodiff", "Kernels", "Networks", "Randomness"]),
+      name: "Networks", dependencies: ["Autodiff", "Files", "Kernels", "Randomness", "Registry"],
+      swiftSettings: fastBuildSettings),
+    .target(name: "Attribution", dependencies: ["Autodiff", "Kernels", "Networks", "Randomness", "Registry"]),
     .target(
       name: "ModelExchange", dependencies: ["Autodiff", "Files", "Kernels", "Networks", protobuf],
       swiftSettings: fastBuildSettings),
@@ -90,7 +91,7 @@ let training = group(
   [
     .target(
       name: "Mitigations",
-      dependencies: ["Attribution", "Autodiff", "Files", "Images", "Kernels", "Networks", "Randomness"]),
+      dependencies: ["Attribution", "Autodiff", "Files", "Images", "Kernels", "Networks", "Randomness", "Registry"]),
     .target(
       name: "Training",
       dependencies: [
@@ -168,6 +169,7 @@ let support = group(
     .target(name: "Processes", dependencies: ["Files"], swiftSettings: fastBuildSettings),
     .target(name: "Parallelism"),
     .target(name: "Randomness"),
+    .target(name: "Registry"),
     .target(name: "SQLite", dependencies: ["CSQLite"]),
     .target(name: "ZeroMQ", dependencies: ["CZeroMQ"]),
     .target(name: "TensorBoard", dependencies: ["Files", protobuf], swiftSettings: fastBuildSettings),
@@ -196,18 +198,30 @@ let system = group(
       linkerSettings: ["png", "jpeg", "tiff", "webp", "webpdemux", "exif"].map { .linkedLibrary($0) }),
   ])
 
+let interface = group(
+  "Interface",
+  [
+    .target(
+      name: "Commands",
+      dependencies: [
+        "Attribution", "CProcessor", "Cluster", "Coordination", "Cues", "Dashboard", "DashboardPage",
+        "DatasetSources", "Datasets", "Documents", "Downloads", "Files", "Images", "Kernels", "Mitigations",
+        "ModelExchange", "Networks",
+        "Processes", "Patches", "PyTorch", "Report", "Statistics", "Studies", "StudyRuns", "TensorBoard", "Training",
+        "ZeroMQ",
+        .product(name: "ArgumentParser", package: "swift-argument-parser"),
+        logging,
+      ], swiftSettings: fastBuildSettings),
+    .target(
+      name: "HeatsweepKit",
+      dependencies: [
+        "Attribution", "Autodiff", "Commands", "Documents", "Files", "Images", "Kernels", "Mitigations", "Networks",
+        "Randomness", "Registry", "Report", "Statistics", "Studies", "StudyRuns",
+      ]),
+  ])
+
 let programs: [Target] = [
-  .executableTarget(
-    name: "heatsweep",
-    dependencies: [
-      "Attribution", "CProcessor", "Cluster", "Coordination", "Cues", "Dashboard", "DashboardPage",
-      "DatasetSources", "Datasets", "Documents", "Downloads", "Files", "Images", "Kernels", "Mitigations",
-      "ModelExchange", "Networks",
-      "Processes", "Patches", "PyTorch", "Report", "Statistics", "Studies", "StudyRuns", "TensorBoard", "Training",
-      "ZeroMQ",
-      .product(name: "ArgumentParser", package: "swift-argument-parser"),
-      logging,
-    ], swiftSettings: fastBuildSettings),
+  .executableTarget(name: "heatsweep", dependencies: ["HeatsweepKit"]),
   // Debian: libgdcm-dev. A program of its own, since GDCM takes long to load, and crashes if some files are damaged.
   .executableTarget(
     name: "heatsweep-dicom", dependencies: ["CImageFormats"],
@@ -229,6 +243,9 @@ let tests: [Target] = [
     name: "sweep-fixture",
     dependencies: ["Cluster", "Coordination", "Files", "Processes", "ZeroMQ"],
     path: "Tests/Fixtures/SweepFixture"),
+  .executableTarget(name: "library-fixture", dependencies: ["HeatsweepKit"], path: "Tests/Fixtures/LibraryFixture"),
+  // The example is a package of its own, but building it as one would compile all modules a second time.
+  .executableTarget(name: "heatsweep-example", dependencies: ["HeatsweepKit"], path: "cluster/example/Sources"),
   .target(
     name: "TestKit",
     dependencies: ["Autodiff", "Coordination", "Files", "Kernels", "Networks", "Processes", "PyTorch", "Randomness"],
@@ -264,6 +281,7 @@ let tests: [Target] = [
   .testTarget(name: "CardiacMRITests", dependencies: ["Files", "Images", "Randomness"]),
   .testTarget(name: "ParallelismTests", dependencies: ["Parallelism"]),
   .testTarget(name: "RandomnessTests", dependencies: ["Randomness"]),
+  .testTarget(name: "RegistryTests", dependencies: ["Registry"]),
   .testTarget(name: "StatisticsTests", dependencies: ["Randomness", "Statistics"], resources: [.copy("Golden")]),
   .testTarget(name: "SearchTests", dependencies: ["Search", "TestKit"], resources: [.copy("Golden")]),
   .testTarget(name: "DownloadsTests", dependencies: ["Dashboard", "Downloads"]),
@@ -320,14 +338,18 @@ let tests: [Target] = [
 
 let package = Package(
   name: "heatsweep",
-  products: ["heatsweep", "heatsweep-dicom"].map { .executable(name: $0, targets: [$0]) },
+  products: [
+    .executable(name: "heatsweep", targets: ["heatsweep"]),
+    .executable(name: "heatsweep-dicom", targets: ["heatsweep-dicom"]),
+    .library(name: "HeatsweepKit", targets: ["HeatsweepKit"]),
+  ],
   dependencies: [
     .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.0"),
     .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
     .package(url: "https://github.com/apple/swift-nio", from: "2.101.0"),
     .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0", traits: []),
   ],
-  targets: images + study + engine + training + sweep + results + support + system + programs + tests,
+  targets: images + study + engine + training + sweep + results + support + system + interface + programs + tests,
   swiftLanguageModes: [.v6],
   cxxLanguageStandard: .cxx17
 )

@@ -139,13 +139,19 @@ package struct StudyDirectory: Sendable {
     let examples =
       format == .json
       ? nil : ModelExamples(records: records, study: study, models: modelsDirectory, externalTests: externalTests)
-    let report = StudyReport(
+    let report = report(examples: examples)
+    return (report, try report.write(to: url, format: format), report.warnings + (examples?.warnings ?? []))
+  }
+
+  /// Analyzes the results, without writing a file.
+  /// - Parameter examples: `nil` for a report without pictures.
+  package func report(examples: ModelExamples?) -> StudyReport {
+    StudyReport(
       study: study, studyText: stored.sweep.studyText,
       analysisPlan: try? JSONDecoder().decode(AnalysisPlan.self, from: stored.sweep.analysisPlan), records: records,
       images: examples?.images ?? [], examples: examples?.maps ?? [], regions: examples?.regions ?? [],
       datasets: datasets, externalTests: externalTests,
       versions: .current, isContinuing: stored.isRunning || stored.trials.contains { $0.state == .otherShard })
-    return (report, try report.write(to: url, format: format), report.warnings + (examples?.warnings ?? []))
   }
 
   static let datasetsFileName = "datasets.json"

@@ -1,9 +1,15 @@
 import Attribution
+import Registry
 
 /// A type of mitigation: everything that study files and reports say about it, and how it is created.
 public struct MitigationKind: Sendable, Hashable, CaseIterable {
+  /// The types that the program adds.
+  package static let registry = Registry<MitigationKind>()
+
   /// All types, in the order in which they are listed.
-  public static let allCases =
+  public static let allCases = builtIn + registry.elements
+
+  private static let builtIn: [MitigationKind] =
     namedLosses.map(MitigationKind.init) + [.regionPooling, .secondPass, .backgroundExchange, .lastLayerRetraining]
 
   /// In study files, such as `right_reasons`.

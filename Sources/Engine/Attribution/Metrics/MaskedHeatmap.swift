@@ -26,9 +26,9 @@ public struct ImageMasks: Sendable {
 public struct MaskedHeatmap {
   /// `nil` if the heatmap has no positive value. Its fractions are then 0, since excluding such heatmaps would favor
   /// models with few meaningful ones.
-  let map: UpsampledMap?
+  package let map: UpsampledMap?
 
-  let masks: ImageMasks
+  package let masks: ImageMasks
 
   /// The fractions of the heatmap in the regions that the image has.
   let fractions: (inside: Double?, onFat: Double?, onMarker: Double?)

@@ -1,3 +1,5 @@
+import Registry
+
 /// What a metric measures, with everything that study files, results and reports say about it.
 public struct Quantity: Sendable, Hashable {
   /// In study files, `results.csv` and `summary.json`, such as `wrong_reasons`; for heatmaps, after the name of the
@@ -59,8 +61,13 @@ public struct Quantity: Sendable, Hashable {
     hasher.combine(rawValue)
   }
 
+  /// The quantities of heatmaps that the program adds.
+  package static let registry = Registry<Quantity>()
+
   /// All quantities of heatmaps, in the order of the columns of `results.csv`.
-  public static let mapQuantities: [Quantity] = [
+  public static let mapQuantities = builtIn + registry.elements
+
+  private static let builtIn: [Quantity] = [
     .inside,
     .onFat,
     .onMarker,

@@ -3,11 +3,15 @@ public struct UpsampledMap: Sendable {
   /// height x width values between 0 and 1.
   public let pixels: [Float]
 
+  /// The number of columns of pixels.
+  package let width: Int
+
   /// Returns `nil` if no value is positive, or if a value is not finite. Negative values count as 0.
   public init?(_ map: some Sequence<Float>, upsampling: BilinearUpsampling) {
     let map = Array(map)
     guard let maximum = map.max(), maximum > 0, map.allSatisfy(\.isFinite) else { return nil }
     pixels = upsampling.upsample(map.map { max($0, 0) / maximum })
+    width = upsampling.geometry.columns.pixelCount
   }
 
   /// Creates the mean of several layers' maps of the same image, divided by its maximum. Returns `nil` if none of them
@@ -22,6 +26,7 @@ public struct UpsampledMap: Sendable {
     let sums = first.pixels.indices.map { index in defined.reduce(0) { $0 + $1.pixels[index] } }
     guard let maximum = sums.max(), maximum > 0 else { return nil }
     pixels = sums.map { $0 / maximum }
+    width = first.width
   }
 
   /// The fraction of the map in a soft region: each pixel counts with its weight, from 0 to 1.

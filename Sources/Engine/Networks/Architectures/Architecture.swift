@@ -1,8 +1,9 @@
 import Kernels
+import Registry
 import Synchronization
 
 /// An architecture that can be selected by name. To add one, write a file with everything about it, and add a line to
-/// `all`.
+/// `builtIn`.
 public struct Architecture: Sendable {
   public let name: String
 
@@ -23,7 +24,12 @@ public struct Architecture: Sendable {
 
   let addLayers: @Sendable (_ network: inout Network, _ classCount: Int) throws -> Void
 
-  public static let all: [Architecture] = [
+  /// The architectures that the program adds.
+  package static let registry = Registry<Architecture>()
+
+  public static let all = builtIn + registry.elements
+
+  private static let builtIn: [Architecture] = [
     compact,
     vgg16,
     resnet18,
@@ -38,6 +44,18 @@ public struct Architecture: Sendable {
 }
 
 extension Architecture {
+  /// Creates an architecture for any number of channels, which ends with global average pooling and a dense layer.
+  package init(
+    name: String, summary: String, reference: String?, addFeatures: @escaping @Sendable (inout Network) throws -> Void
+  ) {
+    self.init(
+      name: name, summary: summary, reference: reference, requiredChannels: nil,
+      addLayers: { network, classCount in
+        try addFeatures(&network)
+        try network.addClassifier("fc", classCount: classCount)
+      })
+  }
+
   public init?(named name: String) {
     guard let known = Self.all.first(where: { $0.name == name }) else { return nil }
     self = known

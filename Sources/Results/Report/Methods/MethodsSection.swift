@@ -78,7 +78,7 @@ extension StudyReport {
     guard !kinds.isEmpty else { return start + controls }
     let definitions = kinds.map { "\($0.title): \($0.definition)\(Reference.citation($0.reference))" }
     let emptyMaps =
-      kinds.contains(where: \.addsLossTerm) ? " Heatmaps without positive values had the maximum loss." : ""
+      kinds.contains { $0.loss != nil } ? " Heatmaps without positive values had the maximum loss." : ""
     let recommended = arms.compactMap { arm in arm.recommendedIndex.map { arm.mitigations[$0].type.title } }.uniqued()
     let recommendation = recommended.enumeration.map { " The setting “recommended” stood for \($0)." } ?? ""
     return """

@@ -5,7 +5,7 @@ extension Metric {
 }
 
 extension Quantity {
-  static let all = predictionQuantities + interventionQuantities + mapQuantities
+  package static let all = predictionQuantities + interventionQuantities + mapQuantities
 
   /// The quantities in `PredictionMetrics`.
   public static let predictionQuantities: [Quantity] = [

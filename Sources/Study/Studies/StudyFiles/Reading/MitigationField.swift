@@ -104,7 +104,9 @@ extension MitigationKind {
       try reject(["method", "target_layers", "target_class"], because: "uses no class activation map")
     }
     if explainsContrast { try reject(["target_class"], because: "compares the maps of all classes") }
-    if defaultFill == nil { try reject(["fill"], because: "changes no images") }
+    if defaultFill == nil {
+      try reject(["fill"], because: weightMeaning == .fractionOfImages ? "is not built in" : "changes no images")
+    }
     if predictsRegions {
       try reject(["mask", "start_epoch"], because: "learns each image's own mask before the first epoch")
       if weightMeaning == .unused { try reject(["weight"], because: "adds no loss") }

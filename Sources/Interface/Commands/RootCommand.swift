@@ -1,13 +1,11 @@
 import ArgumentParser
-import CProcessor
 import Cluster
 import Documents
 import Files
 import Foundation
-import Logging
 import Processes
 
-@main struct Heatsweep: ParsableCommand {
+struct RootCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "heatsweep",
     abstract:
@@ -48,24 +46,9 @@ import Processes
     print("heatsweep \(CurrentExecutable.version), build \(try CurrentExecutable.buildID().prefix(12))")
   }
 
-  /// Checks the CPU before anything else, since the kernels would crash without AVX2 and FMA, then parses and runs the
-  /// command.
-  static func main() {
-    guard heatsweep_cpu_has_required_instructions() != 0 else {
-      Logger.console.error("heatsweep needs a CPU with AVX2 and FMA")
-      Foundation.exit(1)
-    }
-    if let message = unknownCommandMessage(Array(CommandLine.arguments.dropFirst())) {
-      Logger.console.error("\(message)")
-      Foundation.exit(ExitCode.validationFailure.rawValue)
-    }
-    // Calls ArgumentParser's `main(_:)`, which uses the arguments of this process if it gets `nil`.
-    main(nil)
-  }
-
   /// The error for an unknown command, which ArgumentParser would report as an unexpected argument; `nil` for known
   /// ones.
-  private static func unknownCommandMessage(_ arguments: [String]) -> String? {
+  static func unknownCommandMessage(_ arguments: [String]) -> String? {
     var commands = configuration.subcommands
     var path = "heatsweep"
     for name in arguments {

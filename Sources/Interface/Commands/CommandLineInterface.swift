@@ -1,0 +1,51 @@
+import ArgumentParser
+import CProcessor
+import Files
+import Foundation
+import Logging
+
+/// The commands of heatsweep, as programs call them.
+package enum CommandLineInterface {
+  /// Exits with an error unless the CPU has AVX2 and FMA, without which the kernels would crash.
+  package static func requireSupportedCPU() {
+    guard heatsweep_cpu_has_required_instructions() == 0 else { return }
+    Logger.console.error("heatsweep needs a CPU with AVX2 and FMA")
+    Foundation.exit(1)
+  }
+
+  /// Whether the first argument of a program is meant for heatsweep: a command, or a request for help or the version.
+  package static func handles(_ argument: String) -> Bool {
+    let commands = RootCommand.configuration.subcommands.map { $0._commandName }
+    return (commands + ["help", "-h", "--help", "--version"]).contains(argument)
+  }
+
+  /// Runs the command that the arguments of this process name, and exits.
+  package static func main() -> Never {
+    if let message = RootCommand.unknownCommandMessage(Array(CommandLine.arguments.dropFirst())) {
+      Logger.console.error("\(message)")
+      Foundation.exit(ExitCode.validationFailure.rawValue)
+    }
+    RootCommand.main()
+    exit(withError: nil)
+  }
+
+  /// Runs a command that trains a study, such as `run`, in this process. Failed trials are logged, and are no error.
+  package static func runStudy(_ arguments: [String]) throws {
+    var command: any ParsableCommand
+    do {
+      command = try RootCommand.parseAsRoot(arguments)
+    } catch {
+      throw HeatsweepError(RootCommand.message(for: error))
+    }
+    do {
+      try command.run()
+    } catch let code as ExitCode where code == .failure {
+      // The study is complete, and its results say which trials have failed.
+    }
+  }
+
+  /// Prints an error as the commands do, and exits with its code; with 0 for `nil`.
+  package static func exit(withError error: (any Error)?) -> Never {
+    RootCommand.exit(withError: error)
+  }
+}

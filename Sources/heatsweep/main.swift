@@ -1,0 +1,3 @@
+import HeatsweepKit
+
+Heatsweep.main()
