@@ -9,48 +9,49 @@ import Studies
 extension StudyFile {
   /// Returns the study of a text.
   /// - Parameter directory: the base of relative paths; `nil` to read no other files.
-  public static func parse(text: String, name: String, directory: URL? = nil) throws -> Study {
+  package static func parse(text: String, name: String, directory: URL? = nil) throws -> Study {
     guard let directory else { return try StudyFile(text: text, name: name).unresolved }
     return try StudyFile(text: text, name: name, directory: directory).resolved(with: DatasetStore())
   }
 
   /// Returns the resolved study of a file, or a subset of it, and its text.
-  public static func load(path: String, trials: Int? = nil, images: Int? = nil) throws -> (study: Study, text: String) {
+  package static func load(path: String, trials: Int? = nil, images: Int? = nil) throws -> (study: Study, text: String)
+  {
     let file = try StudyFile(path: path).subset(trials: trials, images: images)
     return (try file.resolved(with: DatasetStore()), file.text)
   }
 
-  public static func subsetText(of text: String, trials: Int?, images: Int?, name: String) throws -> String {
+  package static func subsetText(of text: String, trials: Int?, images: Int?, name: String) throws -> String {
     try StudyFile(text: text, name: name).subset(trials: trials, images: images).text
   }
 }
 
 extension ImageSets {
   /// Reads or generates images without a cache.
-  public init(_ source: Source) throws {
+  package init(_ source: Source) throws {
     try self.init(source, from: DatasetStore())
   }
 }
 
 extension ImageSource {
-  public static func synthetic(_ dataset: SyntheticDataset, shortcutStrength: Double?) -> ImageSource {
+  package static func synthetic(_ dataset: SyntheticDataset, shortcutStrength: Double?) -> ImageSource {
     .demo(.synthetic(dataset, shortcutStrength: shortcutStrength))
   }
 
-  public static func decoys(_ images: DecoyImages) -> ImageSource {
+  package static func decoys(_ images: DecoyImages) -> ImageSource {
     .demo(.decoys(images))
   }
 
-  public static func solarCells(_ images: SolarCellImages) -> ImageSource {
+  package static func solarCells(_ images: SolarCellImages) -> ImageSource {
     .demo(.solarCells(images))
   }
 
-  public var syntheticDataset: SyntheticDataset? {
+  package var syntheticDataset: SyntheticDataset? {
     guard case .demo(.synthetic(let dataset, _)) = self else { return nil }
     return dataset
   }
 
-  public var shortcutStrength: Double? {
+  package var shortcutStrength: Double? {
     guard case .demo(.synthetic(_, let strength)) = self else { return nil }
     return strength
   }
@@ -58,7 +59,7 @@ extension ImageSource {
 
 extension Arm {
   /// The mitigation of an arm that has at most one.
-  public var mitigation: MitigationSettings? {
+  package var mitigation: MitigationSettings? {
     get {
       precondition(mitigations.count <= 1, "arm \(name) has several mitigations")
       return mitigations.first

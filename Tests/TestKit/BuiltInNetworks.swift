@@ -2,12 +2,12 @@ import Networks
 
 extension Network {
   /// The networks for the synthetic cardiac images: 105 x 135 pixels, four classes.
-  public static let compact = builtIn("compact")
+  package static let compact = builtIn("compact")
 
-  public static let vgg16 = builtIn("vgg16")
+  package static let vgg16 = builtIn("vgg16")
 
   /// A built-in architecture. The input must be large enough for it.
-  public static func builtIn(
+  package static func builtIn(
     _ name: String, height: Int = 105, width: Int = 135, channels: Int = 1, classCount: Int = 4
   ) -> Network {
     do {

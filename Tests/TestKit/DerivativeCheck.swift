@@ -8,20 +8,20 @@ import Randomness
 /// direction u over all inputs, p2 likewise from p1, and so on. The gradient of each p is compared with five-point
 /// central differences along random directions in each input. This detects any error up to the checked order, including
 /// mixed derivatives, with probability 1.
-public struct DerivativeCheck {
-  public var maxOrder = 2
+package struct DerivativeCheck {
+  package var maxOrder = 2
 
   /// The step of the finite differences; inputs change by up to two steps. The truncation error is proportional to the
   /// fourth power of the step, the Float32 rounding error to its inverse.
-  public var step: Float = 1 / 32
+  package var step: Float = 1 / 32
 
   /// The maximum difference relative to the norm of the gradient.
-  public var tolerance = 1e-3
+  package var tolerance = 1e-3
 
-  public var directionsPerInput = 2
-  public var seed: UInt64 = 1
+  package var directionsPerInput = 2
+  package var seed: UInt64 = 1
 
-  public init(maxOrder: Int = 2, step: Float = 1 / 32, tolerance: Double = 1e-3) {
+  package init(maxOrder: Int = 2, step: Float = 1 / 32, tolerance: Double = 1e-3) {
     self.maxOrder = maxOrder
     self.step = step
     self.tolerance = tolerance
@@ -31,7 +31,7 @@ public struct DerivativeCheck {
   /// - Parameters:
   ///   - inputs: the point to differentiate at, at least two steps away from any discontinuity of the derivatives.
   ///   - function: deterministic, and smooth around the inputs.
-  public func failures(at inputs: [Tensor], _ function: @escaping ([Tensor]) -> Tensor) -> [String] {
+  package func failures(at inputs: [Tensor], _ function: @escaping ([Tensor]) -> Tensor) -> [String] {
     var random = RandomGenerator(seed: seed)
     let weights = randomSigns(function(inputs).shape, &random)
     var scalar: ([Tensor]) -> Tensor = { (function($0) * weights).sum() }

@@ -6,10 +6,10 @@ import Testing
 /// Runs each test of a suite on the CPU and again on `TestDevice.torch()`, if PyTorch is installed.
 ///
 /// The tests do not know the device: what they create and compute is on the default device.
-public struct DeviceTrait: TestTrait, SuiteTrait, TestScoping {
-  public let isRecursive = true
+package struct DeviceTrait: TestTrait, SuiteTrait, TestScoping {
+  package let isRecursive = true
 
-  public func provideScope(
+  package func provideScope(
     for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void
   ) async throws {
     try await function()
@@ -28,13 +28,13 @@ public struct DeviceTrait: TestTrait, SuiteTrait, TestScoping {
 
 extension Trait where Self == DeviceTrait {
   /// Runs each test on the CPU and again on a GPU, if PyTorch is installed; see `TestDevice`.
-  public static var onAllDevices: Self { DeviceTrait() }
+  package static var onAllDevices: Self { DeviceTrait() }
 }
 
-public enum TestDevice {
+package enum TestDevice {
   /// The PyTorch that `scripts/test` has installed, or the system's; `nil` if there is none.
   /// `scripts/test --device gpu` sets `TEST_GPU_PYTHON` to an interpreter whose PyTorch must be able to use a GPU.
-  public static let installation: TorchInstallation? = {
+  package static let installation: TorchInstallation? = {
     guard let python = ProcessInfo.processInfo.environment["TEST_GPU_PYTHON"] else { return findPyTorch() }
     do {
       return try GPUSearch.run(python: python)
@@ -44,7 +44,7 @@ public enum TestDevice {
   }()
 
   /// Whether the tests run on a GPU that is not simulated.
-  public static var isGPU: Bool { installation?.gpus.isEmpty == false }
+  package static var isGPU: Bool { installation?.gpus.isEmpty == false }
 
   /// Does not import PyTorch, which would take seconds in each test process.
   private static func findPyTorch() -> TorchInstallation? {
@@ -59,7 +59,7 @@ public enum TestDevice {
 
   /// The machine's first GPU with `scripts/test --device gpu`, otherwise a simulated one, or the CPU without a C++
   /// compiler; `nil` if PyTorch is not installed. Each device has its own errors and statistics.
-  public static func torch() throws -> TorchDevice? {
+  package static func torch() throws -> TorchDevice? {
     guard let installation else { return nil }
     if let gpu = installation.gpus.first { return try TorchDevice(installation, gpu.type, index: gpu.index) }
     return try SimulatedGPU.directory == nil ? TorchDevice(installation, .cpu) : SimulatedGPU.reusable().device

@@ -4,12 +4,12 @@ import Kernels
 import Networks
 
 /// Test cases with expected results, computed in Float64 by a script in `scripts/golden/`.
-public struct Golden<Case: Decodable>: Decodable {
+package struct Golden<Case: Decodable>: Decodable {
   private let cases: [Case]
 
   /// Loads the test cases of a file.
   /// - Parameter bundle: the `Bundle.module` of the test target.
-  public static func load(_ name: String, from bundle: Bundle) throws -> [Case] {
+  package static func load(_ name: String, from bundle: Bundle) throws -> [Case] {
     let decoder = JSONDecoder()
     decoder.keyDecodingStrategy = .convertFromSnakeCase
     return try decoder.decode(Self.self, from: Data(contentsOf: goldenFile(name + ".json", in: bundle))).cases
@@ -17,7 +17,7 @@ public struct Golden<Case: Decodable>: Decodable {
 }
 
 /// The URL of a file in the directory `Golden` of a test target.
-public func goldenFile(_ name: String, in bundle: Bundle) throws -> URL {
+package func goldenFile(_ name: String, in bundle: Bundle) throws -> URL {
   guard let url = bundle.url(forResource: name, withExtension: nil, subdirectory: "Golden") else {
     throw CocoaError(.fileNoSuchFile, userInfo: [NSFilePathErrorKey: name])
   }
@@ -25,11 +25,11 @@ public func goldenFile(_ name: String, in bundle: Bundle) throws -> URL {
 }
 
 /// An expected tensor, computed in Float64.
-public struct GoldenTensor: Decodable, Sendable {
-  public let shape: [Int]
-  public let values: [Double]
+package struct GoldenTensor: Decodable, Sendable {
+  package let shape: [Int]
+  package let values: [Double]
 
-  public init(shape: [Int], values: [Double]) {
+  package init(shape: [Int], values: [Double]) {
     self.shape = shape
     self.values = values
   }
@@ -37,13 +37,13 @@ public struct GoldenTensor: Decodable, Sendable {
 
 /// The maximum difference between two tensors, relative to the largest magnitude of the expected one; infinite if the
 /// shapes differ or a value is NaN.
-public func relativeError(_ tensor: Tensor, _ expected: GoldenTensor) -> Double {
+package func relativeError(_ tensor: Tensor, _ expected: GoldenTensor) -> Double {
   guard tensor.shape.sizes == expected.shape else { return .infinity }
   return relativeError(tensor.array, expected.values)
 }
 
 /// The maximum difference between two arrays, relative to the largest magnitude of the expected one.
-public func relativeError(_ values: [Float], _ expected: [Double]) -> Double {
+package func relativeError(_ values: [Float], _ expected: [Double]) -> Double {
   guard values.count == expected.count else { return .infinity }
   let magnitude = expected.reduce(0) { max($0, abs($1)) }
   var largest = 0.0
@@ -60,13 +60,13 @@ public func relativeError(_ values: [Float], _ expected: [Double]) -> Double {
 ///
 /// The values are multiples of `scale` / 1024, plus `shift`. If `scale` and `shift` are sums of few powers of two, they
 /// are exact in Float32 and Float64, and only the tested computation has rounding errors.
-public struct TensorRecipe: Decodable, Sendable {
-  public let shape: [Int]
-  public let seed: Int
-  public let scale: Double
-  public let shift: Double
+package struct TensorRecipe: Decodable, Sendable {
+  package let shape: [Int]
+  package let seed: Int
+  package let scale: Double
+  package let shift: Double
 
-  public init(_ shape: [Int], seed: Int, scale: Double = 1, shift: Double = 0) {
+  package init(_ shape: [Int], seed: Int, scale: Double = 1, shift: Double = 0) {
     self.shape = shape
     self.seed = seed
     self.scale = scale
@@ -74,7 +74,7 @@ public struct TensorRecipe: Decodable, Sendable {
   }
 
   /// Values from `shift - scale` to `shift + scale`, from a linear congruential generator in integer arithmetic.
-  public var values: [Float] {
+  package var values: [Float] {
     var state = (seed * 7919 + 12345) % (1 << 31)
     return (0..<shape.reduce(1, *)).map { _ in
       state = (1_103_515_245 * state + 12345) % (1 << 31)
@@ -82,12 +82,12 @@ public struct TensorRecipe: Decodable, Sendable {
     }
   }
 
-  public var tensor: Tensor { Tensor(Shape(shape), values) }
+  package var tensor: Tensor { Tensor(Shape(shape), values) }
 }
 
 /// A network in a golden file, small enough for finite differences. `scripts/golden/recipe.py` builds the same one in
 /// PyTorch.
-public struct TinyNetwork: Decodable, Sendable {
+package struct TinyNetwork: Decodable, Sendable {
   private let imageHeight: Int
   private let imageWidth: Int
   private let imageChannels: Int
@@ -98,7 +98,7 @@ public struct TinyNetwork: Decodable, Sendable {
   private let images: TensorRecipe
 
   /// The true class of each image.
-  public let labels: [Int]
+  package let labels: [Int]
 
   private struct NamedRecipe: Decodable {
     let name: String
@@ -106,12 +106,12 @@ public struct TinyNetwork: Decodable, Sendable {
   }
 
   /// The network, with layer names like VGG16. The last convolution is the target layer.
-  public var network: Network {
+  package var network: Network {
     Self.sequential(blocks, [imageHeight, imageWidth, imageChannels], hiddenUnits, classes)
   }
 
   /// A VGG-style network whose target layer is the last convolution.
-  public static func sequential(
+  package static func sequential(
     _ blocks: [[Int]], _ images: Shape, _ hiddenUnits: Int, _ classes: Int, name: String = "tiny"
   ) -> Network {
     do {
@@ -126,7 +126,7 @@ public struct TinyNetwork: Decodable, Sendable {
     }
   }
 
-  public var weights: Parameters { Parameters(parameters.map { ($0.name, $0.recipe.tensor) }) }
+  package var weights: Parameters { Parameters(parameters.map { ($0.name, $0.recipe.tensor) }) }
 
-  public var batch: Tensor { images.tensor }
+  package var batch: Tensor { images.tensor }
 }

@@ -1,16 +1,16 @@
 import Foundation
 
 /// The root directory of the repository.
-public let repositoryRoot = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../..")
+package let repositoryRoot = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../..")
   .standardizedFileURL
 
 /// A Python interpreter with the packages that a test needs, to read heatsweep's files with other tools.
-public struct Python: Sendable {
-  public let path: String
+package struct Python: Sendable {
+  package let path: String
 
   /// The first interpreter that can import all modules: the one set up by `scripts/test`, or one of the system's.
   /// - Returns: `nil` if there is none; tests are skipped in this case.
-  public static func withModules(_ modules: String...) -> Python? {
+  package static func withModules(_ modules: String...) -> Python? {
     let installed = repositoryRoot.appending(path: ".build-test/bin/python").path
     let found = ProcessInfo.processInfo.environment["PATH", default: ""].split(separator: ":").map { "\($0)/python3" }
     return ([installed, "/usr/bin/python3"] + found).lazy
@@ -23,22 +23,22 @@ public struct Python: Sendable {
     "import importlib.util, sys; sys.exit(not all(map(importlib.util.find_spec, sys.argv[1:])))"
 
   /// The result of a script.
-  public struct Outcome {
+  package struct Outcome {
     /// The exit code.
-    public let status: Int32
+    package let status: Int32
 
-    public let output: Data
-    public let errors: String
+    package let output: Data
+    package let errors: String
 
     /// The output decoded from JSON.
-    public func decoded<Value: Decodable>(as type: Value.Type = Value.self) throws -> Value {
+    package func decoded<Value: Decodable>(as type: Value.Type = Value.self) throws -> Value {
       try JSONDecoder().decode(type, from: output)
     }
   }
 
   /// Runs Python and waits until it exits.
   /// - Parameter directory: the working directory; by default that of the tests.
-  public func run(_ arguments: [String], in directory: URL? = nil) throws -> Outcome {
+  package func run(_ arguments: [String], in directory: URL? = nil) throws -> Outcome {
     let process = Process()
     process.executableURL = URL(filePath: path)
     process.arguments = arguments

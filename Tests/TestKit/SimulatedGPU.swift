@@ -6,23 +6,23 @@ import Synchronization
 import Testing
 
 /// A GPU that exists only in this process; see `Tests/Fixtures/simulated-gpu/gpu.cpp`.
-public struct SimulatedGPU: @unchecked Sendable {
+package struct SimulatedGPU: @unchecked Sendable {
   /// What has happened on a GPU so far.
-  public struct Counts: Sendable {
-    public let operators: Int
-    public let uploads: Int
-    public let downloads: Int
+  package struct Counts: Sendable {
+    package let operators: Int
+    package let uploads: Int
+    package let downloads: Int
 
     /// Requests for memory that was not reserved before.
-    public let allocations: Int
+    package let allocations: Int
 
     /// The memory of all tensors in bytes.
-    public let usedMemory: Int
+    package let usedMemory: Int
 
     /// The maximum of `usedMemory` so far.
-    public let peakMemory: Int
+    package let peakMemory: Int
 
-    public static func - (a: Counts, b: Counts) -> Counts {
+    package static func - (a: Counts, b: Counts) -> Counts {
       Counts(
         operators: a.operators - b.operators, uploads: a.uploads - b.uploads, downloads: a.downloads - b.downloads,
         allocations: a.allocations - b.allocations, usedMemory: a.usedMemory - b.usedMemory,
@@ -30,7 +30,7 @@ public struct SimulatedGPU: @unchecked Sendable {
     }
   }
 
-  public let device: TorchDevice
+  package let device: TorchDevice
 
   /// `SharedState` in `gpu.cpp`.
   private let state: UnsafeMutablePointer<Int64>
@@ -47,7 +47,7 @@ public struct SimulatedGPU: @unchecked Sendable {
   }
 
   /// Creates a GPU that no other test uses, so that it can be counted, limited and broken.
-  public init() throws {
+  package init() throws {
     let index = Self.exclusiveIndices.lowerBound + Self.exclusiveCount.add(1, ordering: .relaxed).oldValue
     try #require(Self.exclusiveIndices.contains(index), "too many tests need a GPU of their own")
     try self.init(index: index)
@@ -63,7 +63,7 @@ public struct SimulatedGPU: @unchecked Sendable {
     state = unsafeBitCast(try #require(dlsym(library, "simulated_gpu")), to: State.self)(Int32(index))
   }
 
-  public var counts: Counts {
+  package var counts: Counts {
     let values = (0..<8).map { Int(state[$0]) }
     return Counts(
       operators: values[2], uploads: values[3], downloads: values[4], allocations: values[5], usedMemory: values[6],
@@ -71,12 +71,12 @@ public struct SimulatedGPU: @unchecked Sendable {
   }
 
   /// Limits the memory that can be reserved from now on.
-  public func limitMemory(to size: Int) {
+  package func limitMemory(to size: Int) {
     state[0] = Int64(size)
   }
 
   /// All calls fail after some more operators.
-  public func stopWorking(afterOperators count: Int = 0) {
+  package func stopWorking(afterOperators count: Int = 0) {
     state[1] = state[2] + Int64(count)
   }
 }
@@ -86,7 +86,7 @@ extension SimulatedGPU {
   /// - Parameter gpus: for each GPU, its memory in bytes and the number of operators after which it stops working; 0
   ///   for no limit.
   /// - Returns: environment variables with which heatsweep finds these GPUs instead of the machine's own.
-  public static func makeGPUs(
+  package static func makeGPUs(
     _ gpus: [(memory: Int, operators: Int)], in directory: URL
   ) throws -> [String: String] {
     let pyTorch = try #require(Self.directory).get()
@@ -105,7 +105,7 @@ extension SimulatedGPU {
 
   /// Contains a PyTorch with simulated GPUs: `torch.py` and `lib/libtorch.so`. `nil` without PyTorch or a C++ compiler,
   /// and if the tests run on a GPU.
-  public static let directory: Result<URL, any Error>? = {
+  package static let directory: Result<URL, any Error>? = {
     guard let pyTorch = TestDevice.installation, pyTorch.gpus.isEmpty, let compiler else { return nil }
     return Result { try build(for: pyTorch, with: compiler) }
   }()
@@ -151,7 +151,7 @@ extension SimulatedGPU {
 
 extension Trait where Self == ConditionTrait {
   /// Skips tests if there is no simulated GPU.
-  public static var needsSimulatedGPU: Self {
+  package static var needsSimulatedGPU: Self {
     .enabled(
       if: SimulatedGPU.directory != nil,
       "GPUs are simulated if PyTorch and a C++ compiler are installed, and without --device gpu")

@@ -2,11 +2,11 @@ import Foundation
 import Glibc
 
 /// A small tmpfs mounted on a directory, to test how programs handle a full disk.
-public struct SmallDisk {
+package struct SmallDisk {
   private let directory: URL
 
   /// Whether a tmpfs can be mounted, which requires root.
-  public static let isSupported: Bool = {
+  package static let isSupported: Bool = {
     let directory = FileManager.default.temporaryDirectory.appending(path: "small-disk-\(UUID().uuidString)")
     defer { try? FileManager.default.removeItem(at: directory) }
     guard (try? FileManager.default.createDirectory(at: directory, withIntermediateDirectories: false)) != nil else {
@@ -19,23 +19,23 @@ public struct SmallDisk {
 
   /// - Parameter directory: an existing directory, whose contents are hidden until the disk is unmounted.
   /// - Throws: `CocoaError` if mounting fails.
-  public init(at directory: URL, kilobytes: Int) throws {
+  package init(at directory: URL, kilobytes: Int) throws {
     self.directory = directory
     try Self.command("mount", "-t", "tmpfs", "-o", "size=\(kilobytes)k", "tmpfs", directory.path)
   }
 
   /// Unmounts the disk, even if processes still have open files.
-  public func unmount() {
+  package func unmount() {
     try? Self.command("umount", "--lazy", directory.path)
   }
 
   /// Changes the capacity and keeps the files.
-  public func resize(kilobytes: Int) throws {
+  package func resize(kilobytes: Int) throws {
     try Self.command("mount", "-o", "remount,size=\(kilobytes)k", directory.path)
   }
 
   /// Fills the disk. `free` reverses this.
-  public func fill() {
+  package func fill() {
     guard let file = fopen(filler, "a") else { return }
     let block = [UInt8](repeating: 0, count: 4096)
     // Unbuffered, so that a failed write means that the disk is full.
@@ -45,7 +45,7 @@ public struct SmallDisk {
   }
 
   /// Frees the space used by `fill`.
-  public func free() {
+  package func free() {
     unlink(filler)
   }
 

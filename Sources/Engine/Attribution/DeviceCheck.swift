@@ -3,9 +3,9 @@ import Kernels
 import Networks
 
 /// Compares a training step on a device with the same step on the CPU, since drivers and libraries can be faulty.
-public enum DeviceCheck {
-  public struct Failure: Error, CustomStringConvertible {
-    public let description: String
+package enum DeviceCheck {
+  package struct Failure: Error, CustomStringConvertible {
+    package let description: String
   }
 
   /// The maximum difference of a gradient from the CPU's, relative to its norm. GPUs may round the operands of
@@ -13,7 +13,7 @@ public enum DeviceCheck {
   private static let tolerance = 0.05
 
   /// - Throws: `Failure` if the results differ by more than rounding, or the `DeviceError` of the device.
-  public static func run(on device: any Device) throws {
+  package static func run(on device: any Device) throws {
     let expected = try DefaultDevice.$current.withValue(nil) { try gradients() }
     let found = try device.run { try gradients() }
     try device.throwPendingError()

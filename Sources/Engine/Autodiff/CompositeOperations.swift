@@ -2,24 +2,24 @@ import Kernels
 
 extension Tensor {
   /// Sums over the given axes, or over all if `nil`. If `keepingAxes`, the summed axes remain with size 1.
-  public func sum(axes: [Int]? = nil, keepingAxes: Bool = false) -> Tensor {
+  package func sum(axes: [Int]? = nil, keepingAxes: Bool = false) -> Tensor {
     let axes = axes ?? Array(0..<shape.rank)
     let sum = summed(to: shape.withSizeOne(at: axes))
     return keepingAxes ? sum : sum.reshaped(Shape(otherAxes(than: axes).map { shape[$0] }))
   }
 
   /// Averages over the given axes, or over all if `nil`. If `keepingAxes`, the averaged axes remain with size 1.
-  public func mean(axes: [Int]? = nil, keepingAxes: Bool = false) -> Tensor {
+  package func mean(axes: [Int]? = nil, keepingAxes: Bool = false) -> Tensor {
     let total = sum(axes: axes, keepingAxes: keepingAxes)
     let elementsPerSum = Float(shape.count) / Float(total.shape.count)
     return total / elementsPerSum
   }
 
   /// The index of the first maximum of each row, that is, over all axes except the first.
-  public var indicesOfRowMaxima: ElementIndices { Indexing.maxima(buffer, rowLength: shape.count / max(shape[0], 1)) }
+  package var indicesOfRowMaxima: ElementIndices { Indexing.maxima(buffer, rowLength: shape.count / max(shape[0], 1)) }
 
   /// The maximum over the given axes, which remain with size 1. The gradient goes to the first of equal maxima.
-  public func maximum(axes: [Int]) -> Tensor {
+  package func maximum(axes: [Int]) -> Tensor {
     let otherAxes = otherAxes(than: axes)
     let rowCount = otherAxes.reduce(1) { $0 * shape[$1] }
     let rows = permuted(otherAxes + axes).reshaped([rowCount, shape.count / max(1, rowCount)])
@@ -27,7 +27,7 @@ extension Tensor {
   }
 
   /// The maximum of each row, that is, over all axes except the first. The gradient goes to the first of equal maxima.
-  public func maximumOfRows() -> Tensor {
+  package func maximumOfRows() -> Tensor {
     gathered(at: indicesOfRowMaxima, shape: [shape[0]])
   }
 
@@ -36,16 +36,16 @@ extension Tensor {
   }
 
   /// 1 for each element between two numbers, 0 for the others: a constant.
-  public func isBetween(_ low: Float, _ high: Float) -> Tensor {
+  package func isBetween(_ low: Float, _ high: Float) -> Tensor {
     Tensor(shape, ElementWise.isBetween(buffer, low, high))
   }
 
   /// Whether operations with the tensor can be omitted. `false` on a device, where reading would take longer.
-  public var isKnownToBeZero: Bool { buffer.deviceMemory == nil && buffer.array.allSatisfy { $0 == 0 } }
+  package var isKnownToBeZero: Bool { buffer.deviceMemory == nil && buffer.array.allSatisfy { $0 == 0 } }
 }
 
 /// The log-softmax of each row of a rows x columns tensor.
-public func logSoftmax(_ x: Tensor) -> Tensor {
+package func logSoftmax(_ x: Tensor) -> Tensor {
   precondition(x.shape.rank == 2, "log-softmax takes rows x columns, not \(x.shape)")
   // The maximum is subtracted to avoid overflow. It is a constant, since the result does not depend on it.
   let shifted = x - x.detached.maximumOfRows().reshaped([x.shape[0], 1])

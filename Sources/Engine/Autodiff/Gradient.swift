@@ -6,7 +6,7 @@ import Kernels
 ///   - cotangent: a weight for each element of the output (`grad_outputs` in PyTorch); all ones if `nil`.
 ///   - isDifferentiable: whether the gradients can be differentiated again (`create_graph` in PyTorch).
 ///   - constants: treated as constants in this call, but not if its result is differentiated again.
-public func gradient(
+package func gradient(
   of output: Tensor, wrt variables: [Tensor], cotangent: Tensor? = nil, isDifferentiable: Bool = true,
   constants: [Tensor] = []
 ) -> [Tensor] {

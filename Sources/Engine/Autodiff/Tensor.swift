@@ -2,14 +2,14 @@ import Kernels
 import Synchronization
 
 /// An immutable Float32 array that records how it was computed: a node of the autodiff graph.
-public final class Tensor {
-  public let value: Value
+package final class Tensor {
+  package let value: Value
 
   /// `nil` for constants and leaf variables.
   let origin: Origin?
 
   /// Whether gradients flow to or through this tensor.
-  public let requiresGradient: Bool
+  package let requiresGradient: Bool
 
   /// Increases with every tensor, so that sorting by it gives a topological order.
   let sequenceNumber: UInt64
@@ -29,46 +29,46 @@ public final class Tensor {
   }
 
   /// Creates a constant on the default device: no gradient flows to it.
-  public convenience init(_ shape: Shape, _ buffer: Buffer) {
+  package convenience init(_ shape: Shape, _ buffer: Buffer) {
     self.init(value: Value(shape, buffer.onDefaultDevice), origin: nil, requiresGradient: false)
   }
 
-  public convenience init(_ shape: Shape, _ values: [Float]) {
+  package convenience init(_ shape: Shape, _ values: [Float]) {
     self.init(shape, Buffer(values))
   }
 
-  public convenience init(_ scalar: Float) {
+  package convenience init(_ scalar: Float) {
     self.init(.scalar, [scalar])
   }
 
-  public convenience init(repeating value: Float, _ shape: Shape) {
+  package convenience init(repeating value: Float, _ shape: Shape) {
     let deviceBuffer = DefaultDevice.current?.buffer(repeating: value, count: shape.count)
     self.init(shape, deviceBuffer ?? Buffer(repeating: value, count: shape.count))
   }
 
-  public var shape: Shape { value.shape }
+  package var shape: Shape { value.shape }
 
-  public var buffer: Buffer { value.buffer }
+  package var buffer: Buffer { value.buffer }
 
-  public var array: [Float] { buffer.array }
+  package var array: [Float] { buffer.array }
 
   /// The element of a tensor that has exactly one.
-  public var scalar: Float {
+  package var scalar: Float {
     precondition(shape.count == 1, "a tensor of shape \(shape) is not a scalar")
     return buffer[0]
   }
 
   /// A leaf variable with the same elements, for gradients with respect to it.
-  public var asVariable: Tensor { Tensor(value: value, origin: nil, requiresGradient: true) }
+  package var asVariable: Tensor { Tensor(value: value, origin: nil, requiresGradient: true) }
 
-  public var detached: Tensor { requiresGradient ? Tensor(value: value, origin: nil, requiresGradient: false) : self }
+  package var detached: Tensor { requiresGradient ? Tensor(value: value, origin: nil, requiresGradient: false) : self }
 
   /// The same tensor if it requires a gradient, otherwise `asVariable`.
-  public var requiringGradient: Tensor { requiresGradient ? self : asVariable }
+  package var requiringGradient: Tensor { requiresGradient ? self : asVariable }
 }
 
 /// Consumes a tensor and returns its buffer, which a kernel can overwrite if nothing else references it.
-public func takeBuffer(of tensor: consuming Tensor) -> Buffer {
+package func takeBuffer(of tensor: consuming Tensor) -> Buffer {
   tensor.buffer
 }
 
@@ -78,11 +78,11 @@ func accumulate(_ sum: consuming Tensor, _ other: Tensor) -> Tensor {
 }
 
 /// A tensor without its history.
-public struct Value: Sendable {
-  public let shape: Shape
-  public let buffer: Buffer
+package struct Value: Sendable {
+  package let shape: Shape
+  package let buffer: Buffer
 
-  public init(_ shape: Shape, _ buffer: Buffer) {
+  package init(_ shape: Shape, _ buffer: Buffer) {
     precondition(buffer.count == shape.count, "a buffer of \(buffer.count) elements cannot have the shape \(shape)")
     self.shape = shape
     self.buffer = buffer

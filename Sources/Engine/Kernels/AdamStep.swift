@@ -2,15 +2,15 @@ import CProcessor
 import Foundation
 
 /// One step of Adam (Kingma and Ba, 2015), or with weight decay AdamW (Loshchilov and Hutter, 2019), for one parameter.
-public struct AdamStep: Sendable {
+package struct AdamStep: Sendable {
   /// Counted from 1.
-  public let number: Int
+  package let number: Int
 
-  public let learningRate: Double
-  public let beta1: Float
-  public let beta2: Float
-  public let epsilon: Float
-  public let weightDecay: Double
+  package let learningRate: Double
+  package let beta1: Float
+  package let beta2: Float
+  package let epsilon: Float
+  package let weightDecay: Double
 
   /// The factor of the old parameter: 1 - learningRate * weightDecay.
   private let retained: Float
@@ -20,7 +20,7 @@ public struct AdamStep: Sendable {
   /// 1 / sqrt(biasCorrection2), so that each element takes one division and one square root.
   private let inverseRootCorrection: Float
 
-  public init(
+  package init(
     number: Int, learningRate: Double, beta1: Double, beta2: Double, epsilon: Double, weightDecay: Double = 0
   ) {
     self.number = number
@@ -39,7 +39,7 @@ public struct AdamStep: Sendable {
   /// Updates the moments and computes the new parameter. Moments that are not shared are updated in place, since memory
   /// bandwidth limits the speed.
   /// - Returns: the new parameter, in the gradient's memory if that is not shared.
-  public func callAsFunction(
+  package func callAsFunction(
     parameter: Buffer, gradient: consuming Buffer, firstMoment: inout Buffer, secondMoment: inout Buffer
   ) -> Buffer {
     precondition(

@@ -146,11 +146,11 @@ func multiplyTransposed(
 }
 
 /// Products of whole matrices, either of which may be read as its transpose.
-public enum DenseProduct {
+package enum DenseProduct {
   /// Multiplies each of `batch` matrices in `a` (rows x inner, or inner x rows if transposed) by the one at the same
   /// position in `b` (inner x columns, or columns x inner if transposed).
   /// - Parameter bias: added to each row of a single product; one element per column.
-  public static func multiply(
+  package static func multiply(
     _ a: Buffer, isTransposed aTransposed: Bool, _ b: Buffer, isTransposed bTransposed: Bool, batch: Int = 1, rows: Int,
     columns: Int, inner: Int, bias: Buffer? = nil
   ) -> Buffer {

@@ -1,20 +1,20 @@
 import CProcessor
 
 /// The sizes of a max-pooling: the input is batch x height x width x channels.
-public struct PoolingShape: Hashable, Sendable {
-  public let batch: Int
-  public let height: Int
-  public let width: Int
-  public let channels: Int
+package struct PoolingShape: Hashable, Sendable {
+  package let batch: Int
+  package let height: Int
+  package let width: Int
+  package let channels: Int
 
   /// Must overlap the image at every position. Padding is never the maximum.
-  public let window: Window
+  package let window: Window
 
-  public let outputHeight: Int
-  public let outputWidth: Int
+  package let outputHeight: Int
+  package let outputWidth: Int
 
   /// The default window leaves out an odd last row or column, as in PyTorch.
-  public init(batch: Int, height: Int, width: Int, channels: Int, window: Window = Window(2, stride: 2)) {
+  package init(batch: Int, height: Int, width: Int, channels: Int, window: Window = Window(2, stride: 2)) {
     self.batch = batch
     self.height = height
     self.width = width
@@ -24,19 +24,19 @@ public struct PoolingShape: Hashable, Sendable {
     outputWidth = window.columns.outputSize(for: width)
   }
 
-  public var inputCount: Int { batch * height * width * channels }
+  package var inputCount: Int { batch * height * width * channels }
 
-  public var outputCount: Int { batch * outputHeight * outputWidth * channels }
+  package var outputCount: Int { batch * outputHeight * outputWidth * channels }
 
   /// Of each image.
   var pixels: IndexedAxis { IndexedAxis(outer: batch, size: height * width, inner: channels) }
 }
 
 /// Max-pooling per channel. Functions for pairs of rows are for 2 x 2 windows with stride 2, which are the fastest.
-public enum MaxPooling {
+package enum MaxPooling {
   /// The index of each maximum in its window, by which other values can be gathered and scattered.
-  public struct Indices: Sendable {
-    public let shape: PoolingShape
+  package struct Indices: Sendable {
+    package let shape: PoolingShape
 
     /// In reading order. Stored as floats, so that vector code can compare them without conversion while it processes
     /// the values. In the memory of a device, the indices that `Device.maximum` returns.
@@ -47,7 +47,7 @@ public enum MaxPooling {
   /// larger than any number.
   /// - Parameter scale: one factor per channel. If it is negative, the smallest input counts as the maximum, as if the
   ///   inputs were scaled before the comparison. The returned values are not scaled.
-  public static func maximum(
+  package static func maximum(
     _ input: Buffer, shape: PoolingShape, scale: Buffer? = nil
   ) -> (values: Buffer, indices: Indices) {
     if let device = input.device {
@@ -91,7 +91,7 @@ public enum MaxPooling {
     return (values, Indices(shape: shape, buffer: indices))
   }
 
-  public static func gather(_ input: Buffer, _ indices: Indices) -> Buffer {
+  package static func gather(_ input: Buffer, _ indices: Indices) -> Buffer {
     let shape = indices.shape
     let indices = indices.buffer
     if let memory = indices.deviceMemory {
@@ -119,7 +119,7 @@ public enum MaxPooling {
   }
 
   /// The adjoint of `gather`: for each input, the sum of the values of all outputs whose maximum it was.
-  public static func scatter(_ values: Buffer, _ indices: Indices) -> Buffer {
+  package static func scatter(_ values: Buffer, _ indices: Indices) -> Buffer {
     let shape = indices.shape
     let indices = indices.buffer
     if let memory = indices.deviceMemory { return memory.device.scatterAdd(values, at: memory, in: shape.pixels) }

@@ -23,7 +23,7 @@ import Microkernels
 #endif
 
 extension SIMDMicrokernels {
-  public static func map(
+  package static func map(
     _ function: ExponentialFunction, _ x: UnsafePointer<Float>, times factors: UnsafePointer<Float>?,
     into result: UnsafeMutablePointer<Float>, count: Int
   ) {

@@ -3,7 +3,7 @@ import Microkernels
 
 /// Transforms from images to the Winograd domain.
 extension SIMDMicrokernels {
-  public static func transformInput(
+  package static func transformInput(
     _ tiles: ImageTiles, of image: UnsafePointer<Float>, into target: WinogradMatrices
   ) {
     switch target.tile {
@@ -12,7 +12,7 @@ extension SIMDMicrokernels {
     }
   }
 
-  public static func transformCotangent(
+  package static func transformCotangent(
     _ tiles: ImageTiles, of image: UnsafePointer<Float>, into target: WinogradMatrices
   ) {
     switch target.tile {

@@ -34,8 +34,8 @@ extension Lanes {
 }
 
 /// The microkernels for registers of this module's width.
-public enum SIMDMicrokernels: MicrokernelSet {
-  public static func multiply(_ product: PanelProduct) {
+package enum SIMDMicrokernels: MicrokernelSet {
+  package static func multiply(_ product: PanelProduct) {
     let left = product.left
     if left.offsets != nil { return multiply(IndirectRows.self, product) }
     switch (left.rowStride, left.innerStride, product.right.rowStride) {

@@ -3,7 +3,7 @@ import Microkernels
 
 /// Transforms from the Winograd domain to images.
 extension SIMDMicrokernels {
-  public static func transformOutput(
+  package static func transformOutput(
     _ tiles: ImageTiles, from source: WinogradMatrices, into image: UnsafeMutablePointer<Float>, _ epilogue: Epilogue
   ) {
     switch source.tile {
@@ -12,7 +12,7 @@ extension SIMDMicrokernels {
     }
   }
 
-  public static func transformPooledOutput(
+  package static func transformPooledOutput(
     _ tiles: ImageTiles, from source: WinogradMatrices, into values: UnsafeMutablePointer<Float>,
     indices: UnsafeMutablePointer<Float>, _ epilogue: Epilogue
   ) {

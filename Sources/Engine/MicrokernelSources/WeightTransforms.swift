@@ -3,14 +3,14 @@ import Microkernels
 
 /// Transforms between 3 x 3 weights and the Winograd domain.
 extension SIMDMicrokernels {
-  public static func transformWeights(_ weights: WeightPanels, into target: WinogradMatrices) {
+  package static func transformWeights(_ weights: WeightPanels, into target: WinogradMatrices) {
     switch target.tile {
     case .four: transformWeights(F4x3Transforms.Weights.self, weights, into: target)
     case .six: transformWeights(F6x3Transforms.Weights.self, weights, into: target)
     }
   }
 
-  public static func transformWeightGradient(_ weights: WeightPanels, from source: WinogradMatrices) {
+  package static func transformWeightGradient(_ weights: WeightPanels, from source: WinogradMatrices) {
     switch source.tile {
     case .four: transformWeightGradient(F4x3Transforms.WeightsAdjoint.self, weights, from: source)
     case .six: transformWeightGradient(F6x3Transforms.WeightsAdjoint.self, weights, from: source)

@@ -1,5 +1,5 @@
 /// A function that is computed from exponentials. φ and Φ are the density and distribution of the normal distribution.
-public enum ExponentialFunction {
+@usableFromInline package enum ExponentialFunction {
   /// exp(x - offset), to within a few units in the last place; 1e-38 below -87, and 2e38 above 88.
   case exponential(offset: Float)
 

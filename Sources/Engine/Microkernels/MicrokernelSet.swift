@@ -6,7 +6,7 @@
 ///
 /// In the formulas of the transforms, A, B and G are the matrices of Winograd's algorithm (Lavin and Gray, 2016, "Fast
 /// Algorithms for Convolutional Neural Networks"), and ' denotes the transpose.
-public protocol MicrokernelSet: Sendable {
+@usableFromInline package protocol MicrokernelSet: Sendable {
   /// C = A B, or C += A B.
   static func multiply(_ product: PanelProduct)
 
@@ -41,10 +41,10 @@ public protocol MicrokernelSet: Sendable {
 }
 
 /// Channels in a panel: contiguous floats that fill one or two vector registers.
-public let panelWidth = 16
+@usableFromInline package let panelWidth = 16
 
 /// An operation on a convolution's output while it is still in registers.
-public enum Epilogue {
+@usableFromInline package enum Epilogue {
   case identity
 
   /// max(x + bias, 0), with one bias per channel; NaN stays NaN.

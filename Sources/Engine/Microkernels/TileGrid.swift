@@ -5,30 +5,30 @@
 ///
 /// One empty pixel is enough for a 3 x 3 convolution. If 2 x 2 windows of the output are pooled, images of even size
 /// are separated by two, which keeps the pooling windows aligned with the tiles.
-public struct TileGrid: Sendable {
-  public let tile: TileSize
-  public let height: Int
-  public let width: Int
+@usableFromInline package struct TileGrid: Sendable {
+  @usableFromInline package let tile: TileSize
+  @usableFromInline package let height: Int
+  @usableFromInline package let width: Int
 
   /// Images side by side.
-  public let imagesAcross: Int
+  @usableFromInline package let imagesAcross: Int
 
-  public let imagesDown: Int
+  @usableFromInline package let imagesDown: Int
 
   /// From the top of one image to the top of the next.
-  public let rowPitch: Int
+  @usableFromInline package let rowPitch: Int
 
   /// From the left of one image to the left of the next.
-  public let columnPitch: Int
+  @usableFromInline package let columnPitch: Int
 
   /// Whether a tile may cover two images that are one below the other.
-  public let sharesTilesVertically: Bool
+  @usableFromInline package let sharesTilesVertically: Bool
 
-  public let tilesPerRow: Int
-  public let count: Int
+  @usableFromInline package let tilesPerRow: Int
+  @usableFromInline package let count: Int
 
   /// - Parameter isPooled: whether 2 x 2 windows of the output are pooled.
-  public init(_ tile: TileSize, batch: Int, height: Int, width: Int, isPooled: Bool) {
+  @usableFromInline package init(_ tile: TileSize, batch: Int, height: Int, width: Int, isPooled: Bool) {
     let candidates = [1, 2, 4].filter(batch.isMultiple(of:)).map { imagesAcross in
       TileGrid(
         tile, imagesAcross: imagesAcross, imagesDown: batch / imagesAcross, height: height, width: width,
@@ -67,7 +67,7 @@ public struct TileGrid: Sendable {
   }
 
   /// Of a tile's upper left pixel on the canvas.
-  @inlinable @inline(__always) public func origin(ofTile index: Int) -> (y: Int, x: Int) {
+  @inlinable @inline(__always) package func origin(ofTile index: Int) -> (y: Int, x: Int) {
     let (row, column) = index.quotientAndRemainder(dividingBy: tilesPerRow)
     return (tile.outputSize * row, tile.outputSize * column)
   }
@@ -75,14 +75,14 @@ public struct TileGrid: Sendable {
   /// `nil` if the canvas is empty there.
   /// - Parameter y: the canvas row at which the tile starts. Rows of images that it cannot cover count as empty.
   @inlinable @inline(__always)
-  public func locateRow(_ canvasRow: Int, inTileAt y: Int) -> (rowOfImages: Int, row: Int)? {
+  package func locateRow(_ canvasRow: Int, inTileAt y: Int) -> (rowOfImages: Int, row: Int)? {
     let rowOfImages = (sharesTilesVertically ? max(0, canvasRow) : y) / rowPitch
     let row = canvasRow - rowOfImages * rowPitch
     return row >= 0 && row < height && rowOfImages < imagesDown ? (rowOfImages, row) : nil
   }
 
   /// `nil` if the canvas is empty there.
-  @inlinable @inline(__always) public func locateColumn(_ canvasColumn: Int) -> (columnOfImages: Int, column: Int)? {
+  @inlinable @inline(__always) package func locateColumn(_ canvasColumn: Int) -> (columnOfImages: Int, column: Int)? {
     guard canvasColumn >= 0 else { return nil }
     let (columnOfImages, column) = canvasColumn.quotientAndRemainder(dividingBy: columnPitch)
     return column < width && columnOfImages < imagesAcross ? (columnOfImages, column) : nil
@@ -90,13 +90,13 @@ public struct TileGrid: Sendable {
 }
 
 /// Some tiles of a batch of images (batch x height x width x channels), with some of their panels.
-public struct ImageTiles {
-  public var grid: TileGrid
-  public var channels: Int
-  public var indices: Range<Int>
-  public var panels: Range<Int>
+@usableFromInline package struct ImageTiles {
+  @usableFromInline package var grid: TileGrid
+  @usableFromInline package var channels: Int
+  @usableFromInline package var indices: Range<Int>
+  @usableFromInline package var panels: Range<Int>
 
-  public init(_ grid: TileGrid, channels: Int, tiles: Range<Int>, panels: Range<Int>) {
+  @usableFromInline package init(_ grid: TileGrid, channels: Int, tiles: Range<Int>, panels: Range<Int>) {
     self.grid = grid
     self.channels = channels
     indices = tiles

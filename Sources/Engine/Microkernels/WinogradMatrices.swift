@@ -1,35 +1,35 @@
 /// The size of the output tiles that Winograd's algorithm computes at once. F(6 x 6, 3 x 3) takes a fifth fewer
 /// multiplications per output than F(4 x 4, 3 x 3).
-public enum TileSize: Int, Sendable, CaseIterable {
+@usableFromInline package enum TileSize: Int, Sendable, CaseIterable {
   case four = 4
   case six = 6
 
   /// Rows, and columns, of a tile of outputs.
-  @inlinable public var outputSize: Int { rawValue }
+  @inlinable package var outputSize: Int { rawValue }
 
   /// Rows, and columns, of the input pixels that a tile of outputs depends on, and of their transform.
-  @inlinable public var inputSize: Int { rawValue + 2 }
+  @inlinable package var inputSize: Int { rawValue + 2 }
 
   /// Elements of a tile's transform, called frequencies as in convolutions by Fourier transform.
-  @inlinable public var frequencyCount: Int { inputSize * inputSize }
+  @inlinable package var frequencyCount: Int { inputSize * inputSize }
 }
 
 /// Tiles, weights or products in the Winograd domain: for each frequency (element of the transform), a matrix of rows x
 /// channels, in which rows are tiles or input channels.
 ///
 /// The layout is frequency x panel x row x 16 channels: matrix products read contiguous memory for either operand.
-public struct WinogradMatrices {
+@usableFromInline package struct WinogradMatrices {
   /// Unsafe so that loops vectorise without bounds checks.
-  public let pointer: UnsafeMutablePointer<Float>
+  @usableFromInline package let pointer: UnsafeMutablePointer<Float>
 
-  public let tile: TileSize
+  @usableFromInline package let tile: TileSize
 
   /// Allocated rows.
-  public let rows: Int
+  @usableFromInline package let rows: Int
 
-  public let panels: Int
+  @usableFromInline package let panels: Int
 
-  public init(_ pointer: UnsafeMutablePointer<Float>, _ tile: TileSize, rows: Int, panels: Int) {
+  @usableFromInline package init(_ pointer: UnsafeMutablePointer<Float>, _ tile: TileSize, rows: Int, panels: Int) {
     self.pointer = pointer
     self.tile = tile
     self.rows = rows
@@ -37,41 +37,41 @@ public struct WinogradMatrices {
   }
 
   /// In floats.
-  @inlinable public var panelStride: Int { rows * panelWidth }
+  @inlinable package var panelStride: Int { rows * panelWidth }
 
   /// In floats. Includes a cache line of padding: otherwise, frequencies would often share a cache set.
-  @inlinable public var frequencyStride: Int { panels * panelStride + panelWidth }
+  @inlinable package var frequencyStride: Int { panels * panelStride + panelWidth }
 
   /// In floats, with padding.
-  public static func count(_ tile: TileSize, rows: Int, panels: Int) -> Int {
+  @usableFromInline package static func count(_ tile: TileSize, rows: Int, panels: Int) -> Int {
     tile.frequencyCount * (panels * rows * panelWidth + panelWidth)
   }
 
   /// `panels` does not change, since it determines the distance between frequencies.
-  public func droppingPanels(_ count: Int) -> WinogradMatrices {
+  @usableFromInline package func droppingPanels(_ count: Int) -> WinogradMatrices {
     WinogradMatrices(pointer + count * panelStride, tile, rows: rows, panels: panels)
   }
 
-  @inlinable public func panel(_ panel: Int, frequency: Int) -> UnsafeMutablePointer<Float> {
+  @inlinable package func panel(_ panel: Int, frequency: Int) -> UnsafeMutablePointer<Float> {
     pointer + frequency * frequencyStride + panel * panelStride
   }
 }
 
 /// A part of 3 x 3 weights, which consist of nine matrices of input channels x output channels.
-public struct WeightPanels {
+@usableFromInline package struct WeightPanels {
   /// Unsafe so that loops vectorise without bounds checks.
-  public var pointer: UnsafeMutablePointer<Float>
+  @usableFromInline package var pointer: UnsafeMutablePointer<Float>
 
-  public var inputChannels: Int
-  public var outputChannels: Int
+  @usableFromInline package var inputChannels: Int
+  @usableFromInline package var outputChannels: Int
 
   /// Input channels.
-  public var rows: Range<Int>
+  @usableFromInline package var rows: Range<Int>
 
   /// Output channels, in panels of 16.
-  public var panels: Range<Int>
+  @usableFromInline package var panels: Range<Int>
 
-  public init(
+  @usableFromInline package init(
     _ pointer: UnsafeMutablePointer<Float>, inputChannels: Int, outputChannels: Int, rows: Range<Int>,
     panels: Range<Int>
   ) {

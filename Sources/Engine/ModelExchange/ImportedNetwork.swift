@@ -4,17 +4,17 @@ import Kernels
 import Networks
 
 /// A network imported from an ONNX file, with its weights.
-public struct ImportedNetwork {
-  public let network: Network
+package struct ImportedNetwork {
+  package let network: Network
 
   /// By parameter name, with the parameters' shapes.
-  public let weights: [String: Tensor]
+  package let weights: [String: Tensor]
 
   /// - Parameters:
   ///   - size: the rows and columns of the images; `nil` for those in the file.
   ///   - defaultSize: those if the file does not state them either.
   ///   - classCount: selects one of several outputs; `nil` if it is unknown.
-  public init(
+  package init(
     onnx data: Data, name: String, size: (rows: Int, columns: Int)?, defaultSize: (rows: Int, columns: Int)? = nil,
     classCount: Int? = nil
   ) throws {
@@ -42,7 +42,7 @@ public struct ImportedNetwork {
   }
 
   /// - Parameter inputShape: the shape of the images, rows x columns x channels; `nil` for the shape in the file.
-  public init(onnx data: Data, name: String, inputShape: Shape? = nil, classCount: Int? = nil) throws {
+  package init(onnx data: Data, name: String, inputShape: Shape? = nil, classCount: Int? = nil) throws {
     self = try Self.namingErrors(name) {
       try Self(ONNXFile(data, classCount: classCount), name: name, inputShape: inputShape)
     }
@@ -54,7 +54,7 @@ public struct ImportedNetwork {
   }
 
   /// The range of the images if the network normalizes them itself; `nil` if it expects normalized images.
-  public var inputNormalization: InputNormalization? {
+  package var inputNormalization: InputNormalization? {
     let first = network.layers.first { $0.operation is Convolution || $0.operation is Dense }
     guard let index = first?.inputs.first, index != Network.imagesIndex else { return nil }
     // What the first layer gets for an image of zeros and one of ones.

@@ -316,7 +316,7 @@ extension ONNXImporter {
 
 extension ImportedNetwork {
   /// The names of all ONNX operators that can be imported, in alphabetical order.
-  public static var supportedOperators: [String] {
+  package static var supportedOperators: [String] {
     let functions = Array(ONNXImporter.functions.keys) + Array(Activation.onnxFunctions.keys)
     let layers = ONNXImporter.conversions.flatMap(\.operators)
     return (functions + layers + Rearranging.operators + ["Shape"]).sorted()

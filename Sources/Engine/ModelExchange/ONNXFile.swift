@@ -201,14 +201,14 @@ struct ONNXFile {
 
 extension ImportedNetwork {
   /// How to export the network in a file of Keras; `nil` for other files.
-  public static func exportAdvice(for path: String) -> String? {
+  package static func exportAdvice(for path: String) -> String? {
     guard ["h5", "hdf5", "keras"].contains(URL(filePath: path).pathExtension.lowercased()) else { return nil }
     return
       "this is a file of Keras; load it there, run `model.export(\"network.onnx\", format=\"onnx\")`, and use that file"
   }
 
   /// Reads an ONNX file with the weights from files next to it, such as `model.onnx.data`, as a single file.
-  public static func contents(of url: URL) throws -> Data {
+  package static func contents(of url: URL) throws -> Data {
     if let advice = exportAdvice(for: url.path) { throw NetworkError("\(url.path): \(advice)") }
     let data = try read(url)
     guard var model = try? Onnx_ModelProto(serializedBytes: data),

@@ -2,15 +2,15 @@ import Foundation
 import SwiftProtobuf
 
 /// What an ONNX file states besides the network itself (see `ONNXFile`).
-public struct ONNXMetadata {
+package struct ONNXMetadata {
   /// The texts in the file's `metadata_props` by key, such as `mean` and `std`.
-  public private(set) var properties: [String: String] = [:]
+  package private(set) var properties: [String: String] = [:]
 
   /// The number of layers that contain a batch normalization. PyTorch's exporters combine them by default.
-  public private(set) var foldedNormalizationCount = 0
+  package private(set) var foldedNormalizationCount = 0
 
   /// The metadata are empty if the data is not an ONNX model.
-  public init(_ data: Data) {
+  package init(_ data: Data) {
     guard let model = try? Onnx_ModelProto(serializedBytes: data) else { return }
     properties = model.metadataProps.dictionary
     foldedNormalizationCount = model.graph.node.count(where: Self.containsNormalization)

@@ -9,12 +9,12 @@ import SwiftProtobuf
 /// unless a layer needs a newer opset. Input: `images` (N x channels x height x width). Outputs: `logits` (N x classes)
 /// and `activations` of the first attribution layer (N x channels x rows x columns); with a locator also `region_map`
 /// (N x (1 + regions) x rows x columns).
-public struct ONNXModel {
+package struct ONNXModel {
   private let message: Onnx_ModelProto
   private let name: String
 
   /// - Parameter preprocessing: a NumPy expression of an image's pixels.
-  public init(
+  package init(
     _ network: Network, _ parameters: Parameters, classNames: [String], preprocessing: String,
     metadata: [String: String] = [:]
   ) {
@@ -48,7 +48,7 @@ public struct ONNXModel {
   }
 
   /// - Throws: `WeightsError` if the model exceeds 2 GB, the maximum of the format.
-  public func encoded() throws -> Data {
+  package func encoded() throws -> Data {
     guard let bytes = try? message.serializedData() else {
       throw WeightsError("\(name): too large for an ONNX file (maximum 2 GB)")
     }
@@ -56,7 +56,7 @@ public struct ONNXModel {
   }
 
   /// Writes the file atomically.
-  public func write(to url: URL) throws {
+  package func write(to url: URL) throws {
     try DurableFile.write(encoded(), to: url.path)
   }
 }

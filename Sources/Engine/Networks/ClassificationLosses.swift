@@ -3,7 +3,7 @@ import Kernels
 
 /// A classification loss: the mean over the batch, computed from the logits (batch x classes) and the true classes.
 /// Class weights, one positive number per class, make it a weighted mean, as `weight` in PyTorch.
-public protocol ClassificationLoss: Sendable {
+package protocol ClassificationLoss: Sendable {
   func callAsFunction(logits: Tensor, classes: [Int]) -> Tensor
 }
 
@@ -19,17 +19,17 @@ extension Tensor {
 }
 
 /// The categorical cross-entropy of the softmax of the logits.
-public struct CrossEntropy: ClassificationLoss {
+package struct CrossEntropy: ClassificationLoss {
   private let classWeights: [Float]?
   private let labelSmoothing: Float
 
   /// - Parameter labelSmoothing: the fraction of each label that is distributed over all classes.
-  public init(classWeights: [Float]? = nil, labelSmoothing: Double = 0) {
+  package init(classWeights: [Float]? = nil, labelSmoothing: Double = 0) {
     self.classWeights = classWeights
     self.labelSmoothing = Float(labelSmoothing)
   }
 
-  public func callAsFunction(logits: Tensor, classes: [Int]) -> Tensor {
+  package func callAsFunction(logits: Tensor, classes: [Int]) -> Tensor {
     let logProbabilities = logSoftmax(logits)
     let loss = -logProbabilities.gathered(columns: classes).weighted(by: classWeights, classes: classes).mean()
     guard labelSmoothing > 0 else { return loss }
@@ -44,14 +44,14 @@ public struct CrossEntropy: ClassificationLoss {
 }
 
 /// The cross-entropy of sigmoid outputs that are divided by their sum, as in Keras, which also clips probabilities.
-public struct SigmoidCrossEntropy: ClassificationLoss {
+package struct SigmoidCrossEntropy: ClassificationLoss {
   private let classWeights: [Float]?
 
-  public init(classWeights: [Float]? = nil) {
+  package init(classWeights: [Float]? = nil) {
     self.classWeights = classWeights
   }
 
-  public func callAsFunction(logits: Tensor, classes: [Int]) -> Tensor {
+  package func callAsFunction(logits: Tensor, classes: [Int]) -> Tensor {
     // log sigmoid(x) = -log(1 + exp(-x)). The constant factor max(1, exp(-x)) is taken out to avoid overflow.
     let logFactor = relu(-logits.detached)
     let logSigmoids = -(logFactor + log(exp(-logFactor) + exp(-logits - logFactor)))
@@ -61,14 +61,14 @@ public struct SigmoidCrossEntropy: ClassificationLoss {
 }
 
 /// The mean of the squared differences between sigmoid(logits) and the one-hot label, as in the paper (`README.md`).
-public struct SigmoidMeanSquaredError: ClassificationLoss {
+package struct SigmoidMeanSquaredError: ClassificationLoss {
   private let classWeights: [Float]?
 
-  public init(classWeights: [Float]? = nil) {
+  package init(classWeights: [Float]? = nil) {
     self.classWeights = classWeights
   }
 
-  public func callAsFunction(logits: Tensor, classes: [Int]) -> Tensor {
+  package func callAsFunction(logits: Tensor, classes: [Int]) -> Tensor {
     var oneHot = [Float](repeating: 0, count: logits.shape.count)
     for (row, column) in classes.enumerated() {
       oneHot[row * logits.shape[1] + column] = 1

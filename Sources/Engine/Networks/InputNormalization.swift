@@ -5,32 +5,32 @@ import Kernels
 /// The normalization of images that weights were trained with, as torchvision's `Normalize`: each channel of an image
 /// from 0 (black) to 1 (white) minus a mean, divided by a standard deviation. A network normalizes its images itself:
 /// everywhere else, pixels range from -1 to 1.
-public struct InputNormalization: Codable, Sendable, Equatable {
+package struct InputNormalization: Codable, Sendable, Equatable {
   /// One value per channel, or a single one for all.
-  public let mean: [Double]
+  package let mean: [Double]
 
   /// Positive; one value per channel, or a single one for all.
-  public let standardDeviation: [Double]
+  package let standardDeviation: [Double]
 
-  public init(mean: [Double], standardDeviation: [Double]) {
+  package init(mean: [Double], standardDeviation: [Double]) {
     self.mean = mean
     self.standardDeviation = standardDeviation
   }
 
   /// That of torchvision's weights and of most of timm's.
-  public static let imagenet = InputNormalization(
+  package static let imagenet = InputNormalization(
     mean: [0.485, 0.456, 0.406], standardDeviation: [0.229, 0.224, 0.225])
 
   /// That of Inception and other weights from TensorFlow: images range from -1 to 1.
-  public static let inception = InputNormalization(mean: [0.5], standardDeviation: [0.5])
+  package static let inception = InputNormalization(mean: [0.5], standardDeviation: [0.5])
 
   /// Pixels from 0 to 255, for networks that normalize images themselves.
-  public static let pixelValues = InputNormalization(mean: [0], standardDeviation: [1 / 255])
+  package static let pixelValues = InputNormalization(mean: [0], standardDeviation: [1 / 255])
 
   /// Pixels from 0 to 1.
-  public static let unitRange = InputNormalization(mean: [0], standardDeviation: [1])
+  package static let unitRange = InputNormalization(mean: [0], standardDeviation: [1])
 
-  public func isValid(channels: Int) -> Bool {
+  package func isValid(channels: Int) -> Bool {
     [1, channels].contains(mean.count) && [1, channels].contains(standardDeviation.count)
       && mean.allSatisfy((-10...10).contains) && standardDeviation.allSatisfy((1e-3...1e3).contains)
   }
@@ -44,13 +44,13 @@ public struct InputNormalization: Codable, Sendable, Equatable {
   }
 
   /// Whether normalized images range from -1 to 1, like those that are not.
-  public func isIdentity(channels: Int) -> Bool {
+  package func isIdentity(channels: Int) -> Bool {
     let (scales, offsets) = coefficients(channels: channels)
     return scales.allSatisfy { $0 == 1 } && offsets.allSatisfy { $0 == 0 }
   }
 
   /// Returns the factor and the offset of each channel of images from -1 to 1.
-  public func coefficients(channels: Int) -> (scales: [Float], offsets: [Float]) {
+  package func coefficients(channels: Int) -> (scales: [Float], offsets: [Float]) {
     let means = mean.count == channels ? mean : [Double](repeating: mean[0], count: channels)
     let deviations =
       standardDeviation.count == channels
@@ -61,7 +61,7 @@ public struct InputNormalization: Codable, Sendable, Equatable {
 
 // The metadata of weights files: lists of numbers in JSON, with timm's names.
 extension InputNormalization {
-  public init?(metadata: [String: String]) {
+  package init?(metadata: [String: String]) {
     // YOLO's classifiers do not normalize images.
     if metadata["author"] == "Ultralytics" {
       self = .unitRange
@@ -77,10 +77,10 @@ extension InputNormalization {
     self.init(mean: mean, standardDeviation: standardDeviation)
   }
 
-  public var metadata: [String: String] { ["mean": "\(mean)", "std": "\(standardDeviation)"] }
+  package var metadata: [String: String] { ["mean": "\(mean)", "std": "\(standardDeviation)"] }
 
   /// Returns a NumPy expression of normalized pixels from one of pixels from -1 to 1.
-  public func expression(of pixels: String, channels: Int, areGray: Bool) -> String {
+  package func expression(of pixels: String, channels: Int, areGray: Bool) -> String {
     guard !isIdentity(channels: channels) else { return pixels }
     return "((\(pixels))\(areGray ? "[..., None]" : "") / 2 + 0.5 - \(mean)) / \(standardDeviation)"
   }

@@ -2,7 +2,7 @@ import Autodiff
 import Kernels
 
 /// Updates parameters by their gradients, and keeps the state that the next step needs.
-public protocol Optimizer {
+package protocol Optimizer {
   /// Updates the parameters named in `gradients`, which are consumed, so that their memory can be reused.
   mutating func update(
     _ parameters: inout Parameters, gradients: consuming [(name: String, gradient: Tensor)],
@@ -14,38 +14,38 @@ public protocol Optimizer {
 
 extension Optimizer {
   /// Updates the parameters named in `gradients` with the same learning rate.
-  public mutating func update(
+  package mutating func update(
     _ parameters: inout Parameters, gradients: consuming [(name: String, gradient: Tensor)], learningRate: Double
   ) {
     update(&parameters, gradients: gradients) { _ in learningRate }
   }
 }
 
-public struct OptimizerState {
+package struct OptimizerState {
   /// The number of steps so far.
-  public var steps: Int
+  package var steps: Int
 
   /// Running sums such as Adam's moments, by kind and parameter: `adam_m/conv1/kernel`.
-  public var slots: [String: Tensor]
+  package var slots: [String: Tensor]
 
-  public init(steps: Int = 0, slots: [String: Tensor] = [:]) {
+  package init(steps: Int = 0, slots: [String: Tensor] = [:]) {
     self.steps = steps
     self.slots = slots
   }
 }
 
 /// Adam (Kingma and Ba, 2015, algorithm 1); with weight decay, AdamW (Loshchilov and Hutter, 2019).
-public struct Adam: Optimizer {
+package struct Adam: Optimizer {
   /// Each step also multiplies the updated parameters by 1 - rate * weightDecay, as `torch.optim.AdamW`.
-  public var weightDecay: Double
+  package var weightDecay: Double
 
-  public var state = OptimizerState()
+  package var state = OptimizerState()
 
-  public init(weightDecay: Double = 0) {
+  package init(weightDecay: Double = 0) {
     self.weightDecay = weightDecay
   }
 
-  public mutating func update(
+  package mutating func update(
     _ parameters: inout Parameters, gradients: consuming [(name: String, gradient: Tensor)],
     learningRate: (_ parameter: String) -> Double
   ) {
@@ -74,20 +74,20 @@ public struct Adam: Optimizer {
 
 /// Stochastic gradient descent with momentum, as in PyTorch: v = momentum v + g + weightDecay p, p = p - rate v
 /// (Polyak, 1964).
-public struct SGD: Optimizer {
-  public var momentum: Double
+package struct SGD: Optimizer {
+  package var momentum: Double
 
   /// The factor of the L2 penalty's gradient.
-  public var weightDecay: Double
+  package var weightDecay: Double
 
-  public var state = OptimizerState()
+  package var state = OptimizerState()
 
-  public init(momentum: Double = 0.9, weightDecay: Double = 0) {
+  package init(momentum: Double = 0.9, weightDecay: Double = 0) {
     self.momentum = momentum
     self.weightDecay = weightDecay
   }
 
-  public mutating func update(
+  package mutating func update(
     _ parameters: inout Parameters, gradients: consuming [(name: String, gradient: Tensor)],
     learningRate: (_ parameter: String) -> Double
   ) {
@@ -104,7 +104,7 @@ public struct SGD: Optimizer {
 }
 
 /// Returns the Euclidean norm of several tensors together.
-public func norm(of tensors: [Tensor]) -> Double {
+package func norm(of tensors: [Tensor]) -> Double {
   // Only the sums are copied from a device, all at once.
   let squares = tensors.map { PerChannel.sumOfProducts($0.buffer, $0.buffer, channels: $0.shape.sizes.last ?? 1) }
   let sums = Indexing.concatenate(squares, rowLengths: squares.map(\.count)).array
@@ -112,7 +112,7 @@ public func norm(of tensors: [Tensor]) -> Double {
 }
 
 /// Scales gradients so that their norm together is at most `maxNorm`, as `torch.nn.utils.clip_grad_norm_`.
-public func clipped(_ gradients: [Tensor], maxNorm: Double) -> [Tensor] {
+package func clipped(_ gradients: [Tensor], maxNorm: Double) -> [Tensor] {
   // PyTorch also adds this number, so that gradients of zero are not divided by zero.
   let factor = maxNorm / (norm(of: gradients) + 1e-6)
   return factor < 1 ? gradients.map { $0.detached * Float(factor) } : gradients

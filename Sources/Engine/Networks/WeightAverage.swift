@@ -2,19 +2,19 @@ import Autodiff
 
 /// An exponential moving average of weights (Polyak and Juditsky, 1992). Step t, counted from 1, multiplies the average
 /// by min(decay, (1 + t) / (10 + t)), as in TensorFlow, so that the initial weights do not dominate early on.
-public struct WeightAverage {
-  public let decay: Double
+package struct WeightAverage {
+  package let decay: Double
 
   /// By parameter name; the initial weights at first.
-  public var values: [String: Tensor]
+  package var values: [String: Tensor]
 
-  public init(decay: Double, values: [String: Tensor]) {
+  package init(decay: Double, values: [String: Tensor]) {
     self.decay = decay
     self.values = values
   }
 
   /// - Parameter step: counted from 1.
-  public mutating func add(_ parameters: Parameters, step: Int) {
+  package mutating func add(_ parameters: Parameters, step: Int) {
     let retained = Float(min(decay, Double(1 + step) / Double(10 + step)))
     for (name, average) in values {
       values[name] = average * retained + parameters[name].detached * (1 - retained)

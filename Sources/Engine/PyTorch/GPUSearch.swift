@@ -2,32 +2,32 @@ import Files
 import Foundation
 
 /// The search for GPUs with free memory that heatsweep can use through an installed PyTorch.
-public enum GPUSearch {
+package enum GPUSearch {
   /// Why heatsweep cannot use a GPU.
-  public struct Failure: Error, Equatable, CustomStringConvertible {
+  package struct Failure: Error, Equatable, CustomStringConvertible {
     /// One clause, such as `no GPU found`.
-    public let description: String
+    package let description: String
 
     /// What to do about it; `nil` if this machine has no GPU.
-    public let fix: String?
+    package let fix: String?
   }
 
   /// Less is not enough to train even a small model, besides what PyTorch itself needs.
   private static let minFreeMemory = 1_000_000_000
 
   /// For a PyTorch that cannot be loaded.
-  public static let installFix =
+  package static let installFix =
     "install PyTorch \(minVersion) or newer (pip install --force-reinstall torch), or set --python to its interpreter"
 
   /// For a PyTorch that cannot compute on the GPU.
-  public static let driverFix =
+  package static let driverFix =
     "install the PyTorch build for the GPU's driver (https://pytorch.org/get-started/locally), or update the driver"
 
   private static let minVersion = "2.10"
 
   /// Takes some seconds if the machine has any GPU, and no time otherwise.
   /// - Parameter devices: contains the device files of GPUs. Tests choose another directory with the variable.
-  public static func run(
+  package static func run(
     python: String, devices: String = ProcessInfo.processInfo.environment["HEATSWEEP_DEVICES"] ?? "/dev"
   ) throws(Failure) -> TorchInstallation {
     guard hasGPU(devices) else { throw Failure(description: "no GPU found", fix: nil) }

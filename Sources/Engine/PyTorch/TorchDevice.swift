@@ -4,11 +4,11 @@ import Kernels
 import Synchronization
 
 /// A processor on which PyTorch's operators compute: a GPU, to whose queue calls only add work, or the CPU for tests.
-public final class TorchDevice: Device {
-  public let type: DeviceType
+package final class TorchDevice: Device {
+  package let type: DeviceType
 
   /// The index among the devices of the same type.
-  public let index: Int
+  package let index: Int
 
   /// The maximum number of bytes that `store` uses for a set of images.
   let maxDatasetSize: Int
@@ -29,19 +29,19 @@ public final class TorchDevice: Device {
     let sizes: [Int]
   }
 
-  public struct Statistics: Sendable, Equatable {
+  package struct Statistics: Sendable, Equatable {
     /// Calls of PyTorch's operators. Views, which only describe memory, do not count.
-    public var operators = 0
+    package var operators = 0
 
     /// Copies from main memory.
-    public var uploads = 0
+    package var uploads = 0
 
     /// Copies to main memory, which wait until all earlier operators have finished.
-    public var synchronizations = 0
+    package var synchronizations = 0
 
-    public init() {}
+    package init() {}
 
-    public static func - (a: Statistics, b: Statistics) -> Statistics {
+    package static func - (a: Statistics, b: Statistics) -> Statistics {
       var difference = a
       difference.operators -= b.operators
       difference.uploads -= b.uploads
@@ -50,10 +50,10 @@ public final class TorchDevice: Device {
     }
   }
 
-  public var statistics: Statistics { state.withLock(\.statistics) }
+  package var statistics: Statistics { state.withLock(\.statistics) }
 
   /// - Throws: the reason why PyTorch, of which a process can use only one installation, or the device cannot be used.
-  public init(_ installation: TorchInstallation, _ type: DeviceType, index: Int = 0) throws {
+  package init(_ installation: TorchInstallation, _ type: DeviceType, index: Int = 0) throws {
     library = try TorchLibrary(directory: installation.libraryDirectory)
     self.type = type
     self.index = index
@@ -87,7 +87,7 @@ public final class TorchDevice: Device {
     throw DeviceError.failed(String(reason))
   }
 
-  public func throwPendingError() throws {
+  package func throwPendingError() throws {
     let error = state.withLock { state in
       defer { state.error = nil }
       return state.error
@@ -97,11 +97,11 @@ public final class TorchDevice: Device {
 }
 
 /// Reported after the call that caused the error.
-public enum DeviceError: Error, Equatable, CustomStringConvertible {
+package enum DeviceError: Error, Equatable, CustomStringConvertible {
   case outOfMemory(String)
   case failed(String)
 
-  public var description: String {
+  package var description: String {
     switch self {
     case .outOfMemory(let message): "the GPU has not enough free memory: \(message)"
     case .failed(let message): "PyTorch: \(message)"
@@ -334,15 +334,15 @@ extension TorchDevice {
     if let handle { _ = library.deleteTensor(handle) }
   }
 
-  public func buffer(copying values: UnsafeBufferPointer<Float>) -> Buffer {
+  package func buffer(copying values: UnsafeBufferPointer<Float>) -> Buffer {
     buffer(upload(UnsafeRawBufferPointer(values), count: values.count, .float32))
   }
 
-  public func buffer(repeating value: Float, count: Int) -> Buffer {
+  package func buffer(repeating value: Float, count: Int) -> Buffer {
     buffer(filled(value, [count]))
   }
 
-  public func indices(copying values: [Int]) -> any DeviceMemory {
+  package func indices(copying values: [Int]) -> any DeviceMemory {
     values.withUnsafeBytes { upload($0, count: values.count, .int64) }
   }
 }

@@ -3,24 +3,24 @@ import Foundation
 import Processes
 
 /// A PyTorch that a Python interpreter can import.
-public struct TorchInstallation: Codable, Sendable, Equatable {
-  public struct GPU: Codable, Sendable, Equatable {
-    public let type: DeviceType
-    public let index: Int
+package struct TorchInstallation: Codable, Sendable, Equatable {
+  package struct GPU: Codable, Sendable, Equatable {
+    package let type: DeviceType
+    package let index: Int
 
     /// Identifies the GPU in all processes.
-    public let id: String
+    package let id: String
 
     /// Such as `NVIDIA GeForce RTX 4090`.
-    public let name: String
+    package let name: String
 
     /// In bytes.
-    public let totalMemory: Int
+    package let totalMemory: Int
 
     /// In bytes.
-    public let freeMemory: Int
+    package let freeMemory: Int
 
-    public init(type: DeviceType, index: Int, id: String, name: String, totalMemory: Int, freeMemory: Int) {
+    package init(type: DeviceType, index: Int, id: String, name: String, totalMemory: Int, freeMemory: Int) {
       self.type = type
       self.index = index
       self.id = id
@@ -31,18 +31,18 @@ public struct TorchInstallation: Codable, Sendable, Equatable {
   }
 
   /// Such as `2.13.0+cu126`.
-  public let version: String
+  package let version: String
 
   /// Contains `libtorch.so`.
-  public let libraryDirectory: String
+  package let libraryDirectory: String
 
-  public let supportsGPUs: Bool
-  public internal(set) var gpus: [GPU]
+  package let supportsGPUs: Bool
+  package internal(set) var gpus: [GPU]
 
   /// Why a GPU cannot be used.
   private(set) var problem: String?
 
-  public init(version: String, libraryDirectory: String, supportsGPUs: Bool = false, gpus: [GPU] = []) {
+  package init(version: String, libraryDirectory: String, supportsGPUs: Bool = false, gpus: [GPU] = []) {
     self.version = version
     self.libraryDirectory = libraryDirectory
     self.supportsGPUs = supportsGPUs
@@ -50,7 +50,7 @@ public struct TorchInstallation: Codable, Sendable, Equatable {
   }
 
   /// Asks a Python interpreter, a path or a command, for its PyTorch, which takes a few seconds.
-  public init(python: String = "python3") throws {
+  package init(python: String = "python3") throws {
     let process = try PipedProcess([python, "-c", Self.script])
     process.wait()
     guard let installation = try? JSONDecoder().decode(Self.self, from: Data(process.outputText.utf8)) else {

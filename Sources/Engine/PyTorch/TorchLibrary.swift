@@ -147,7 +147,7 @@ enum ElementType: String, CaseIterable {
 }
 
 /// The kinds of processors that PyTorch supports and heatsweep uses, with PyTorch's names.
-public enum DeviceType: String, CaseIterable, Codable, Sendable {
+package enum DeviceType: String, CaseIterable, Codable, Sendable {
   case cpu
 
   /// NVIDIA and AMD GPUs.

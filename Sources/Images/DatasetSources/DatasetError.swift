@@ -3,17 +3,17 @@ import Foundation
 import Images
 
 /// A problem with the files of a dataset, in one line: `LOCATION: PROBLEM`, which `details` may follow.
-public struct DatasetError: Error, Equatable, Sendable, CustomStringConvertible, LocalizedError {
+package struct DatasetError: Error, Equatable, Sendable, CustomStringConvertible, LocalizedError {
   /// The file, and the line or entry in it.
-  public let location: String
+  package let location: String
 
-  public let problem: String
+  package let problem: String
 
   /// The path of an image file that cannot be read. Reading then continues, so that an error can name all such files.
   package private(set) var damagedFile: String?
 
   /// Further lines, such as how a folder was understood.
-  public private(set) var details: [String] = []
+  package private(set) var details: [String] = []
 
   package init(_ location: String, expected: String, found: String) {
     self.init(location, "expected \(expected), found \(found)")
@@ -44,9 +44,9 @@ public struct DatasetError: Error, Equatable, Sendable, CustomStringConvertible,
     return error
   }
 
-  public var description: String { (["\(location): \(problem)"] + details).joined(separator: "\n") }
+  package var description: String { (["\(location): \(problem)"] + details).joined(separator: "\n") }
 
-  public var errorDescription: String? { description }
+  package var errorDescription: String? { description }
 }
 
 /// Runs `body` and adds the location to errors without a location.

@@ -3,76 +3,76 @@ import Foundation
 import Images
 
 /// The `data` field of a study file: how to read and prepare a custom dataset. Sent to workers with a trial, as JSON.
-public struct DatasetSettings: Codable, Sendable, Equatable {
-  public var source: DatasetSource
-  public var slices = SliceSelection.masked
+package struct DatasetSettings: Codable, Sendable, Equatable {
+  package var source: DatasetSource
+  package var slices = SliceSelection.masked
 
   /// The cardiac phases to read from the ACDC layout: the field `frames`.
-  public var phases = CardiacPhase.allCases
+  package var phases = CardiacPhase.allCases
 
   /// Selects the images whose paths match: the field `files`. `nil` for all.
-  public var filePattern: PathPattern?
+  package var filePattern: PathPattern?
 
   /// Finds the class of an image in its path: the field `labels`. `nil` if folders or a table define the classes.
-  public var labelPattern: PathPattern?
+  package var labelPattern: PathPattern?
 
   /// In this order, without other classes; `nil` for all, in the order of `ACDCInfo.diagnoses` or sorted.
-  public var classes: [String]?
+  package var classes: [String]?
 
   /// The class of two to which sensitivity and AUROC refer; `nil` to choose it by the names of the classes.
-  public var positive: String?
+  package var positive: String?
 
-  public var maskValues = MaskValues()
+  package var maskValues = MaskValues()
 
   /// A folder with a mask file per image: the field `masks`. `nil` for the masks that the source lists.
-  public var maskFolder: String?
+  package var maskFolder: String?
 
   /// The field `masks` if it names no folder; otherwise `nil`.
-  public var maskSearch: MaskSearch?
+  package var maskSearch: MaskSearch?
 
   /// A folder of further images per class, in which a shortcut is absent or misleads: the field `counterexamples`.
-  public var counterexampleFolder: String?
+  package var counterexampleFolder: String?
 
   /// A file or folder of annotated objects, from which masks are drawn; `nil` for none.
-  public var annotations: String?
+  package var annotations: String?
 
   /// Boxes that are irrelevant in every image, whatever masks mark: the field `ignore`.
-  public var ignoredBoxes: [PixelBox]?
+  package var ignoredBoxes: [PixelBox]?
 
   /// Millimeters per pixel to which volumes are resampled; `nil` to keep their spacing.
-  public var spacing: Double?
+  package var spacing: Double?
 
-  public var crop: Crop?
-  public var size: PixelSize?
+  package var crop: Crop?
+  package var size: PixelSize?
 
   /// The longer side to which images are reduced before they get their `size`, without masks; `nil` to keep all detail.
-  public var resolution: Int?
+  package var resolution: Int?
 
   /// `nil` for the window that a DICOM file states, else `full` for files of 8 bits, else percentiles 0.5 and 99.5.
-  public var intensities: IntensityScaling?
+  package var intensities: IntensityScaling?
 
   /// `nil` for RGB if any image has three channels, else gray.
-  public var color: ColorMode?
+  package var color: ColorMode?
 
   /// The fractions of splits that the files do not define; `nil` for the default.
-  public var splitFractions: SplitFractions?
+  package var splitFractions: SplitFractions?
 
   /// The number of folds of a cross-validation, in which each model is tested on another one; `nil` for one test set.
-  public var folds: Int?
+  package var folds: Int?
 
   /// How patients are recognized if the dataset does not name them; `nil` for the names and contents of files.
-  public var patients: PatientRule?
+  package var patients: PatientRule?
 
-  public var balance = ClassBalance.none
+  package var balance = ClassBalance.none
 
   /// `true` to leave out image files that cannot be read, as the option `--skip-damaged` says; otherwise `nil`.
-  public var skipsDamagedFiles: Bool?
+  package var skipsDamagedFiles: Bool?
 
-  public init(source: DatasetSource) {
+  package init(source: DatasetSource) {
     self.source = source
   }
 
-  public var name: String { source.name }
+  package var name: String { source.name }
 
   private static let fieldNames =
     DatasetSource.fieldNames + [
@@ -199,7 +199,7 @@ public struct DatasetSettings: Codable, Sendable, Equatable {
   }
 }
 
-public enum SliceSelection: String, Codable, Sendable, CaseIterable {
+package enum SliceSelection: String, Codable, Sendable, CaseIterable {
   case all
 
   /// Slices with a relevant region in their mask; the middle slice of a volume without a mask.
@@ -209,12 +209,12 @@ public enum SliceSelection: String, Codable, Sendable, CaseIterable {
 }
 
 /// The cardiac phases that have a segmentation in the ACDC challenge.
-public enum CardiacPhase: String, Codable, Sendable, CaseIterable {
+package enum CardiacPhase: String, Codable, Sendable, CaseIterable {
   case endDiastole = "ED"
   case endSystole = "ES"
 }
 
-public enum ColorMode: String, Codable, Sendable, CaseIterable {
+package enum ColorMode: String, Codable, Sendable, CaseIterable {
   /// One channel. RGB images are converted by ITU-R BT.601's luma: 0.299 red + 0.587 green + 0.114 blue.
   case gray
 
@@ -223,7 +223,7 @@ public enum ColorMode: String, Codable, Sendable, CaseIterable {
 }
 
 /// The handling of unbalanced classes in training.
-public enum ClassBalance: String, Codable, Sendable, CaseIterable {
+package enum ClassBalance: String, Codable, Sendable, CaseIterable {
   case none
 
   /// Repeats images of smaller classes until all classes are as large as the largest.
@@ -266,14 +266,14 @@ extension DocumentField {
 }
 
 /// The fraction of images in each split.
-public struct SplitFractions: Codable, Sendable, Equatable {
-  public var training: Double
-  public var validation: Double
+package struct SplitFractions: Codable, Sendable, Equatable {
+  package var training: Double
+  package var validation: Double
 
   /// `nil` if the dataset defines the test set.
-  public var test: Double?
+  package var test: Double?
 
-  public init(training: Double, validation: Double, test: Double?) {
+  package init(training: Double, validation: Double, test: Double?) {
     self.training = training
     self.validation = validation
     self.test = test

@@ -4,7 +4,7 @@ import Foundation
 import Images
 
 /// The location and layout of a custom dataset.
-public enum DatasetSource: Codable, Sendable, Equatable {
+package enum DatasetSource: Codable, Sendable, Equatable {
   /// A folder per class, or folders `train`, `val` and `test` that contain such folders.
   case folder(path: String)
 
@@ -122,15 +122,15 @@ extension DatasetSettings {
 
 /// The names of the arrays in an archive (`nil` for the default), or the paths of arrays in files (`nil` for none).
 /// `images` and `masks` are count x height x width, and images also x 1 or 3. The others are strings or integers.
-public struct ArrayNames: Codable, Sendable, Equatable {
-  public var images: String?
-  public var labels: String?
-  public var masks: String?
-  public var patients: String?
-  public var split: String?
-  public var groups: String?
+package struct ArrayNames: Codable, Sendable, Equatable {
+  package var images: String?
+  package var labels: String?
+  package var masks: String?
+  package var patients: String?
+  package var split: String?
+  package var groups: String?
 
-  public init() {}
+  package init() {}
 
   /// - Parameter name: parses the name or path of an array.
   package init(_ field: DocumentField, name: (DocumentField) throws -> String) throws {

@@ -2,33 +2,33 @@ import Documents
 import Images
 
 /// The mask values of each region.
-public struct MaskValues: Codable, Sendable, Equatable {
+package struct MaskValues: Codable, Sendable, Equatable {
   /// The relevant region, where a model should look; `nil` for all values except 0 and the values of other regions.
-  public var relevant: [UInt8]?
+  package var relevant: [UInt8]?
 
   /// Body fat in cardiac images. The fraction of a heatmap on body fat is a separate metric.
-  public var fat: [UInt8] = []
+  package var fat: [UInt8] = []
 
   /// A marker that correlates with the class.
-  public var marker: [UInt8] = []
+  package var marker: [UInt8] = []
 
   /// Whether masks mark only what models should ignore, with the values in `marker`, and everything else is relevant.
-  public var marksIrrelevantRegion: Bool?
+  package var marksIrrelevantRegion: Bool?
 
   /// The names that stand for mask values in the study file or the annotations; `nil` for none.
-  public var labels: [MaskLabel]?
+  package var labels: [MaskLabel]?
 
   /// The color of each name in RGB masks, such as `#ff0000`; `nil` until the masks of images are known.
-  public var colors: [String: String]?
+  package var colors: [String: String]?
 
   /// The value of `DatasetSettings.ignoredBoxes`, in the region `marker`; `nil` until the masks of images are known.
-  public var ignoredValue: UInt8?
+  package var ignoredValue: UInt8?
 
   /// Whether mask values are weights, as in eye-gaze maps: the field `soft_masks`. `nil` to tell by the masks.
-  public var areSoft: Bool?
+  package var areSoft: Bool?
 
   /// Creates the default: every value except 0 stands for the relevant region.
-  public init() {}
+  package init() {}
 
   /// The region of each of the 256 mask values; `nil` for values without a region, such as the background.
   package var regions: [Region?] {
@@ -108,9 +108,9 @@ public struct MaskValues: Codable, Sendable, Equatable {
 }
 
 /// A name for a mask value: a category of annotations or masks, such as `ruler`, or a color, such as `#ff0000`.
-public struct MaskLabel: Codable, Sendable, Equatable {
-  public var name: String
-  public var value: UInt8
+package struct MaskLabel: Codable, Sendable, Equatable {
+  package var name: String
+  package var value: UInt8
 }
 
 /// Parses the lists of mask values in a study file. They can contain names, each of which gets an unused value.

@@ -1,11 +1,11 @@
 import Documents
 
 /// A regular expression that is searched in the paths of images, relative to the dataset's folder.
-public struct PathPattern: Sendable, Equatable {
-  public let text: String
+package struct PathPattern: Sendable, Equatable {
+  package let text: String
 
   /// Fails if the text is empty or no regular expression.
-  public init?(_ text: String) {
+  package init?(_ text: String) {
     guard !text.isEmpty, (try? Regex(text)) != nil else { return nil }
     self.text = text
   }
@@ -56,11 +56,11 @@ public struct PathPattern: Sendable, Equatable {
 extension PathPattern: Codable {
   private static let storedPrefix = "regex:"
 
-  public init(from decoder: any Decoder) throws {
+  package init(from decoder: any Decoder) throws {
     text = String(try String(from: decoder).dropFirst(Self.storedPrefix.count))
   }
 
-  public func encode(to encoder: any Encoder) throws {
+  package func encode(to encoder: any Encoder) throws {
     try (Self.storedPrefix + text).encode(to: encoder)
   }
 }

@@ -2,7 +2,7 @@ import Documents
 import Images
 
 /// The field `patients` of a dataset whose files do not name the patients.
-public enum PatientRule: Codable, Sendable, Equatable {
+package enum PatientRule: Codable, Sendable, Equatable {
   /// Each file counts as a patient.
   case none
 
@@ -23,7 +23,7 @@ public enum PatientRule: Codable, Sendable, Equatable {
   }
 
   /// Returns the patient that the pattern finds in each path; `nil` for paths without a match.
-  public func patients(inPaths paths: [String]) -> [String?] {
+  package func patients(inPaths paths: [String]) -> [String?] {
     guard let pattern = pattern.flatMap({ PathPattern($0) }) else { return paths.map { _ in nil } }
     return pattern.captures(in: paths)
   }

@@ -1,15 +1,15 @@
 import Documents
 
-public struct PixelSize: Codable, Sendable, Equatable, Hashable, CustomStringConvertible {
-  public var rows: Int
-  public var columns: Int
+package struct PixelSize: Codable, Sendable, Equatable, Hashable, CustomStringConvertible {
+  package var rows: Int
+  package var columns: Int
 
-  public init(rows: Int, columns: Int) {
+  package init(rows: Int, columns: Int) {
     self.rows = rows
     self.columns = columns
   }
 
-  public var description: String { "\(rows) x \(columns)" }
+  package var description: String { "\(rows) x \(columns)" }
 
   /// The numbers of rows and columns that networks support.
   static let allowedSides = 28...512
@@ -54,9 +54,9 @@ public struct PixelSize: Codable, Sendable, Equatable, Hashable, CustomStringCon
 }
 
 /// A window that is cropped from images. Pixels outside an image are black.
-public struct Crop: Codable, Sendable, Equatable {
+package struct Crop: Codable, Sendable, Equatable {
   /// The center of the window.
-  public enum Center: String, Codable, Sendable, CaseIterable {
+  package enum Center: String, Codable, Sendable, CaseIterable {
     /// That of the relevant region in all slices of a volume. The crop of a test image then depends on its mask.
     case mask
 
@@ -64,11 +64,11 @@ public struct Crop: Codable, Sendable, Equatable {
   }
 
   /// In pixels, after volumes are resampled.
-  public var size: PixelSize
+  package var size: PixelSize
 
-  public var center: Center
+  package var center: Center
 
-  public init(size: PixelSize, center: Center = .image) {
+  package init(size: PixelSize, center: Center = .image) {
     self.size = size
     self.center = center
   }
@@ -82,7 +82,7 @@ public struct Crop: Codable, Sendable, Equatable {
 }
 
 /// The intensities that are mapped to black and to white. Values between them are scaled linearly, others are clipped.
-public enum IntensityScaling: Codable, Sendable, Equatable {
+package enum IntensityScaling: Codable, Sendable, Equatable {
   /// The range of 8 bits, or of 16 bits for image files. For other types, the extremes of each image or volume.
   case full
 
@@ -123,13 +123,13 @@ public enum IntensityScaling: Codable, Sendable, Equatable {
 }
 
 /// A box in pixels of an image. It covers the columns `left..<right` and the rows `top..<bottom`.
-public struct PixelBox: Codable, Sendable, Equatable {
-  public var left: Int
-  public var top: Int
-  public var right: Int
-  public var bottom: Int
+package struct PixelBox: Codable, Sendable, Equatable {
+  package var left: Int
+  package var top: Int
+  package var right: Int
+  package var bottom: Int
 
-  public init(left: Int, top: Int, right: Int, bottom: Int) {
+  package init(left: Int, top: Int, right: Int, bottom: Int) {
     self.left = left
     self.top = top
     self.right = right

@@ -188,9 +188,9 @@ extension CSVTable {
 }
 
 /// How a table lists images: the fields `columns`, `root`, `label_threshold` and `single_label` of `data`.
-public struct TableFormat: Codable, Sendable, Equatable {
+package struct TableFormat: Codable, Sendable, Equatable {
   /// The columns that are read, with their default names.
-  public enum Column: String, Codable, CodingKeyRepresentable, CaseIterable, Sendable {
+  package enum Column: String, Codable, CodingKeyRepresentable, CaseIterable, Sendable {
     case image, label, mask
 
     /// An annotated object: left, top, right and bottom in pixels.
@@ -203,19 +203,19 @@ public struct TableFormat: Codable, Sendable, Equatable {
   }
 
   /// The names of columns in the table, or their numbers from 1. Contains only columns without the default name.
-  public var columns: [Column: String] = [:]
+  package var columns: [Column: String] = [:]
 
   /// The folder in which the table's paths begin, which may then be absolute or links; `nil` for that of the table.
-  public var root: String?
+  package var root: String?
 
   /// Divides numeric labels into two classes, below the threshold and others; `nil` if every label is a class.
-  public var labelThreshold: Double?
+  package var labelThreshold: Double?
 
   /// Divides the images into two classes, those with this one among their labels and others; `nil` if every label is a
   /// class.
-  public var singleLabel: String?
+  package var singleLabel: String?
 
-  public init() {}
+  package init() {}
 
   package static let fieldNames = ["columns", "root", "label_threshold", "single_label"]
 

@@ -7,7 +7,7 @@ import Randomness
 extension DatasetSettings {
   /// Reads, crops, resizes, normalizes, splits and balances the images. Equal files, settings and seeds give equal
   /// bytes on every machine. Classes alternate in each split. Errors of `progress` stop the preparation.
-  public func prepare(
+  package func prepare(
     seed: UInt64, in store: DatasetStore = DatasetStore(),
     progress: (String) throws -> Void = { _ in }
   ) throws -> PreparedDataset {

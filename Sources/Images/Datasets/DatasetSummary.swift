@@ -4,113 +4,113 @@ import Images
 import Statistics
 
 /// The numbers of images in a dataset, their properties, and warnings.
-public struct DatasetSummary: Codable, Sendable, Equatable {
+package struct DatasetSummary: Codable, Sendable, Equatable {
   /// The counts of a split.
-  public struct Split: Codable, Sendable, Equatable {
-    public var split: DatasetSplit
+  package struct Split: Codable, Sendable, Equatable {
+    package var split: DatasetSplit
 
     /// Images per class, after balancing.
-    public var imageCounts: [Int]
+    package var imageCounts: [Int]
 
-    public var imageCountsBeforeBalancing: [Int]
+    package var imageCountsBeforeBalancing: [Int]
 
-    public var patientCount: Int
-    public var withoutMaskCount: Int
+    package var patientCount: Int
+    package var withoutMaskCount: Int
 
     /// Images without a relevant region in their mask. They are used like images without a mask, but not among these.
-    public var emptyMaskCount: Int
+    package var emptyMaskCount: Int
   }
 
   /// A size of images in the files, before preparation, and the number of images that have it.
-  public struct SourceSize: Codable, Sendable, Equatable {
-    public var rows: Int
-    public var columns: Int
-    public var channels: Int
-    public var imageCount: Int
+  package struct SourceSize: Codable, Sendable, Equatable {
+    package var rows: Int
+    package var columns: Int
+    package var channels: Int
+    package var imageCount: Int
   }
 
   /// The minimum, median and maximum of some numbers.
-  public struct Spread: Codable, Sendable, Equatable {
-    public var minimum: Double
-    public var median: Double
-    public var maximum: Double
+  package struct Spread: Codable, Sendable, Equatable {
+    package var minimum: Double
+    package var median: Double
+    package var maximum: Double
   }
 
   /// Two images in different splits that are nearly equal, or of which one can be a changed copy of the other.
-  public struct Duplicate: Codable, Sendable, Equatable {
-    public var first: String
-    public var second: String
-    public var firstSplit: DatasetSplit
-    public var secondSplit: DatasetSplit
+  package struct Duplicate: Codable, Sendable, Equatable {
+    package var first: String
+    package var second: String
+    package var firstSplit: DatasetSplit
+    package var secondSplit: DatasetSplit
   }
 
   /// How well a property that does not depend on what images show predicts their class (see `PropertyTest`).
-  public struct PropertyAccuracy: Codable, Sendable, Equatable {
+  package struct PropertyAccuracy: Codable, Sendable, Equatable {
     /// Such as `file format` or `sharpness`.
-    public var property: String
+    package var property: String
 
     /// The mean accuracy over the classes, 0 to 1.
-    public var accuracy: Double
+    package var accuracy: Double
 
     /// The 95 % confidence interval over the patients, or over the images if these are independent.
-    public var interval: ConfidenceInterval?
+    package var interval: ConfidenceInterval?
   }
 
-  public var classes: [String]
+  package var classes: [String]
 
   /// Training, validation and test.
-  public var splits: [Split]
+  package var splits: [Split]
 
   /// Images or volumes whose class the study file does not list.
-  public var excludedCount: Int
+  package var excludedCount: Int
 
   /// Sorted by frequency, most frequent first.
-  public var sourceSizes: [SourceSize]
+  package var sourceSizes: [SourceSize]
 
   /// For each class, the fraction of an image, 0 to 1, that the relevant region covers; `nil` if no image has one.
-  public var insideFractions: [Spread?]
+  package var insideFractions: [Spread?]
 
   /// The lowest intensity in the files.
-  public var minIntensity: Double
+  package var minIntensity: Double
 
   /// The highest intensity in the files.
-  public var maxIntensity: Double
+  package var maxIntensity: Double
 
   // The format of the prepared images.
-  public var rows: Int
-  public var columns: Int
-  public var channels: Int
-  public var bits: Int
+  package var rows: Int
+  package var columns: Int
+  package var channels: Int
+  package var bits: Int
 
   /// Images that also occur in another split, and the first of them.
-  public var duplicateCount: Int
+  package var duplicateCount: Int
 
-  public var duplicates: [Duplicate]
+  package var duplicates: [Duplicate]
 
   /// How related images were recognized and kept in one split; `nil` if there are none, or if patients are named.
-  public var grouping: String?
+  package var grouping: String?
 
   /// The number of folds of a cross-validation, of which `splits` describes the first.
-  public var foldCount: Int?
+  package var foldCount: Int?
 
   /// Best first; without properties that all images have in common.
-  public var properties: [PropertyAccuracy]
+  package var properties: [PropertyAccuracy]
 
-  public var warnings: [DatasetWarning]
+  package var warnings: [DatasetWarning]
 }
 
 /// A problem with a dataset that does not prevent training.
-public struct DatasetWarning: Codable, Sendable, Equatable {
+package struct DatasetWarning: Codable, Sendable, Equatable {
   /// One or two sentences.
-  public var text: String
+  package var text: String
 
   /// Whether the problem can invalidate a study's conclusion, such as test images among the training images.
-  public var canOverturnConclusion: Bool
+  package var canOverturnConclusion: Bool
 
   /// A clause that says why test images do not represent new images, such as `color alone reveals the class`, or `nil`.
-  public var doubt: String?
+  package var doubt: String?
 
-  public init(_ text: String, canOverturnConclusion: Bool = false, doubt: String? = nil) {
+  package init(_ text: String, canOverturnConclusion: Bool = false, doubt: String? = nil) {
     self.text = text
     self.canOverturnConclusion = canOverturnConclusion
     self.doubt = doubt
@@ -119,7 +119,7 @@ public struct DatasetWarning: Codable, Sendable, Equatable {
 
 extension DatasetSummary {
   /// For the command line: aligned tables, then warnings.
-  public var text: String {
+  package var text: String {
     let blocks = [
       imagesText, foldsText, countsText, grouping ?? "", sizesText, propertiesText, areasText, duplicatesText,
       warnings.map { "Warning: \($0.text)" }.joined(separator: "\n"),

@@ -6,26 +6,26 @@ import Parallelism
 import Processes
 
 /// A quick look at a folder of images, for suggesting a study: its files are listed, but only a few images are read.
-public struct DatasetSurvey: Sendable {
+package struct DatasetSurvey: Sendable {
   /// The images, and the masks or annotations if there are any beside them.
-  public let settings: DatasetSettings
+  package let settings: DatasetSettings
 
-  public let classes: [String]
-  public let imageCount: Int
+  package let classes: [String]
+  package let imageCount: Int
 
   /// Whether the files define the splits.
-  public let definesSplits: Bool
+  package let definesSplits: Bool
 
   /// The median height and width of the images.
-  public let size: PixelSize
+  package let size: PixelSize
 
   /// The median longer side for the class with the smallest images, and for that with the largest ones.
-  public let sides: (smallest: Int, largest: Int)
+  package let sides: (smallest: Int, largest: Int)
 
-  public let hasMasks: Bool
+  package let hasMasks: Bool
 
   /// Why masks or annotations beside the images cannot be used.
-  public let notes: [String]
+  package let notes: [String]
 
   /// The size of the sample of all images.
   private static let sampleSize = 60
@@ -37,7 +37,7 @@ public struct DatasetSurvey: Sendable {
   /// - Parameters:
   ///   - filePattern: see `DatasetSettings.filePattern`.
   ///   - labelPattern: see `DatasetSettings.labelPattern`. Tables are then ignored.
-  public init(folder: String, filePattern: PathPattern? = nil, labelPattern: PathPattern? = nil) throws {
+  package init(folder: String, filePattern: PathPattern? = nil, labelPattern: PathPattern? = nil) throws {
     var plain = DatasetSettings(source: .folder(path: folder))
     plain.filePattern = filePattern
     plain.labelPattern = labelPattern

@@ -3,23 +3,23 @@ import Documents
 import Foundation
 
 /// The location of an external test set: an item of the field `external`.
-public struct ExternalDataset: Sendable, Equatable {
+package struct ExternalDataset: Sendable, Equatable {
   /// A folder with a folder per class or a table, or a table.
-  public var path: String
+  package var path: String
 
   /// See `DatasetSettings.filePattern`.
-  public var filePattern: PathPattern?
+  package var filePattern: PathPattern?
 
   /// See `DatasetSettings.labelPattern`; `nil` for that of the training images, if folders define no classes.
-  public var labelPattern: PathPattern?
+  package var labelPattern: PathPattern?
 
   /// `nil` to guess the columns of a table.
-  public var tableFormat: TableFormat?
+  package var tableFormat: TableFormat?
 
   /// `nil` for the masks that the table lists, or that are recognized beside the images.
-  public var maskFolder: String?
+  package var maskFolder: String?
 
-  public init(path: String, filePattern: PathPattern? = nil, labelPattern: PathPattern? = nil) {
+  package init(path: String, filePattern: PathPattern? = nil, labelPattern: PathPattern? = nil) {
     self.path = path
     self.filePattern = filePattern
     self.labelPattern = labelPattern
@@ -50,14 +50,14 @@ public struct ExternalDataset: Sendable, Equatable {
   }
 
   /// The same dataset, independent of the current directory.
-  public var withAbsolutePath: ExternalDataset {
+  package var withAbsolutePath: ExternalDataset {
     var dataset = self
     dataset.path = URL(fileURLWithPath: path).standardizedFileURL.path
     return dataset
   }
 
   /// Whether both select the same files of the same folder or table, however they find classes and masks.
-  public func hasSameImages(as other: ExternalDataset) -> Bool {
+  package func hasSameImages(as other: ExternalDataset) -> Bool {
     path == other.path && filePattern == other.filePattern
   }
 }
@@ -67,7 +67,7 @@ extension ExternalDataset: Codable {
     case path, filePattern, labelPattern, tableFormat, maskFolder
   }
 
-  public init(from decoder: any Decoder) throws {
+  package init(from decoder: any Decoder) throws {
     // Studies of earlier versions store only the path.
     if let path = try? String(from: decoder) {
       self.init(path: path)

@@ -5,14 +5,14 @@ extension ImageDataset {
   /// The dataset as bytes for another machine: the number of images (8 bytes, little-endian), `intensities`,
   /// `markers.unmarked` if there are markers, mask values, and a byte per image each for class indices, `hasMask`, and
   /// group indices if there are groups.
-  public var encoded: Data {
+  package var encoded: Data {
     var bytes = Data(capacity: Self.encodedSize(format, hasMarkers: markers != nil, count: count))
     forEachEncodedPart { bytes.append(contentsOf: $0) }
     return bytes
   }
 
   /// In bytes.
-  public static func encodedSize(_ format: ImageFormat, hasMarkers: Bool, count: Int) -> Int {
+  package static func encodedSize(_ format: ImageFormat, hasMarkers: Bool, count: Int) -> Int {
     let intensityBytes = format.valuesPerImage * (format.bits / 8) * (hasMarkers ? 2 : 1)
     // A byte each for the class index, `hasMask` and the group index.
     let indexBytes = format.groups == nil ? 2 : 3
@@ -48,7 +48,7 @@ extension ImageDataset {
   /// - Parameter hasMarkers: whether the bytes include `markers.unmarked`. The caller must then set
   ///   `markers.positions`.
   /// - Returns: `nil` if the bytes do not encode `count` images.
-  public init?(encoded bytes: Data, _ format: ImageFormat, hasMarkers: Bool, count: Int) {
+  package init?(encoded bytes: Data, _ format: ImageFormat, hasMarkers: Bool, count: Int) {
     guard count >= 0, bytes.count == Self.encodedSize(format, hasMarkers: hasMarkers, count: count) else { return nil }
     var rest = bytes[...]
 
@@ -80,7 +80,7 @@ extension ImageDataset {
 
   /// The SHA-256 of the format as JSON with sorted keys, a zero byte and `encoded`. Workers with equal digests train on
   /// the same data. Takes a second per 300 MB, unless the dataset's file contains it.
-  public var digest: String {
+  package var digest: String {
     if let digest = metadata.digest { return digest }
     let encoder = JSONEncoder()
     encoder.outputFormatting = .sortedKeys

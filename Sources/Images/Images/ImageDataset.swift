@@ -1,32 +1,32 @@
 import Foundation
 
 /// The properties that all images of a dataset share.
-public struct ImageFormat: Codable, Sendable, Equatable {
-  public var height: Int
-  public var width: Int
+package struct ImageFormat: Codable, Sendable, Equatable {
+  package var height: Int
+  package var width: Int
 
   /// 1 (gray) or 3 (red, green, blue).
-  public var channels: Int
+  package var channels: Int
 
   /// 8 or 16. 0 is black, the maximum is white.
-  public var bits: Int
+  package var bits: Int
 
-  public var classes: [String]
+  package var classes: [String]
 
   /// Pixels with other mask values belong to no region.
-  public var segments: [Segment]
+  package var segments: [Segment]
 
   /// Subgroups within classes, such as the background behind a bird; `nil` if the dataset has none.
-  public var groups: [String]?
+  package var groups: [String]?
 
   /// `true` if mask values are weights, from 0 for irrelevant to 255 for relevant pixels, as in eye-gaze maps;
   /// otherwise `nil`. The region `inside` then consists of the pixels with at least `minSoftMaskValue`.
-  public var hasSoftMasks: Bool?
+  package var hasSoftMasks: Bool?
 
   /// Half of the maximum weight.
-  public static let minSoftMaskValue: UInt8 = 128
+  package static let minSoftMaskValue: UInt8 = 128
 
-  public init(
+  package init(
     height: Int, width: Int, channels: Int = 1, bits: Int = 8, classes: [String], segments: [Segment],
     groups: [String]? = nil
   ) {
@@ -40,20 +40,20 @@ public struct ImageFormat: Codable, Sendable, Equatable {
   }
 
   /// The groups of a dataset with `DatasetSettings.counterexampleFolder`.
-  public static let counterexampleGroups = ["counterexamples", "ordinary"]
+  package static let counterexampleGroups = ["counterexamples", "ordinary"]
 
-  public var pixelsPerImage: Int { height * width }
+  package var pixelsPerImage: Int { height * width }
 
-  public var valuesPerImage: Int { pixelsPerImage * channels }
+  package var valuesPerImage: Int { pixelsPerImage * channels }
 
-  public var regions: Set<Region> { Set(segments.compactMap(\.region)) }
+  package var regions: Set<Region> { Set(segments.compactMap(\.region)) }
 
   /// Whether masks mark artefacts that models should ignore, such as a ruler, instead of the relevant objects. Unmarked
   /// pixels, with value 0, are then the relevant region.
-  public var masksMarkIrrelevantRegion: Bool { segments.contains { $0.value == 0 && $0.region == .inside } }
+  package var masksMarkIrrelevantRegion: Bool { segments.contains { $0.value == 0 && $0.region == .inside } }
 
   /// For each of the 256 mask values.
-  public func membership(of region: Region) -> [Bool] {
+  package func membership(of region: Region) -> [Bool] {
     var isMember = [Bool](repeating: false, count: 256)
     if hasSoftMasks == true, region == .inside {
       for value in Self.minSoftMaskValue...255 {
@@ -67,7 +67,7 @@ public struct ImageFormat: Codable, Sendable, Equatable {
   }
 
   /// For each of the 256 mask values, its weight in the relevant region, from 0 to 1.
-  public var maskWeights: [Float] {
+  package var maskWeights: [Float] {
     var weights = (0...255).map { hasSoftMasks == true ? Float($0) / 255 : 0 }
     for segment in segments {
       weights[Int(segment.value)] = segment.region == .inside ? 1 : 0
@@ -77,14 +77,14 @@ public struct ImageFormat: Codable, Sendable, Equatable {
 }
 
 /// A structure with its own value in masks.
-public struct Segment: Codable, Sendable, Equatable {
+package struct Segment: Codable, Sendable, Equatable {
   /// 0 stands for all pixels that are not marked.
-  public var value: UInt8
+  package var value: UInt8
 
-  public var name: String
-  public var region: Region?
+  package var name: String
+  package var region: Region?
 
-  public init(value: UInt8, name: String, region: Region?) {
+  package init(value: UInt8, name: String, region: Region?) {
     self.value = value
     self.name = name
     self.region = region
@@ -92,7 +92,7 @@ public struct Segment: Codable, Sendable, Equatable {
 }
 
 /// The regions among which a heatmap's attribution is divided.
-public enum Region: String, CaseIterable, Codable, Sendable {
+package enum Region: String, CaseIterable, Codable, Sendable {
   /// Where a model should look. In the synthetic cardiac images, the heart, its cavities and its muscle.
   case inside
 
@@ -105,48 +105,48 @@ public enum Region: String, CaseIterable, Codable, Sendable {
 
 /// Images of one size with their classes and masks. The pixels of a large dataset are in a file that is mapped into
 /// memory: all processes of a machine, and all copies and subsets, share them.
-public struct ImageDataset: Sendable {
-  public private(set) var format: ImageFormat
+package struct ImageDataset: Sendable {
+  package private(set) var format: ImageFormat
 
   /// See `valueRange(of:)`: images may be in any order, with other data between them.
-  public internal(set) var intensities: Intensities
+  package internal(set) var intensities: Intensities
 
   /// 0 for images without a mask. See `pixelRange(of:)`: images may share a mask.
-  public private(set) var masks: Data
+  package private(set) var masks: Data
 
   var metadata: SplitMetadata
 
   /// `nil` if the images have no markers that can be changed.
-  public var markers: MarkerData?
+  package var markers: MarkerData?
 
-  public var count: Int { metadata.classIndices.count }
+  package var count: Int { metadata.classIndices.count }
 
-  public var classIndices: [Int] { metadata.classIndices }
+  package var classIndices: [Int] { metadata.classIndices }
 
   /// Images without a mask get no mitigation and no metric that needs one.
-  public var hasMask: [Bool] { metadata.hasMask }
+  package var hasMask: [Bool] { metadata.hasMask }
 
   /// Such as files; empty for synthetic images.
-  public var names: [String] { metadata.names }
+  package var names: [String] { metadata.names }
 
   /// Empty if the dataset has no groups.
-  public var groupIndices: [Int] { metadata.groupIndices }
+  package var groupIndices: [Int] { metadata.groupIndices }
 
   /// In a cross-validation; otherwise empty.
-  public var foldIndices: [Int] { metadata.foldIndices }
+  package var foldIndices: [Int] { metadata.foldIndices }
 
   /// A number that all images of the same patient or series have in common; empty if all images are independent.
-  public var patientIndices: [Int] { metadata.patientIndices }
+  package var patientIndices: [Int] { metadata.patientIndices }
 
   /// The patient of each image, or an empty text if it is unknown; empty unless the user has named the patients.
-  public var patientNames: [String] { metadata.patientNames ?? [] }
+  package var patientNames: [String] { metadata.patientNames ?? [] }
 
   /// The view or phase of each image, such as `ED`, or an empty text if it is unknown; empty if the dataset has none.
-  public var viewNames: [String] { metadata.viewNames ?? [] }
+  package var viewNames: [String] { metadata.viewNames ?? [] }
 
   /// Sets the views of the images.
   /// - Parameter names: for each image; `nil` for an unknown view.
-  public mutating func setViews(_ names: [String?]) {
+  package mutating func setViews(_ names: [String?]) {
     precondition(names.count == count, "expected one view per image")
     metadata.viewNames = names.contains { $0 != nil } ? names.map { $0 ?? "" } : nil
   }
@@ -155,7 +155,7 @@ public struct ImageDataset: Sendable {
   /// - Parameters:
   ///   - keys: for each image, a value that those of the same patient have in common.
   ///   - names: for each image; `nil` unless the user has named the patients.
-  public mutating func setPatients(_ keys: [some Hashable], names: [String]?) {
+  package mutating func setPatients(_ keys: [some Hashable], names: [String]?) {
     precondition(keys.count == count && (names?.count ?? count) == count, "expected one patient per image")
     let firstImages = Dictionary(zip(keys, keys.indices)) { first, _ in first }
     metadata.patientIndices = firstImages.count < count ? keys.compactMap { firstImages[$0] } : []
@@ -167,7 +167,7 @@ public struct ImageDataset: Sendable {
   ///   - masks: count x height x width.
   ///   - hasMask: `nil` if every image has a mask.
   ///   - names: one per image, or none.
-  public init(
+  package init(
     format: ImageFormat, intensities: Intensities, masks: [UInt8], classIndices: [Int], hasMask: [Bool]? = nil,
     names: [String] = [], groupIndices: [Int] = [], markers: MarkerData? = nil
   ) {
@@ -194,27 +194,27 @@ public struct ImageDataset: Sendable {
   }
 
   /// In `masks`.
-  public func pixelRange(of index: Int) -> Range<Int> {
+  package func pixelRange(of index: Int) -> Range<Int> {
     precondition(index >= 0 && index < count, "image \(index) is out of range 0..<\(count)")
     let start = metadata.maskPositions[index]
     return start..<start + format.pixelsPerImage
   }
 
   /// In `intensities`.
-  public func valueRange(of index: Int) -> Range<Int> {
+  package func valueRange(of index: Int) -> Range<Int> {
     precondition(index >= 0 && index < count, "image \(index) is out of range 0..<\(count)")
     let start = metadata.intensityPositions[index] / (format.bits / 8)
     return start..<start + format.valuesPerImage
   }
 
   /// In 8 bits, height x width x channels, for display.
-  public func bytes(of index: Int) -> [UInt8] {
+  package func bytes(of index: Int) -> [UInt8] {
     intensities.bytes(in: valueRange(of: index))
   }
 
   /// An image as input of a network: height x width x channels, from -1 (black) to 1 (white).
   /// - Parameter channels: those of the format, or 3 to repeat a gray image.
-  public func pixels(of index: Int, channels: Int) -> [Float] {
+  package func pixels(of index: Int, channels: Int) -> [Float] {
     precondition(format.channels == 1 || format.channels == channels, "color images need a network with 3 channels")
     let values = intensities.normalized(in: valueRange(of: index))
     let copies = channels / format.channels
@@ -229,22 +229,22 @@ public struct ImageDataset: Sendable {
   }
 
   /// The fold of an image; 0 without a cross-validation.
-  public func fold(of index: Int) -> Int {
+  package func fold(of index: Int) -> Int {
     foldIndices.isEmpty ? 0 : foldIndices[index]
   }
 
   /// height x width.
-  public func mask(of index: Int) -> [UInt8] {
+  package func mask(of index: Int) -> [UInt8] {
     let range = pixelRange(of: index)
     return masks.withUnsafeBytes { Array(UnsafeRawBufferPointer(rebasing: $0[range])) }
   }
 
-  public func className(of index: Int) -> String {
+  package func className(of index: Int) -> String {
     format.classes[classIndices[index]]
   }
 
   /// Each image's group, or `with marker` or `without marker` if there are both kinds. Empty without subgroups.
-  public var groupNames: [String] {
+  package var groupNames: [String] {
     if let names = format.groups { return groupIndices.map { names[$0] } }
     guard markers != nil else { return [] }
     let isMarked = (0..<count).map { hasRegion(.marker, image: $0) }
@@ -252,7 +252,7 @@ public struct ImageDataset: Sendable {
   }
 
   /// In this order, without `markers`.
-  public func subset(_ indices: some Collection<Int>) -> ImageDataset {
+  package func subset(_ indices: some Collection<Int>) -> ImageDataset {
     var subset = self
     subset.metadata = metadata.subset(indices)
     subset.markers = nil
@@ -268,7 +268,7 @@ public struct ImageDataset: Sendable {
   }
 
   /// - Parameter masks: height x width each.
-  public func subset(_ indices: some Collection<Int>, masks: [UInt8], hasMask: [Bool]) -> ImageDataset {
+  package func subset(_ indices: some Collection<Int>, masks: [UInt8], hasMask: [Bool]) -> ImageDataset {
     precondition(masks.count == indices.count * format.pixelsPerImage, "masks do not match the format")
     var subset = subset(indices)
     subset.masks = Data(masks)
@@ -290,18 +290,18 @@ public struct ImageDataset: Sendable {
   }
 
   /// height x width.
-  public func mask(of region: Region, image index: Int) -> [Bool] {
+  package func mask(of region: Region, image index: Int) -> [Bool] {
     let isMember = format.membership(of: region)
     return mask(of: index).map { isMember[Int($0)] }
   }
 
-  public func hasRegion(_ region: Region, image index: Int) -> Bool {
+  package func hasRegion(_ region: Region, image index: Int) -> Bool {
     let isMember = format.membership(of: region)
     return mask(of: index).contains { isMember[Int($0)] }
   }
 
   /// The weight of each pixel in the relevant region, height x width: 0 or 1, and in between if masks are soft.
-  public func maskWeights(of index: Int) -> [Float] {
+  package func maskWeights(of index: Int) -> [Float] {
     let weights = format.maskWeights
     return mask(of: index).map { weights[Int($0)] }
   }

@@ -2,11 +2,11 @@ import Files
 import Foundation
 
 /// The purpose of a set of images.
-public enum DatasetSplit: String, Codable, Sendable, CaseIterable {
+package enum DatasetSplit: String, Codable, Sendable, CaseIterable {
   case training, validation, test
 
   /// In a cross-validation that begins with this fold.
-  public init(fold number: Int) {
+  package init(fold number: Int) {
     switch number {
     case 0: self = .test
     case 1: self = .validation
@@ -16,21 +16,21 @@ public enum DatasetSplit: String, Codable, Sendable, CaseIterable {
 }
 
 /// The training, validation and test images of an experiment, all in one format.
-public struct ImageSets: Sendable {
-  public let training: ImageDataset
-  public let validation: ImageDataset
-  public let test: ImageDataset
+package struct ImageSets: Sendable {
+  package let training: ImageDataset
+  package let validation: ImageDataset
+  package let test: ImageDataset
 
   /// `nil` unless these are the sets of a later fold of a cross-validation.
-  public private(set) var origin: Origin?
+  package private(set) var origin: Origin?
 
   /// The sets of the first fold.
-  public final class Origin: Sendable {
-    public let sets: ImageSets
+  package final class Origin: Sendable {
+    package let sets: ImageSets
     fileprivate let fold: Int
 
     /// For each split, the positions of its images in the list of all training, validation and test images of `sets`.
-    public let positions: [DatasetSplit: [Int]]
+    package let positions: [DatasetSplit: [Int]]
 
     fileprivate init(_ sets: ImageSets, fold: Int, _ positions: [DatasetSplit: [Int]]) {
       self.sets = sets
@@ -39,13 +39,13 @@ public struct ImageSets: Sendable {
     }
   }
 
-  public init(training: ImageDataset, validation: ImageDataset, test: ImageDataset) {
+  package init(training: ImageDataset, validation: ImageDataset, test: ImageDataset) {
     self.training = training
     self.validation = validation
     self.test = test
   }
 
-  public subscript(split: DatasetSplit) -> ImageDataset {
+  package subscript(split: DatasetSplit) -> ImageDataset {
     switch split {
     case .training: training
     case .validation: validation
@@ -56,7 +56,7 @@ public struct ImageSets: Sendable {
   /// The sets for another fold of a cross-validation: its images are tested, and those of the next fold are the
   /// validation set.
   /// - Precondition: these are the sets of the first fold.
-  public func fold(_ number: Int, of count: Int) -> ImageSets {
+  package func fold(_ number: Int, of count: Int) -> ImageSets {
     guard number > 0 else { return self }
     let all = training.appending(validation).appending(test)
     let positions = Dictionary(grouping: all.foldIndices.indices) { index in
@@ -73,20 +73,20 @@ public struct ImageSets: Sendable {
   }
 
   /// These sets with the validation images also in the training set.
-  public var trainingWithValidation: ImageSets {
+  package var trainingWithValidation: ImageSets {
     let first = training.count
     let end = training.count + validation.count
     return selecting(Array(0..<end), validation: Array(first..<end))
   }
 
   /// These sets with all images in the training set, in their order.
-  public var trainingWithAll: ImageSets {
+  package var trainingWithAll: ImageSets {
     selecting(Array(0..<training.count + validation.count + test.count), validation: [])
   }
 
   /// The sets for training on counterexamples and as many other images of each class, which are also the validation
   /// images, and on all others; `nil` unless there are both kinds.
-  public var separatingCounterexamples: (balanced: ImageSets, others: ImageSets)? {
+  package var separatingCounterexamples: (balanced: ImageSets, others: ImageSets)? {
     guard training.format.groups == ImageFormat.counterexampleGroups else { return nil }
     let groups = training.groupIndices + validation.groupIndices
     let counterexamples = groups.indices.filter { groups[$0] == 0 }
@@ -119,7 +119,7 @@ public struct ImageSets: Sendable {
     return sets
   }
 
-  public var encoded: Data {
+  package var encoded: Data {
     var bytes = training.encoded
     for images in [validation, test] {
       bytes.append(images.encoded)
@@ -128,7 +128,7 @@ public struct ImageSets: Sendable {
   }
 
   /// The SHA-256 of the digests of the three sets.
-  public var digest: String {
+  package var digest: String {
     // Those of the first fold are in the dataset's file.
     if let origin { return sha256(["\(origin.sets.digest) fold \(origin.fold)"].map { Array($0.utf8) }) }
     return sha256([training, validation, test].map { Array($0.digest.utf8) })

@@ -1,14 +1,14 @@
 import Foundation
 
 /// The intensities of images in 8 or 16 bits.
-public enum Intensities: Sendable {
+package enum Intensities: Sendable {
   case uint8([UInt8])
   case uint16([UInt16])
 
   /// Little-endian, for example in a file that is mapped into memory.
   case data(Data, bits: Int)
 
-  public var count: Int {
+  package var count: Int {
     switch self {
     case .uint8(let values): values.count
     case .uint16(let values): values.count
@@ -43,12 +43,12 @@ public enum Intensities: Sendable {
   }
 
   /// Scaled to 0...255 and rounded.
-  public func bytes(in range: Range<Int>) -> [UInt8] {
+  package func bytes(in range: Range<Int>) -> [UInt8] {
     withValues(uint8: { Array($0[range]) }, uint16: { $0[range].map { UInt8((UInt32($0) + 128) / 257) } })
   }
 
   /// As network input: from -1, black, to 1, white.
-  public func normalized(in range: Range<Int>) -> [Float] {
+  package func normalized(in range: Range<Int>) -> [Float] {
     func normalized(_ values: Slice<UnsafeBufferPointer<some UnsignedInteger>>, middle: Float) -> [Float] {
       // Unlike `map`, a loop without checks of the capacity is vectorized. It initializes every element.
       [Float](unsafeUninitializedCapacity: values.count) { result, count in
@@ -84,12 +84,12 @@ public enum Intensities: Sendable {
   }
 
   /// As `uint8` or `uint16`.
-  public func slice(_ range: Range<Int>) -> Intensities {
+  package func slice(_ range: Range<Int>) -> Intensities {
     withValues(uint8: { .uint8(Array($0[range])) }, uint16: { .uint16(Array($0[range])) })
   }
 
   /// Both must have the same bit depth, and `self` must not be `data`.
-  public mutating func append(_ others: Intensities) {
+  package mutating func append(_ others: Intensities) {
     switch (self, others.slice(0..<others.count)) {
     case (.uint8(var own), .uint8(let values)):
       // Releases the enum's reference, so that the array grows in place.
@@ -130,7 +130,7 @@ public enum Intensities: Sendable {
   ///   - start: the index of the image's first intensity.
   ///   - width: that of the image, in pixels.
   ///   - pattern: a value from 0 to 255 per pixel of the rectangle, row by row; `nil` for white.
-  public mutating func paint(
+  package mutating func paint(
     _ rectangle: PixelRectangle, start: Int, width: Int, channels: Int = 1, pattern: [UInt8]? = nil
   ) {
     func paint<Value: FixedWidthInteger>(_ values: inout [Value], white: Value) {
@@ -163,7 +163,7 @@ public enum Intensities: Sendable {
 }
 
 extension Intensities: Equatable {
-  public static func == (first: Intensities, second: Intensities) -> Bool {
+  package static func == (first: Intensities, second: Intensities) -> Bool {
     first.bits == second.bits && first.count == second.count
       && first.withUnsafeBytes { first in second.withUnsafeBytes { first.elementsEqual($0) } }
   }

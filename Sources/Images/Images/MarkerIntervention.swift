@@ -1,6 +1,6 @@
 /// A change of images that affects only the marker, a mark that correlates with the class. If predictions change as
 /// well, the model relies on the marker.
-public enum MarkerIntervention: String, Codable, Sendable, CaseIterable, CodingKeyRepresentable {
+package enum MarkerIntervention: String, Codable, Sendable, CaseIterable, CodingKeyRepresentable {
   case removed
 
   /// Not available if each class has its own marker.
@@ -12,28 +12,28 @@ public enum MarkerIntervention: String, Codable, Sendable, CaseIterable, CodingK
 }
 
 /// A rectangle of pixels.
-public struct PixelRectangle: Sendable, Equatable {
-  public var rows: Range<Int>
-  public var columns: Range<Int>
+package struct PixelRectangle: Sendable, Equatable {
+  package var rows: Range<Int>
+  package var columns: Range<Int>
 
-  public init(rows: Range<Int>, columns: Range<Int>) {
+  package init(rows: Range<Int>, columns: Range<Int>) {
     self.rows = rows
     self.columns = columns
   }
 }
 
 /// The data needed for marker interventions on a dataset.
-public struct MarkerData: Sendable {
+package struct MarkerData: Sendable {
   /// Laid out as `ImageDataset.intensities`.
-  public var unmarked: Intensities
+  package var unmarked: Intensities
 
   /// For each available intervention, the rectangle of the marker in each image afterwards; `nil` for no marker.
-  public var positions: [MarkerIntervention: [PixelRectangle?]]
+  package var positions: [MarkerIntervention: [PixelRectangle?]]
 
   /// For each image, row by row, 0 to 255; empty for white markers.
-  public var patterns: [[UInt8]] = []
+  package var patterns: [[UInt8]] = []
 
-  public init(unmarked: Intensities, positions: [MarkerIntervention: [PixelRectangle?]]) {
+  package init(unmarked: Intensities, positions: [MarkerIntervention: [PixelRectangle?]]) {
     self.unmarked = unmarked
     self.positions = positions
   }
@@ -41,7 +41,7 @@ public struct MarkerData: Sendable {
 
 extension ImageDataset {
   /// `nil` if the intervention is not available. Masks stay as they are.
-  public func applying(_ intervention: MarkerIntervention) -> ImageDataset? {
+  package func applying(_ intervention: MarkerIntervention) -> ImageDataset? {
     guard let markers, let positions = markers.positions[intervention] else { return nil }
     var intensities = markers.unmarked
     for (index, position) in positions.enumerated() {

@@ -7,16 +7,16 @@ import Statistics
 import Studies
 
 /// A page about the images that a study would train on, before training.
-public struct DataReport: Sendable {
-  public struct Item: Sendable {
-    public var name: String
-    public var source: ImageSource
-    public var sets: ImageSets
+package struct DataReport: Sendable {
+  package struct Item: Sendable {
+    package var name: String
+    package var source: ImageSource
+    package var sets: ImageSets
 
     /// `nil` for synthetic images and built-in datasets.
-    public var summary: DatasetSummary?
+    package var summary: DatasetSummary?
 
-    public init(name: String, source: ImageSource, sets: ImageSets, summary: DatasetSummary?) {
+    package init(name: String, source: ImageSource, sets: ImageSets, summary: DatasetSummary?) {
       self.name = name
       self.source = source
       self.sets = sets
@@ -27,7 +27,7 @@ public struct DataReport: Sendable {
   private let studyName: String
   private let items: [Item]
 
-  public init(study: String, items: [Item]) {
+  package init(study: String, items: [Item]) {
     studyName = study
     self.items = items
   }
@@ -59,7 +59,7 @@ public struct DataReport: Sendable {
   }
 
   /// Writes the page and the table into a directory, which is created if necessary. Returns the page's path.
-  public func write(to directory: URL) throws -> URL {
+  package func write(to directory: URL) throws -> URL {
     try directory.makeDirectory()
     try DurableFile.write(Data(table.utf8), to: directory.appending(path: "images.csv").path)
     let page = directory.appending(path: "data.html")

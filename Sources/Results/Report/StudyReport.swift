@@ -5,8 +5,8 @@ import Studies
 
 /// Results of a study as files: a CSV table, a JSON summary, a report and its figures. Unfinished studies can be
 /// reported too; the report states what is missing.
-public struct StudyReport: Sendable {
-  public enum Format: String, Sendable, CaseIterable {
+package struct StudyReport: Sendable {
+  package enum Format: String, Sendable, CaseIterable {
     /// `report.html`, a self-contained page.
     case html
 
@@ -46,7 +46,7 @@ public struct StudyReport: Sendable {
 
   /// The verdict in one sentence: title of the report, `finding` in `summary.json`, and the first line in the terminal
   /// and the dashboard.
-  public var finding: String { verdict?.sentence(counts: analysis.counts) ?? "The study has no trials." }
+  package var finding: String { verdict?.sentence(counts: analysis.counts) ?? "The study has no trials." }
 
   private(set) var remarks: [Remark] = []
 
@@ -54,7 +54,7 @@ public struct StudyReport: Sendable {
   let isInterim: Bool
 
   /// - Parameter records: one per trial, in any order; trials without a record count as pending.
-  public init(
+  package init(
     study: Study, studyText: String, analysisPlan: AnalysisPlan? = nil, records: [TrialRecord],
     images: [ExampleImage], examples: [ExampleMap], regions: [RegionExample] = [], datasets: [DatasetRecord] = [],
     externalTests: [ExternalTest] = [],
@@ -78,7 +78,7 @@ public struct StudyReport: Sendable {
   /// into an existing directory. Returns the path of the report, or of `summary.json` for the format `json`.
   /// - Throws: `FileError` with the file that couldn't be written; those written before are complete.
   @discardableResult
-  public func write(to directory: URL, format: Format = .html) throws -> URL {
+  package func write(to directory: URL, format: Format = .html) throws -> URL {
     func write(_ text: String, to name: String) throws {
       try DurableFile.write(Data(text.utf8), to: directory.appending(path: name).path)
     }
@@ -123,15 +123,15 @@ public struct StudyReport: Sendable {
 }
 
 /// Versions of the software, and the CPU model. With other versions or CPUs, the last digits of results may differ.
-public struct SoftwareVersions: Sendable, Equatable, Codable {
-  public var heatsweep: String
-  public var swift: String
-  public var oneDNN: String
-  public var zeroMQ: String
-  public var sqlite: String
-  public var cpuModel: String
+package struct SoftwareVersions: Sendable, Equatable, Codable {
+  package var heatsweep: String
+  package var swift: String
+  package var oneDNN: String
+  package var zeroMQ: String
+  package var sqlite: String
+  package var cpuModel: String
 
-  public init(heatsweep: String, swift: String, oneDNN: String, zeroMQ: String, sqlite: String, cpuModel: String) {
+  package init(heatsweep: String, swift: String, oneDNN: String, zeroMQ: String, sqlite: String, cpuModel: String) {
     self.heatsweep = heatsweep
     self.swift = swift
     self.oneDNN = oneDNN

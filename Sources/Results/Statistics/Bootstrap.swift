@@ -1,13 +1,13 @@
 import Randomness
 
-public struct Resampling: Codable, Sendable, Equatable {
-  public var count: Int
-  public var confidence: Double
+package struct Resampling: Codable, Sendable, Equatable {
+  package var count: Int
+  package var confidence: Double
 
   /// The same seed gives the same interval on every machine.
-  public var seed: UInt64
+  package var seed: UInt64
 
-  public init(count: Int = 10_000, confidence: Double = 0.95, seed: UInt64 = 0) {
+  package init(count: Int = 10_000, confidence: Double = 0.95, seed: UInt64 = 0) {
     self.count = count
     self.confidence = confidence
     self.seed = seed
@@ -15,7 +15,7 @@ public struct Resampling: Codable, Sendable, Equatable {
 }
 
 /// Estimates the median with its bootstrap interval.
-public func bootstrapMedian(_ sample: [Double], _ resampling: Resampling = Resampling()) throws -> Estimate {
+package func bootstrapMedian(_ sample: [Double], _ resampling: Resampling = Resampling()) throws -> Estimate {
   try bootstrap(sample, resampling) { quantile(sorted: $0.sorted(), 0.5) }
 }
 

@@ -5,7 +5,7 @@ import Foundation
 ///
 /// The labels are smoothed as in Platt's method, so that a classifier without errors on a few images stays uncertain.
 /// - Parameter logits: images x classes.
-public func calibrationTemperature(logits: [Float], classes: [Int]) -> Double {
+package func calibrationTemperature(logits: [Float], classes: [Int]) -> Double {
   guard !classes.isEmpty, logits.allSatisfy(\.isFinite) else { return 1 }
   let classCount = logits.count / classes.count
   guard classCount > 1 else { return 1 }

@@ -1,27 +1,27 @@
 /// The predictions of a classifier for observations of known classes, and the metrics of its probabilities.
 ///
 /// Classes without observations are left out of means over classes. All intervals have a confidence level of 95 %.
-public struct ClassifierPredictions: Sendable {
-  public struct RankingMetric: Sendable, Equatable {
+package struct ClassifierPredictions: Sendable {
+  package struct RankingMetric: Sendable, Equatable {
     /// With two classes, the metric of the second one, which is called positive. With more, the mean over the classes.
     /// `nil` unless at least two classes have observations.
-    public let overall: Estimate?
+    package let overall: Estimate?
 
     /// Each class against all others; `nil` for classes without observations, and if all observations are of one class.
-    public let byClass: [Estimate?]
+    package let byClass: [Estimate?]
   }
 
-  public let classCount: Int
-  public let trueClasses: [Int]
-  public let predictedClasses: [Int]
+  package let classCount: Int
+  package let trueClasses: [Int]
+  package let predictedClasses: [Int]
 
   /// Observations x classes.
-  public let probabilities: [Float]
+  package let probabilities: [Float]
 
   private let indicesByClass: [[Int]]
 
   /// Returns `nil` if there are no observations, or if a probability is NaN or infinite. Classes are numbered from 0.
-  public init?(classCount: Int, trueClasses: [Int], predictedClasses: [Int], probabilities: [Float]) {
+  package init?(classCount: Int, trueClasses: [Int], predictedClasses: [Int], probabilities: [Float]) {
     precondition(
       predictedClasses.count == trueClasses.count && probabilities.count == trueClasses.count * classCount,
       "expected a prediction and \(classCount) probabilities per observation")
@@ -37,25 +37,25 @@ public struct ClassifierPredictions: Sendable {
     self.indicesByClass = indicesByClass
   }
 
-  public var confusion: ConfusionMatrix {
+  package var confusion: ConfusionMatrix {
     ConfusionMatrix(classCount: classCount, trueClasses: trueClasses, predictedClasses: predictedClasses)
   }
 
   /// With two classes, the interval is that of DeLong et al. (Biometrics 44, 1988).
-  public var auroc: RankingMetric { rankingMetric(\.auroc) }
+  package var auroc: RankingMetric { rankingMetric(\.auroc) }
 
-  public var averagePrecision: RankingMetric { rankingMetric(\.averagePrecision) }
+  package var averagePrecision: RankingMetric { rankingMetric(\.averagePrecision) }
 
-  public var linearizedAUROC: LinearizedMetric? { LinearizedMetric.mean(overallRankings.map(\.auroc)) }
+  package var linearizedAUROC: LinearizedMetric? { LinearizedMetric.mean(overallRankings.map(\.auroc)) }
 
-  public var linearizedAveragePrecision: LinearizedMetric? {
+  package var linearizedAveragePrecision: LinearizedMetric? {
     LinearizedMetric.mean(overallRankings.map(\.averagePrecision))
   }
 
   /// Returns the receiver operating characteristic curve of the second class or, with more classes, the mean of their
   /// curves; `nil` if all observations are of one class.
   /// - Parameter falsePositiveRates: in ascending order, from 0 to 1.
-  public func truePositiveRates(at falsePositiveRates: [Double]) -> [Double]? {
+  package func truePositiveRates(at falsePositiveRates: [Double]) -> [Double]? {
     let curves = overallRankings.map { $0.truePositiveRates(at: falsePositiveRates) }
     guard !curves.isEmpty else { return nil }
     return falsePositiveRates.indices.map { index in curves.reduce(0) { $0 + $1[index] } / Double(curves.count) }
@@ -63,7 +63,7 @@ public struct ClassifierPredictions: Sendable {
 
   /// Returns one prediction per patient, from the mean probabilities of the patient's observations, and the number of
   /// each patient. Returns `nil` if the observations of a patient have different classes.
-  public func pooled(byPatient patients: [Int]) -> (predictions: ClassifierPredictions, patients: [Int])? {
+  package func pooled(byPatient patients: [Int]) -> (predictions: ClassifierPredictions, patients: [Int])? {
     let groups = Dictionary(grouping: trueClasses.indices) { patients[$0] }.sorted { $0.key < $1.key }
     guard groups.allSatisfy({ Set($0.value.map { trueClasses[$0] }).count == 1 }) else { return nil }
     let means = groups.map { _, members in
@@ -103,11 +103,11 @@ public struct ClassifierPredictions: Sendable {
   /// The expected calibration error (Guo et al., ICML 2017): the mean absolute difference between accuracy and mean
   /// confidence, the probability of the predicted class, over 15 bins of equal width, weighted by their numbers of
   /// observations. With few observations, it is overestimated, since accuracy and confidence also differ by chance.
-  public var calibrationError: Estimate {
+  package var calibrationError: Estimate {
     linearizedCalibrationError.estimate(indicesByClass: indicesByClass, range: 0...1)
   }
 
-  public var linearizedCalibrationError: LinearizedMetric {
+  package var linearizedCalibrationError: LinearizedMetric {
     /// For each observation, 1 if the prediction is correct or else 0, minus the confidence.
     var differences: [Double] = []
     var binIndices: [Int] = []
@@ -130,11 +130,11 @@ public struct ClassifierPredictions: Sendable {
 
   /// The mean squared difference between the probability of a class and the outcome, 1 for the true class and 0 for
   /// others. With two classes, this is the score of the second class, 0...1. With more, it is their sum, 0...2.
-  public var brierScore: Estimate {
+  package var brierScore: Estimate {
     linearizedBrierScore.estimate(indicesByClass: indicesByClass, range: 0...(classCount == 2 ? 1 : 2))
   }
 
-  public var linearizedBrierScore: LinearizedMetric {
+  package var linearizedBrierScore: LinearizedMetric {
     let scoredClasses = classCount == 2 ? 1..<2 : 0..<classCount
     let scores: [Double] = trueClasses.indices.map { index in
       var sum = 0.0

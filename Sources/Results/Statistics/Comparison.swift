@@ -1,16 +1,16 @@
 /// A comparison labeled with its metric, experiment and groups. Encodes as one flat JSON object.
-public struct Comparison: Codable, Sendable, Equatable {
+package struct Comparison: Codable, Sendable, Equatable {
   /// Experiment of a study; `nil` for data from elsewhere.
-  public var experiment: String?
+  package var experiment: String?
 
   /// Metric, by the name of its table column.
-  public var metric: String
+  package var metric: String
 
-  public var a: String
-  public var b: String
-  public var statistics: GroupComparison
+  package var a: String
+  package var b: String
+  package var statistics: GroupComparison
 
-  public init(experiment: String?, metric: String, a: String, b: String, statistics: GroupComparison) {
+  package init(experiment: String?, metric: String, a: String, b: String, statistics: GroupComparison) {
     self.experiment = experiment
     self.metric = metric
     self.a = a
@@ -22,7 +22,7 @@ public struct Comparison: Codable, Sendable, Equatable {
     case experiment, metric, a, b
   }
 
-  public init(from decoder: any Decoder) throws {
+  package init(from decoder: any Decoder) throws {
     let container = try decoder.container(keyedBy: CodingKeys.self)
     experiment = try container.decodeIfPresent(String.self, forKey: .experiment)
     metric = try container.decode(String.self, forKey: .metric)
@@ -31,7 +31,7 @@ public struct Comparison: Codable, Sendable, Equatable {
     statistics = try GroupComparison(from: decoder)
   }
 
-  public func encode(to encoder: any Encoder) throws {
+  package func encode(to encoder: any Encoder) throws {
     var container = encoder.container(keyedBy: CodingKeys.self)
     try container.encode(experiment, forKey: .experiment)
     try container.encode(metric, forKey: .metric)
@@ -43,8 +43,8 @@ public struct Comparison: Codable, Sendable, Equatable {
 
 /// Descriptive statistics, effect sizes and a significance test of two groups. All differences and effect sizes are
 /// those of group `b` relative to the baseline `a`. Undefined and non-finite statistics are `nil`, and null in JSON.
-public struct GroupComparison: Codable, Sendable, Equatable {
-  public enum Test: String, Codable, Sendable {
+package struct GroupComparison: Codable, Sendable, Equatable {
+  package enum Test: String, Codable, Sendable {
     /// Wilcoxon signed-rank test, for matched pairs.
     case signedRank = "wilcoxon_signed_rank"
 
@@ -52,52 +52,52 @@ public struct GroupComparison: Codable, Sendable, Equatable {
     case mannWhitney = "mann_whitney"
   }
 
-  public var countA: Int
-  public var countB: Int
+  package var countA: Int
+  package var countB: Int
 
   // Medians, quartiles, means and shifts are in the values' unit.
-  public var medianA: Double?
+  package var medianA: Double?
 
-  public var medianB: Double?
-  public var lowerQuartileA: Double?
-  public var upperQuartileA: Double?
-  public var lowerQuartileB: Double?
-  public var upperQuartileB: Double?
-  public var meanA: Double?
-  public var meanB: Double?
+  package var medianB: Double?
+  package var lowerQuartileA: Double?
+  package var upperQuartileA: Double?
+  package var lowerQuartileB: Double?
+  package var upperQuartileB: Double?
+  package var meanA: Double?
+  package var meanB: Double?
 
   /// Number of matched pairs; `nil` for independent groups.
-  public var pairs: Int?
+  package var pairs: Int?
 
-  public var test: Test
+  package var test: Test
 
   /// Two-sided p-value, exact or asymptotic by SciPy's rule.
-  public var p: Double
+  package var p: Double
 
   /// Hodges-Lehmann estimate of the shift from `a` to `b`, or the center of the pairs' differences.
-  public var shift: Double?
+  package var shift: Double?
 
   /// Ends of the shift's 95 % confidence interval; `nil` for too few values.
-  public var lowerShift: Double?
+  package var lowerShift: Double?
 
-  public var upperShift: Double?
+  package var upperShift: Double?
 
   /// Mann-Whitney U of group `b`, see `MannWhitney.u`.
-  public var u: Double
+  package var u: Double
 
   /// Rank-biserial correlation (Cliff's delta), -1...1; positive if `b` tends to be higher.
-  public var rankBiserial: Double
+  package var rankBiserial: Double
 
   /// Common-language effect size: probability that a value of `b` is higher than one of `a`.
-  public var commonLanguage: Double
+  package var commonLanguage: Double
 
   /// Cohen's d with pooled standard deviation; `nil` if there is no variance or a value is infinite.
-  public var cohenD: Double?
+  package var cohenD: Double?
 
   /// Shapiro-Wilk test per group; `nil` for fewer than 3 or more than 5,000 values, and for constant or infinite ones.
-  public var shapiroA: ShapiroWilk?
+  package var shapiroA: ShapiroWilk?
 
-  public var shapiroB: ShapiroWilk?
+  package var shapiroB: ShapiroWilk?
 
   private enum CodingKeys: String, CodingKey {
     case countA = "n_a"
@@ -122,7 +122,7 @@ public struct GroupComparison: Codable, Sendable, Equatable {
   }
 
   /// Encodes all keys, with null for `nil`, so that readers can rely on them.
-  public func encode(to encoder: any Encoder) throws {
+  package func encode(to encoder: any Encoder) throws {
     var container = encoder.container(keyedBy: CodingKeys.self)
     try container.encode(countA, forKey: .countA)
     try container.encode(countB, forKey: .countB)
@@ -141,27 +141,27 @@ public struct GroupComparison: Codable, Sendable, Equatable {
     try container.encode(shapiroB, forKey: .shapiroB)
   }
 
-  public var interval: ConfidenceInterval? {
+  package var interval: ConfidenceInterval? {
     guard let lowerShift, let upperShift else { return nil }
     return ConfidenceInterval(lower: lowerShift, upper: upperShift, confidence: 0.95)
   }
 
-  public var estimate: Estimate? { shift.map { Estimate(value: $0, interval: interval) } }
+  package var estimate: Estimate? { shift.map { Estimate(value: $0, interval: interval) } }
 
   /// Number of matched pairs, or the size of the smaller group.
-  public var sampleSize: Int { pairs ?? min(countA, countB) }
+  package var sampleSize: Int { pairs ?? min(countA, countB) }
 
   /// The smallest p-value that the test can reach with this sample size; `nil` if it is negligible.
-  public var smallestPossibleP: Double? {
+  package var smallestPossibleP: Double? {
     guard let pairs else { return Statistics.smallestPossibleP((countA, countB), isMatched: false) }
     return Statistics.smallestPossibleP((pairs, pairs), isMatched: true)
   }
 
   /// The level of significance in all outputs of the program.
-  public static let significanceLevel = 0.05
+  package static let significanceLevel = 0.05
 
   /// The interval must exclude 0 as well: with many ties, it can contain 0 although the p-value is small.
-  public func isSignificant(adjustedP: Double) -> Bool {
+  package func isSignificant(adjustedP: Double) -> Bool {
     guard adjustedP < Self.significanceLevel else { return false }
     guard let interval else { return true }
     return interval.lower > 0 || interval.upper < 0
@@ -170,7 +170,7 @@ public struct GroupComparison: Codable, Sendable, Equatable {
 
 /// The smallest p-value that the signed-rank test (matched) or the Mann-Whitney test can reach with these sample sizes.
 /// `nil` if the samples are so large that the tests are not exact; the smallest p-value is then negligible.
-public func smallestPossibleP(_ counts: (Int, Int), isMatched: Bool) -> Double? {
+package func smallestPossibleP(_ counts: (Int, Int), isMatched: Bool) -> Double? {
   let smaller = min(counts.0, counts.1)
   let larger = max(counts.0, counts.1)
   // Of the 2^n equally likely ways to assign signs to n differences, two are the most extreme.
@@ -184,7 +184,7 @@ public func smallestPossibleP(_ counts: (Int, Int), isMatched: Bool) -> Double? 
 /// Compares group `b` with the baseline `a`: the Wilcoxon signed-rank test for matched pairs, the Mann-Whitney test
 /// otherwise. Infinite values count in ranks and medians; statistics that they leave undefined are `nil`.
 /// - Parameter pairs: matched values of `a` and `b`; empty for independent groups.
-public func compareGroups(_ a: [Double], _ b: [Double], pairs: [(Double, Double)] = []) throws -> GroupComparison {
+package func compareGroups(_ a: [Double], _ b: [Double], pairs: [(Double, Double)] = []) throws -> GroupComparison {
   try requireNumbers(a, called: SampleName.first)
   try requireNumbers(b, called: SampleName.second)
   let quartilesA = try quartiles(a)
@@ -218,7 +218,7 @@ public func compareGroups(_ a: [Double], _ b: [Double], pairs: [(Double, Double)
 /// Statistics 6, 1979). The smallest of m p-values is multiplied by m, the next by m - 1, and so on. Adjusted values
 /// never decrease along this order and don't exceed 1.
 /// - Parameter pValues: `nil` stands for a test that wasn't done; it stays `nil` and doesn't count in m.
-public func holm(_ pValues: [Double?]) throws -> [Double?] {
+package func holm(_ pValues: [Double?]) throws -> [Double?] {
   for case let p? in pValues where !(0...1).contains(p) {
     throw StatisticsError("p-values", .unexpected(expected: "numbers from 0 to 1", found: "\(p)"))
   }

@@ -1,16 +1,16 @@
 /// The numbers of observations by true and predicted class.
-public struct ConfusionMatrix: Sendable {
+package struct ConfusionMatrix: Sendable {
   /// `counts[a][b]` observations of class a were predicted to be of class b.
-  public private(set) var counts: [[Int]]
+  package private(set) var counts: [[Int]]
 
-  public init(classCount: Int, trueClasses: [Int], predictedClasses: [Int]) {
+  package init(classCount: Int, trueClasses: [Int], predictedClasses: [Int]) {
     counts = [[Int]](repeating: [Int](repeating: 0, count: classCount), count: classCount)
     for (trueClass, predictedClass) in zip(trueClasses, predictedClasses) {
       counts[trueClass][predictedClass] += 1
     }
   }
 
-  public func observationCount(of classIndex: Int) -> Int {
+  package func observationCount(of classIndex: Int) -> Int {
     counts[classIndex].reduce(0, +)
   }
 
@@ -18,18 +18,18 @@ public struct ConfusionMatrix: Sendable {
 
   // Rates with Wilson's intervals; `nil` without observations.
 
-  public var accuracy: Estimate? {
+  package var accuracy: Estimate? {
     let correctCount = counts.indices.reduce(0) { $0 + counts[$1][$1] }
     return rate(correctCount, of: observationCount)
   }
 
   /// The fraction of the observations of a class that are recognized, also called recall.
-  public func sensitivity(of classIndex: Int) -> Estimate? {
+  package func sensitivity(of classIndex: Int) -> Estimate? {
     rate(counts[classIndex][classIndex], of: observationCount(of: classIndex))
   }
 
   /// The fraction of the observations of all other classes that aren't mistaken for the class.
-  public func specificity(of classIndex: Int) -> Estimate? {
+  package func specificity(of classIndex: Int) -> Estimate? {
     let others = counts.indices.filter { $0 != classIndex }
     let otherCount = others.reduce(0) { $0 + observationCount(of: $1) }
     let mistakenCount = others.reduce(0) { $0 + counts[$1][classIndex] }
@@ -41,7 +41,7 @@ public struct ConfusionMatrix: Sendable {
   /// The interval combines the Wilson intervals of the classes (Zou and Donner, Statistics in Medicine 27, 2008), like
   /// Newcombe's method for the difference of two rates: the distance from the mean to each end is the root of the
   /// summed squares of the classes' distances, divided by the number of classes.
-  public var balancedAccuracy: Estimate? {
+  package var balancedAccuracy: Estimate? {
     let sensitivities = counts.indices.compactMap(sensitivity)
     guard sensitivities.count > 1 else { return nil }
     let count = Double(sensitivities.count)

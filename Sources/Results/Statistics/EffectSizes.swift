@@ -2,7 +2,7 @@
 /// Power Analysis for the Behavioral Sciences, 1988, with Bessel's correction in both variances).
 ///
 /// If one sample has a single value, the unit is the other sample's standard deviation.
-public func cohenD(_ a: [Double], _ b: [Double]) throws -> Double {
+package func cohenD(_ a: [Double], _ b: [Double]) throws -> Double {
   try requireFiniteNumbers(a, called: SampleName.first)
   try requireFiniteNumbers(b, called: SampleName.second)
   guard a.count + b.count >= 3 else {

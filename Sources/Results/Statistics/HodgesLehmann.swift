@@ -6,7 +6,7 @@
 /// Statistical Methods, chapter 3). The distribution of W is exact for up to 50 differences without zeros and ties, and
 /// normal otherwise. The variance of the normal distribution ignores ties, which can only widen the interval.
 /// - Parameter differences: see `pairedDifferences(_:)`.
-public func hodgesLehmannPaired(_ differences: [Double], confidence: Double = 0.95) throws -> Estimate {
+package func hodgesLehmannPaired(_ differences: [Double], confidence: Double = 0.95) throws -> Estimate {
   try requireFiniteNumbers(differences, called: SampleName.differences)
   try requireFraction(confidence, called: "confidence")
   let sorted = equalizingTies(differences).sorted()
@@ -41,7 +41,7 @@ public func hodgesLehmannPaired(_ differences: [Double], confidence: Double = 0.
 /// 1) <= (1 - confidence) / 2 (Moses, in Walker and Lev, Statistical Inference, 1953). The distribution of U is exact
 /// for up to 50 values per sample without ties, and normal otherwise. The variance of the normal distribution ignores
 /// ties, which can only widen the interval (Noether, Journal of the American Statistical Association 62, 1967).
-public func hodgesLehmannShift(_ a: [Double], _ b: [Double], confidence: Double = 0.95) throws -> Estimate {
+package func hodgesLehmannShift(_ a: [Double], _ b: [Double], confidence: Double = 0.95) throws -> Estimate {
   try requireFiniteNumbers(a, called: SampleName.first)
   try requireFiniteNumbers(b, called: SampleName.second)
   try requireFraction(confidence, called: "confidence")

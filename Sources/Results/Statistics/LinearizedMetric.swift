@@ -2,13 +2,13 @@
 ///
 /// The influences determine the variance of the metric (Taylor linearization; Deville, Survey Methodology 25, 1999).
 /// For the AUROC of two classes, this is the variance of DeLong et al. (Biometrics 44, 1988).
-public struct LinearizedMetric: Sendable {
-  public var value: Double
+package struct LinearizedMetric: Sendable {
+  package var value: Double
 
   /// One per observation. Missing ones at the end are 0.
-  public var influences: [Double]
+  package var influences: [Double]
 
-  public init(value: Double, influences: [Double]) {
+  package init(value: Double, influences: [Double]) {
     self.value = value
     self.influences = influences
   }
@@ -16,7 +16,7 @@ public struct LinearizedMetric: Sendable {
   /// Creates the mean of the observations or, with strata such as classes, the mean of their means.
   /// - Parameter observations: `nil` for those that do not count.
   /// - Returns: `nil` if no observation counts.
-  public init?(meanOf observations: [Double?], strata: [Int]? = nil) {
+  package init?(meanOf observations: [Double?], strata: [Int]? = nil) {
     var totals: [Int: (sum: Double, count: Double)] = [:]
     for (index, observation) in observations.enumerated() {
       guard let observation else { continue }
@@ -36,7 +36,7 @@ public struct LinearizedMetric: Sendable {
 
   /// Returns the metric with an influence per cluster, such as a patient, instead of per observation.
   /// - Parameter clusters: for each observation, the number of its cluster, from 0.
-  public func clustered(by clusters: [Int]) -> LinearizedMetric {
+  package func clustered(by clusters: [Int]) -> LinearizedMetric {
     var sums = [Double](repeating: 0, count: (clusters.max() ?? -1) + 1)
     for (cluster, influence) in zip(clusters, influences) {
       sums[cluster] += influence
@@ -54,7 +54,7 @@ public struct LinearizedMetric: Sendable {
   }
 
   /// The mean of some metrics of the same observations; `nil` if there are none.
-  public static func mean(_ metrics: [LinearizedMetric]) -> LinearizedMetric? {
+  package static func mean(_ metrics: [LinearizedMetric]) -> LinearizedMetric? {
     guard var sum = metrics.first else { return nil }
     for metric in metrics.dropFirst() {
       sum.add(metric)

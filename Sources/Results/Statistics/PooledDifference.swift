@@ -1,15 +1,15 @@
 /// The results of an arm's models, and how the models were tested.
-public struct ModelScores: Sendable {
+package struct ModelScores: Sendable {
   /// By replicate, with an influence per patient. Without influences, only the scatter of the models is known.
-  public var byReplicate: [Int: LinearizedMetric]
+  package var byReplicate: [Int: LinearizedMetric]
 
   /// In a cross-validation, replicate k is tested on fold k modulo this number; `nil` for a single split.
-  public var foldCount: Int?
+  package var foldCount: Int?
 
   /// The number of independent patients, or images, on which any of the models was tested.
-  public var patientCount: Int
+  package var patientCount: Int
 
-  public init(byReplicate: [Int: LinearizedMetric], foldCount: Int?, patientCount: Int) {
+  package init(byReplicate: [Int: LinearizedMetric], foldCount: Int?, patientCount: Int) {
     self.byReplicate = byReplicate
     self.foldCount = foldCount
     self.patientCount = patientCount
@@ -25,7 +25,7 @@ public struct ModelScores: Sendable {
   /// Returns the mean of the models, with its 95 % interval over the patients: what these models would reach on other
   /// patients like them. The interval is Wilson's for the effective number of patients (Korn and Graubard, Survey
   /// Methodology 24, 1998), or a t interval unless the metric `isFraction`. Returns `nil` without models.
-  public func mean(isFraction: Bool) -> Estimate? {
+  package func mean(isFraction: Bool) -> Estimate? {
     guard let mean = LinearizedMetric.mean(units.sortedValues) else { return nil }
     guard patientCount > 1, !mean.influences.isEmpty else { return Estimate(value: mean.value) }
     let value = mean.value
@@ -57,35 +57,35 @@ public struct ModelScores: Sendable {
 ///
 /// Both contain the chance errors of single models on single patients, so that the test is somewhat conservative. It is
 /// a t-test with Satterthwaite's degrees of freedom.
-public struct PooledDifference: Sendable {
+package struct PooledDifference: Sendable {
   /// The mean of the reference's models that are compared.
-  public let reference: Double
+  package let reference: Double
 
   /// The mean of the arm's models that are compared.
-  public let arm: Double
+  package let arm: Double
 
   /// 0 if the influences of the patients are unknown.
-  public let patientCount: Int
+  package let patientCount: Int
 
-  public let patientVariance: Double
+  package let patientVariance: Double
 
   /// The number of folds or, for a single split, of pairs or of the models in the smaller arm.
-  public let unitCount: Int
+  package let unitCount: Int
 
   /// `nil` for a single unit: the interval and p-value then describe these models, and not their arms.
-  public let modelVariance: Double?
+  package let modelVariance: Double?
 
   /// The 95 % confidence interval of `arm - reference`; `nil` if neither variance is known.
-  public let interval: ConfidenceInterval?
+  package let interval: ConfidenceInterval?
 
   /// Two-sided.
-  public let p: Double
+  package let p: Double
 
-  public var variance: Double { patientVariance + (modelVariance ?? 0) }
+  package var variance: Double { patientVariance + (modelVariance ?? 0) }
 
   /// - Parameter isMatched: whether models of the same replicate are pairs. Those without a partner are then left out.
   /// - Returns: `nil` if there is nothing to compare.
-  public init?(_ arm: ModelScores, minus reference: ModelScores, isMatched: Bool) {
+  package init?(_ arm: ModelScores, minus reference: ModelScores, isMatched: Bool) {
     var arm = arm
     var reference = reference
     if isMatched {

@@ -1,6 +1,6 @@
 /// Result of the two-sided Mann-Whitney U test.
-public struct MannWhitney: Codable, Sendable, Equatable {
-  public enum Method: String, Codable, Sendable {
+package struct MannWhitney: Codable, Sendable, Equatable {
+  package enum Method: String, Codable, Sendable {
     /// Exact distribution of U, for samples without ties.
     case exact
 
@@ -9,19 +9,19 @@ public struct MannWhitney: Codable, Sendable, Equatable {
   }
 
   /// Number of pairs in which the first sample's value is higher, ties counting one half.
-  public var u: Double
+  package var u: Double
 
   /// Probability of a U at least this far from its mean if both samples have the same distribution.
-  public var p: Double
+  package var p: Double
 
-  public var method: Method
+  package var method: Method
 }
 
 /// Mann-Whitney U test, two-sided: whether one of two independent samples tends to be higher, without assumptions about
 /// their distributions (Mann and Whitney, Annals of Mathematical Statistics 18, 1947).
 ///
 /// By SciPy's rule, the p-value is exact if the smaller sample has at most 8 values and there are no ties.
-public func mannWhitney(_ a: [Double], _ b: [Double]) throws -> MannWhitney {
+package func mannWhitney(_ a: [Double], _ b: [Double]) throws -> MannWhitney {
   try requireNumbers(a, called: SampleName.first)
   try requireNumbers(b, called: SampleName.second)
   let pooled = Midranks(a + b)
@@ -49,7 +49,7 @@ public func mannWhitney(_ a: [Double], _ b: [Double]) throws -> MannWhitney {
 /// ties, and for up to 13 differences otherwise. If all differences are 0, it is 1. Infinite differences have the
 /// highest ranks.
 /// - Parameter differences: see `pairedDifferences(_:)`.
-public func wilcoxonSignedRank(_ differences: [Double]) throws -> Double {
+package func wilcoxonSignedRank(_ differences: [Double]) throws -> Double {
   try requireNumbers(differences, called: SampleName.differences)
   let nonzero = differences.filter { $0 != 0 }
   guard !nonzero.isEmpty else { return 1 }

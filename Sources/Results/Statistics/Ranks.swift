@@ -22,7 +22,7 @@ func equalizingTies(_ values: [Double], scales: [Double]? = nil) -> [Double] {
 }
 
 /// Differences of matched pairs, second value minus first, without rounding errors that would break ties.
-public func pairedDifferences(_ pairs: [(Double, Double)]) -> [Double] {
+package func pairedDifferences(_ pairs: [(Double, Double)]) -> [Double] {
   let differences = pairs.map { first, second in second - first }
   let scales = pairs.map { first, second in max(abs(first), abs(second)) }
   return equalizingTies(differences, scales: scales)

@@ -1,17 +1,17 @@
-public struct RateInterval: Codable, Sendable, Equatable {
+package struct RateInterval: Codable, Sendable, Equatable {
   /// Number of trials with the event, and number of trials.
-  public var count: Int
+  package var count: Int
 
-  public var total: Int
-  public var rate: Double
+  package var total: Int
+  package var rate: Double
 
   /// Within 0...1 and never a single point: 0 of 10 doesn't prove that the event is impossible.
-  public var interval: ConfidenceInterval
+  package var interval: ConfidenceInterval
 }
 
 /// Estimates the rate of an event with the score interval: all rates r for which |rate - r| <= z sqrt(r (1 - r) /
 /// total), where z is the normal quantile (Wilson, Journal of the American Statistical Association 22, 1927).
-public func rateInterval(_ count: Int, of total: Int, confidence: Double = 0.95) throws -> RateInterval {
+package func rateInterval(_ count: Int, of total: Int, confidence: Double = 0.95) throws -> RateInterval {
   guard total > 0 else { throw StatisticsError("trials", .tooFew(needed: 1, found: total)) }
   guard (0...total).contains(count) else {
     throw StatisticsError("events", .unexpected(expected: "a count from 0 to \(total)", found: "\(count)"))
@@ -34,18 +34,18 @@ func wilsonInterval(_ rate: Double, observations n: Double, confidence: Double =
     confidence: confidence)
 }
 
-public struct RateDifference: Codable, Sendable, Equatable {
+package struct RateDifference: Codable, Sendable, Equatable {
   /// First rate minus second rate.
-  public var difference: Double
+  package var difference: Double
 
-  public var interval: ConfidenceInterval
+  package var interval: ConfidenceInterval
 }
 
 /// Compares two independent rates (method 10 of Newcombe, Statistics in Medicine 17, 1998).
 ///
 /// The lower end of the interval is the difference minus sqrt(x^2 + y^2), where x is the distance from the first rate
 /// to the lower end of its Wilson interval, and y that from the second rate to its upper end.
-public func rateDifference(_ a: RateInterval, _ b: RateInterval) throws -> RateDifference {
+package func rateDifference(_ a: RateInterval, _ b: RateInterval) throws -> RateDifference {
   guard a.interval.confidence == b.interval.confidence else {
     throw StatisticsError(
       "rates",
@@ -72,7 +72,7 @@ public func rateDifference(_ a: RateInterval, _ b: RateInterval) throws -> RateD
 /// as much as the mean of the clusters does (Korn and Graubard, Survey Methodology 24, 1998). It is at least the number
 /// of clusters, and at most the number of trials.
 /// - Parameter rates: the rate in each cluster, 0...1.
-public func clusteredRate(_ rates: [Double], trialsPerCluster: Int) throws -> Estimate {
+package func clusteredRate(_ rates: [Double], trialsPerCluster: Int) throws -> Estimate {
   guard !rates.isEmpty else { throw StatisticsError("clusters", .tooFew(needed: 1, found: 0)) }
   guard trialsPerCluster > 0 else { throw StatisticsError("trials", .tooFew(needed: 1, found: trialsPerCluster)) }
   if let rate = rates.first(where: { !(0...1).contains($0) }) {
@@ -93,7 +93,7 @@ public func clusteredRate(_ rates: [Double], trialsPerCluster: Int) throws -> Es
 ///
 /// The interval is Wilson's for the effective number of observations, as above. For few clusters, it is wider by the
 /// ratio of the quantiles of Student's t distribution, since the variance is then uncertain.
-public func clusteredRate(_ outcomes: [Bool], clusters: [Int]) throws -> Estimate {
+package func clusteredRate(_ outcomes: [Bool], clusters: [Int]) throws -> Estimate {
   precondition(outcomes.count == clusters.count, "expected a cluster per observation")
   let independent = try rateInterval(outcomes.count { $0 }, of: outcomes.count)
   let rate = independent.rate

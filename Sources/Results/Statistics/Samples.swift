@@ -2,7 +2,7 @@ import Foundation
 
 /// Arithmetic mean, accurate to the last digit or two for any length and scale (Neumaier's compensated sum, 1974).
 /// Infinite if a value is infinite, NaN if there are infinities of both signs.
-public func mean(_ sample: [Double]) throws -> Double {
+package func mean(_ sample: [Double]) throws -> Double {
   try requireNumbers(sample, called: "sample")
   guard sample.allSatisfy(\.isFinite) else { return sample.reduce(0, +) }
   let exponent = binaryExponent(ofLargest: sample)
@@ -42,17 +42,17 @@ func scaled(_ values: [Double], byPowerOfTwo exponent: Int) -> [Double] {
 
 /// Quantile, interpolated linearly between order statistics (type 7 of Hyndman and Fan, The American Statistician 50,
 /// 1996; NumPy's default). NaN only between infinities of opposite sign.
-public func quantile(_ sample: [Double], _ probability: Double) throws -> Double {
+package func quantile(_ sample: [Double], _ probability: Double) throws -> Double {
   precondition((0...1).contains(probability), "a probability is within 0...1")
   try requireNumbers(sample, called: "sample")
   return quantile(sorted: sample.sorted(), probability)
 }
 
-public func median(_ sample: [Double]) throws -> Double {
+package func median(_ sample: [Double]) throws -> Double {
   try quantile(sample, 0.5)
 }
 
-public func quartiles(_ sample: [Double]) throws -> (lower: Double, median: Double, upper: Double) {
+package func quartiles(_ sample: [Double]) throws -> (lower: Double, median: Double, upper: Double) {
   try requireNumbers(sample, called: "sample")
   let sorted = sample.sorted()
   return (quantile(sorted: sorted, 0.25), quantile(sorted: sorted, 0.5), quantile(sorted: sorted, 0.75))

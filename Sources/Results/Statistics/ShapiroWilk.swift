@@ -1,16 +1,16 @@
 import Foundation
 
-public struct ShapiroWilk: Codable, Sendable, Equatable {
+package struct ShapiroWilk: Codable, Sendable, Equatable {
   /// 1 if the ordered values match those expected of a normal sample.
-  public var w: Double
+  package var w: Double
 
   /// Probability of a W this low or lower if the values are normally distributed.
-  public var p: Double
+  package var p: Double
 }
 
 /// Shapiro-Wilk test: whether a sample may come from a normal distribution (Shapiro and Wilk, Biometrika 52, 1965;
 /// weights and p-value by Royston, Algorithm AS R94, Applied Statistics 44, 1995).
-public func shapiroWilk(_ sample: [Double]) throws -> ShapiroWilk {
+package func shapiroWilk(_ sample: [Double]) throws -> ShapiroWilk {
   let subject = "sample"
   try requireFiniteNumbers(sample, atLeast: 3, called: subject)
   // Royston's approximations were not fitted for larger samples.

@@ -1,8 +1,8 @@
 /// Thrown by all statistics for empty samples, NaN, and other numbers for which they are undefined. Its description is
 /// one line for users.
-public struct StatisticsError: Error, Equatable, Sendable, CustomStringConvertible {
+package struct StatisticsError: Error, Equatable, Sendable, CustomStringConvertible {
   /// Positions start at 1.
-  public enum Problem: Equatable, Sendable {
+  package enum Problem: Equatable, Sendable {
     case tooFew(needed: Int, found: Int)
     case tooMany(limit: Int, found: Int)
     case notANumber(position: Int)
@@ -16,16 +16,16 @@ public struct StatisticsError: Error, Equatable, Sendable, CustomStringConvertib
   }
 
   /// Name of the input in the message: "first sample", "sample", "samples".
-  public var subject: String
+  package var subject: String
 
-  public var problem: Problem
+  package var problem: Problem
 
-  public init(_ subject: String, _ problem: Problem) {
+  package init(_ subject: String, _ problem: Problem) {
     self.subject = subject
     self.problem = problem
   }
 
-  public var description: String {
+  package var description: String {
     switch problem {
     case .tooFew(let needed, let found): "\(subject): expected at least \(needed) numbers, found \(found)"
     case .tooMany(let limit, let found): "\(subject): expected at most \(limit) numbers, found \(found)"

@@ -1,27 +1,27 @@
 /// Comparison of two independent groups in which failed trials count as the worst outcomes. Excluding them instead
 /// would favor a group that loses its bad trials.
-public struct WorstRankComparison: Codable, Sendable, Equatable {
+package struct WorstRankComparison: Codable, Sendable, Equatable {
   /// Failure rates; `count` is the number of failed trials.
-  public var failuresA: RateInterval
+  package var failuresA: RateInterval
 
-  public var failuresB: RateInterval
+  package var failuresB: RateInterval
 
   /// Failure rate of the first group minus that of the second.
-  public var failureDifference: RateDifference
+  package var failureDifference: RateDifference
 
   /// Mann-Whitney test of all trials, with failures ranked worst.
-  public var mannWhitney: MannWhitney
+  package var mannWhitney: MannWhitney
 
   /// Rank-biserial correlation, -1...1; positive if the first group tends to be higher.
-  public var rankBiserial: Double
+  package var rankBiserial: Double
 
   /// Probability that a trial of the first group has a higher value than one of the second.
-  public var commonLanguage: Double
+  package var commonLanguage: Double
 }
 
 /// Compares two independent groups with failed trials (`nil`) ranked below every value, or above it if lower is better,
 /// and tied with each other (worst-rank scores; Lachin, Controlled Clinical Trials 20, 1999).
-public func worstRankComparison(
+package func worstRankComparison(
   _ a: [Double?], _ b: [Double?], higherIsBetter: Bool = true
 ) throws -> WorstRankComparison {
   // Failures count as numbers here, since a group may consist of failures only.

@@ -1,14 +1,14 @@
 import Foundation
 
 /// A trial that has ended.
-public struct Observation: Sendable {
+package struct Observation: Sendable {
   /// In the unit cube; in a dimension with choices, the midpoint of one.
-  public var point: [Double]
+  package var point: [Double]
 
   /// To maximize; `nil` for a failed trial.
-  public var value: Double?
+  package var value: Double?
 
-  public init(point: [Double], value: Double?) {
+  package init(point: [Double], value: Double?) {
     self.point = point
     self.value = value
   }
@@ -27,7 +27,7 @@ public struct Observation: Sendable {
 ///
 /// A suggestion depends only on the sampler and the arguments, so that an interrupted search resumes with the same
 /// points.
-public struct BayesianSampler: Sendable {
+package struct BayesianSampler: Sendable {
   private let space: [SearchDimension]
   private let sequence: SobolSampler
 
@@ -37,7 +37,7 @@ public struct BayesianSampler: Sendable {
   private static let candidateCount = 512
 
   /// - Parameter space: up to 16 dimensions, as the Sobol sequence supports.
-  public init(space: [SearchDimension], seed: UInt64) {
+  package init(space: [SearchDimension], seed: UInt64) {
     self.space = space
     sequence = SobolSampler(dimensions: space.count, seed: seed)
   }
@@ -46,7 +46,7 @@ public struct BayesianSampler: Sendable {
   ///   - index: the number of the trial, from 0.
   ///   - pending: the points of running trials.
   /// - Returns: one coordinate per dimension, each in 0...1.
-  public func point(_ index: Int, observed: [Observation] = [], pending: [[Double]] = []) -> [Double] {
+  package func point(_ index: Int, observed: [Observation] = [], pending: [[Double]] = []) -> [Double] {
     guard index >= initialPointCount, let worst = observed.compactMap(\.value).min() else {
       return space.snapped(sequence.point(index))
     }

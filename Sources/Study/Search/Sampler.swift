@@ -2,16 +2,16 @@ import Randomness
 
 /// Independent points, uniform in the unit cube. More efficient than a grid if only some dimensions matter (Bergstra
 /// and Bengio, 2012, "Random search for hyper-parameter optimization").
-public struct RandomSampler: Sendable {
+package struct RandomSampler: Sendable {
   private let dimensions: Int
   private let seed: UInt64
 
-  public init(dimensions: Int, seed: UInt64) {
+  package init(dimensions: Int, seed: UInt64) {
     self.dimensions = dimensions
     self.seed = seed
   }
 
-  public func point(_ index: Int) -> [Double] {
+  package func point(_ index: Int) -> [Double] {
     var generator = SplitMix64(seed: seed, stream: index)
     return (0..<dimensions).map { _ in generator.uniform() }
   }
@@ -19,18 +19,18 @@ public struct RandomSampler: Sendable {
 
 /// All combinations of choices and of evenly spaced levels of continuous dimensions. The last dimension varies fastest.
 /// Repeats after its last point.
-public struct GridSampler {
+package struct GridSampler {
   /// In 0...1, for each dimension.
   private let axisPositions: [[Double]]
 
-  public init(space: [SearchDimension]) {
+  package init(space: [SearchDimension]) {
     axisPositions = space.map(\.gridPositions)
   }
 
   /// The number of different points.
-  public var count: Int { axisPositions.reduce(1) { $0 * $1.count } }
+  package var count: Int { axisPositions.reduce(1) { $0 * $1.count } }
 
-  public func point(_ index: Int) -> [Double] {
+  package func point(_ index: Int) -> [Double] {
     var rest = index
     var point: [Double] = []
     for positions in axisPositions.reversed() {

@@ -1,7 +1,7 @@
 import Foundation
 
 /// The possible values of a hyperparameter, which positions in 0...1 map to, so that samplers see a unit cube.
-public enum SearchDimension: Sendable {
+package enum SearchDimension: Sendable {
   /// Equal steps are equal ratios, with 0 < low < high.
   case logarithmic(low: Double, high: Double)
 
@@ -13,7 +13,7 @@ public enum SearchDimension: Sendable {
   case choices([Double])
 
   /// - Parameter position: in 0...1.
-  public func value(at position: Double) -> Double {
+  package func value(at position: Double) -> Double {
     switch self {
     case .logarithmic(let low, let high): geometricInterpolation(from: low, to: high, at: position)
     case .linear(let low, let high): min(low + (high - low) * position, high)
@@ -22,7 +22,7 @@ public enum SearchDimension: Sendable {
   }
 
   /// The inverse of `value(at:)`; `nil` if the dimension does not contain the value.
-  public func position(of value: Double) -> Double? {
+  package func position(of value: Double) -> Double? {
     switch self {
     case .logarithmic(let low, let high):
       low <= value && value <= high ? log(value / low) / log(high / low) : nil

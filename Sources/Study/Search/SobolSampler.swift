@@ -5,19 +5,19 @@ import Randomness
 /// A seed applies Owen's nested uniform scrambling (1995, "Randomly permuted (t, m, s)-nets and (t, s)-sequences"):
 /// each binary digit of a coordinate is flipped at random, depending on the more significant digits. The sequence still
 /// covers the cube evenly.
-public struct SobolSampler: Sendable {
+package struct SobolSampler: Sendable {
   private let dimensions: Int
 
   /// Of the scrambling; `nil` for the plain sequence, whose first point is the origin.
   private let seed: UInt64?
 
-  public init(dimensions: Int, seed: UInt64?) {
+  package init(dimensions: Int, seed: UInt64?) {
     self.dimensions = dimensions
     self.seed = seed
   }
 
   /// In Gray code order (Antonov and Saleev, 1979). Repeats after 2^32 points.
-  public func point(_ index: Int) -> [Double] {
+  package func point(_ index: Int) -> [Double] {
     let index = UInt32(truncatingIfNeeded: index)
     let gray = index ^ (index >> 1)
     return (0..<dimensions).map { dimension in

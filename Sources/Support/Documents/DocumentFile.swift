@@ -105,16 +105,16 @@ extension DocumentField {
 }
 
 /// An error in a document, in one line: `FILE:LINE: FIELD: PROBLEM`.
-public struct DocumentError: Error, Equatable, Sendable, CustomStringConvertible, LocalizedError {
-  public let file: String
+package struct DocumentError: Error, Equatable, Sendable, CustomStringConvertible, LocalizedError {
+  package let file: String
 
   /// From 1; `nil` for the file as a whole.
-  public let line: Int?
+  package let line: Int?
 
   /// The path of the field, such as `experiments[0].arms[1].epochs`; `nil` if no single field is affected.
-  public let field: String?
+  package let field: String?
 
-  public let problem: String
+  package let problem: String
 
   package init(file: String, line: Int? = nil, field: String? = nil, _ problem: String) {
     self.file = file
@@ -123,10 +123,10 @@ public struct DocumentError: Error, Equatable, Sendable, CustomStringConvertible
     self.problem = problem
   }
 
-  public var description: String {
+  package var description: String {
     let location = line.map { "\(file):\($0)" } ?? file
     return ([location] + [field, problem].compactMap { $0 }).joined(separator: ": ")
   }
 
-  public var errorDescription: String? { description }
+  package var errorDescription: String? { description }
 }

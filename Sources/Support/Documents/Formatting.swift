@@ -1,6 +1,6 @@
 extension Double {
   /// `0.4 s`, `42 s`, `3 min 05 s` or `2 h 07 min`; `unknown` if they are negative, NaN, or at least a billion.
-  public var formattedDuration: String {
+  package var formattedDuration: String {
     guard isFinite, self >= 0, self < 1e9 else { return "unknown" }
     let tenths = (self * 10).rounded() / 10
     if tenths < 10, tenths != tenths.rounded() { return "\(tenths) s" }
@@ -20,7 +20,7 @@ extension Double {
 
 extension Int {
   /// The number with a noun that has a regular plural: `1 trial`, `3 trials`.
-  public func counted(_ noun: String) -> String {
+  package func counted(_ noun: String) -> String {
     "\(self) \(noun)\(self == 1 ? "" : "s")"
   }
 }

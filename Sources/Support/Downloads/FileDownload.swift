@@ -2,14 +2,14 @@ import CCurl
 import Foundation
 
 /// The reason why a download failed, such as `Couldn't resolve host name`.
-public struct DownloadError: Error, CustomStringConvertible, Equatable {
-  public let description: String
+package struct DownloadError: Error, CustomStringConvertible, Equatable {
+  package let description: String
 }
 
 /// Downloads a file with libcurl, which follows redirects and uses the proxy that the environment names.
 ///
 /// Connections that do not answer or stall end after half a minute.
-public final class FileDownload {
+package final class FileDownload {
   /// Where Debian, Red Hat, SUSE and Alpine keep the certificates that they trust.
   private static let certificateFiles = [
     "/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem",
@@ -20,13 +20,13 @@ public final class FileDownload {
   private let reportProgress: (_ bytes: Int) -> Void
 
   /// - Parameter reportProgress: called with the size of the part that has been received.
-  public init(from source: String, reportProgress: @escaping (_ bytes: Int) -> Void = { _ in }) {
+  package init(from source: String, reportProgress: @escaping (_ bytes: Int) -> Void = { _ in }) {
     self.source = source
     self.reportProgress = reportProgress
   }
 
   /// If an error is thrown, there is no file at `target`.
-  public func write(to target: URL) throws(DownloadError) {
+  package func write(to target: URL) throws(DownloadError) {
     guard let handle = curl_easy_init() else { throw DownloadError(description: "libcurl cannot be initialized") }
     defer { curl_easy_cleanup(handle) }
     // `e` keeps the file from child processes.

@@ -2,7 +2,7 @@ import CSodium
 import Foundation
 
 /// A hash function that is updated with data in several parts.
-public protocol HashFunction {
+package protocol HashFunction {
   init()
 
   mutating func update(_ bytes: UnsafeRawBufferPointer)
@@ -12,17 +12,17 @@ public protocol HashFunction {
 }
 
 extension HashFunction {
-  public var hexDigest: String {
+  package var hexDigest: String {
     digest.map { byte in String(byte / 16, radix: 16) + String(byte % 16, radix: 16) }.joined()
   }
 
-  public mutating func update(_ text: String) {
+  package mutating func update(_ text: String) {
     var text = text
     text.withUTF8 { update(UnsafeRawBufferPointer($0)) }
   }
 
   /// Does not copy the data, which may be a memory-mapped file.
-  public mutating func update(_ data: Data) {
+  package mutating func update(_ data: Data) {
     for region in data.regions {
       region.withUnsafeBytes { update($0) }
     }
@@ -30,21 +30,21 @@ extension HashFunction {
 }
 
 /// SHA-256, for digests that other tools compute too: of datasets, weights, and scripts in content security policies.
-public struct SHA256: HashFunction {
+package struct SHA256: HashFunction {
   private var state = crypto_hash_sha256_state()
 
-  public init() {
+  package init() {
     // May be called repeatedly. Fails only without a source of random numbers, which hashing does not use.
     _ = sodium_init()
     crypto_hash_sha256_init(&state)
   }
 
-  public mutating func update(_ bytes: UnsafeRawBufferPointer) {
+  package mutating func update(_ bytes: UnsafeRawBufferPointer) {
     let start = bytes.baseAddress?.assumingMemoryBound(to: UInt8.self)
     crypto_hash_sha256_update(&state, start, UInt64(bytes.count))
   }
 
-  public var digest: [UInt8] {
+  package var digest: [UInt8] {
     var state = state
     var hash = [UInt8](repeating: 0, count: Int(crypto_hash_sha256_bytes()))
     crypto_hash_sha256_final(&state, &hash)
@@ -53,14 +53,14 @@ public struct SHA256: HashFunction {
 }
 
 /// BLAKE2b with 256 bits, like `b2sum -l 256`, for digests that only heatsweep compares. Faster than SHA-256.
-public final class BLAKE2b: HashFunction {
+package final class BLAKE2b: HashFunction {
   private static let size = 32
 
   /// An opaque pointer, since Swift does not import C types with an alignment of 64 bytes.
   private let state = OpaquePointer(
     UnsafeMutableRawPointer.allocate(byteCount: crypto_generichash_statebytes(), alignment: 64))
 
-  public init() {
+  package init() {
     _ = sodium_init()
     crypto_generichash_init(state, nil, 0, Self.size)
   }
@@ -69,32 +69,32 @@ public final class BLAKE2b: HashFunction {
     UnsafeMutableRawPointer(state).deallocate()
   }
 
-  public func update(_ bytes: UnsafeRawBufferPointer) {
+  package func update(_ bytes: UnsafeRawBufferPointer) {
     let start = bytes.baseAddress?.assumingMemoryBound(to: UInt8.self)
     crypto_generichash_update(state, start, UInt64(bytes.count))
   }
 
-  public var digest: [UInt8] {
+  package var digest: [UInt8] {
     var hash = [UInt8](repeating: 0, count: Self.size)
     crypto_generichash_final(state, &hash, hash.count)
     return hash
   }
 }
 
-public func blake2b(_ data: Data) -> String {
+package func blake2b(_ data: Data) -> String {
   var hash = BLAKE2b()
   hash.update(data)
   return hash.hexDigest
 }
 
-public func sha256(_ data: Data) -> String {
+package func sha256(_ data: Data) -> String {
   var hash = SHA256()
   hash.update(data)
   return hash.hexDigest
 }
 
 /// 64 hexadecimal digits for the concatenated parts.
-public func sha256(_ parts: [[UInt8]]) -> String {
+package func sha256(_ parts: [[UInt8]]) -> String {
   var hash = SHA256()
   for part in parts {
     part.withUnsafeBytes { hash.update($0) }
@@ -102,6 +102,6 @@ public func sha256(_ parts: [[UInt8]]) -> String {
   return hash.hexDigest
 }
 
-public func sha256(_ bytes: some Sequence<UInt8>) -> String {
+package func sha256(_ bytes: some Sequence<UInt8>) -> String {
   sha256([Array(bytes)])
 }

@@ -1,16 +1,16 @@
 import Foundation
 
 /// Atomic and durable writes: after a crash or power failure, a file has either its old or its new content.
-public enum DurableFile {
+package enum DurableFile {
   /// Writes `data` to a temporary file next to `path`, flushes it to disk and renames it.
   /// - Parameter mode: the file's permissions; `nil` for the user's default.
   /// - Throws: `FileError`. The old file remains unchanged, and the temporary file is removed.
-  public static func write(_ data: Data, to path: String, mode: mode_t? = nil) throws {
+  package static func write(_ data: Data, to path: String, mode: mode_t? = nil) throws {
     try write(to: path, mode: mode) { append in try append(data) }
   }
 
   /// Writes a file in parts, with the same guarantees.
-  public static func write(
+  package static func write(
     to path: String, mode: mode_t? = nil, _ content: (_ append: (Data) throws -> Void) throws -> Void
   ) throws {
     let temporary = temporaryPath(for: path)
@@ -28,7 +28,7 @@ public enum DurableFile {
   }
 
   /// Renames a file that was flushed to disk, and flushes its directory.
-  public static func rename(_ temporary: String, to path: String) throws {
+  package static func rename(_ temporary: String, to path: String) throws {
     FaultPoint.fileFlushed.hit()
     guard Foundation.rename(temporary, path) == 0 else { throw FileError(path: path, action: "rename", code: errno) }
     FaultPoint.fileRenamed.hit()
@@ -51,7 +51,7 @@ public enum DurableFile {
   }
 
   /// Removes files of processes that were killed, and those that are still being written: their `write` then fails.
-  public static func removeTemporaryFiles(in directory: String) {
+  package static func removeTemporaryFiles(in directory: String) {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
     for name in names where name.hasPrefix(".") && name.hasSuffix(".partial") {
       try? FileManager.default.removeItem(atPath: "\(directory)/\(name)")
@@ -60,27 +60,27 @@ public enum DurableFile {
 }
 
 /// A failed operation on a file. Its description is one line with the path, and with what to do about a full disk.
-public struct FileError: Error, Equatable, CustomStringConvertible {
-  public let path: String
+package struct FileError: Error, Equatable, CustomStringConvertible {
+  package let path: String
 
   /// The operation as a verb, such as `write`.
-  public let action: String
+  package let action: String
 
-  public let code: Int32
+  package let code: Int32
 
-  public init(path: String, action: String, code: Int32) {
+  package init(path: String, action: String, code: Int32) {
     self.path = path
     self.action = action
     self.code = code
   }
 
-  public var reason: String { String(cString: strerror(code)) }
+  package var reason: String { String(cString: strerror(code)) }
 
-  public var description: String {
+  package var description: String {
     isDiskFull ? "\(path): \(HeatsweepError.diskFullMessage)" : "\(path): cannot \(action) the file: \(reason)"
   }
 
-  public var isDiskFull: Bool { code == ENOSPC || code == EDQUOT }
+  package var isDiskFull: Bool { code == ENOSPC || code == EDQUOT }
 }
 
 /// A point in the program at which tests inject crashes: just before or after something becomes durable or is sent to

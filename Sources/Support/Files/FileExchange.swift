@@ -2,7 +2,7 @@ import Foundation
 
 /// Divides the computation of files among the hosts of a study. A file is identified by a key: a digest of everything
 /// that determines its bytes. The methods throw an error if the trial is cancelled.
-public protocol FileExchange: Sendable {
+package protocol FileExchange: Sendable {
   /// Returns the next step to get one of these files, of which this host has none.
   func nextStep(toGet keys: [String]) throws -> FileExchangeStep
 
@@ -16,7 +16,7 @@ public protocol FileExchange: Sendable {
   func log(_ line: String)
 }
 
-public enum FileExchangeStep: Sendable {
+package enum FileExchangeStep: Sendable {
   /// The caller computes the file and publishes it.
   case compute(key: String)
 

@@ -1,10 +1,10 @@
 import Foundation
 
 /// An error with a message of one line for the user: the file, field or option, the problem, and how to fix it.
-public struct HeatsweepError: Error, Equatable, CustomStringConvertible {
-  public let description: String
+package struct HeatsweepError: Error, Equatable, CustomStringConvertible {
+  package let description: String
 
-  public init(_ description: String) {
+  package init(_ description: String) {
     self.description = description
   }
 

@@ -4,7 +4,7 @@ import Synchronization
 /// Returns the results of `transform` for `0..<count`, in this order, computed on at most `threads` threads.
 ///
 /// Each thread takes the next index as soon as it is free, so that elements may take very different times.
-public func concurrentMap<Element>(_ count: Int, threads: Int, _ transform: @Sendable (Int) -> Element) -> [Element] {
+package func concurrentMap<Element>(_ count: Int, threads: Int, _ transform: @Sendable (Int) -> Element) -> [Element] {
   guard min(count, threads) > 1 else { return (0..<count).map(transform) }
   return [Element](unsafeUninitializedCapacity: count) { elements, initializedCount in
     // Safe to share: the counter hands out each index once, and all threads finish before the array is used.

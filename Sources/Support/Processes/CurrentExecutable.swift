@@ -3,16 +3,16 @@ import Foundation
 import Glibc
 
 /// The running program.
-public enum CurrentExecutable {
-  public static let version = "0.3.0"
+package enum CurrentExecutable {
+  package static let version = "0.3.0"
 
-  public static let path: String = {
+  package static let path: String = {
     let link = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
     return link ?? CommandLine.arguments[0]
   }()
 
   /// A digest of the program's file: coordinator and workers must be the same build to produce the same results.
-  public static func buildID(of program: String? = nil) throws -> String {
+  package static func buildID(of program: String? = nil) throws -> String {
     // Memory-mapped, since every worker computes this digest when it starts.
     guard let bytes = try? Data(contentsOf: URL(filePath: program ?? "/proc/self/exe"), options: .alwaysMapped) else {
       throw HeatsweepError("\(program ?? path): cannot read the program to identify its build")
@@ -20,7 +20,7 @@ public enum CurrentExecutable {
     return blake2b(bytes)
   }
 
-  public static func siblingPath(_ name: String) -> String {
+  package static func siblingPath(_ name: String) -> String {
     URL(filePath: path).deletingLastPathComponent().appending(path: name).path
   }
 
@@ -30,7 +30,7 @@ public enum CurrentExecutable {
   }
 
   /// For a shell.
-  public static var commandLine: String { CommandLine.arguments.map(\.shellWord).joined(separator: " ") }
+  package static var commandLine: String { CommandLine.arguments.map(\.shellWord).joined(separator: " ") }
 }
 
 /// Raises the limit of open files and connections, usually 1024, to 65,536, or as far as the system allows. Returns it.

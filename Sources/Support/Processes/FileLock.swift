@@ -5,7 +5,7 @@ import Foundation
 /// crash.
 ///
 /// It belongs to the open file, so that the process can close another descriptor of the file without releasing it.
-public final class FileLock: Sendable {
+package final class FileLock: Sendable {
   private let descriptor: Int32
 
   private init(_ path: String) throws {

@@ -3,25 +3,25 @@ import Foundation
 
 extension RandomGenerator {
   /// In [0, 1), a multiple of 2^-53.
-  public mutating func uniform() -> Double {
+  package mutating func uniform() -> Double {
     Double(next() >> 11) * 0x1p-53
   }
 
   /// The range must be finite and not empty.
-  public mutating func uniform(in range: Range<Double>) -> Double {
+  package mutating func uniform(in range: Range<Double>) -> Double {
     let number = range.lowerBound + (range.upperBound - range.lowerBound) * uniform()
     // The sum can round up to the bound that the range excludes.
     return number < range.upperBound ? number : range.upperBound.nextDown
   }
 
   /// The range must be finite.
-  public mutating func uniform(in range: ClosedRange<Double>) -> Double {
+  package mutating func uniform(in range: ClosedRange<Double>) -> Double {
     let number = range.lowerBound + (range.upperBound - range.lowerBound) * uniform()
     return min(number, range.upperBound)
   }
 
   /// In `0..<count`, without bias (Lemire, 2019, "Fast random integer generation in an interval"), or 0.
-  public mutating func uniform(below count: Int) -> Int {
+  package mutating func uniform(below count: Int) -> Int {
     let bound = UInt64(max(count, 0))
     var product = bound.multipliedFullWidth(by: next())
     if product.low < bound {
@@ -35,7 +35,7 @@ extension RandomGenerator {
   }
 
   /// By Fisher and Yates; empty if `count` is not positive.
-  public mutating func permutation(of count: Int) -> [Int] {
+  package mutating func permutation(of count: Int) -> [Int] {
     var order = Array(0..<max(count, 0))
     for position in order.indices.dropFirst().reversed() {
       order.swapAt(position, uniform(below: position + 1))
@@ -46,7 +46,7 @@ extension RandomGenerator {
 
 extension RandomGenerator {
   /// From the standard normal distribution, by the polar method (Marsaglia and Bray, 1964).
-  public mutating func normal() -> Double {
+  package mutating func normal() -> Double {
     if let spare = spareNormal {
       spareNormal = nil
       return spare
@@ -65,17 +65,17 @@ extension RandomGenerator {
 
 // Many numbers at once, for modules that are compiled without optimization.
 extension RandomGenerator {
-  public mutating func uniforms(_ count: Int, in range: ClosedRange<Double>) -> [Float] {
+  package mutating func uniforms(_ count: Int, in range: ClosedRange<Double>) -> [Float] {
     (0..<count).map { _ in Float(uniform(in: range)) }
   }
 
   /// From a normal distribution with a mean of 0.
-  public mutating func normals(_ count: Int, deviation: Double) -> [Float] {
+  package mutating func normals(_ count: Int, deviation: Double) -> [Float] {
     (0..<count).map { _ in Float(normal() * deviation) }
   }
 
   /// Numbers that are 0 with a probability, and otherwise `value`.
-  public mutating func zeros(_ count: Int, probability: Float, otherwise value: Float) -> [Float] {
+  package mutating func zeros(_ count: Int, probability: Float, otherwise value: Float) -> [Float] {
     (0..<count).map { _ in Float(uniform()) < probability ? 0 : value }
   }
 }

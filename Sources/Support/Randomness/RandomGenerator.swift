@@ -1,6 +1,6 @@
 /// A seeded random number generator with identical numbers on every machine: xoshiro256** (Blackman and Vigna, 2021,
 /// "Scrambled linear pseudorandom number generators"). Its state can be encoded in checkpoints.
-public struct RandomGenerator: RandomNumberGenerator, Sendable, Equatable {
+package struct RandomGenerator: RandomNumberGenerator, Sendable, Equatable {
   private var s0: UInt64
   private var s1: UInt64
   private var s2: UInt64
@@ -9,7 +9,7 @@ public struct RandomGenerator: RandomNumberGenerator, Sendable, Equatable {
   /// The second number of the last pair from the polar method, for the next call of `normal()`.
   var spareNormal: Double?
 
-  public init(seed: UInt64) {
+  package init(seed: UInt64) {
     var seeder = SplitMix64(seed: seed)
     s0 = seeder.next()
     s1 = seeder.next()
@@ -17,7 +17,7 @@ public struct RandomGenerator: RandomNumberGenerator, Sendable, Equatable {
     s3 = seeder.next()
   }
 
-  public mutating func next() -> UInt64 {
+  package mutating func next() -> UInt64 {
     let scrambled = Self.rotate(s1 &* 5, by: 7) &* 9
     let shifted = s1 << 17
     s2 ^= s0
@@ -40,7 +40,7 @@ extension RandomGenerator: Codable {
   }
 
   /// - Throws: `DecodingError` if the state is not four numbers, or all zeros, which would repeat forever.
-  public init(from decoder: any Decoder) throws {
+  package init(from decoder: any Decoder) throws {
     let container = try decoder.container(keyedBy: CodingKeys.self)
     let state = try container.decode([UInt64].self, forKey: .state)
     guard state.count == 4, state.contains(where: { $0 != 0 }) else {
@@ -54,7 +54,7 @@ extension RandomGenerator: Codable {
     spareNormal = try container.decodeIfPresent(Double.self, forKey: .spareNormal)
   }
 
-  public func encode(to encoder: any Encoder) throws {
+  package func encode(to encoder: any Encoder) throws {
     var container = encoder.container(keyedBy: CodingKeys.self)
     try container.encode([s0, s1, s2, s3], forKey: .state)
     try container.encodeIfPresent(spareNormal, forKey: .spareNormal)
@@ -66,7 +66,7 @@ extension RandomGenerator {
   ///
   /// The hash is FNV-1a of the path's UTF-8 bytes, starting from the mixed seed, and mixed again at the end. Every step
   /// is invertible, so that different seeds with the same path always give different results.
-  public static func derive(_ seed: UInt64, _ path: String...) -> UInt64 {
+  package static func derive(_ seed: UInt64, _ path: String...) -> UInt64 {
     let prime: UInt64 = 0x100_0000_01B3
     // This byte never occurs in UTF-8, so ("a", "bc") and ("ab", "c") differ.
     let separator: UInt64 = 0xFF

@@ -5,13 +5,13 @@ import SwiftProtobuf
 /// Writes the scalars, images and hyperparameters of one run for TensorBoard, like PyTorch's class of the same name.
 ///
 /// Appends to the events that the run's directory already has.
-public final class SummaryWriter {
-  public private(set) var lastSteps: [String: Int] = [:]
+package final class SummaryWriter {
+  package private(set) var lastSteps: [String: Int] = [:]
   private let file: EventFile
 
   /// - Parameter startTime: used only if the run has no events yet.
   /// - Throws: `FileError`, or `HeatsweepError` if the file is damaged or another process is writing to it.
-  public init(directory: URL, startTime: Date) throws {
+  package init(directory: URL, startTime: Date) throws {
     var steps: [String: Int] = [:]
     file = try EventFile(directory: directory, startTime: startTime) { record in
       guard let event = try? Tensorboard_Event(serializedBytes: record) else {
@@ -31,7 +31,7 @@ public final class SummaryWriter {
   }
 
   /// All of the same step. If this fails, none is written.
-  public func addScalars(_ values: [(tag: String, value: Double)], step: Int, wallTime: Date) throws {
+  package func addScalars(_ values: [(tag: String, value: Double)], step: Int, wallTime: Date) throws {
     let summaryValues = values.map { tag, number in
       Tensorboard_Summary.Value.with {
         $0.tag = tag
@@ -41,7 +41,7 @@ public final class SummaryWriter {
     try append(summaryValues, step: step, wallTime: wallTime)
   }
 
-  public func addImage(_ tag: String, step: Int, wallTime: Date, png: Data, width: Int, height: Int) throws {
+  package func addImage(_ tag: String, step: Int, wallTime: Date, png: Data, width: Int, height: Int) throws {
     var value = Tensorboard_Summary.Value()
     value.tag = tag
     value.image.height = Int32(height)
@@ -65,7 +65,7 @@ public final class SummaryWriter {
   }
 }
 
-public enum HyperparameterValue: Sendable, Hashable {
+package enum HyperparameterValue: Sendable, Hashable {
   case text(String)
   case number(Double)
 
@@ -83,19 +83,19 @@ extension SummaryWriter {
   private static let startTag = "_hparams_/session_start_info"
   private static let endTag = "_hparams_/session_end_info"
 
-  public enum RunOutcome: Sendable {
+  package enum RunOutcome: Sendable {
     case success, failure
   }
 
-  public var hasHyperparameters: Bool { lastSteps[Self.startTag] != nil }
+  package var hasHyperparameters: Bool { lastSteps[Self.startTag] != nil }
 
-  public var hasEnded: Bool { lastSteps[Self.endTag] != nil }
+  package var hasEnded: Bool { lastSteps[Self.endTag] != nil }
 
   /// Writes the columns of the HParams table, if they do not exist yet, to the directory that contains the runs.
   /// - Parameters:
   ///   - hyperparameters: each with its values in all runs.
   ///   - metrics: tags of scalars.
-  public func addExperiment(
+  package func addExperiment(
     name: String, hyperparameters: [(name: String, values: [HyperparameterValue])], metrics: [String], wallTime: Date
   ) throws {
     guard lastSteps[Self.experimentTag] == nil else { return }
@@ -123,14 +123,14 @@ extension SummaryWriter {
     return info
   }
 
-  public func addHyperparameters(_ values: [String: HyperparameterValue], wallTime: Date) throws {
+  package func addHyperparameters(_ values: [String: HyperparameterValue], wallTime: Date) throws {
     var start = Tensorboard_Hparams_SessionStartInfo()
     start.startTimeSecs = wallTime.timeIntervalSince1970
     start.hparams = values.mapValues(\.message)
     try append(.sessionStartInfo(start), tag: Self.startTag, wallTime: wallTime)
   }
 
-  public func finish(_ outcome: RunOutcome, wallTime: Date) throws {
+  package func finish(_ outcome: RunOutcome, wallTime: Date) throws {
     var end = Tensorboard_Hparams_SessionEndInfo()
     end.status = outcome == .success ? .success : .failure
     end.endTimeSecs = wallTime.timeIntervalSince1970

@@ -2,12 +2,12 @@ import CZeroMQ
 import Foundation
 
 /// A long-term Curve25519 key pair (CurveZMQ, ZeroMQ RFC 26). Both keys are encoded as 40 characters of Z85.
-public struct CurveKeyPair: Sendable, Equatable, CustomStringConvertible {
-  public let publicKey: String
-  public let secretKey: String
+package struct CurveKeyPair: Sendable, Equatable, CustomStringConvertible {
+  package let publicKey: String
+  package let secretKey: String
 
   /// - Throws: `ZeroMQError`, for example `.curveUnavailable`.
-  public static func make() throws -> CurveKeyPair {
+  package static func make() throws -> CurveKeyPair {
     try Curve.require()
     var publicKey = [CChar](repeating: 0, count: Curve.textLength + 1)
     var secretKey = publicKey
@@ -17,7 +17,7 @@ public struct CurveKeyPair: Sendable, Equatable, CustomStringConvertible {
 
   /// Derives the public key; `nil` if the text is not a key.
   /// - Throws: `ZeroMQError` of kind `.curveUnavailable`.
-  public init?(secretKey: String) throws {
+  package init?(secretKey: String) throws {
     try Curve.require()
     guard Curve.isKey(secretKey) else { return nil }
     var publicKey = [CChar](repeating: 0, count: Curve.textLength + 1)
@@ -26,7 +26,7 @@ public struct CurveKeyPair: Sendable, Equatable, CustomStringConvertible {
   }
 
   /// Omits the secret key, so that it does not appear in logs.
-  public var description: String { "key pair of \(publicKey)" }
+  package var description: String { "key pair of \(publicKey)" }
 
   private init(publicKey: String, secretKey: String) {
     self.publicKey = publicKey
@@ -35,14 +35,14 @@ public struct CurveKeyPair: Sendable, Equatable, CustomStringConvertible {
 }
 
 /// Support for the CURVE security mechanism and its keys.
-public enum Curve {
+package enum Curve {
   /// A key of 32 bytes in Z85 (ZeroMQ RFC 32).
   static let textLength = 40
 
   static let byteLength = 32
 
   /// Throws `.curveUnavailable` if libzmq was built without CURVE, since network connections would not be secure.
-  public static func require() throws {
+  package static func require() throws {
     guard zmq_has("curve") == 1 else {
       throw ZeroMQError(
         .curveUnavailable,
@@ -54,7 +54,7 @@ public enum Curve {
     }
   }
 
-  public static func isKey(_ text: String) -> Bool {
+  package static func isKey(_ text: String) -> Bool {
     guard text.utf8.count == textLength else { return false }
     var bytes = [UInt8](repeating: 0, count: byteLength)
     return text.utf8.allSatisfy { alphabet.contains($0) } && zmq_z85_decode(&bytes, text) != nil
@@ -77,18 +77,18 @@ public enum Curve {
 /// for each new connection.
 ///
 /// Must be created before the server sockets, and used on their thread when `socket` is ready.
-public final class Authenticator {
+package final class Authenticator {
   private static let endpoint = "inproc://zeromq.zap.01"
   private static let version = Data("1.0".utf8)
 
   /// Readable if there are requests.
-  public let socket: Socket
+  package let socket: Socket
 
   private let domain: Data
 
   /// - Parameter domain: that of the server sockets. Clients of other sockets are rejected.
   /// - Throws: `ZeroMQError`; of kind `.portInUse` if the context already has an authenticator.
-  public init(in context: Context, domain: String) throws {
+  package init(in context: Context, domain: String) throws {
     var options = Socket.Options()
     options.maxFrames = 16
     options.maxFrameBytes = 64 * 1024
@@ -99,7 +99,7 @@ public final class Authenticator {
 
   /// Answers pending requests, at most a hundred per call. `isAccepted` gets the client's key in Z85, which becomes the
   /// user name of its messages, and its address without the port.
-  public func handleRequests(_ isAccepted: (_ key: String, _ address: String) -> Bool) throws {
+  package func handleRequests(_ isAccepted: (_ key: String, _ address: String) -> Bool) throws {
     for _ in 0..<100 {
       guard let request = try socket.receive() else { return }
       // A reply socket receives the next request only after this request was answered.

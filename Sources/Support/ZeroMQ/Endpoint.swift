@@ -3,8 +3,8 @@ import Glibc
 
 /// A valid ZeroMQ endpoint. libzmq's own checks are incomplete: it interprets port 70000 as 4464, and truncates long
 /// paths.
-public struct Endpoint: Sendable, Equatable, CustomStringConvertible {
-  public enum Transport: Sendable, Equatable {
+package struct Endpoint: Sendable, Equatable, CustomStringConvertible {
+  package enum Transport: Sendable, Equatable {
     case ipc(path: String)
 
     /// `host` is a name, an address, an interface, or `*` for all interfaces. Port 0 stands for any free port.
@@ -12,15 +12,15 @@ public struct Endpoint: Sendable, Equatable, CustomStringConvertible {
   }
 
   /// In bytes.
-  public static let maxPathLength = 107
+  package static let maxPathLength = 107
 
-  public let transport: Transport
+  package let transport: Transport
 
-  public init(_ transport: Transport) {
+  package init(_ transport: Transport) {
     self.transport = transport
   }
 
-  public init(_ text: String) throws {
+  package init(_ text: String) throws {
     func invalid(_ expected: String) -> ZeroMQError {
       ZeroMQError(.invalidEndpoint, "endpoint '\(text)': expected \(expected)")
     }
@@ -46,7 +46,7 @@ public struct Endpoint: Sendable, Equatable, CustomStringConvertible {
     }
   }
 
-  public var description: String {
+  package var description: String {
     switch transport {
     case .ipc(let path): "ipc://\(path)"
     case .tcp(let host, let port): "tcp://\(host):\(port == 0 ? "*" : "\(port)")"
@@ -54,14 +54,14 @@ public struct Endpoint: Sendable, Equatable, CustomStringConvertible {
   }
 
   /// Whether messages may leave this machine.
-  public var usesNetwork: Bool {
+  package var usesNetwork: Bool {
     if case .tcp = transport { true } else { false }
   }
 }
 
 /// An error of libzmq with a description in one line.
-public struct ZeroMQError: Error, Equatable, CustomStringConvertible {
-  public enum Kind: Sendable, Equatable {
+package struct ZeroMQError: Error, Equatable, CustomStringConvertible {
+  package enum Kind: Sendable, Equatable {
     case portInUse
 
     /// The endpoint has a syntax error, or its host is not an interface of this machine.
@@ -71,8 +71,8 @@ public struct ZeroMQError: Error, Equatable, CustomStringConvertible {
     case other(code: Int32)
   }
 
-  public let kind: Kind
-  public let description: String
+  package let kind: Kind
+  package let description: String
 
   init(_ kind: Kind, _ description: String) {
     self.kind = kind

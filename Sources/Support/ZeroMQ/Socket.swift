@@ -3,10 +3,10 @@ import Foundation
 
 /// A libzmq context, which owns the I/O threads. Sockets keep their context alive. Unchecked, since the handle is
 /// constant and libzmq documents contexts as thread-safe.
-public final class Context: @unchecked Sendable {
+package final class Context: @unchecked Sendable {
   let handle: UnsafeMutableRawPointer
 
-  public init() throws {
+  package init() throws {
     guard let handle = zmq_ctx_new() else { throw ZeroMQError.last("ZeroMQ") }
     self.handle = handle
   }
@@ -15,7 +15,7 @@ public final class Context: @unchecked Sendable {
     zmq_ctx_term(handle)
   }
 
-  public static var libraryVersion: String {
+  package static var libraryVersion: String {
     var major: Int32 = 0
     var minor: Int32 = 0
     var patch: Int32 = 0
@@ -25,8 +25,8 @@ public final class Context: @unchecked Sendable {
 }
 
 /// A socket with limits for queues and messages. Not sendable, since libzmq's sockets must be used on a single thread.
-public final class Socket {
-  public enum Kind: Sendable {
+package final class Socket {
+  package enum Kind: Sendable {
     case router, dealer, reply, pair
 
     var code: Int32 {
@@ -39,27 +39,27 @@ public final class Socket {
     }
   }
 
-  public struct Options: Sendable {
+  package struct Options: Sendable {
     /// Messages per peer and direction.
-    public var queueLimit: Int32 = 1000
+    package var queueLimit: Int32 = 1000
 
     /// Peers that send larger frames are disconnected.
-    public var maxFrameBytes: Int64 = 16 * 1024 * 1024
+    package var maxFrameBytes: Int64 = 16 * 1024 * 1024
 
-    public var maxFrames = 16
+    package var maxFrames = 16
 
     /// Identifies a dealer to its router: 1 to 255 bytes, of which the first is not 0.
-    public var identity: Data?
+    package var identity: Data?
 
     /// The time in milliseconds after which a connection without a completed handshake is closed.
-    public var handshakeTimeout: Int32 = 10_000
+    package var handshakeTimeout: Int32 = 10_000
 
-    public var security = SocketSecurity.none
+    package var security = SocketSecurity.none
 
-    public init() {}
+    package init() {}
   }
 
-  public enum SendResult: Sendable, Equatable {
+  package enum SendResult: Sendable, Equatable {
     case sent, queueFull
 
     /// The recipient is not connected.
@@ -70,7 +70,7 @@ public final class Socket {
   private let context: Context
   private let maxFrames: Int
 
-  public init(_ kind: Kind, in context: Context, options: Options = Options()) throws {
+  package init(_ kind: Kind, in context: Context, options: Options = Options()) throws {
     guard let handle = zmq_socket(context.handle, kind.code) else { throw ZeroMQError.last("ZeroMQ socket") }
     self.handle = handle
     self.context = context
@@ -138,29 +138,29 @@ public final class Socket {
     }
   }
 
-  public func bind(_ endpoint: String) throws {
+  package func bind(_ endpoint: String) throws {
     guard zmq_bind(handle, endpoint) == 0 else { throw ZeroMQError.last(endpoint) }
   }
 
   /// The peer may start to listen later.
-  public func connect(_ endpoint: String) throws {
+  package func connect(_ endpoint: String) throws {
     guard zmq_connect(handle, endpoint) == 0 else { throw ZeroMQError.last(endpoint) }
   }
 
   /// Drops unsent messages. Does nothing if libzmq has closed the connection for good, as after a protocol error.
-  public func disconnect(_ endpoint: String) throws {
+  package func disconnect(_ endpoint: String) throws {
     guard zmq_disconnect(handle, endpoint) == 0 || zmq_errno() == ENOENT else { throw ZeroMQError.last(endpoint) }
   }
 
   /// With the actual port instead of `*`.
-  public var lastEndpoint: String {
+  package var lastEndpoint: String {
     var text = [CChar](repeating: 0, count: 1024)
     var size = text.count
     return zmq_getsockopt(handle, ZMQ_LAST_ENDPOINT, &text, &size) == 0 ? ZeroMQ.text(of: text) : ""
   }
 
   /// Does not block.
-  public func send(_ frames: [Data]) throws -> SendResult {
+  package func send(_ frames: [Data]) throws -> SendResult {
     for (index, frame) in frames.enumerated() {
       let more = index + 1 < frames.count ? ZMQ_SNDMORE : 0
       var sent: Int32
@@ -178,13 +178,13 @@ public final class Socket {
     return .sent
   }
 
-  public func receive() throws -> [Data]? {
+  package func receive() throws -> [Data]? {
     try receiveMessage()?.frames
   }
 
   /// The next message, without blocking; `nil` if there is none.
   /// - Throws: `ZeroMQError`. After `.oversizedMessage`, the next call returns the next message.
-  public func receiveMessage() throws -> ReceivedMessage? {
+  package func receiveMessage() throws -> ReceivedMessage? {
     var frames: [Data] = []
     var count = 0
     while true {
@@ -219,23 +219,23 @@ public final class Socket {
   }
 }
 
-public struct ReceivedMessage: Sendable, Equatable {
+package struct ReceivedMessage: Sendable, Equatable {
   /// At least one.
-  public let frames: [Data]
+  package let frames: [Data]
 
-  public let user: String?
+  package let user: String?
 
   /// Without the port; `nil` for local connections.
-  public let address: String?
+  package let address: String?
 
   /// Of the connection, which may be closed by now.
-  public let descriptor: Int32?
+  package let descriptor: Int32?
 
-  public var size: Int { frames.reduce(0) { $0 + $1.count } }
+  package var size: Int { frames.reduce(0) { $0 + $1.count } }
 }
 
 /// The encryption and authentication of a socket's connections.
-public enum SocketSecurity: Sendable {
+package enum SocketSecurity: Sendable {
   /// No encryption, for sockets that only this user can access.
   case none
 

@@ -3,26 +3,26 @@ import Foundation
 import Glibc
 
 /// Waits for several sockets and file descriptors at the same time.
-public struct Poller {
+package struct Poller {
   private var items: [zmq_pollitem_t] = []
 
   /// Retained, so that they stay open.
   private var sockets: [Socket] = []
 
-  public init() {}
+  package init() {}
 
-  public mutating func add(_ socket: Socket) {
+  package mutating func add(_ socket: Socket) {
     sockets.append(socket)
     items.append(zmq_pollitem_t(socket: socket.handle, fd: 0, events: Int16(ZMQ_POLLIN), revents: 0))
   }
 
   /// Also ready at the end of the file.
-  public mutating func add(fileDescriptor: Int32) {
+  package mutating func add(fileDescriptor: Int32) {
     items.append(zmq_pollitem_t(socket: nil, fd: fileDescriptor, events: Int16(ZMQ_POLLIN | ZMQ_POLLERR), revents: 0))
   }
 
   /// Whether each item is ready, in the order in which they were added. All are `false` after a timeout or a signal.
-  public mutating func wait(milliseconds: Int) throws -> [Bool] {
+  package mutating func wait(milliseconds: Int) throws -> [Bool] {
     for index in items.indices {
       items[index].revents = 0
     }
@@ -34,9 +34,9 @@ public struct Poller {
 }
 
 /// Reports events of a socket's connections. Must be used on the socket's thread.
-public final class SocketMonitor {
+package final class SocketMonitor {
   /// `descriptor` is the connection's file descriptor.
-  public enum Event: Sendable, Equatable {
+  package enum Event: Sendable, Equatable {
     /// `address` has no port, and is `nil` if the connection is closed already.
     case accepted(descriptor: Int32, address: String?)
 
@@ -52,12 +52,12 @@ public final class SocketMonitor {
   }
 
   /// Readable if there are events.
-  public let socket: Socket
+  package let socket: Socket
 
   private let watched: Socket
 
   /// Must be called before the socket listens or connects.
-  public init(_ watched: Socket, in context: Context) throws {
+  package init(_ watched: Socket, in context: Context) throws {
     let endpoint = "inproc://monitor-\(UUID().uuidString)"
     let events =
       ZMQ_EVENT_ACCEPTED | ZMQ_EVENT_DISCONNECTED | ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_HANDSHAKE_FAILED_AUTH
@@ -75,7 +75,7 @@ public final class SocketMonitor {
   }
 
   /// At most a thousand.
-  public func receiveEvents() throws -> [Event] {
+  package func receiveEvents() throws -> [Event] {
     var events: [Event] = []
     for _ in 0..<1000 {
       guard let frames = try socket.receive() else { break }

@@ -1,11 +1,11 @@
 /// The reason why a trial ends without a result, although it has not failed.
-public enum CancellationCause: Sendable, Equatable, CustomStringConvertible {
+package enum CancellationCause: Sendable, Equatable, CustomStringConvertible {
   case request
   case trialTimeLimit(Duration)
   case studyTimeLimit(Duration)
 
   /// Stored with the trial, and compared when the study is resumed.
-  public var description: String {
+  package var description: String {
     switch self {
     case .request: "cancelled by the user"
     case .trialTimeLimit(let limit): "exceeded the `max_time` of a trial, \(Self.text(of: limit))"

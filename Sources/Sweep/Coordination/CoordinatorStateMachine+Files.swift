@@ -1,5 +1,5 @@
 /// An operation that the state machine requests but does not wait for, since it may take long.
-public enum FileTask: Sendable, Equatable {
+package enum FileTask: Sendable, Equatable {
   /// Reports back with `uploadOpened`. The temporary file may already contain a part, from an interrupted upload.
   case beginUpload(Upload, from: PeerIdentity)
 
@@ -24,11 +24,11 @@ public enum FileTask: Sendable, Equatable {
 }
 
 /// A file that a worker is sending to the coordinator.
-public struct Upload: Sendable, Equatable {
-  public let offer: FileOffer
+package struct Upload: Sendable, Equatable {
+  package let offer: FileOffer
 
   /// The result whose payload the file is; `nil` for checkpoints and artifacts.
-  public var result: ResultReport?
+  package var result: ResultReport?
 
   /// `nil` until the temporary file is open, and for files in a shared directory.
   fileprivate var receiver: ChunkReceiver?
@@ -82,7 +82,7 @@ extension CoordinatorStateMachine {
   }
 
   /// Whether a result has to be checked before it is processed, since it is neither rejected nor stored already.
-  public func needsContent(of report: ResultReport, from identity: PeerIdentity) -> Bool {
+  package func needsContent(of report: ResultReport, from identity: PeerIdentity) -> Bool {
     workers[identity] != nil && hasValidToken(report.attempt, from: identity)
       && trials[report.attempt.trialNumber].stored.resultDigest != report.digest
   }

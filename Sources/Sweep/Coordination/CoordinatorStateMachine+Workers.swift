@@ -3,7 +3,7 @@ extension CoordinatorStateMachine {
   package static let maxWorkersPerKey = 1024
 
   /// An identity is bound to its key. Other workers with this key cannot guess it, because it is random.
-  public func rejectionReason(for identity: PeerIdentity, keyName: String) -> String? {
+  package func rejectionReason(for identity: PeerIdentity, keyName: String) -> String? {
     if let worker = workers[identity] {
       return worker.domain.keyName == keyName ? nil : "its identity belongs to a worker with another key"
     }

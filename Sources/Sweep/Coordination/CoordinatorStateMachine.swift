@@ -20,8 +20,8 @@
 /// 4. A trial is done if and only if it has a result, and finished trials are requeued only if a host was faulty.
 /// 5. A cancelled trial has no valid token, and stays cancelled.
 /// 6. A shared file is claimed by at most one worker, which holds a trial.
-public struct CoordinatorStateMachine: Sendable {
-  public enum Input: Sendable {
+package struct CoordinatorStateMachine: Sendable {
+  package enum Input: Sendable {
     case start
 
     /// Expected several times per second, to check timeouts and to send heartbeats.
@@ -50,25 +50,25 @@ public struct CoordinatorStateMachine: Sendable {
     case cancel(trial: Int)
   }
 
-  public struct Configuration: Sendable {
-    public var welcome: Welcome
-    public var build: String
+  package struct Configuration: Sendable {
+    package var welcome: Welcome
+    package var build: String
 
     /// Computes the `TrialAttempt.token` for workers with this key. The same after a restart.
-    public var token: @Sendable (_ trialNumber: Int, _ attempt: Int, _ keyName: String) -> String = { _, _, _ in "" }
+    package var token: @Sendable (_ trialNumber: Int, _ attempt: Int, _ keyName: String) -> String = { _, _, _ in "" }
 
-    public var verification: ResultVerification?
-    public var deviceMatching = DeviceMatching()
-    public var timeLimits = TimeLimits()
-    public var fileSharing: FileSharing?
+    package var verification: ResultVerification?
+    package var deviceMatching = DeviceMatching()
+    package var timeLimits = TimeLimits()
+    package var fileSharing: FileSharing?
 
     /// The numbers of all trials, in the order in which they are assigned; `nil` for ascending numbers.
-    public var order: [Int]?
+    package var order: [Int]?
 
     /// In bytes. Larger files are not received.
-    public var maxFileSize: @Sendable (_ trialNumber: Int, _ kind: FileOffer.Kind) -> Int = { _, _ in .max }
+    package var maxFileSize: @Sendable (_ trialNumber: Int, _ kind: FileOffer.Kind) -> Int = { _, _ in .max }
 
-    public init(welcome: Welcome, build: String) {
+    package init(welcome: Welcome, build: String) {
       self.welcome = welcome
       self.build = build
     }
@@ -80,8 +80,8 @@ public struct CoordinatorStateMachine: Sendable {
   /// The time that workers have to reconnect after a restart before their trials are requeued.
   let reattachmentTimeout: Duration
 
-  public internal(set) var trials: [ScheduledTrial]
-  public internal(set) var workers = WorkerTable()
+  package internal(set) var trials: [ScheduledTrial]
+  package internal(set) var workers = WorkerTable()
   var uploads: [PeerIdentity: Upload] = [:]
 
   /// By key.
@@ -94,7 +94,7 @@ public struct CoordinatorStateMachine: Sendable {
   var finishedPrefixLength = 0
 
   /// `nil` unless workers are told to exit.
-  public private(set) var drainReason: String?
+  package private(set) var drainReason: String?
 
   /// Becomes the `drainReason` once no trial is running.
   private(set) var deferredDrainReason: String?
@@ -119,7 +119,7 @@ public struct CoordinatorStateMachine: Sendable {
   var actions = CoordinatorActions()
 
   /// `reattachmentTimeout` is zero if only workers of this machine can connect.
-  public init(
+  package init(
     trials: [StoredTrial], sharedFiles: [SharedFile] = [], configuration: Configuration, timing: Timing,
     reattachmentTimeout: Duration
   ) {
@@ -134,14 +134,14 @@ public struct CoordinatorStateMachine: Sendable {
   }
 
   /// Whether every trial is finished, and no result remains to be verified.
-  public var isComplete: Bool {
+  package var isComplete: Bool {
     if hasAnnouncedCompletion { return true }
     // By index, since iterating would copy every trial.
     return order[finishedPrefixLength...].allSatisfy { trials[$0].state.isFinal } && !canVerify
   }
 
   /// - Parameter now: a monotonic time; only differences matter.
-  public mutating func step(_ input: Input, at now: Duration) -> CoordinatorActions {
+  package mutating func step(_ input: Input, at now: Duration) -> CoordinatorActions {
     // Messages may have been queued during a pause, so the silence of the workers is measured from now on.
     if now - self.now >= timing.suspectTimeout { lastPauseEnd = now }
     self.now = now
@@ -274,15 +274,15 @@ public struct CoordinatorStateMachine: Sendable {
 }
 
 /// The actions that result from a step, in order of execution. If one fails, no other one may be executed.
-public struct CoordinatorActions: Sendable, Equatable {
-  public var changes: [DurableChange] = []
-  public var fileTasks: [FileTask] = []
-  public var messages: [OutgoingMessage] = []
-  public var events: [Event] = []
+package struct CoordinatorActions: Sendable, Equatable {
+  package var changes: [DurableChange] = []
+  package var fileTasks: [FileTask] = []
+  package var messages: [OutgoingMessage] = []
+  package var events: [Event] = []
 
-  public init() {}
+  package init() {}
 
-  public static func += (left: inout CoordinatorActions, right: CoordinatorActions) {
+  package static func += (left: inout CoordinatorActions, right: CoordinatorActions) {
     left.changes += right.changes
     left.fileTasks += right.fileTasks
     left.messages += right.messages
@@ -290,18 +290,18 @@ public struct CoordinatorActions: Sendable, Equatable {
   }
 }
 
-public struct OutgoingMessage: Sendable, Equatable {
-  public let message: CoordinatorMessage
-  public let recipient: PeerIdentity
+package struct OutgoingMessage: Sendable, Equatable {
+  package let message: CoordinatorMessage
+  package let recipient: PeerIdentity
 
-  public init(_ message: CoordinatorMessage, to recipient: PeerIdentity) {
+  package init(_ message: CoordinatorMessage, to recipient: PeerIdentity) {
     self.message = message
     self.recipient = recipient
   }
 }
 
 /// A state change that must survive a crash of the coordinator.
-public enum DurableChange: Sendable, Equatable {
+package enum DurableChange: Sendable, Equatable {
   /// An attempt was assigned to a worker, or its worker has reconnected. A finished trial stays finished.
   case leased(TrialAttempt, worker: String)
 

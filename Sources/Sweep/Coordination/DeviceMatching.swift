@@ -1,14 +1,14 @@
 /// Which trials are trained on the same kind of device, so that comparisons of their results are fair.
-public struct DeviceMatching: Sendable {
+package struct DeviceMatching: Sendable {
   /// The trials that are compared with each other, this one included; empty if it may be trained on any device.
-  public var matches: @Sendable (_ trialNumber: Int) -> [Int]
+  package var matches: @Sendable (_ trialNumber: Int) -> [Int]
 
   /// Whether trials with a result were trained on a GPU, by number.
-  public var usedGPU: [Int: Bool]
+  package var usedGPU: [Int: Bool]
 
-  public var requiresGPU: Bool
+  package var requiresGPU: Bool
 
-  public init(
+  package init(
     matches: @escaping @Sendable (_ trialNumber: Int) -> [Int] = { _ in [] }, usedGPU: [Int: Bool] = [:],
     requiresGPU: Bool = false
   ) {

@@ -1,5 +1,5 @@
 /// The device on which workers train: the value of `--device`, and of `device` in host files.
-public enum DeviceSetting: String, Sendable, Codable, CaseIterable {
+package enum DeviceSetting: String, Sendable, Codable, CaseIterable {
   /// A GPU if there is one that PyTorch can use, otherwise the CPU.
   case auto
 

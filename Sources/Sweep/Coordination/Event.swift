@@ -1,5 +1,5 @@
 /// An event in the course of a study. Displays derive the state of the study from its events; see `StudyStatus`.
-public enum Event: Sendable, Equatable {
+package enum Event: Sendable, Equatable {
   // MARK: The study
 
   /// The coordinator started.
@@ -98,15 +98,15 @@ public enum Event: Sendable, Equatable {
 
 extension Event {
   /// The worker that an event is about.
-  public struct Worker: Sendable, Equatable {
-    public var identity: PeerIdentity
-    public var name: String
-    public var host: String
-    public var pid: Int
-    public var threads: Int
-    public var gpu: String?
+  package struct Worker: Sendable, Equatable {
+    package var identity: PeerIdentity
+    package var name: String
+    package var host: String
+    package var pid: Int
+    package var threads: Int
+    package var gpu: String?
 
-    public init(identity: PeerIdentity, name: String, host: String, pid: Int, threads: Int, gpu: String? = nil) {
+    package init(identity: PeerIdentity, name: String, host: String, pid: Int, threads: Int, gpu: String? = nil) {
       self.identity = identity
       self.name = name
       self.host = host
@@ -126,12 +126,12 @@ extension Event {
   }
 
   /// The attempt that an event is about. Unlike `TrialAttempt`, it names its trial and contains no secret.
-  public struct Attempt: Sendable, Equatable {
-    public var trialID: String
-    public var trialNumber: Int
-    public var number: Int
+  package struct Attempt: Sendable, Equatable {
+    package var trialID: String
+    package var trialNumber: Int
+    package var number: Int
 
-    public init(trialID: String, trialNumber: Int, number: Int) {
+    package init(trialID: String, trialNumber: Int, number: Int) {
       self.trialID = trialID
       self.trialNumber = trialNumber
       self.number = number
@@ -139,18 +139,18 @@ extension Event {
   }
 
   /// A host on which workers are launched.
-  public struct Host: Sendable, Equatable {
-    public var name: String
+  package struct Host: Sendable, Equatable {
+    package var name: String
 
     /// For example `running 4 workers`.
-    public var state: String
+    package var state: String
 
-    public var isRunning: Bool
+    package var isRunning: Bool
 
     /// The time until the next attempt to start its workers, or `nil` if none is planned.
-    public var secondsUntilRetry: Double?
+    package var secondsUntilRetry: Double?
 
-    public init(name: String, state: String, isRunning: Bool, secondsUntilRetry: Double?) {
+    package init(name: String, state: String, isRunning: Bool, secondsUntilRetry: Double?) {
       self.name = name
       self.state = state
       self.isRunning = isRunning

@@ -1,34 +1,34 @@
 import Foundation
 
 /// A checkpoint of a trial, or an artifact of its result, such as the weights.
-public struct TrialFile: Codable, Sendable, Hashable {
-  public var name: String
+package struct TrialFile: Codable, Sendable, Hashable {
+  package var name: String
 
   /// BLAKE2b, 64 hexadecimal digits.
-  public var digest: String
+  package var digest: String
 
-  public var size: Int
+  package var size: Int
 
-  public init(name: String, digest: String, size: Int) {
+  package init(name: String, digest: String, size: Int) {
     self.name = name
     self.digest = digest
     self.size = size
   }
 
   /// An artifact of a result that is not accepted yet. Its name contains the digest, since attempts share a directory.
-  public static func artifact(_ name: String, digest: String, size: Int) -> TrialFile {
+  package static func artifact(_ name: String, digest: String, size: Int) -> TrialFile {
     TrialFile(name: "\(name).\(digest)", digest: digest, size: size)
   }
 
   /// The name once the result is accepted.
-  public var publishedName: String { name.hasSuffix(".\(digest)") ? String(name.dropLast(digest.count + 1)) : name }
+  package var publishedName: String { name.hasSuffix(".\(digest)") ? String(name.dropLast(digest.count + 1)) : name }
 
   var isValid: Bool { name.isSafeFileName && digest.isDigest && (1...MessageLimits.fileSize).contains(size) }
 }
 
 /// Offers a file to the coordinator. Repeated until there is a receipt.
-public struct FileOffer: MessageBody, Equatable {
-  public enum Kind: String, Codable, Sendable {
+package struct FileOffer: MessageBody, Equatable {
+  package enum Kind: String, Codable, Sendable {
     /// Allows any worker to resume the trial.
     case checkpoint
 
@@ -39,14 +39,14 @@ public struct FileOffer: MessageBody, Equatable {
     case shared
   }
 
-  public var attempt: TrialAttempt
-  public var file: TrialFile
-  public var kind: Kind
+  package var attempt: TrialAttempt
+  package var file: TrialFile
+  package var kind: Kind
 
   /// Whether worker and coordinator share the trial's directory, so that the file need not be sent.
-  public var isInSharedDirectory: Bool
+  package var isInSharedDirectory: Bool
 
-  public init(attempt: TrialAttempt, file: TrialFile, kind: Kind, isInSharedDirectory: Bool) {
+  package init(attempt: TrialAttempt, file: TrialFile, kind: Kind, isInSharedDirectory: Bool) {
     self.attempt = attempt
     self.file = file
     self.kind = kind
@@ -64,17 +64,17 @@ public struct FileOffer: MessageBody, Equatable {
 }
 
 /// Confirms an offered file.
-public struct Receipt: MessageBody, Equatable {
+package struct Receipt: MessageBody, Equatable {
   /// A file is not needed if the trial is finished or has a later attempt, or if the offer is invalid.
-  public enum Status: String, Codable, Sendable {
+  package enum Status: String, Codable, Sendable {
     case stored, notNeeded
   }
 
-  public var attempt: TrialAttempt
-  public var digest: String
-  public var status: Status
+  package var attempt: TrialAttempt
+  package var digest: String
+  package var status: Status
 
-  public init(attempt: TrialAttempt, digest: String, status: Status) {
+  package init(attempt: TrialAttempt, digest: String, status: Status) {
     self.attempt = attempt
     self.digest = digest
     self.status = status
@@ -84,12 +84,12 @@ public struct Receipt: MessageBody, Equatable {
 }
 
 /// Each request gets one reply, so that large files delay heartbeats by one chunk at most.
-public struct ChunkRequest: MessageBody, Equatable {
-  public var digest: String
-  public var offset: Int
-  public var size: Int
+package struct ChunkRequest: MessageBody, Equatable {
+  package var digest: String
+  package var offset: Int
+  package var size: Int
 
-  public init(digest: String, offset: Int, size: Int = MessageLimits.chunkSize) {
+  package init(digest: String, offset: Int, size: Int = MessageLimits.chunkSize) {
     self.digest = digest
     self.offset = offset
     self.size = size
@@ -105,16 +105,16 @@ public struct ChunkRequest: MessageBody, Equatable {
 }
 
 /// The reply to `ChunkRequest`.
-public struct FileChunk: PayloadBody, Equatable {
-  public var digest: String
-  public var offset: Int
-  public var payload = Data()
+package struct FileChunk: PayloadBody, Equatable {
+  package var digest: String
+  package var offset: Int
+  package var payload = Data()
 
   private enum CodingKeys: CodingKey {
     case digest, offset
   }
 
-  public init(digest: String, offset: Int, payload: Data) {
+  package init(digest: String, offset: Int, payload: Data) {
     self.digest = digest
     self.offset = offset
     self.payload = payload
@@ -127,10 +127,10 @@ public struct FileChunk: PayloadBody, Equatable {
 }
 
 /// The coordinator does not have the requested file.
-public struct FileNotFound: MessageBody, Equatable {
-  public var digest: String
+package struct FileNotFound: MessageBody, Equatable {
+  package var digest: String
 
-  public init(digest: String) {
+  package init(digest: String) {
     self.digest = digest
   }
 
@@ -138,10 +138,10 @@ public struct FileNotFound: MessageBody, Equatable {
 }
 
 /// Requests digest and size of the training data with this name.
-public struct DataQuery: MessageBody, Equatable {
-  public var name: String
+package struct DataQuery: MessageBody, Equatable {
+  package var name: String
 
-  public init(name: String) {
+  package init(name: String) {
     self.name = name
   }
 
@@ -149,12 +149,12 @@ public struct DataQuery: MessageBody, Equatable {
 }
 
 /// Digest and size of training data; `nil` if the name is unknown.
-public struct DataInfo: MessageBody, Equatable {
-  public var name: String
-  public var digest: String?
-  public var size: Int?
+package struct DataInfo: MessageBody, Equatable {
+  package var name: String
+  package var digest: String?
+  package var size: Int?
 
-  public init(name: String, digest: String?, size: Int?) {
+  package init(name: String, digest: String?, size: Int?) {
     self.name = name
     self.digest = digest
     self.size = size

@@ -1,16 +1,16 @@
 /// Lets the workers of a study divide the computation of files that many trials need, such as the features of a frozen
 /// network. A file is identified by a key, which workers derive from everything that determines its bytes.
-public struct FileSharing: Sendable {
+package struct FileSharing: Sendable {
   /// Whether a trial uses such files.
-  public var isUsed: @Sendable (_ trialNumber: Int) -> Bool
+  package var isUsed: @Sendable (_ trialNumber: Int) -> Bool
 
   /// The total size of the files that the coordinator stores. Each host computes further files for itself.
-  public var maxBytes: Int
+  package var maxBytes: Int
 
   /// Whether a second host computes the file again; `nil` to verify none. The first file is verified in any case.
-  public var isVerified: (@Sendable (_ key: String) -> Bool)?
+  package var isVerified: (@Sendable (_ key: String) -> Bool)?
 
-  public init(
+  package init(
     isUsed: @escaping @Sendable (_ trialNumber: Int) -> Bool, maxBytes: Int,
     isVerified: (@Sendable (_ key: String) -> Bool)? = nil
   ) {
@@ -21,8 +21,8 @@ public struct FileSharing: Sendable {
 }
 
 /// A file that a worker has computed for all trials, as the coordinator stores it.
-public struct SharedFile: Codable, Sendable, Equatable {
-  public enum State: String, Codable, Sendable {
+package struct SharedFile: Codable, Sendable, Equatable {
+  package enum State: String, Codable, Sendable {
     case trusted
 
     /// Another host has to compute it again.
@@ -33,14 +33,14 @@ public struct SharedFile: Codable, Sendable, Equatable {
   }
 
   /// Its name is the key.
-  public let file: TrialFile
+  package let file: TrialFile
 
   /// The host that has computed it.
-  public let domain: FailureDomain
+  package let domain: FailureDomain
 
-  public var state: State
+  package var state: State
 
-  public init(file: TrialFile, domain: FailureDomain, state: State) {
+  package init(file: TrialFile, domain: FailureDomain, state: State) {
     self.file = file
     self.domain = domain
     self.state = state

@@ -1,5 +1,5 @@
 /// A problem with a worker, trial or result, counted across restarts of the coordinator.
-public enum Incident: String, Sendable, CaseIterable {
+package enum Incident: String, Sendable, CaseIterable {
   /// A worker was lost while it held a trial.
   case workerLost = "worker_lost"
 
@@ -18,19 +18,19 @@ public enum Incident: String, Sendable, CaseIterable {
 }
 
 /// An incident as it is stored.
-public struct IncidentRecord: Sendable, Equatable {
-  public var kind: Incident
-  public var attempt: Event.Attempt
+package struct IncidentRecord: Sendable, Equatable {
+  package var kind: Incident
+  package var attempt: Event.Attempt
 
   /// The name of the worker, or `nil` if none held the trial.
-  public var worker: String?
+  package var worker: String?
 
-  public var reason: String?
+  package var reason: String?
 }
 
 extension Event {
   /// The incident that the event is counted as, or `nil` if it is none.
-  public var incident: IncidentRecord? {
+  package var incident: IncidentRecord? {
     switch self {
     case .lost(let worker, let attempt?, let reason):
       return IncidentRecord(kind: .workerLost, attempt: attempt, worker: worker.name, reason: reason)

@@ -2,26 +2,26 @@ import Foundation
 
 /// Encodes messages as ZeroMQ frames: the header `heatsweep VERSION KIND`, a JSON object and, for some kinds, a
 /// payload. In Python: `header, body, *payload = socket.recv_multipart(); json.loads(body)`.
-public enum MessageCodec {
+package enum MessageCodec {
   /// Incremented whenever the meaning of a message changes.
-  public static let protocolVersion = 8
+  package static let protocolVersion = 8
 
   fileprivate static let magic = "heatsweep"
 
-  public static func encode(_ message: WorkerMessage) throws -> [Data] {
+  package static func encode(_ message: WorkerMessage) throws -> [Data] {
     try frames(message.parts)
   }
 
-  public static func encode(_ message: CoordinatorMessage) throws -> [Data] {
+  package static func encode(_ message: CoordinatorMessage) throws -> [Data] {
     try frames(message.parts)
   }
 
   /// Throws `MalformedMessage`.
-  public static func decodeWorkerMessage(_ frames: [Data]) throws -> WorkerMessage {
+  package static func decodeWorkerMessage(_ frames: [Data]) throws -> WorkerMessage {
     try decode(frames)
   }
 
-  public static func decodeCoordinatorMessage(_ frames: [Data]) throws -> CoordinatorMessage {
+  package static func decodeCoordinatorMessage(_ frames: [Data]) throws -> CoordinatorMessage {
     try decode(frames)
   }
 
@@ -43,8 +43,8 @@ public enum MessageCodec {
 }
 
 /// The receiver ignores invalid messages.
-public struct MalformedMessage: Error, Equatable, CustomStringConvertible {
-  public let description: String
+package struct MalformedMessage: Error, Equatable, CustomStringConvertible {
+  package let description: String
 
   init(_ description: String) {
     self.description = description
@@ -132,27 +132,27 @@ struct Envelope {
 }
 
 /// Maximum sizes of valid messages in bytes.
-public enum MessageLimits {
-  public static let headerSize = 64
-  public static let jsonSize = 64 * 1024
+package enum MessageLimits {
+  package static let headerSize = 64
+  package static let jsonSize = 64 * 1024
 
   /// For a trial, a result or the answer to a query.
-  public static let payloadSize = 16 * 1024 * 1024
+  package static let payloadSize = 16 * 1024 * 1024
 
   /// Larger results are sent in chunks. Takes about two seconds at 64 kbit/s.
-  public static let inlinePayloadSize = 16 * 1024
+  package static let inlinePayloadSize = 16 * 1024
 
   /// On slow connections, `ChunkReceiver` requests smaller chunks.
-  public static let chunkSize = 256 * 1024
+  package static let chunkSize = 256 * 1024
 
   /// Any frame that workers send, with space for its encryption.
-  public static let workerFrameSize = 257 * 1024
+  package static let workerFrameSize = 257 * 1024
 
   /// Enough for a million color images, or a checkpoint of a billion weights.
-  public static let fileSize = 256 << 30
+  package static let fileSize = 256 << 30
 
   /// Includes the sender's identity, which ZeroMQ's ROUTER socket prepends.
-  public static let frameCount = 4
+  package static let frameCount = 4
 
   package static let shortTextLength = 256
   package static let longTextLength = 8192
@@ -170,7 +170,7 @@ extension String {
   var isDigest: Bool { utf8.count == 64 && utf8.allSatisfy { Character(UnicodeScalar($0)).isHexDigit } }
 
   /// Whether the string can name a file without escaping its directory.
-  public var isSafeFileName: Bool {
+  package var isSafeFileName: Bool {
     (1...128).contains(utf8.count) && first != "." && utf8.allSatisfy(Self.fileNameBytes.contains)
   }
 

@@ -1,7 +1,7 @@
 import Foundation
 
 /// The type of each case's value documents the message.
-public enum WorkerMessage: Sendable, Equatable {
+package enum WorkerMessage: Sendable, Equatable {
   case hello(Hello)
 
   /// Sent periodically. From a worker without a trial, the heartbeat is also a request for a trial.
@@ -21,7 +21,7 @@ public enum WorkerMessage: Sendable, Equatable {
 }
 
 /// The type of each case's value documents the message.
-public enum CoordinatorMessage: Sendable, Equatable {
+package enum CoordinatorMessage: Sendable, Equatable {
   case welcome(Welcome)
   case reject(Reason)
 
@@ -112,32 +112,32 @@ extension CoordinatorMessage: Message {
 }
 
 /// The number is stored before the trial is assigned, so that messages about earlier attempts are recognized.
-public struct TrialAttempt: Codable, Sendable, Hashable {
-  public var trialNumber: Int
+package struct TrialAttempt: Codable, Sendable, Hashable {
+  package var trialNumber: Int
 
   /// From 1.
-  public var number: Int
+  package var number: Int
 
   /// A secret that only the coordinator can compute, so that workers cannot send messages about other attempts.
-  public var token: String
+  package var token: String
 
   private enum CodingKeys: String, CodingKey {
     case trialNumber = "trial"
     case number, token
   }
 
-  public init(trialNumber: Int, number: Int, token: String = "") {
+  package init(trialNumber: Int, number: Int, token: String = "") {
     self.trialNumber = trialNumber
     self.number = number
     self.token = token
   }
 
   // Ignores the token: the numbers identify the attempt.
-  public static func == (left: TrialAttempt, right: TrialAttempt) -> Bool {
+  package static func == (left: TrialAttempt, right: TrialAttempt) -> Bool {
     left.trialNumber == right.trialNumber && left.number == right.number
   }
 
-  public func hash(into hasher: inout Hasher) {
+  package func hash(into hasher: inout Hasher) {
     hasher.combine([trialNumber, number])
   }
 
@@ -148,30 +148,30 @@ public struct TrialAttempt: Codable, Sendable, Hashable {
 }
 
 /// Registers a worker. The first message, and the reply to `resync`.
-public struct Hello: MessageBody, Equatable {
-  public var protocolVersion: Int
-  public var threads: Int
-  public var pid: Int
-  public var build: String
-  public var host: String
+package struct Hello: MessageBody, Equatable {
+  package var protocolVersion: Int
+  package var threads: Int
+  package var pid: Int
+  package var build: String
+  package var host: String
 
   /// `nil` for the CPU.
-  public var gpu: String?
+  package var gpu: String?
 
   /// The widest one of the CPU.
-  public var instructionSet: String?
+  package var instructionSet: String?
 
-  public var name: String
+  package var name: String
 
   /// Host names are not unique.
-  public var machineID: String
+  package var machineID: String
 
-  public var status: WorkerStatus
+  package var status: WorkerStatus
 
   /// Of the previous process, repeated until the coordinator has recorded it.
-  public var crash: CrashReport?
+  package var crash: CrashReport?
 
-  public init(
+  package init(
     protocolVersion: Int = MessageCodec.protocolVersion, build: String, threads: Int, gpu: String? = nil, name: String,
     host: String, machineID: String = "", pid: Int, status: WorkerStatus = WorkerStatus(requestNumber: 1, attempt: nil),
     crash: CrashReport? = nil
@@ -189,7 +189,7 @@ public struct Hello: MessageBody, Equatable {
   }
 
   /// For another protocol version, decodes only the fields that are needed to reject the worker. They never change.
-  public init(from decoder: any Decoder) throws {
+  package init(from decoder: any Decoder) throws {
     let values = try decoder.container(keyedBy: CodingKeys.self)
     try self.init(
       protocolVersion: values.decode(Int.self, forKey: .protocolVersion),
@@ -213,12 +213,12 @@ public struct Hello: MessageBody, Equatable {
 }
 
 /// A crash caused by a trial, such as a segmentation fault, reported by the next process on the same machine.
-public struct CrashReport: Codable, Sendable, Equatable {
-  public var attempt: TrialAttempt
-  public var fingerprint: String
-  public var reason: String
+package struct CrashReport: Codable, Sendable, Equatable {
+  package var attempt: TrialAttempt
+  package var fingerprint: String
+  package var reason: String
 
-  public init(attempt: TrialAttempt, fingerprint: String, reason: String) {
+  package init(attempt: TrialAttempt, fingerprint: String, reason: String) {
     self.attempt = attempt
     self.fingerprint = fingerprint
     self.reason = reason
@@ -230,17 +230,17 @@ public struct CrashReport: Codable, Sendable, Equatable {
 }
 
 /// Confirms the registration of a worker.
-public struct Welcome: MessageBody, Equatable {
-  public var generation: Int
-  public var study: String
-  public var fingerprint: String
-  public var host: String
-  public var directory: String
+package struct Welcome: MessageBody, Equatable {
+  package var generation: Int
+  package var study: String
+  package var fingerprint: String
+  package var host: String
+  package var directory: String
 
   /// See `SharedDirectory`.
-  public var nonce: String
+  package var nonce: String
 
-  public init(generation: Int, study: String, fingerprint: String, host: String, directory: String, nonce: String = "")
+  package init(generation: Int, study: String, fingerprint: String, host: String, directory: String, nonce: String = "")
   {
     self.generation = generation
     self.study = study
@@ -258,10 +258,10 @@ public struct Welcome: MessageBody, Equatable {
 }
 
 /// Why a worker is rejected or asked to save its checkpoint and exit, or why it signs off.
-public struct Reason: MessageBody, Equatable {
-  public var reason: String
+package struct Reason: MessageBody, Equatable {
+  package var reason: String
 
-  public init(_ reason: String) {
+  package init(_ reason: String) {
     self.reason = reason
   }
 
@@ -269,10 +269,10 @@ public struct Reason: MessageBody, Equatable {
 }
 
 /// A message for the worker's log.
-public struct Notice: MessageBody, Equatable {
-  public var text: String
+package struct Notice: MessageBody, Equatable {
+  package var text: String
 
-  public init(text: String) {
+  package init(text: String) {
     self.text = text
   }
 

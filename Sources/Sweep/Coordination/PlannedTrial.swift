@@ -1,21 +1,21 @@
 import Foundation
 
 /// A trial as a sweep plans it. Only workers decode `payload`.
-public struct PlannedTrial: Sendable, Equatable {
+package struct PlannedTrial: Sendable, Equatable {
   /// From 0 within a sweep.
-  public let number: Int
+  package let number: Int
 
   /// Also the name of the trial's directory.
-  public let id: String
+  package let id: String
 
   /// The same study must always give the same bytes.
-  public let payload: Data
+  package let payload: Data
 
   /// A digest of everything that determines the result, which is kept as long as this digest stays the same.
-  public let identity: String
+  package let identity: String
 
   /// - Parameter identity: by default, the ID.
-  public init(number: Int = 0, id: String, payload: Data, identity: String? = nil) {
+  package init(number: Int = 0, id: String, payload: Data, identity: String? = nil) {
     self.number = number
     self.id = id
     self.payload = payload

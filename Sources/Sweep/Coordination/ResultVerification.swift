@@ -1,16 +1,16 @@
 import Foundation
 
 /// Selects trials to be trained again on another host, and compares the results, to find faulty hosts and forgeries.
-public struct ResultVerification: Sendable {
-  public var trialNumbers: Set<Int>
+package struct ResultVerification: Sendable {
+  package var trialNumbers: Set<Int>
 
   /// Returns the part of a result that is compared, or `nil` if the result is invalid. `worker` is as registered.
-  public var summary: @Sendable (ResultReport, _ worker: Hello) -> Data?
+  package var summary: @Sendable (ResultReport, _ worker: Hello) -> Data?
 
   /// Returns the difference, such as `test accuracy 0.5 instead of 0.9`, or `nil` if the results agree.
-  public var difference: @Sendable (_ first: Data, _ second: Data) -> String?
+  package var difference: @Sendable (_ first: Data, _ second: Data) -> String?
 
-  public init(
+  package init(
     trialNumbers: Set<Int>, summary: @escaping @Sendable (ResultReport, _ worker: Hello) -> Data?,
     difference: @escaping @Sendable (_ first: Data, _ second: Data) -> String?
   ) {
@@ -67,19 +67,19 @@ public struct ResultVerification: Sendable {
 }
 
 /// The host of an attempt, and its result if this is compared with the results of other hosts.
-public struct ComparedResult: Codable, Sendable, Equatable {
+package struct ComparedResult: Codable, Sendable, Equatable {
   /// The summary of all attempts of a host that has returned a wrong result.
-  public static let void = Data("void".utf8)
+  package static let void = Data("void".utf8)
 
-  public var attempt: Int
-  public var domain: FailureDomain
+  package var attempt: Int
+  package var domain: FailureDomain
 
   /// Empty if the result is not compared.
-  public var summary: Data
+  package var summary: Data
 
-  public var isVoid: Bool { summary == Self.void }
+  package var isVoid: Bool { summary == Self.void }
 
-  public init(attempt: Int, domain: FailureDomain, summary: Data = Data()) {
+  package init(attempt: Int, domain: FailureDomain, summary: Data = Data()) {
     self.attempt = attempt
     self.domain = domain
     self.summary = summary

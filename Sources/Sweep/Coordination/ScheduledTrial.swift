@@ -1,7 +1,7 @@
 /// A worker's lease on an attempt at a trial.
-public struct Lease: Sendable, Equatable {
+package struct Lease: Sendable, Equatable {
   package let attempt: TrialAttempt
-  public let owner: PeerIdentity
+  package let owner: PeerIdentity
 
   /// Number of the worker's request that the assignment answers.
   let requestNumber: Int
@@ -16,11 +16,11 @@ public struct Lease: Sendable, Equatable {
 }
 
 /// A stored trial and its place in the schedule of a running coordinator, which a restart forgets.
-public struct ScheduledTrial: Sendable, Equatable {
-  public internal(set) var stored: StoredTrial
+package struct ScheduledTrial: Sendable, Equatable {
+  package internal(set) var stored: StoredTrial
 
   /// Two if an idle worker also runs the trial as a backup. None after a restart, until the worker reconnects.
-  public internal(set) var leases: [Lease] = []
+  package internal(set) var leases: [Lease] = []
 
   /// Workers that exited for an unknown reason since the last uploaded file; see `Timing.maxWorkerLosses`.
   var workerLosses = 0
@@ -44,11 +44,11 @@ public struct ScheduledTrial: Sendable, Equatable {
     self.stored = stored
   }
 
-  public var number: Int { stored.number }
+  package var number: Int { stored.number }
 
-  public var id: String { stored.id }
+  package var id: String { stored.id }
 
-  public internal(set) var state: TrialState {
+  package internal(set) var state: TrialState {
     get { stored.state }
     set { stored.state = newValue }
   }

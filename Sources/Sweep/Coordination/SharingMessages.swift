@@ -1,10 +1,10 @@
 /// Asks how to get one of several shared files that the worker's trial needs. Repeated until answered.
-public struct SharedFileQuery: MessageBody, Equatable {
-  public static let maxKeys = 64
+package struct SharedFileQuery: MessageBody, Equatable {
+  package static let maxKeys = 64
 
-  public var keys: [String]
+  package var keys: [String]
 
-  public init(keys: [String]) {
+  package init(keys: [String]) {
     self.keys = keys
   }
 
@@ -12,7 +12,7 @@ public struct SharedFileQuery: MessageBody, Equatable {
 }
 
 /// The reply to `SharedFileQuery`.
-public enum SharedFileAdvice: MessageBody, Equatable {
+package enum SharedFileAdvice: MessageBody, Equatable {
   /// No other worker computes this file. The worker offers it afterwards.
   case compute(key: String)
 

@@ -1,6 +1,6 @@
 import Foundation
 
-public enum TrialState: String, Sendable, Codable, CaseIterable {
+package enum TrialState: String, Sendable, Codable, CaseIterable {
   case pending
 
   /// Assigned to a worker that has not confirmed it yet.
@@ -22,7 +22,7 @@ public enum TrialState: String, Sendable, Codable, CaseIterable {
   /// Trained in another output directory, whose results can be merged with this one.
   case otherShard = "other_shard"
 
-  public var isFinal: Bool {
+  package var isFinal: Bool {
     switch self {
     case .pending, .leased, .running, .backoff: false
     case .done, .failed, .cancelled, .otherShard: true
@@ -32,73 +32,73 @@ public enum TrialState: String, Sendable, Codable, CaseIterable {
 
 /// A planned trial and what has become of it: all that survives a restart of the coordinator. Only reports decode
 /// `result`.
-public struct StoredTrial: Sendable, Equatable {
-  public static let maxCheckpoints = 2
+package struct StoredTrial: Sendable, Equatable {
+  package static let maxCheckpoints = 2
 
   /// Per trial before a result is accepted. Workers report a result right after uploading its artifacts.
-  public static let maxArtifacts = 8
+  package static let maxArtifacts = 8
 
-  public let plan: PlannedTrial
-  public var state: TrialState
+  package let plan: PlannedTrial
+  package var state: TrialState
 
   /// Also the number of the latest attempt.
-  public var attempts: Int
+  package var attempts: Int
 
   /// The attempts that may still deliver a result, since their workers have not given them up.
-  public var openAttempts: [Int]
+  package var openAttempts: [Int]
 
   /// Only those caused by the trial.
-  public var failures = 0
+  package var failures = 0
 
   /// The latest attempt that was counted as a failure, so that repeated reports count once.
-  public var lastFailedAttempt = 0
+  package var lastFailedAttempt = 0
 
   /// Of the latest failure, or of the cancellation.
-  public var failureReason: String?
+  package var failureReason: String?
 
-  public var domainsWithFailures: [FailureDomain] = []
+  package var domainsWithFailures: [FailureDomain] = []
 
   /// Latest first.
-  public var checkpoints: [TrialFile] = []
+  package var checkpoints: [TrialFile] = []
 
   /// Of all attempts; once a result is accepted, only of this result.
-  public var artifacts: [TrialFile] = []
+  package var artifacts: [TrialFile] = []
 
   /// The accepted result. The coordinator does not load it, since it may be large.
-  public var result: Data?
+  package var result: Data?
 
   /// `nil` if `isOutdated`.
-  public var resultDigest: String?
+  package var resultDigest: String?
 
   /// The attempt of the accepted result, which need not be the latest one.
-  public var acceptedAttempt: Int?
+  package var acceptedAttempt: Int?
 
-  public var isDiverged = false
+  package var isDiverged = false
 
   /// The worker that returned the result.
-  public var worker: String?
+  package var worker: String?
 
-  public var hasResultMismatch = false
+  package var hasResultMismatch = false
 
   /// The hosts that have worked on the trial, with their results, if the study verifies results.
-  public var comparedResults: [ComparedResult] = []
+  package var comparedResults: [ComparedResult] = []
 
   /// The difference between these results, with the name of the wrong host if it is known.
-  public var difference: String?
+  package var difference: String?
 
-  public init(_ plan: PlannedTrial, state: TrialState = .pending, attempts: Int = 0, openAttempts: [Int] = []) {
+  package init(_ plan: PlannedTrial, state: TrialState = .pending, attempts: Int = 0, openAttempts: [Int] = []) {
     self.plan = plan
     self.state = state
     self.attempts = attempts
     self.openAttempts = openAttempts
   }
 
-  public var number: Int { plan.number }
+  package var number: Int { plan.number }
 
-  public var id: String { plan.id }
+  package var id: String { plan.id }
 
   /// Whether the trial runs again. Its earlier result is valid until there is a new one.
-  public var isOutdated: Bool { result != nil && resultDigest == nil }
+  package var isOutdated: Bool { result != nil && resultDigest == nil }
 
   var latestAttempt: TrialAttempt { TrialAttempt(trialNumber: number, number: attempts) }
 

@@ -1,19 +1,19 @@
 /// The times after which trials are cancelled, in whole seconds; `nil` for no limit. They count while one coordinator
 /// is running.
-public struct TimeLimits: Sendable, Equatable {
+package struct TimeLimits: Sendable, Equatable {
   /// The time during which workers hold a trial, over all its attempts.
-  public var trial: Duration?
+  package var trial: Duration?
 
   /// The time since the first trial was leased.
-  public var study: Duration?
+  package var study: Duration?
 
-  public init(trial: Duration? = nil, study: Duration? = nil) {
+  package init(trial: Duration? = nil, study: Duration? = nil) {
     self.trial = trial
     self.study = study
   }
 
   /// The causes for which trials stay cancelled when a study is resumed with these limits. All others run again.
-  public var lastingCauses: [CancellationCause] {
+  package var lastingCauses: [CancellationCause] {
     guard let trial else { return [.request] }
     return [.request, .trialTimeLimit(trial)]
   }

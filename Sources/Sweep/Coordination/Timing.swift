@@ -1,62 +1,62 @@
 /// Intervals and timeouts. State machines take times as a `Duration` since a fixed moment on a monotonic clock.
-public struct Timing: Sendable, Equatable {
+package struct Timing: Sendable, Equatable {
   /// Interval between heartbeats, in both directions.
-  public var heartbeatInterval: Duration = .seconds(1)
+  package var heartbeatInterval: Duration = .seconds(1)
 
   /// Silence after which a worker gets no new trial until it responds again.
-  public var suspectTimeout: Duration = .seconds(5)
+  package var suspectTimeout: Duration = .seconds(5)
 
   /// Silence after which a worker loses its trial.
-  public var leaseDuration: Duration = .seconds(30)
+  package var leaseDuration: Duration = .seconds(30)
 
   /// Delays before an unanswered message is sent again.
-  public var retryBackoff = Backoff(initialDelay: .milliseconds(250), maxDelay: .seconds(32))
+  package var retryBackoff = Backoff(initialDelay: .milliseconds(250), maxDelay: .seconds(32))
 
   /// Delays before a failed trial is retried.
-  public var failureBackoff = Backoff(initialDelay: .seconds(2), maxDelay: .seconds(60))
+  package var failureBackoff = Backoff(initialDelay: .seconds(2), maxDelay: .seconds(60))
 
   /// Time without progress after which an attempt counts as failed, although its worker is alive.
-  public var stallTimeout: Duration = .seconds(1800)
+  package var stallTimeout: Duration = .seconds(1800)
 
   /// Time without progress after which a trial is also assigned to an idle worker, if there is one.
-  public var backupDelay: Duration = .seconds(60)
+  package var backupDelay: Duration = .seconds(60)
 
   /// Time after which a worker exits if training does not stop on request.
-  public var stopTimeout: Duration = .seconds(120)
+  package var stopTimeout: Duration = .seconds(120)
 
   /// Failures after which a trial is not retried. Three times as many if all machines that tried it may be at fault.
-  public var maxFailures = 3
+  package var maxFailures = 3
 
   /// Unexplained exits of workers during a trial, from which on they count as failures. A stored file resets the count.
-  public var maxWorkerLosses = 3
+  package var maxWorkerLosses = 3
 
   /// Time during which a machine (`FailureDomain`) gets no trials after several failures.
-  public var quarantineDuration: Duration = .seconds(600)
+  package var quarantineDuration: Duration = .seconds(600)
 
   /// Silence of the coordinator after which a worker exits. Its results stay on disk.
-  public var coordinatorTimeout: Duration = .seconds(600)
+  package var coordinatorTimeout: Duration = .seconds(600)
 
-  public init() {}
+  package init() {}
 }
 
 /// Exponential backoff.
-public struct Backoff: Sendable, Equatable {
-  public var initialDelay: Duration
-  public var maxDelay: Duration
+package struct Backoff: Sendable, Equatable {
+  package var initialDelay: Duration
+  package var maxDelay: Duration
 
-  public init(initialDelay: Duration, maxDelay: Duration) {
+  package init(initialDelay: Duration, maxDelay: Duration) {
     self.initialDelay = initialDelay
     self.maxDelay = maxDelay
   }
 
   /// The delay after a failed attempt; the first attempt is number 0.
-  public func delay(forAttempt attempt: Int) -> Duration {
+  package func delay(forAttempt attempt: Int) -> Duration {
     // At most 16 doublings, so that the product cannot overflow.
     min(maxDelay, initialDelay * (1 << min(max(attempt, 0), 16)))
   }
 
   /// The delay, reduced by up to half, so that workers do not retry simultaneously.
-  public func delay(forAttempt attempt: Int, using random: inout some RandomNumberGenerator) -> Duration {
+  package func delay(forAttempt attempt: Int, using random: inout some RandomNumberGenerator) -> Duration {
     delay(forAttempt: attempt) * Double.random(in: 0.5...1, using: &random)
   }
 }

@@ -1,19 +1,19 @@
 import Foundation
 
 /// Workers number their requests for trials, to recognize delayed messages. A repeated request keeps its number.
-public struct WorkerStatus: MessageBody, Equatable {
+package struct WorkerStatus: MessageBody, Equatable {
   /// Of the request that led to `attempt` or, if the worker is idle, of its current request.
-  public var requestNumber: Int
+  package var requestNumber: Int
 
   /// `nil` if the worker is waiting for a trial.
-  public var attempt: TrialAttempt?
+  package var attempt: TrialAttempt?
 
   private enum CodingKeys: String, CodingKey {
     case requestNumber = "request"
     case attempt
   }
 
-  public init(requestNumber: Int, attempt: TrialAttempt?) {
+  package init(requestNumber: Int, attempt: TrialAttempt?) {
     self.requestNumber = requestNumber
     self.attempt = attempt
   }
@@ -22,21 +22,21 @@ public struct WorkerStatus: MessageBody, Equatable {
 }
 
 /// Assigns a trial to a worker.
-public struct Assignment: PayloadBody, Equatable {
-  public var attempt: TrialAttempt
-  public var requestNumber: Int
-  public var trialID: String
+package struct Assignment: PayloadBody, Equatable {
+  package var attempt: TrialAttempt
+  package var requestNumber: Int
+  package var trialID: String
 
   /// To resume from, latest first.
-  public var checkpoints: [TrialFile]
+  package var checkpoints: [TrialFile]
 
   /// Whether no files of other attempts may be used except `checkpoints`, because another host may be faulty.
-  public var isIsolated: Bool
+  package var isIsolated: Bool
 
   /// Whether the worker asks for shared files before it computes them; see `FileSharing`.
-  public var sharesFiles: Bool
+  package var sharesFiles: Bool
 
-  public var payload = Data()
+  package var payload = Data()
 
   private enum CodingKeys: String, CodingKey {
     case attempt
@@ -44,7 +44,7 @@ public struct Assignment: PayloadBody, Equatable {
     case trialID, checkpoints, isIsolated, sharesFiles
   }
 
-  public init(
+  package init(
     attempt: TrialAttempt, requestNumber: Int, trialID: String, checkpoints: [TrialFile] = [],
     isIsolated: Bool = false, sharesFiles: Bool = false, payload: Data
   ) {
@@ -64,16 +64,16 @@ public struct Assignment: PayloadBody, Equatable {
 }
 
 /// Not repeated if lost.
-public struct ProgressReport: MessageBody, Equatable {
-  public var attempt: TrialAttempt
+package struct ProgressReport: MessageBody, Equatable {
+  package var attempt: TrialAttempt
 
   /// 0...1.
-  public var fraction: Double
+  package var fraction: Double
 
   /// For example `epoch 2/5, loss 0.31`.
-  public var description: String
+  package var description: String
 
-  public init(attempt: TrialAttempt, fraction: Double, description: String) {
+  package init(attempt: TrialAttempt, fraction: Double, description: String) {
     self.attempt = attempt
     self.fraction = fraction
     self.description = description
@@ -83,11 +83,11 @@ public struct ProgressReport: MessageBody, Equatable {
 }
 
 /// A line for the log of a trial. Not repeated if lost.
-public struct LogLine: MessageBody, Equatable {
-  public var attempt: TrialAttempt
-  public var text: String
+package struct LogLine: MessageBody, Equatable {
+  package var attempt: TrialAttempt
+  package var text: String
 
-  public init(attempt: TrialAttempt, text: String) {
+  package init(attempt: TrialAttempt, text: String) {
     self.attempt = attempt
     self.text = text
   }
@@ -96,25 +96,25 @@ public struct LogLine: MessageBody, Equatable {
 }
 
 /// Repeated until acknowledged. A large payload would delay other messages, so it is requested in chunks.
-public struct ResultReport: PayloadBody, Equatable {
-  public var attempt: TrialAttempt
-  public var requestNumber: Int
+package struct ResultReport: PayloadBody, Equatable {
+  package var attempt: TrialAttempt
+  package var requestNumber: Int
 
   /// SHA-256 of the reproducible part of the result.
-  public var digest: String
+  package var digest: String
 
-  public var isDiverged: Bool
+  package var isDiverged: Bool
 
   /// Stored by the coordinator already.
-  public var artifacts: [TrialFile]
+  package var artifacts: [TrialFile]
 
   /// Describes a large payload, which is not in this message.
-  public var payloadFile: TrialFile?
+  package var payloadFile: TrialFile?
 
-  public var payload = Data()
+  package var payload = Data()
 
   /// Set by the coordinator, not part of the message.
-  public var rejectionReason: String?
+  package var rejectionReason: String?
 
   private enum CodingKeys: String, CodingKey {
     case attempt
@@ -122,7 +122,7 @@ public struct ResultReport: PayloadBody, Equatable {
     case digest, isDiverged, artifacts, payloadFile
   }
 
-  public init(
+  package init(
     attempt: TrialAttempt, requestNumber: Int, digest: String, isDiverged: Bool, artifacts: [TrialFile] = [],
     payload: Data
   ) {
@@ -144,7 +144,7 @@ public struct ResultReport: PayloadBody, Equatable {
   }
 
   /// The message to send, without a large payload. `digest` computes a BLAKE2b digest.
-  public func replacingLargePayload(digest: (Data) -> String) -> ResultReport {
+  package func replacingLargePayload(digest: (Data) -> String) -> ResultReport {
     guard payload.count > MessageLimits.inlinePayloadSize else { return self }
     var report = self
     report.payloadFile = TrialFile(name: "result", digest: digest(payload), size: payload.count)
@@ -154,19 +154,19 @@ public struct ResultReport: PayloadBody, Equatable {
 }
 
 /// Reports that an attempt has ended without a result. Repeated until acknowledged.
-public struct FailureReport: MessageBody, Equatable {
+package struct FailureReport: MessageBody, Equatable {
   /// Only failures caused by the trial count toward `Timing.maxFailures`.
-  public enum Cause: String, Codable, Sendable {
+  package enum Cause: String, Codable, Sendable {
     case trial
 
     /// The worker's environment, such as a full disk; the worker exits afterwards.
     case worker
   }
 
-  public var attempt: TrialAttempt
-  public var requestNumber: Int
-  public var cause: Cause
-  public var reason: String
+  package var attempt: TrialAttempt
+  package var requestNumber: Int
+  package var cause: Cause
+  package var reason: String
 
   private enum CodingKeys: String, CodingKey {
     case attempt
@@ -174,7 +174,7 @@ public struct FailureReport: MessageBody, Equatable {
     case cause, reason
   }
 
-  public init(attempt: TrialAttempt, requestNumber: Int, cause: Cause, reason: String) {
+  package init(attempt: TrialAttempt, requestNumber: Int, cause: Cause, reason: String) {
     self.attempt = attempt
     self.requestNumber = requestNumber
     self.cause = cause
@@ -188,8 +188,8 @@ public struct FailureReport: MessageBody, Equatable {
 }
 
 /// The worker repeats a report until this message arrives.
-public struct Acknowledgement: MessageBody, Equatable {
-  public enum Status: String, Codable, Sendable {
+package struct Acknowledgement: MessageBody, Equatable {
+  package enum Status: String, Codable, Sendable {
     case accepted, duplicate
 
     /// A different result was accepted before, and the user is warned.
@@ -202,10 +202,10 @@ public struct Acknowledgement: MessageBody, Equatable {
     case unknownTrial
   }
 
-  public var attempt: TrialAttempt
-  public var status: Status
+  package var attempt: TrialAttempt
+  package var status: Status
 
-  public init(attempt: TrialAttempt, status: Status) {
+  package init(attempt: TrialAttempt, status: Status) {
     self.attempt = attempt
     self.status = status
   }
@@ -214,10 +214,10 @@ public struct Acknowledgement: MessageBody, Equatable {
 }
 
 /// Tells a worker to stop an attempt, for example because the trial is finished.
-public struct Cancellation: MessageBody, Equatable {
-  public var attempt: TrialAttempt
+package struct Cancellation: MessageBody, Equatable {
+  package var attempt: TrialAttempt
 
-  public init(attempt: TrialAttempt) {
+  package init(attempt: TrialAttempt) {
     self.attempt = attempt
   }
 
@@ -225,10 +225,10 @@ public struct Cancellation: MessageBody, Equatable {
 }
 
 /// A worker's query, for example about the results of other trials. Repeated until answered.
-public struct Query: MessageBody, Equatable {
-  public var text: String
+package struct Query: MessageBody, Equatable {
+  package var text: String
 
-  public init(text: String) {
+  package init(text: String) {
     self.text = text
   }
 
@@ -236,15 +236,15 @@ public struct Query: MessageBody, Equatable {
 }
 
 /// Empty for unknown queries.
-public struct QueryResult: PayloadBody, Equatable {
-  public var query: String
-  public var payload = Data()
+package struct QueryResult: PayloadBody, Equatable {
+  package var query: String
+  package var payload = Data()
 
   private enum CodingKeys: CodingKey {
     case query
   }
 
-  public init(query: String, payload: Data) {
+  package init(query: String, payload: Data) {
     self.query = query
     self.payload = payload
   }

@@ -3,18 +3,18 @@ import Randomness
 /// Uploads of checkpoints and artifacts, and requests of the trainer (the thread that trains).
 extension WorkerStateMachine {
   /// The trainer waits for `sharedFileDelivered`.
-  public mutating func didComputeSharedFile(_ offer: FileOffer, at now: Duration) -> [WorkerAction] {
+  package mutating func didComputeSharedFile(_ offer: FileOffer, at now: Duration) -> [WorkerAction] {
     didSaveCheckpoint(offer, at: now)
   }
 
-  public mutating func didSaveCheckpoint(_ offer: FileOffer, at now: Duration) -> [WorkerAction] {
+  package mutating func didSaveCheckpoint(_ offer: FileOffer, at now: Duration) -> [WorkerAction] {
     guard attempt == offer.attempt else { return [] }
     uploads.add(offer)
     return isRegistered ? sendDueTransfers(at: now) : []
   }
 
   /// The offered checkpoint was replaced by newer ones before it was sent, or the shared file was removed.
-  public mutating func withdraw(_ offer: FileOffer, at now: Duration) -> [WorkerAction] {
+  package mutating func withdraw(_ offer: FileOffer, at now: Duration) -> [WorkerAction] {
     guard uploads.current == offer, offer.kind != .artifact else { return [] }
     uploads.advance()
     var actions: [WorkerAction] = []
@@ -24,7 +24,7 @@ extension WorkerStateMachine {
   }
 
   /// `offset` is the size of the part that an interrupted download has received, less than the size of the file.
-  public mutating func request(_ kind: TrainerRequest, from offset: Int = 0, at now: Duration) -> [WorkerAction] {
+  package mutating func request(_ kind: TrainerRequest, from offset: Int = 0, at now: Duration) -> [WorkerAction] {
     pendingRequest = PendingRequest(kind, offset: offset)
     return isRegistered ? sendDueTransfers(at: now) : []
   }
@@ -89,7 +89,7 @@ extension WorkerStateMachine {
 }
 
 /// For a file, for digest and size of training data, or for the answer to a query.
-public enum TrainerRequest: Sendable, Equatable {
+package enum TrainerRequest: Sendable, Equatable {
   case file(digest: String, size: Int)
   case dataQuery(DataQuery)
   case query(Query)

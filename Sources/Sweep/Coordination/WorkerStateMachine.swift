@@ -2,7 +2,7 @@ import Randomness
 
 /// The worker's protocol logic as a pure state machine. Its inputs are messages and reports of the trainer (the thread
 /// that trains). Without a connection, it delivers the result once the coordinator responds again.
-public struct WorkerStateMachine: Sendable {
+package struct WorkerStateMachine: Sendable {
   enum Task: Sendable, Equatable {
     case idle
     case training(TrialAttempt)
@@ -22,7 +22,7 @@ public struct WorkerStateMachine: Sendable {
   /// Incremented whenever the worker finishes a task.
   private var requestNumber = 1
 
-  public private(set) var welcome: Welcome?
+  package private(set) var welcome: Welcome?
   private(set) var isRegistered = false
 
   /// After the current task.
@@ -44,7 +44,7 @@ public struct WorkerStateMachine: Sendable {
   var pendingRequest: PendingRequest?
 
   /// - Parameter seed: for the jitter of retries; differs between workers.
-  public init(profile: Hello, timing: Timing, seed: UInt64, now: Duration) {
+  package init(profile: Hello, timing: Timing, seed: UInt64, now: Duration) {
     self.profile = profile
     self.timing = timing
     random = SplitMix64(seed: seed)
@@ -54,7 +54,7 @@ public struct WorkerStateMachine: Sendable {
   }
 
   /// In training or waiting to be acknowledged.
-  public var attempt: TrialAttempt? {
+  package var attempt: TrialAttempt? {
     switch task {
     case .idle: nil
     case .training(let attempt), .stopping(let attempt), .delivering(_, let attempt, _): attempt
@@ -63,7 +63,7 @@ public struct WorkerStateMachine: Sendable {
 
   private var status: WorkerStatus { WorkerStatus(requestNumber: requestNumber, attempt: attempt) }
 
-  public mutating func receive(_ message: CoordinatorMessage, at now: Duration) -> [WorkerAction] {
+  package mutating func receive(_ message: CoordinatorMessage, at now: Duration) -> [WorkerAction] {
     guard !hasExited else { return [] }
     lastSeen = now
     switch message {
@@ -96,7 +96,7 @@ public struct WorkerStateMachine: Sendable {
   }
 
   /// Expected several times per second.
-  public mutating func tick(at now: Duration) -> [WorkerAction] {
+  package mutating func tick(at now: Duration) -> [WorkerAction] {
     guard !hasExited else { return [] }
     var actions: [WorkerAction] = []
     if case .stopping = task, now >= stopDeadline {
@@ -116,7 +116,7 @@ public struct WorkerStateMachine: Sendable {
     return actions
   }
 
-  public mutating func didProgress(
+  package mutating func didProgress(
     _ attempt: TrialAttempt, fraction: Double, description: String, at now: Duration
   ) -> [WorkerAction] {
     let fraction = fraction.isFinite ? min(max(fraction, 0), 1) : 0
@@ -124,7 +124,7 @@ public struct WorkerStateMachine: Sendable {
     return sendDueProgress(at: now)
   }
 
-  public mutating func didLog(_ attempt: TrialAttempt, text: String) -> [WorkerAction] {
+  package mutating func didLog(_ attempt: TrialAttempt, text: String) -> [WorkerAction] {
     guard isRegistered, self.attempt == attempt else { return [] }
     return [.send(.log(LogLine(attempt: attempt, text: text.sanitized(maxLength: 2048))))]
   }
@@ -139,7 +139,7 @@ public struct WorkerStateMachine: Sendable {
   }
 
   /// The result is stored on this machine. Its artifacts are uploaded before it is reported.
-  public mutating func didFinish(
+  package mutating func didFinish(
     _ report: ResultReport, artifacts: [FileOffer] = [], at now: Duration
   ) -> [WorkerAction] {
     guard attempt == report.attempt else { return [] }
@@ -149,7 +149,7 @@ public struct WorkerStateMachine: Sendable {
     return beginDelivery(of: .result(report), for: report.attempt, artifacts: artifacts, at: now)
   }
 
-  public mutating func didFail(
+  package mutating func didFail(
     _ attempt: TrialAttempt, cause: FailureReport.Cause, reason: String, at now: Duration
   ) -> [WorkerAction] {
     guard self.attempt == attempt else { return [] }
@@ -160,12 +160,12 @@ public struct WorkerStateMachine: Sendable {
     return beginDelivery(of: .failure(report), for: attempt, artifacts: [], at: now)
   }
 
-  public mutating func didStop(_ attempt: TrialAttempt, at now: Duration) -> [WorkerAction] {
+  package mutating func didStop(_ attempt: TrialAttempt, at now: Duration) -> [WorkerAction] {
     self.attempt == attempt ? finishTask(at: now) : []
   }
 
   /// Before it exits, the worker stops training or, if possible, delivers a finished result.
-  public mutating func leave(_ reason: WorkerExit, at now: Duration) -> [WorkerAction] {
+  package mutating func leave(_ reason: WorkerExit, at now: Duration) -> [WorkerAction] {
     guard !hasExited else { return [] }
     let wasLeaving = exitReason != nil
     exitReason = exitReason ?? reason
@@ -264,7 +264,7 @@ public struct WorkerStateMachine: Sendable {
 }
 
 /// Actions for the worker process, executed in order.
-public enum WorkerAction: Sendable, Equatable {
+package enum WorkerAction: Sendable, Equatable {
   case send(WorkerMessage)
 
   /// The trainer reports back with `didProgress`, `didFinish` or `didFail`.
@@ -298,7 +298,7 @@ public enum WorkerAction: Sendable, Equatable {
 }
 
 /// The reason for a worker to exit.
-public enum WorkerExit: Sendable, Equatable {
+package enum WorkerExit: Sendable, Equatable {
   case drained(reason: String)
   case rejected(reason: String)
 

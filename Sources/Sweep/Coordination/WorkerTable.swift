@@ -1,23 +1,23 @@
 import Foundation
 
 /// The routing identity of a worker's socket, unique per process. May contain any bytes.
-public struct PeerIdentity: Sendable, Hashable, Comparable, CustomStringConvertible {
+package struct PeerIdentity: Sendable, Hashable, Comparable, CustomStringConvertible {
   /// 1 to 255 bytes.
-  public let bytes: Data
+  package let bytes: Data
 
-  public init(bytes: Data) {
+  package init(bytes: Data) {
     self.bytes = bytes
   }
 
-  public init(_ text: String) {
+  package init(_ text: String) {
     bytes = Data(text.utf8)
   }
 
-  public static func < (left: PeerIdentity, right: PeerIdentity) -> Bool {
+  package static func < (left: PeerIdentity, right: PeerIdentity) -> Bool {
     left.bytes.lexicographicallyPrecedes(right.bytes)
   }
 
-  public var description: String {
+  package var description: String {
     let visibleCharacters = UInt8(ascii: "!")...UInt8(ascii: "~")
     if bytes.allSatisfy({ visibleCharacters.contains($0) }) { return String(decoding: bytes, as: UTF8.self) }
     return bytes.map { String($0 >> 4, radix: 16) + String($0 & 15, radix: 16) }.joined()
@@ -25,10 +25,10 @@ public struct PeerIdentity: Sendable, Hashable, Comparable, CustomStringConverti
 }
 
 /// A registered worker.
-public struct WorkerEntry: Sendable {
-  public let identity: PeerIdentity
-  public internal(set) var hello: Hello
-  public let domain: FailureDomain
+package struct WorkerEntry: Sendable {
+  package let identity: PeerIdentity
+  package internal(set) var hello: Hello
+  package let domain: FailureDomain
   var lastSeen: Duration
   var nextHeartbeat: Duration
 
@@ -39,7 +39,7 @@ public struct WorkerEntry: Sendable {
   var isSuspect = false
 
   /// Changed only together with `ScheduledTrial.leases`.
-  public internal(set) var trialNumber: Int?
+  package internal(set) var trialNumber: Int?
 
   /// Their leases ended because the worker was silent or made no progress. It may still be training.
   var formerAttempts: [TrialAttempt] = []
@@ -64,7 +64,7 @@ public struct WorkerEntry: Sendable {
 }
 
 /// All registered workers, and the failures in their domains. Searched linearly, since there are hundreds at most.
-public struct WorkerTable: Sendable, Sequence {
+package struct WorkerTable: Sendable, Sequence {
   /// Trials that have to fail in a domain, without a success in between, before it is quarantined.
   private static let quarantineThreshold = 3
 
@@ -97,15 +97,15 @@ public struct WorkerTable: Sendable, Sequence {
   var now: Duration = .zero
 
   /// Sorted by registration order.
-  public func makeIterator() -> some IteratorProtocol<WorkerEntry> {
+  package func makeIterator() -> some IteratorProtocol<WorkerEntry> {
     entries.values.sorted { $0.joinOrder < $1.joinOrder }.makeIterator()
   }
 
-  public var isEmpty: Bool { entries.isEmpty }
+  package var isEmpty: Bool { entries.isEmpty }
 
   var isAnyWaiting: Bool { !queue.isEmpty }
 
-  public subscript(identity: PeerIdentity) -> WorkerEntry? { entries[identity] }
+  package subscript(identity: PeerIdentity) -> WorkerEntry? { entries[identity] }
 
   /// Updates a worker, if it exists, and what depends on it.
   mutating func update(_ identity: PeerIdentity, _ change: (inout WorkerEntry) -> Void) {
@@ -154,29 +154,29 @@ public struct WorkerTable: Sendable, Sequence {
 }
 
 /// A host, whose workers may all fail for the same reason. A machine is one host, whatever its keys.
-public struct FailureDomain: Codable, Sendable, Hashable {
+package struct FailureDomain: Codable, Sendable, Hashable {
   /// Empty without authentication. Cannot be forged, unlike the other two properties.
-  public var keyName: String
+  package var keyName: String
 
-  public var host: String
-  public var machineID: String
+  package var host: String
+  package var machineID: String
 
-  public init(keyName: String = "", host: String, machineID: String = "") {
+  package init(keyName: String = "", host: String, machineID: String = "") {
     self.keyName = keyName
     self.host = host
     self.machineID = machineID
   }
 
-  public var name: String { keyName.isEmpty || keyName == host ? host : "\(keyName) (\(host))" }
+  package var name: String { keyName.isEmpty || keyName == host ? host : "\(keyName) (\(host))" }
 
   /// Without an ID, two machines may have the same name.
   private var identity: [String] { [machineID.isEmpty ? keyName : "", host, machineID] }
 
-  public static func == (left: FailureDomain, right: FailureDomain) -> Bool {
+  package static func == (left: FailureDomain, right: FailureDomain) -> Bool {
     left.identity == right.identity
   }
 
-  public func hash(into hasher: inout Hasher) {
+  package func hash(into hasher: inout Hasher) {
     hasher.combine(identity)
   }
 }

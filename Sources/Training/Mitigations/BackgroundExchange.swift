@@ -46,7 +46,7 @@ struct BackgroundExchange: Mitigation {
 }
 
 extension MitigationKind {
-  public static let backgroundExchange: MitigationKind = {
+  package static let backgroundExchange: MitigationKind = {
     var kind = MitigationKind(
       name: "background_exchange", title: "background exchange",
       definition: """

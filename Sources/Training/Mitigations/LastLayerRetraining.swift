@@ -25,7 +25,7 @@ struct LastLayerRetraining: Mitigation {
 }
 
 extension MitigationKind {
-  public static let lastLayerRetraining: MitigationKind = {
+  package static let lastLayerRetraining: MitigationKind = {
     var kind = MitigationKind(
       name: "last_layer_retraining", title: "last-layer retraining",
       definition: """

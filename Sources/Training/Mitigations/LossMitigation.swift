@@ -47,7 +47,7 @@ package struct LossMitigation: Mitigation {
 
 extension MitigationKind {
   /// Creates the type of mitigation that adds a loss.
-  public init(_ loss: any NamedLoss.Type) {
+  package init(_ loss: any NamedLoss.Type) {
     self.init(name: loss.name, title: loss.title, definition: loss.definition, reference: loss.reference) {
       LossMitigation(loss, $0)
     }

@@ -2,27 +2,27 @@ import Attribution
 import Registry
 
 /// A type of mitigation: everything that study files and reports say about it, and how it is created.
-public struct MitigationKind: Sendable, Hashable, CaseIterable {
+package struct MitigationKind: Sendable, Hashable, CaseIterable {
   /// The types that the program adds.
   package static let registry = Registry<MitigationKind>()
 
   /// All types, in the order in which they are listed.
-  public static let allCases = builtIn + registry.elements
+  package static let allCases = builtIn + registry.elements
 
   private static let builtIn: [MitigationKind] =
     namedLosses.map(MitigationKind.init) + [.regionPooling, .secondPass, .backgroundExchange, .lastLayerRetraining]
 
   /// In study files, such as `right_reasons`.
-  public let name: String
+  package let name: String
 
   /// In reports, such as `right-reasons loss`.
-  public let title: String
+  package let title: String
 
   /// The method in words, for a methods section.
-  public let definition: String
+  package let definition: String
 
   /// The publication: authors (year). Title. Journal. `nil` if there is none.
-  public let reference: String?
+  package let reference: String?
 
   package let make: @Sendable (MitigationSettings) -> any Mitigation
 
@@ -68,39 +68,39 @@ public struct MitigationKind: Sendable, Hashable, CaseIterable {
     self.make = make
   }
 
-  public var addsLossTerm: Bool { loss != nil || function != nil }
+  package var addsLossTerm: Bool { loss != nil || function != nil }
 
-  public var usesActivationMaps: Bool { function?.usesActivationMaps ?? (loss is any HeatmapLoss.Type) }
+  package var usesActivationMaps: Bool { function?.usesActivationMaps ?? (loss is any HeatmapLoss.Type) }
 
-  public var explainsContrast: Bool {
+  package var explainsContrast: Bool {
     if let function { return function.maps.contains(.contrast) && !function.maps.contains(.classMap) }
     return (loss as? any HeatmapLoss.Type)?.explainsContrast ?? false
   }
 
-  public var penalizesInputGradients: Bool { (loss?.weightScaleExponent ?? 0) > 0 }
+  package var penalizesInputGradients: Bool { (loss?.weightScaleExponent ?? 0) > 0 }
 
-  public var defaultMethod: AttributionMethodKind { loss?.usesGradCAM == true ? .gradcam : .hirescam }
+  package var defaultMethod: AttributionMethodKind { loss?.usesGradCAM == true ? .gradcam : .hirescam }
 
-  public var defaultWeight: Double { loss?.defaultWeight ?? 1 }
+  package var defaultWeight: Double { loss?.defaultWeight ?? 1 }
 
   /// See `NamedLoss.needsUniformLastLayer`. Nothing is known about a function, so it gets the safer start.
-  public var needsUniformLastLayer: Bool { loss?.needsUniformLastLayer ?? (function != nil) }
+  package var needsUniformLastLayer: Bool { loss?.needsUniformLastLayer ?? (function != nil) }
 }
 
 extension MitigationKind: RawRepresentable {
   /// Returns `nil` for unknown names.
-  public init?(rawValue: String) {
+  package init?(rawValue: String) {
     guard let kind = Self.allCases.first(where: { $0.name == rawValue || $0.formerName == rawValue }) else {
       return nil
     }
     self = kind
   }
 
-  public var rawValue: String { name }
+  package var rawValue: String { name }
 }
 
 extension MitigationKind: Codable {
-  public init(from decoder: any Decoder) throws {
+  package init(from decoder: any Decoder) throws {
     let name = try String(from: decoder)
     if let kind = MitigationKind(rawValue: name) {
       self = kind
@@ -112,7 +112,7 @@ extension MitigationKind: Codable {
     }
   }
 
-  public func encode(to encoder: any Encoder) throws {
+  package func encode(to encoder: any Encoder) throws {
     try (formerName ?? name).encode(to: encoder)
   }
 }

@@ -1,37 +1,37 @@
 import Attribution
 
 /// The settings of a mitigation: an item of the field `mitigation` in a study file.
-public struct MitigationSettings: Codable, Sendable, Equatable {
-  public var type: MitigationKind
+package struct MitigationSettings: Codable, Sendable, Equatable {
+  package var type: MitigationKind
 
   /// The method of the map that the loss is computed from; ignored unless `MitigationKind.usesActivationMaps`.
-  public var method: AttributionMethodKind
+  package var method: AttributionMethodKind
 
   /// The layers whose maps the loss is averaged over; the experiment's target layers if empty.
-  public var targetLayers: [String] = []
+  package var targetLayers: [String] = []
 
-  public var targetClass: TargetClass
-  public var mask: MaskKind
+  package var targetClass: TargetClass
+  package var mask: MaskKind
 
   /// The factor of a term in the loss, or the fraction of the images that are changed.
-  public var weight: Double
+  package var weight: Double
 
   /// The range from which the weight of each trial is sampled; `nil` if all trials have the same weight.
-  public var weightRange: MitigationWeightRange?
+  package var weightRange: MitigationWeightRange?
 
   /// Whether the weight is adapted to the dataset; `nil` unless `MitigationKind.penalizesInputGradients`.
-  public var scalesWeight: Bool?
+  package var scalesWeight: Bool?
 
   /// The new content of irrelevant regions; `nil` for mitigations that do not replace them.
-  public var fill: RegionFill?
+  package var fill: RegionFill?
 
   /// The fraction of the masks that are used, 0...1; `nil` for all.
-  public var maskFraction: Double?
+  package var maskFraction: Double?
 
   /// The number of epochs without the mitigation at first, in which a model can learn the shortcut; `nil` for 0.
-  public var startEpoch: Int?
+  package var startEpoch: Int?
 
-  public init(
+  package init(
     type: MitigationKind, method: AttributionMethodKind, targetClass: TargetClass, mask: MaskKind = .inside,
     weight: Double, fill: RegionFill? = nil
   ) {
@@ -44,7 +44,7 @@ public struct MitigationSettings: Codable, Sendable, Equatable {
   }
 
   /// Creates the default settings of a type.
-  public init(_ type: MitigationKind) {
+  package init(_ type: MitigationKind) {
     self.init(
       type: type, method: type.defaultMethod, targetClass: .trueClass, weight: type.defaultWeight,
       fill: type.defaultFill)
@@ -55,14 +55,14 @@ public struct MitigationSettings: Codable, Sendable, Equatable {
   package var implementation: any Mitigation { type.make(self) }
 
   /// The method whose maps the loss changes: an activation map or the input gradient; `nil` for other mitigations.
-  public var optimizedMethod: AttributionMethodKind? {
+  package var optimizedMethod: AttributionMethodKind? {
     if type.usesActivationMaps { return method }
     return type.penalizesInputGradients || type.function != nil ? .inputGradient : nil
   }
 }
 
 /// The range of mitigation weights that a study searches.
-public enum MitigationWeightRange: Codable, Sendable, Equatable {
+package enum MitigationWeightRange: Codable, Sendable, Equatable {
   /// Log-uniform between the bounds.
   case between(low: Double, high: Double)
 
@@ -78,7 +78,7 @@ public enum MitigationWeightRange: Codable, Sendable, Equatable {
 }
 
 /// The new content of an irrelevant region in a background exchange.
-public enum RegionFill: String, Codable, Sendable, CaseIterable {
+package enum RegionFill: String, Codable, Sendable, CaseIterable {
   /// The irrelevant region of another image, completed by a smooth continuation where the two regions differ.
   case exchange
 
@@ -90,7 +90,7 @@ public enum RegionFill: String, Codable, Sendable, CaseIterable {
 
 /// The mask that a mitigation uses. All except `inside` and `object` are controls: if a loss improves the model with
 /// such a mask too, the improvement is not due to the information in the image's own mask.
-public enum MaskKind: String, Codable, Sendable, CaseIterable {
+package enum MaskKind: String, Codable, Sendable, CaseIterable {
   case inside
 
   /// The object alone, if masks mark both an object and an artefact. `inside` is then everything except the artefact.
@@ -113,7 +113,7 @@ public enum MaskKind: String, Codable, Sendable, CaseIterable {
 }
 
 /// The class whose logit a map explains.
-public enum TargetClass: String, Codable, Sendable, CaseIterable {
+package enum TargetClass: String, Codable, Sendable, CaseIterable {
   case trueClass = "true"
   case predictedClass = "predicted"
 }

@@ -62,7 +62,7 @@ private struct LocatorLoss: ExplanationLoss {
 }
 
 extension MitigationKind {
-  public static let regionPooling: MitigationKind = {
+  package static let regionPooling: MitigationKind = {
     var kind = MitigationKind(
       name: "region_pooling", title: "region pooling",
       definition: """

@@ -57,7 +57,7 @@ struct SecondPass: Mitigation {
 }
 
 extension MitigationKind {
-  public static let secondPass: MitigationKind = {
+  package static let secondPass: MitigationKind = {
     var kind = MitigationKind(
       name: "second_pass", title: "second pass",
       definition: """

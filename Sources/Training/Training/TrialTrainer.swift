@@ -6,10 +6,10 @@ import Networks
 import Studies
 
 /// Trains and tests the model of one trial, resuming from its latest checkpoint.
-public struct TrialTrainer {
+package struct TrialTrainer {
   /// Thrown after the latest state was saved in a checkpoint.
-  public struct Cancelled: Error {
-    public init() {}
+  package struct Cancelled: Error {
+    package init() {}
   }
 
   private let trial: Trial
@@ -18,22 +18,22 @@ public struct TrialTrainer {
   private let directory: URL
 
   /// For the trained weights and the example heatmaps.
-  public var artifactDirectory: URL
+  package var artifactDirectory: URL
 
-  public var featureCache = FeatureCache(directory: nil)
+  package var featureCache = FeatureCache(directory: nil)
 
   /// Receives the completed fraction, and a phrase such as `epoch 2/4, loss 0.312`.
-  public var reportProgress: (Double, String) -> Void = { _, _ in }
+  package var reportProgress: (Double, String) -> Void = { _, _ in }
 
-  public var isCancelled: () -> Bool = { false }
+  package var isCancelled: () -> Bool = { false }
 
   /// Receives the file name of each new checkpoint, and of those that existed before.
-  public var didSaveCheckpoint: (String) throws -> Void = { _ in }
+  package var didSaveCheckpoint: (String) throws -> Void = { _ in }
 
-  public var warn: (String) -> Void = { _ in }
+  package var warn: (String) -> Void = { _ in }
   package var checkpointInterval: Duration = .seconds(30)
 
-  public init(trial: Trial, images: TrialImages, pretrained weights: PretrainedWeights? = nil, directory: URL) {
+  package init(trial: Trial, images: TrialImages, pretrained weights: PretrainedWeights? = nil, directory: URL) {
     self.trial = trial
     self.images = images
     self.weights = weights
@@ -42,7 +42,7 @@ public struct TrialTrainer {
   }
 
   /// Throws `Cancelled`, `FileError`, and the errors of `didSaveCheckpoint` and of the device.
-  public func run() throws -> TrialResult {
+  package func run() throws -> TrialResult {
     let preparation = try ModelPreparation(trial, images: images, pretrained: weights, featureCache: featureCache) {
       if isCancelled() { throw Cancelled() }
       if let text = $0 { reportProgress(0, text) }

@@ -2,20 +2,20 @@ import Coordination
 import Foundation
 
 /// A worker process in a simulation: its machine, and the number of processes that this machine has run.
-public struct WorkerProcess: Hashable, Sendable, CustomStringConvertible {
-  public var slot: Int
-  public var incarnation: Int
+package struct WorkerProcess: Hashable, Sendable, CustomStringConvertible {
+  package var slot: Int
+  package var incarnation: Int
 
-  public init(slot: Int, incarnation: Int) {
+  package init(slot: Int, incarnation: Int) {
     self.slot = slot
     self.incarnation = incarnation
   }
 
-  public var description: String { "\(slot).\(incarnation)" }
+  package var description: String { "\(slot).\(incarnation)" }
 }
 
 /// An event in a simulated cluster, from the perspective of an omniscient observer.
-public enum HistoryEvent: Sendable, Equatable {
+package enum HistoryEvent: Sendable, Equatable {
   case coordinatorStarted(generation: Int)
   case coordinatorKilled
 
@@ -107,22 +107,22 @@ public enum HistoryEvent: Sendable, Equatable {
 }
 
 /// The events of a simulation with their virtual times.
-public struct History: Sendable {
-  public struct Entry: Sendable {
-    public let time: Duration
-    public let event: HistoryEvent
+package struct History: Sendable {
+  package struct Entry: Sendable {
+    package let time: Duration
+    package let event: HistoryEvent
   }
 
-  public private(set) var entries: [Entry] = []
+  package private(set) var entries: [Entry] = []
 
-  public init() {}
+  package init() {}
 
-  public mutating func add(_ event: HistoryEvent, at time: Duration) {
+  package mutating func add(_ event: HistoryEvent, at time: Duration) {
     entries.append(Entry(time: time, event: event))
   }
 
   /// A line per event, except received messages.
-  public var lines: [String] { entries.compactMap(\.line) }
+  package var lines: [String] { entries.compactMap(\.line) }
 }
 
 extension History.Entry {

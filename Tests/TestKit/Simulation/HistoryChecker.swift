@@ -18,8 +18,8 @@ extension HistoryInvariant {
 }
 
 /// An invariant that a history violates.
-public struct HistoryViolation: Error, Equatable, CustomStringConvertible {
-  public enum Invariant: String, Sendable, CaseIterable {
+package struct HistoryViolation: Error, Equatable, CustomStringConvertible {
+  package enum Invariant: String, Sendable, CaseIterable {
     /// Each trial finishes once, with the expected result, and the sweep completes. Wrong results are replaced.
     case everyTrialEndsOnce
 
@@ -58,28 +58,28 @@ public struct HistoryViolation: Error, Equatable, CustomStringConvertible {
     case sharedFilesAreComputedOnce
   }
 
-  public let invariant: Invariant
-  public let details: String
+  package let invariant: Invariant
+  package let details: String
 
-  public var description: String { "\(invariant.rawValue): \(details)" }
+  package var description: String { "\(invariant.rawValue): \(details)" }
 }
 
 /// Checks the guarantees of the protocol on a recorded history, independently of the implementation.
-public struct HistoryChecker {
+package struct HistoryChecker {
   private let trials: [SimulatedTrial]
   private let hosts: Int
   private let timing: Timing
   private let timeLimits: TimeLimits
 
   /// - Parameter hosts: the number of hosts; workers are assigned to them in turn.
-  public init(trials: [SimulatedTrial], hosts: Int = 1, timing: Timing, timeLimits: TimeLimits = TimeLimits()) {
+  package init(trials: [SimulatedTrial], hosts: Int = 1, timing: Timing, timeLimits: TimeLimits = TimeLimits()) {
     self.trials = trials
     self.hosts = hosts
     self.timing = timing
     self.timeLimits = timeLimits
   }
 
-  public func violations(in history: History) -> [HistoryViolation] {
+  package func violations(in history: History) -> [HistoryViolation] {
     [
       check(history, EveryTrialEndsOnce(trials, timing)), check(history, NoResultIsLost()),
       check(history, LeasesAreExclusive(timing)), check(history, LeasesExpire(timing)), check(history, NoFileIsLost()),

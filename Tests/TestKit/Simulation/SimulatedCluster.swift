@@ -4,7 +4,7 @@ import Randomness
 
 /// Runs the real state machines of a coordinator and its workers under a virtual clock, with random faults. Runs with
 /// the same seed are identical. `HistoryChecker` checks the recorded `history`.
-public struct SimulatedCluster {
+package struct SimulatedCluster {
   enum SimulatedEvent: Sendable {
     case coordinatorStarts
     case coordinatorTick(generation: Int)
@@ -33,7 +33,7 @@ public struct SimulatedCluster {
   static let tick: Duration = .milliseconds(500)
   static let workerPrefix = "worker-"
 
-  public internal(set) var history = History()
+  package internal(set) var history = History()
   let trials: [SimulatedTrial]
 
   /// The number of hosts; workers are assigned to them in turn.
@@ -45,17 +45,17 @@ public struct SimulatedCluster {
   private let faultsEnd: Duration
 
   /// Modifies the coordinator's actions, to test that the checker detects faulty state machines.
-  public var faultInjector: (@Sendable (inout CoordinatorActions) -> Void)?
+  package var faultInjector: (@Sendable (inout CoordinatorActions) -> Void)?
 
   /// Whether the coordinator accepts attempts without a valid token.
-  public var acceptsAnyToken = false
+  package var acceptsAnyToken = false
 
   var timeLimits = TimeLimits()
   var order: [Int]?
   var verifiesSharedFiles = false
 
   /// Whether messages are encoded and decoded. Slower.
-  public var usesCodec = false
+  package var usesCodec = false
 
   var random: SplitMix64
   var network: SimulatedNetwork
@@ -70,11 +70,11 @@ public struct SimulatedCluster {
   /// The open temporary files of uploads.
   var uploads: [PeerIdentity: SimulatedUpload] = [:]
 
-  public internal(set) var coordinatorActions = 0
+  package internal(set) var coordinatorActions = 0
 
   var workers: [SimulatedWorker]
   var processes: [PeerIdentity: WorkerProcess] = [:]
-  public internal(set) var workerActions = 0
+  package internal(set) var workerActions = 0
 
   /// The number of finished trainings.
   var trainingCount = 0
@@ -84,7 +84,7 @@ public struct SimulatedCluster {
 
   var dishonestWorker = DishonestWorker()
 
-  public init(
+  package init(
     seed: UInt64, trials: [SimulatedTrial], workers count: Int, hosts: Int = 1, faults: SimulatedFaults,
     verifiedTrials: Set<Int> = [], timing: Timing = Timing()
   ) {
@@ -123,7 +123,7 @@ public struct SimulatedCluster {
   }
 
   /// Runs until all trials are finished and all workers have exited, or until a deadline in virtual seconds.
-  public mutating func run(deadline: Double = 4000) throws {
+  package mutating func run(deadline: Double = 4000) throws {
     while let (time, event) = schedule.removeFirst(), time <= .seconds(deadline) {
       now = time
       try handle(event)

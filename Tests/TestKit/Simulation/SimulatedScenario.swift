@@ -3,33 +3,33 @@ import Foundation
 import Randomness
 
 /// A random sweep with random faults, determined by a seed.
-public struct SimulatedScenario: Sendable, CustomStringConvertible {
-  public let seed: UInt64
-  public var trials: [SimulatedTrial]
-  public var workers: Int
+package struct SimulatedScenario: Sendable, CustomStringConvertible {
+  package let seed: UInt64
+  package var trials: [SimulatedTrial]
+  package var workers: Int
 
   /// The number of hosts that the workers run on.
-  public var hosts = 1
+  package var hosts = 1
 
-  public var faults: SimulatedFaults
+  package var faults: SimulatedFaults
 
   /// The numbers of the trials that are trained on two hosts.
-  public var verifiedTrials: Set<Int> = []
+  package var verifiedTrials: Set<Int> = []
 
-  public var timing: Timing
-  public var timeLimits = TimeLimits()
+  package var timing: Timing
+  package var timeLimits = TimeLimits()
 
   /// By trial, the second at which a user cancels it.
-  public var cancellations: [Int: Double] = [:]
+  package var cancellations: [Int: Double] = [:]
 
   /// See `CoordinatorStateMachine.Configuration.order`.
-  public var order: [Int]?
+  package var order: [Int]?
 
   /// Whether a second host computes each shared file again.
-  public var verifiesSharedFiles = false
+  package var verifiesSharedFiles = false
 
   /// Up to 8 trials on up to 4 workers, with all kinds of faults.
-  public init(seed: UInt64) {
+  package init(seed: UInt64) {
     self.seed = seed
     var random = SplitMix64(seed: seed)
     trials = (0..<Int.random(in: 1...8, using: &random)).map { _ in SimulatedTrial.random(using: &random) }
@@ -50,7 +50,7 @@ public struct SimulatedScenario: Sendable, CustomStringConvertible {
     }
   }
 
-  public init(
+  package init(
     seed: UInt64, trials: [SimulatedTrial], workers: Int, hosts: Int = 1, faults: SimulatedFaults = SimulatedFaults(),
     verifiedTrials: Set<Int> = []
   ) {
@@ -72,7 +72,7 @@ public struct SimulatedScenario: Sendable, CustomStringConvertible {
   }
 
   /// A description in several lines.
-  public var description: String {
+  package var description: String {
     let behaviors = trials.enumerated().map {
       "  trial \($0): \($1.behavior), \($1.seconds) s, \($1.sharedFileCount) shared files"
     }
@@ -81,7 +81,7 @@ public struct SimulatedScenario: Sendable, CustomStringConvertible {
   }
 
   /// The cluster in its initial state.
-  public var cluster: SimulatedCluster {
+  package var cluster: SimulatedCluster {
     var cluster = SimulatedCluster(
       seed: seed, trials: trials, workers: workers, hosts: hosts, faults: faults, verifiedTrials: verifiedTrials,
       timing: timing)
@@ -95,21 +95,21 @@ public struct SimulatedScenario: Sendable, CustomStringConvertible {
   }
 
   /// Runs the simulation.
-  public func history() throws -> History {
+  package func history() throws -> History {
     var cluster = cluster
     try cluster.run()
     return cluster.history
   }
 
   /// The invariants that a history of this scenario violates.
-  public func violations(in history: History) -> [HistoryViolation] {
+  package func violations(in history: History) -> [HistoryViolation] {
     HistoryChecker(trials: trials, hosts: hosts, timing: timing, timeLimits: timeLimits).violations(in: history)
   }
 }
 
 /// The behavior of a trial, independent of the worker.
-public struct SimulatedTrial: Sendable {
-  public enum Behavior: Sendable, Equatable {
+package struct SimulatedTrial: Sendable {
+  package enum Behavior: Sendable, Equatable {
     case succeeds
     case diverges
 
@@ -147,23 +147,23 @@ public struct SimulatedTrial: Sendable {
     }
   }
 
-  public var seconds: Double
-  public var behavior: Behavior
+  package var seconds: Double
+  package var behavior: Behavior
 
   /// The minimum size in bytes of its checkpoints, its weights and the payload of its result.
-  public var fileSize: Int
+  package var fileSize: Int
 
   /// The number of files that it needs before training. They are the same for all trials.
-  public var sharedFileCount: Int
+  package var sharedFileCount: Int
 
-  public init(seconds: Double, behavior: Behavior, fileSize: Int = 0, sharedFileCount: Int = 0) {
+  package init(seconds: Double, behavior: Behavior, fileSize: Int = 0, sharedFileCount: Int = 0) {
     self.sharedFileCount = sharedFileCount
     self.seconds = seconds
     self.behavior = behavior
     self.fileSize = fileSize
   }
 
-  public static func random(using random: inout SplitMix64) -> SimulatedTrial {
+  package static func random(using random: inout SplitMix64) -> SimulatedTrial {
     let seconds = Double.random(in: 0.1...20, using: &random)
     let behavior: Behavior =
       switch Int.random(in: 0..<20, using: &random) {
@@ -216,7 +216,7 @@ public struct SimulatedTrial: Sendable {
 }
 
 /// A permanent fault of a host.
-public enum HostFault: Sendable, Equatable {
+package enum HostFault: Sendable, Equatable {
   /// Every trial fails there.
   case failsTrials
 
@@ -238,80 +238,80 @@ public enum HostFault: Sendable, Equatable {
 
 /// Faults of processes, machines and connections. There are none after `faultsEnd`, so that a correct protocol always
 /// terminates. Probabilities are 0...1, times are in seconds.
-public struct SimulatedFaults: Sendable {
+package struct SimulatedFaults: Sendable {
   /// Probability that a message is lost.
-  public var loss = 0.0
+  package var loss = 0.0
 
   /// Probability that a message arrives twice.
-  public var duplication = 0.0
+  package var duplication = 0.0
 
   /// Maximum delay. Delays are random per message, which reorders messages.
-  public var maxDelay = 0.01
+  package var maxDelay = 0.01
 
   /// Bytes per second that the line of each worker transfers in each direction, also after `faultsEnd`; `nil` for no
   /// limit.
-  public var bandwidth: Double?
+  package var bandwidth: Double?
 
   /// Whether all workers are connected through the same line.
-  public var isLineShared = false
+  package var isLineShared = false
 
   /// Probability per worker and half second that its connection is interrupted, in one or both directions.
-  public var interruption = 0.0
+  package var interruption = 0.0
 
-  public var maxInterruption = 60.0
+  package var maxInterruption = 60.0
 
   /// Probability per action of a worker that its process is killed before it.
-  public var workerKill = 0.0
+  package var workerKill = 0.0
 
   /// Probability per action of the coordinator that its process is killed before it.
-  public var coordinatorKill = 0.0
+  package var coordinatorKill = 0.0
 
   /// Kills the coordinator or a worker before the action with this index, counted over all processes of the kind.
-  public var coordinatorKillIndex: Int?
+  package var coordinatorKillIndex: Int?
 
-  public var workerKillIndex: Int?
+  package var workerKillIndex: Int?
 
   /// Probability per process and half second that it is paused, as by SIGSTOP.
-  public var workerPause = 0.0
+  package var workerPause = 0.0
 
-  public var coordinatorPause = 0.0
-  public var maxPause = 90.0
+  package var coordinatorPause = 0.0
+  package var maxPause = 90.0
 
   /// Probability per machine and half second that its disk is full for a while.
-  public var workerDiskFull = 0.0
+  package var workerDiskFull = 0.0
 
-  public var coordinatorDiskFull = 0.0
-  public var maxDiskFullTime = 60.0
+  package var coordinatorDiskFull = 0.0
+  package var maxDiskFullTime = 60.0
 
   /// Probability that a chunk is damaged before the coordinator writes it.
-  public var damage = 0.0
+  package var damage = 0.0
 
   /// Probability per half second that a malicious worker sends a false message.
-  public var forgery = 0.0
+  package var forgery = 0.0
 
   /// Probability per half second that a dishonest worker with a valid key takes a trial, returns one, or sends an
   /// invented result for one that it has returned.
-  public var dishonesty = 0.0
+  package var dishonesty = 0.0
 
   /// Permanent faults by host.
-  public var hostFaults: [Int: HostFault] = [:]
+  package var hostFaults: [Int: HostFault] = [:]
 
   /// Maximum time until a process is restarted.
-  public var maxRestartDelay = 40.0
+  package var maxRestartDelay = 40.0
 
   /// Probability that a supervisor immediately reports the exit of a worker process to the coordinator.
-  public var exitReport = 0.5
+  package var exitReport = 0.5
 
   /// Maximum relative error of the workers' clocks, which also have different origins.
-  public var clockRate = 0.0
+  package var clockRate = 0.0
 
   /// Virtual seconds after which there are no more faults.
-  public var faultsEnd = 300.0
+  package var faultsEnd = 300.0
 
-  public init() {}
+  package init() {}
 
   /// All kinds of faults, with random probabilities.
-  public static func random(using random: inout SplitMix64) -> SimulatedFaults {
+  package static func random(using random: inout SplitMix64) -> SimulatedFaults {
     var faults = SimulatedFaults()
     faults.loss = randomProbability(0.3, &random)
     faults.duplication = randomProbability(0.3, &random)

@@ -4,23 +4,23 @@ import Networks
 /// ActDiff (Viviano et al., 2021): the Euclidean distance between the activations of an image and those of a copy with
 /// a black irrelevant region; the mean over the cells of the target layers. The published code shuffles the pixels of
 /// the region instead, which does not change an artefact of a single color.
-public struct ActivationDifferenceLoss: ExplanationLoss, NamedLoss {
-  public static let name = "activation_difference"
-  public static let title = "activation-difference loss"
+package struct ActivationDifferenceLoss: ExplanationLoss, NamedLoss {
+  package static let name = "activation_difference"
+  package static let title = "activation-difference loss"
 
-  public static let reference: String? =
+  package static let reference: String? =
     "Viviano, J. D., Simpson, B., Dutil, F., Bengio, Y., Cohen, J. P. (2021). Saliency is a possible red herring when "
     + "diagnosing poor generalization. ICLR."
 
-  public static let definition =
+  package static let definition =
     "the distance between the activations of the target layers for an image and for the same image with black pixels "
     + "outside the mask"
 
-  public init() {}
+  package init() {}
 
-  public var needsInputGradients: Bool { true }
+  package var needsInputGradients: Bool { true }
 
-  public func callAsFunction(_ batch: TrainingBatch, _ criterion: any ClassificationLoss, _ loss: Tensor) -> Tensor {
+  package func callAsFunction(_ batch: TrainingBatch, _ criterion: any ClassificationLoss, _ loss: Tensor) -> Tensor {
     let model = batch.model
     let region = batch.irrelevantPixels
     // A black pixel has the value -1.

@@ -6,7 +6,7 @@ import Networks
 /// region and that of the rest. Linear layers are applied to both parts of their input, and the bias is distributed in
 /// proportion to their magnitudes. ReLU turns the region's part a and the rest b into relu(a) and relu(a + b) -
 /// relu(a). Max-pooling takes both parts from the position at which their sum is largest.
-public struct ContextualDecomposition {
+package struct ContextualDecomposition {
   /// Added to magnitudes, so that a bias is divided equally between values near zero and no gradient overflows.
   private static let epsilon: Float = 1e-10
 
@@ -14,14 +14,14 @@ public struct ContextualDecomposition {
   private let parameters: Parameters
 
   /// - Parameter network: must not have an unsupported layer (`unsupportedLayer`).
-  public init(_ network: Network, _ parameters: Parameters) {
+  package init(_ network: Network, _ parameters: Parameters) {
     self.network = network
     self.parameters = parameters
   }
 
   /// Returns the name and operation of the first layer that has no decomposition rule, or `nil` if the network can be
   /// decomposed.
-  public static func unsupportedLayer(of network: Network) -> String? {
+  package static func unsupportedLayer(of network: Network) -> String? {
     let unsupported = network.layers.first { layer in
       switch layer.operation {
       case is Convolution, is Dense, is MaxPool, is AveragePool, is Reshaping, is Dropout, is Concatenation,
@@ -38,7 +38,7 @@ public struct ContextualDecomposition {
 
   /// Computes the contributions of the region (batch x height x width x 1, between 0 and 1) and of the rest. The
   /// region's part of a pixel is its difference from `background`.
-  public func logits(_ images: Tensor, region: Tensor, background: Float = -1) -> (region: Tensor, rest: Tensor) {
+  package func logits(_ images: Tensor, region: Tensor, background: Float = -1) -> (region: Tensor, rest: Tensor) {
     let blank = network.normalized(Tensor(repeating: background, images.shape))
     let images = network.normalized(images)
     let inside = (images - blank) * region
@@ -93,32 +93,32 @@ public struct ContextualDecomposition {
 
 /// CDEP (Rieger et al., 2020): the mean over samples and classes of exp(a) / (exp(a) + exp(b)), with a the contribution
 /// of the irrelevant region to a logit, and b that of the rest.
-public struct CDEPLoss: ExplanationLoss, NamedLoss {
-  public static let name = "cdep"
-  public static let defaultWeight = 100.0
-  public static let title = "CDEP loss"
+package struct CDEPLoss: ExplanationLoss, NamedLoss {
+  package static let name = "cdep"
+  package static let defaultWeight = 100.0
+  package static let title = "CDEP loss"
 
-  public static let reference: String? =
+  package static let reference: String? =
     "Rieger, L., Singh, C., Murdoch, W. J., Yu, B. (2020). Interpretations are useful: Penalizing "
     + "explanations to align neural networks with prior knowledge. ICML, 8116–8126."
 
-  public static let definition =
+  package static let definition =
     "the mean over logits of exp(a) / (exp(a) + exp(b)), with a the contribution of the pixels outside the mask to a "
     + "logit by contextual decomposition, and b that of the other pixels"
 
   /// The value of a blank pixel; black by default.
-  public var background: Float = -1
+  package var background: Float = -1
 
-  public init() {}
+  package init() {}
 
-  public static func unsupportedLayer(of network: Network) -> String? {
+  package static func unsupportedLayer(of network: Network) -> String? {
     ContextualDecomposition.unsupportedLayer(of: network)
   }
 
   /// The loss needs the images for another forward pass.
-  public var needsInputGradients: Bool { true }
+  package var needsInputGradients: Bool { true }
 
-  public func callAsFunction(_ batch: TrainingBatch, _ criterion: any ClassificationLoss, _ loss: Tensor) -> Tensor {
+  package func callAsFunction(_ batch: TrainingBatch, _ criterion: any ClassificationLoss, _ loss: Tensor) -> Tensor {
     let parts = ContextualDecomposition(batch.model.network, batch.model.parameters)
       .logits(batch.images.detached, region: batch.irrelevantPixels, background: background)
     let fractions = sigmoid(parts.region - parts.rest)

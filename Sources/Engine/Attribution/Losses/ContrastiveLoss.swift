@@ -9,25 +9,25 @@ import Randomness
 /// Differences between the classes' maps, with either sign, leave neither way open.
 ///
 /// The loss removes a shortcut only if the cells inside the mask do not see it (see `MapGeometry`).
-public struct ContrastiveLoss: HeatmapLoss {
-  public static let name = "contrastive"
-  public static let title = "contrastive loss"
-  public static let reference: String? = ContrastiveCAM.reference
-  public static let explainsContrast = true
-  public static let defaultWeight = 5.0
+package struct ContrastiveLoss: HeatmapLoss {
+  package static let name = "contrastive"
+  package static let title = "contrastive loss"
+  package static let reference: String? = ContrastiveCAM.reference
+  package static let explainsContrast = true
+  package static let defaultWeight = 5.0
 
   /// From weights near zero, the first gradients of this loss are a thousand times those of cross-entropy, and many
   /// models never learn to tell all classes apart.
-  public static let needsUniformLastLayer = true
+  package static let needsUniformLastLayer = true
 
-  public static let definition = """
+  package static let definition = """
     the fraction of the map’s magnitude outside the mask, for the map of a contrast between the classes: a sum of the \
     logits with random weights that add up to 0, sampled for each image and step
     """
 
-  public init() {}
+  package init() {}
 
-  public func perSample(map: Tensor, outside: Tensor) -> Tensor {
+  package func perSample(map: Tensor, outside: Tensor) -> Tensor {
     let (map, outside) = flattened(map, outside)
     return EnergyLoss().perSample(map: abs(map), outside: outside)
   }
@@ -37,7 +37,7 @@ public struct ContrastiveLoss: HeatmapLoss {
   ///
   /// If the map of every contrast is zero in a cell, all classes have the same map there. One contrast per image needs
   /// a single backward pass, whatever the number of classes.
-  public static func randomContrasts(batchSize: Int, classCount: Int, seed: UInt64) -> Tensor {
+  package static func randomContrasts(batchSize: Int, classCount: Int, seed: UInt64) -> Tensor {
     var random = RandomGenerator(seed: RandomGenerator.derive(seed, "contrasts"))
     let weights = (0..<batchSize).flatMap { _ in
       let samples = (0..<classCount).map { _ in random.normal() }

@@ -2,7 +2,7 @@ import Autodiff
 import Kernels
 
 /// A loss on attribution maps. It penalizes attribution outside the mask, which marks the relevant region of an image.
-public protocol HeatmapLoss: NamedLoss {
+package protocol HeatmapLoss: NamedLoss {
   /// Whether the maps explain a random contrast between the classes instead of the logit of one class.
   static var explainsContrast: Bool { get }
 
@@ -13,7 +13,7 @@ public protocol HeatmapLoss: NamedLoss {
 }
 
 extension HeatmapLoss {
-  public static var explainsContrast: Bool { false }
+  package static var explainsContrast: Bool { false }
 
   /// Reshapes both arguments to batch x cells, and scales down maps whose sums could overflow.
   func flattened(_ map: Tensor, _ outside: Tensor) -> (map: Tensor, outside: Tensor) {
@@ -32,20 +32,20 @@ extension HeatmapLoss {
 
 /// The heatmap loss of the paper that heatsweep implements (see `README.md`): the mean over cells of h M, with h =
 /// max(R, 0) / max(R) for the map R, and M the fraction of a cell outside the mask.
-public struct PaperLoss: HeatmapLoss {
-  public static let name = "paper"
-  public static let title = "paper’s loss"
+package struct PaperLoss: HeatmapLoss {
+  package static let name = "paper"
+  package static let title = "paper’s loss"
 
-  public static let definition =
+  package static let definition =
     """
     the mean over all cells of the map’s positive part, divided by the map’s maximum, times the fraction of the cell \
     outside the mask (proposed in “Integrating feature attribution methods into the loss function of deep learning \
     classifiers”)
     """
 
-  public init() {}
+  package init() {}
 
-  public func perSample(map: Tensor, outside: Tensor) -> Tensor {
+  package func perSample(map: Tensor, outside: Tensor) -> Tensor {
     let (map, outside) = flattened(map, outside)
     return SafeRatio.of(
       (relu(map) * outside).mean(axes: [1]), over: map.maximumOfRows(), worst: outside.mean(axes: [1]), map: map,
@@ -55,21 +55,21 @@ public struct PaperLoss: HeatmapLoss {
 
 /// The fraction of the positive map that is outside the mask: the energy pointing game (Wang et al., 2020) as a loss
 /// (Rao et al., 2023).
-public struct EnergyLoss: HeatmapLoss {
-  public static let name = "energy"
-  public static let defaultWeight = 10.0
-  public static let needsUniformLastLayer = true
-  public static let title = "energy loss"
+package struct EnergyLoss: HeatmapLoss {
+  package static let name = "energy"
+  package static let defaultWeight = 10.0
+  package static let needsUniformLastLayer = true
+  package static let title = "energy loss"
 
-  public static let reference: String? =
+  package static let reference: String? =
     "Rao, S., Böhle, M., Parchami-Araghi, A., Schiele, B. (2023). Studying how to efficiently and effectively "
     + "guide models with explanations. ICCV."
 
-  public static let definition = "the fraction of the map’s positive part outside the mask"
+  package static let definition = "the fraction of the map’s positive part outside the mask"
 
-  public init() {}
+  package init() {}
 
-  public func perSample(map: Tensor, outside: Tensor) -> Tensor {
+  package func perSample(map: Tensor, outside: Tensor) -> Tensor {
     let (map, outside) = flattened(map, outside)
     let positive = relu(map)
     return SafeRatio.of(
@@ -80,20 +80,20 @@ public struct EnergyLoss: HeatmapLoss {
 
 /// The mean over cells of |h - M|, with h = max(R, 0) / max(R) for the map R, and M the fraction of a cell inside the
 /// mask (the L1 loss of Rao et al., 2023, who divide by max |R|).
-public struct L1Loss: HeatmapLoss {
-  public static let name = "l1"
-  public static let defaultWeight = 10.0
-  public static let needsUniformLastLayer = true
-  public static let title = "L1 loss"
-  public static let reference = EnergyLoss.reference
+package struct L1Loss: HeatmapLoss {
+  package static let name = "l1"
+  package static let defaultWeight = 10.0
+  package static let needsUniformLastLayer = true
+  package static let title = "L1 loss"
+  package static let reference = EnergyLoss.reference
 
-  public static let definition =
+  package static let definition =
     "the mean over all cells of the absolute difference between the map’s positive part, divided by the map’s "
     + "maximum, and the fraction of the cell inside the mask"
 
-  public init() {}
+  package init() {}
 
-  public func perSample(map: Tensor, outside: Tensor) -> Tensor {
+  package func perSample(map: Tensor, outside: Tensor) -> Tensor {
     let (map, outside) = flattened(map, outside)
     let inside = 1 - outside
     let maximum = map.maximumOfRows()
@@ -108,17 +108,17 @@ public struct L1Loss: HeatmapLoss {
 
 /// 1 - 2 sum(h M) / (sum(h) + sum(M)), with h and M as in `L1Loss`: one minus the Dice overlap (Dice, 1945; Milletari
 /// et al., 2016, as a loss).
-public struct DiceLoss: HeatmapLoss {
-  public static let name = "dice"
-  public static let needsUniformLastLayer = true
-  public static let title = "Dice loss"
+package struct DiceLoss: HeatmapLoss {
+  package static let name = "dice"
+  package static let needsUniformLastLayer = true
+  package static let title = "Dice loss"
 
-  public static let definition =
+  package static let definition =
     "one minus the Dice overlap of the mask and the map’s positive part, divided by the map’s maximum"
 
-  public init() {}
+  package init() {}
 
-  public func perSample(map: Tensor, outside: Tensor) -> Tensor {
+  package func perSample(map: Tensor, outside: Tensor) -> Tensor {
     let (map, outside) = flattened(map, outside)
     let positive = relu(map)
     let inside = 1 - outside
@@ -134,16 +134,16 @@ public struct DiceLoss: HeatmapLoss {
 /// The mean of softplus(R) = log(1 + exp(R)) outside the mask (Draelos and Carin, 2020, who weight it by 1/3); 0 if
 /// nothing is outside. Since maps far below zero everywhere would minimize it, the loss of maps without a positive
 /// value includes the amount by which the mean inside the mask is below zero.
-public struct MaskLoss: HeatmapLoss {
-  public static let name = "mask"
-  public static let defaultWeight = 10.0
-  public static let title = "mask loss"
-  public static let reference: String? = HiResCAM.reference
-  public static let definition = "the mean of softplus(map) over the area outside the mask"
+package struct MaskLoss: HeatmapLoss {
+  package static let name = "mask"
+  package static let defaultWeight = 10.0
+  package static let title = "mask loss"
+  package static let reference: String? = HiResCAM.reference
+  package static let definition = "the mean of softplus(map) over the area outside the mask"
 
-  public init() {}
+  package init() {}
 
-  public func perSample(map: Tensor, outside: Tensor) -> Tensor {
+  package func perSample(map: Tensor, outside: Tensor) -> Tensor {
     let (scaled, outside) = flattened(map, outside)
     let area = outside.sum(axes: [1], keepingAxes: true)
     // Divides by 1 instead of 0 if nothing is outside.
@@ -163,24 +163,24 @@ public struct MaskLoss: HeatmapLoss {
 
 /// The sum over cells of (M h)^2, with h the map scaled to 0...1, and M the fraction of a cell outside the mask: right
 /// for the right reasons with Grad-CAM (Schramowski et al., 2020), as implemented by Friedrich et al. (2023).
-public struct RightReasonsMapLoss: HeatmapLoss {
-  public static let name = "right_reasons_map"
-  public static let defaultWeight = 0.1
-  public static let title = "right-reasons heatmap loss"
+package struct RightReasonsMapLoss: HeatmapLoss {
+  package static let name = "right_reasons_map"
+  package static let defaultWeight = 0.1
+  package static let title = "right-reasons heatmap loss"
 
-  public static let reference: String? =
+  package static let reference: String? =
     "Schramowski, P., Stammer, W., Teso, S., Brugger, A., Herbert, F., Shao, X., Luigs, H.-G., Mahlein, "
     + "A.-K., Kersting, K. (2020). Making deep neural networks right for the right scientific reasons by "
     + "interacting with their explanations. Nature Machine Intelligence 2, 476–486."
 
-  public static let usesGradCAM = true
+  package static let usesGradCAM = true
 
-  public static let definition =
+  package static let definition =
     "the sum of the squares of the map, scaled to values between 0 and 1, over the cells outside the mask"
 
-  public init() {}
+  package init() {}
 
-  public func perSample(map: Tensor, outside: Tensor) -> Tensor {
+  package func perSample(map: Tensor, outside: Tensor) -> Tensor {
     let (map, outside) = flattened(map, outside)
     let masked = map.minMaxScaledRows() * outside
     return (masked * masked).sum(axes: [1])
@@ -189,24 +189,24 @@ public struct RightReasonsMapLoss: HeatmapLoss {
 
 /// The sum over cells of (h - M)^2, with h the map scaled to 0...1, and M the fraction of a cell inside the mask: HINT
 /// (Selvaraju et al., 2019), as simplified by Friedrich et al. (2023).
-public struct HINTLoss: HeatmapLoss {
-  public static let name = "hint"
-  public static let defaultWeight = 0.1
-  public static let title = "HINT loss"
+package struct HINTLoss: HeatmapLoss {
+  package static let name = "hint"
+  package static let defaultWeight = 0.1
+  package static let title = "HINT loss"
 
-  public static let reference: String? =
+  package static let reference: String? =
     "Selvaraju, R. R., Lee, S., Shen, Y., Jin, H., Ghosh, S., Heck, L., Batra, D., Parikh, D. (2019). Taking "
     + "a HINT: Leveraging explanations to make vision and language models more grounded. ICCV, 2591–2600."
 
-  public static let usesGradCAM = true
+  package static let usesGradCAM = true
 
-  public static let definition =
+  package static let definition =
     "the sum over all cells of the squared difference between the map, scaled to values between 0 and 1, and the "
     + "fraction of the cell inside the mask"
 
-  public init() {}
+  package init() {}
 
-  public func perSample(map: Tensor, outside: Tensor) -> Tensor {
+  package func perSample(map: Tensor, outside: Tensor) -> Tensor {
     let (map, outside) = flattened(map, outside)
     let difference = map.minMaxScaledRows() - (1 - outside)
     return (difference * difference).sum(axes: [1])

@@ -1,7 +1,7 @@
 import Networks
 
 /// A loss that studies use by its name. Everything that study files and reports say about it stands beside its code.
-public protocol NamedLoss: Sendable {
+package protocol NamedLoss: Sendable {
   /// In study files, such as `right_reasons`.
   static var name: String { get }
 
@@ -35,23 +35,23 @@ public protocol NamedLoss: Sendable {
 }
 
 extension NamedLoss {
-  public static var reference: String? { nil }
+  package static var reference: String? { nil }
 
-  public static var usesGradCAM: Bool { false }
+  package static var usesGradCAM: Bool { false }
 
-  public static var defaultWeight: Double { 1 }
+  package static var defaultWeight: Double { 1 }
 
-  public static var needsUniformLastLayer: Bool { false }
+  package static var needsUniformLastLayer: Bool { false }
 
-  public static var weightScaleExponent: Int { 0 }
+  package static var weightScaleExponent: Int { 0 }
 
-  public static func unsupportedLayer(of network: Network) -> String? {
+  package static func unsupportedLayer(of network: Network) -> String? {
     nil
   }
 }
 
 /// All losses against shortcuts, in the order in which they are listed.
-public let namedLosses: [any NamedLoss.Type] = [
+package let namedLosses: [any NamedLoss.Type] = [
   ContrastiveLoss.self,
   PaperLoss.self,
   EnergyLoss.self,

@@ -3,48 +3,48 @@ import Kernels
 import Networks
 
 /// The training objective: a classification loss and any number of weighted heatmap losses.
-public struct Objective: Sendable {
+package struct Objective: Sendable {
   /// A heatmap loss and its weight. Here, every `ExplanationLoss` is called a heatmap loss, even if it uses no map.
-  public struct WeightedLoss: Sendable {
-    public let loss: any ExplanationLoss
+  package struct WeightedLoss: Sendable {
+    package let loss: any ExplanationLoss
 
     /// The factor of the loss, relative to the classification loss. With 0, the loss is not computed.
-    public let weight: Double
+    package let weight: Double
 
-    public init(_ loss: any ExplanationLoss, weight: Double) {
+    package init(_ loss: any ExplanationLoss, weight: Double) {
       self.loss = loss
       self.weight = weight
     }
   }
 
-  public let classification: any ClassificationLoss
+  package let classification: any ClassificationLoss
 
   /// The terms that are added to the classification loss.
-  public let terms: [WeightedLoss]
+  package let terms: [WeightedLoss]
 
-  public init(classification: any ClassificationLoss, terms: [WeightedLoss]) {
+  package init(classification: any ClassificationLoss, terms: [WeightedLoss]) {
     self.classification = classification
     self.terms = terms
   }
 
   /// Creates an objective with at most one term.
-  public init(classification: any ClassificationLoss, heatmap: WeightedLoss?) {
+  package init(classification: any ClassificationLoss, heatmap: WeightedLoss?) {
     self.init(classification: classification, terms: heatmap.map { [$0] } ?? [])
   }
 
   private var computedTerms: [WeightedLoss] { terms.filter { $0.weight != 0 } }
 
-  public var layers: [String] { computedTerms.flatMap(\.loss.layers) }
+  package var layers: [String] { computedTerms.flatMap(\.loss.layers) }
 
-  public var needsInputGradients: Bool { computedTerms.contains(where: \.loss.needsInputGradients) }
+  package var needsInputGradients: Bool { computedTerms.contains(where: \.loss.needsInputGradients) }
 
   /// - Parameter batch: the result of a forward pass with this objective's `layers` and `needsInputGradients`.
-  public func callAsFunction(_ batch: TrainingBatch) -> Tensor {
+  package func callAsFunction(_ batch: TrainingBatch) -> Tensor {
     self(logits: batch.outputs.logits, classes: batch.classes, batches: terms.map { _ in batch })
   }
 
   /// - Parameter batches: the same forward pass for each term, with that term's masks.
-  public func callAsFunction(logits: Tensor, classes: [Int], batches: [TrainingBatch]) -> Tensor {
+  package func callAsFunction(logits: Tensor, classes: [Int], batches: [TrainingBatch]) -> Tensor {
     let classificationLoss = classification(logits: logits, classes: classes)
     guard let heatmap = heatmapLoss(batches, classificationLoss) else { return classificationLoss }
     return classificationLoss + heatmap
@@ -63,15 +63,15 @@ public struct Objective: Sendable {
 
 /// The inputs of a loss in a training step: the outputs of the network, the masks, and the network itself for further
 /// passes.
-public struct TrainingBatch {
+package struct TrainingBatch {
   /// A network with the weights of the current step, of which the trained ones require gradients.
-  public struct Model {
+  package struct Model {
     let network: Network
     let parameters: Parameters
     let trainedParameterNames: [String]
     let mode: TrainingMode?
 
-    public init(
+    package init(
       _ network: Network, _ parameters: Parameters, trainedParameterNames: [String], mode: TrainingMode? = nil
     ) {
       self.network = network
@@ -81,17 +81,17 @@ public struct TrainingBatch {
     }
   }
 
-  public let outputs: Network.Outputs
-  public let classes: [Int]
+  package let outputs: Network.Outputs
+  package let classes: [Int]
 
   /// Whether each sample has a mask; the heatmap loss skips samples without one. `nil` if all have one.
-  public let hasMask: [Bool]?
+  package let hasMask: [Bool]?
 
   /// The seed for random numbers of the loss; different in every step.
-  public let seed: UInt64
+  package let seed: UInt64
 
   /// Only called by heatmap losses.
-  public let fractionOutsideMask: FractionOutsideMask
+  package let fractionOutsideMask: FractionOutsideMask
 
   /// Returns the fractions of each cell of a map that show the background and each region of the masks: batch x rows x
   /// columns x (1 + regions). `nil` unless the trainer sets it.
@@ -100,7 +100,7 @@ public struct TrainingBatch {
   private let optionalModel: Model?
 
   /// - Parameter model: the network that computed the outputs; may be `nil` if the loss makes no further passes.
-  public init(
+  package init(
     _ outputs: Network.Outputs, classes: [Int], hasMask: [Bool]? = nil, model: Model? = nil, seed: UInt64 = 0,
     outside: @escaping FractionOutsideMask
   ) {
@@ -137,7 +137,7 @@ public struct TrainingBatch {
 }
 
 /// A loss that penalizes models whose predictions depend on pixels outside the mask.
-public protocol ExplanationLoss: Sendable {
+package protocol ExplanationLoss: Sendable {
   /// The layers whose activations the forward pass must return, in addition to the attribution layers.
   var layers: [String] { get }
 
@@ -149,27 +149,27 @@ public protocol ExplanationLoss: Sendable {
 }
 
 extension ExplanationLoss {
-  public var layers: [String] { [] }
+  package var layers: [String] { [] }
 }
 
 /// Returns the fraction of each cell of a map that is outside the mask: batch x rows x columns, a constant.
-public typealias FractionOutsideMask = (MapGeometry) -> Tensor
+package typealias FractionOutsideMask = (MapGeometry) -> Tensor
 
 /// A heatmap loss on class activation maps: the mean over samples and layers.
-public struct ActivationMapLoss: ExplanationLoss {
-  public let loss: any HeatmapLoss
-  public let method: any ClassActivationMap
+package struct ActivationMapLoss: ExplanationLoss {
+  package let loss: any HeatmapLoss
+  package let method: any ClassActivationMap
 
   /// Whether maps explain the predicted class, as in the paper that heatsweep implements (see `README.md`), instead of
   /// the true class. Ignored by losses on a contrast between the classes.
-  public let explainsPredictedClass: Bool
+  package let explainsPredictedClass: Bool
 
   /// The layers to compute maps of; `Network.attributionLayers` if empty.
-  public let layers: [String]
+  package let layers: [String]
 
-  public var needsInputGradients: Bool { false }
+  package var needsInputGradients: Bool { false }
 
-  public init(
+  package init(
     loss: any HeatmapLoss, method: any ClassActivationMap, explainsPredictedClass: Bool = false, layers: [String] = []
   ) {
     self.loss = loss
@@ -179,7 +179,7 @@ public struct ActivationMapLoss: ExplanationLoss {
   }
 
   /// The gradient is of second order, since the maps are computed from gradients.
-  public func callAsFunction(_ batch: TrainingBatch, _: any ClassificationLoss, _: Tensor) -> Tensor {
+  package func callAsFunction(_ batch: TrainingBatch, _: any ClassificationLoss, _: Tensor) -> Tensor {
     let outputs = batch.outputs
     let layers = layers.isEmpty ? outputs.attributionLayers : layers
     let activations = layers.map(outputs.activations)
@@ -200,29 +200,29 @@ public struct ActivationMapLoss: ExplanationLoss {
 }
 
 /// The Euclidean norms of the gradients of an objective's two losses with respect to all trained parameters.
-public struct GradientNorms: Codable, Sendable, Equatable {
-  public let classification: Double
+package struct GradientNorms: Codable, Sendable, Equatable {
+  package let classification: Double
 
   /// That of the weighted sum of the heatmap losses; 0 if there is none.
-  public let heatmap: Double
+  package let heatmap: Double
 
-  public init(classification: Double, heatmap: Double) {
+  package init(classification: Double, heatmap: Double) {
     self.classification = classification
     self.heatmap = heatmap
   }
 
-  public var ratio: Double? { classification > 0 ? heatmap / classification : nil }
+  package var ratio: Double? { classification > 0 ? heatmap / classification : nil }
 }
 
 extension Objective {
   /// - Parameter parameters: the tensors from which the outputs were computed, not copies of them.
-  public func gradientNorms(_ batch: TrainingBatch, parameters: [Tensor]) -> GradientNorms {
+  package func gradientNorms(_ batch: TrainingBatch, parameters: [Tensor]) -> GradientNorms {
     gradientNorms(
       logits: batch.outputs.logits, classes: batch.classes, batches: terms.map { _ in batch }, parameters: parameters)
   }
 
   /// - Parameter batches: the same forward pass for each term, with that term's masks.
-  public func gradientNorms(
+  package func gradientNorms(
     logits: Tensor, classes: [Int], batches: [TrainingBatch], parameters: [Tensor]
   ) -> GradientNorms {
     func gradientNorm(of loss: Tensor) -> Double {

@@ -4,29 +4,29 @@ import Networks
 
 /// Adversarial training on the irrelevant region (PGD-Ex; Heo et al., 2023): the classification loss after the pixels
 /// outside the mask were changed to increase this loss, by projected gradient descent (Madry et al., 2018).
-public struct WorstCaseLoss: ExplanationLoss, NamedLoss {
-  public static let name = "worst_case"
-  public static let title = "worst-case loss"
+package struct WorstCaseLoss: ExplanationLoss, NamedLoss {
+  package static let name = "worst_case"
+  package static let title = "worst-case loss"
 
-  public static let reference: String? =
+  package static let reference: String? =
     "Heo, J., Piratla, V., Wicker, M., Weller, A. (2023). Use perturbations when learning from explanations. "
     + "NeurIPS."
 
-  public static let definition =
+  package static let definition =
     "the classification loss after a bounded adversarial perturbation of the pixels outside the mask"
 
   /// The maximum change of a pixel; by default half the difference between black and white.
-  public var epsilon: Float = 1
+  package var epsilon: Float = 1
 
   /// Each step changes a pixel by up to `epsilon / steps`, and costs a forward and a backward pass.
-  public var steps = 2
+  package var steps = 2
 
-  public init() {}
+  package init() {}
 
   /// The first step uses the gradient of the training batch itself.
-  public var needsInputGradients: Bool { true }
+  package var needsInputGradients: Bool { true }
 
-  public func callAsFunction(_ batch: TrainingBatch, _ criterion: any ClassificationLoss, _ loss: Tensor) -> Tensor {
+  package func callAsFunction(_ batch: TrainingBatch, _ criterion: any ClassificationLoss, _ loss: Tensor) -> Tensor {
     let model = batch.model
     let images = batch.images.detached
     let region = batch.irrelevantPixels

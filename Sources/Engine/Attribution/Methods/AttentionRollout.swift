@@ -4,29 +4,29 @@ import Networks
 
 /// A row of the product of (A + I) / 2 over the blocks, with A a block's mean attention weights over the heads: that of
 /// the class token, or the mean of all rows if there is none.
-public struct AttentionRollout: AttributionMethod {
-  public static let name = "attention_rollout"
-  public static let title = "attention rollout"
+package struct AttentionRollout: AttributionMethod {
+  package static let name = "attention_rollout"
+  package static let title = "attention rollout"
 
-  public static let definition =
+  package static let definition =
     "how much of a patch reaches the class token through the attention of all blocks; the same for all classes"
 
-  public static let reference =
+  package static let reference =
     "Abnar, S., Zuidema, W. (2020). Quantifying attention flow in transformers. ACL, 4190–4197."
 
-  public static let requirement: String? = "a transformer whose attention relates all parts of an image"
+  package static let requirement: String? = "a transformer whose attention relates all parts of an image"
 
-  public init() {}
+  package init() {}
 
-  public static func isSupported(by network: Network) -> Bool {
+  package static func isSupported(by network: Network) -> Bool {
     network.attention != nil
   }
 
-  public func mapGeometry(in network: Network) -> MapGeometry {
+  package func mapGeometry(in network: Network) -> MapGeometry {
     network.attention?.geometry ?? network.imageGeometry
   }
 
-  public func map(of explainer: Explainer, _ images: Tensor, classes: [Int]) -> Tensor {
+  package func map(of explainer: Explainer, _ images: Tensor, classes: [Int]) -> Tensor {
     guard let grid = explainer.network.attention?.grid else {
       preconditionFailure("\(explainer.network.name) has no attention among all tokens")
     }

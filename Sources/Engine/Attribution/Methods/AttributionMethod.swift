@@ -3,7 +3,7 @@ import Networks
 
 /// An attribution method: determines how much each part of an image contributes to the logit of a class. Studies use it
 /// by its name. Everything that study files and reports say about it stands beside its code.
-public protocol AttributionMethod: Sendable {
+package protocol AttributionMethod: Sendable {
   /// In study files, such as `input_gradient`.
   static var name: String { get }
 
@@ -38,23 +38,23 @@ public protocol AttributionMethod: Sendable {
 }
 
 extension AttributionMethod {
-  public static var isSlow: Bool { false }
+  package static var isSlow: Bool { false }
 
-  public static var explainsTrueClass: Bool { false }
+  package static var explainsTrueClass: Bool { false }
 
-  public static var requirement: String? { nil }
+  package static var requirement: String? { nil }
 
-  public static func isSupported(by network: Network) -> Bool {
+  package static func isSupported(by network: Network) -> Bool {
     true
   }
 
-  public func mapGeometry(in network: Network) -> MapGeometry {
+  package func mapGeometry(in network: Network) -> MapGeometry {
     network.imageGeometry
   }
 }
 
 /// All attribution methods, in the order in which they are listed.
-public let attributionMethods: [any AttributionMethod.Type] = [
+package let attributionMethods: [any AttributionMethod.Type] = [
   HiResCAM.self,
   GradCAM.self,
   GradCAMPlusPlus.self,

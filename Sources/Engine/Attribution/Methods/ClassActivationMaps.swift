@@ -2,7 +2,7 @@ import Autodiff
 import Networks
 
 /// A method that combines a layer's activations with a logit's gradient. It is fast enough for a training loss.
-public protocol ClassActivationMap: AttributionMethod {
+package protocol ClassActivationMap: AttributionMethod {
   /// Returns batch x rows x columns from activations (batch x rows x columns x channels) and their gradients.
   func map(activations: Tensor, gradient: Tensor) -> Tensor
 
@@ -12,11 +12,11 @@ public protocol ClassActivationMap: AttributionMethod {
 }
 
 extension ClassActivationMap {
-  public func score(logits: Tensor, classes: [Int]) -> Tensor {
+  package func score(logits: Tensor, classes: [Int]) -> Tensor {
     logits.gathered(columns: classes)
   }
 
-  public func map(of explainer: Explainer, _ images: Tensor, classes: [Int]) -> Tensor {
+  package func map(of explainer: Explainer, _ images: Tensor, classes: [Int]) -> Tensor {
     let outputs = explainer.outputs(images)
     let activations = outputs.activations(of: explainer.layer)
     let scores = score(logits: outputs.logits, classes: classes)
@@ -26,7 +26,7 @@ extension ClassActivationMap {
 
   /// Computes the maps of each attribution layer. If not `isDifferentiable`, the gradient in the maps is a constant:
   /// correct for evaluation, but silently wrong for training.
-  public func maps(of outputs: Network.Outputs, classes: [Int], isDifferentiable: Bool) -> [Tensor] {
+  package func maps(of outputs: Network.Outputs, classes: [Int], isDifferentiable: Bool) -> [Tensor] {
     let scores = score(logits: outputs.logits, classes: classes)
     let gradients = outputs.gradients(
       of: scores, wrt: outputs.attributionActivations, isDifferentiable: isDifferentiable)
@@ -36,37 +36,38 @@ extension ClassActivationMap {
   }
 }
 
-public struct HiResCAM: ClassActivationMap {
-  public static let name = "hirescam"
-  public static let title = "HiResCAM"
-  public static let definition = "for each cell of the target layer, the sum over channels of activation times gradient"
+package struct HiResCAM: ClassActivationMap {
+  package static let name = "hirescam"
+  package static let title = "HiResCAM"
+  package static let definition =
+    "for each cell of the target layer, the sum over channels of activation times gradient"
 
-  public static let reference =
+  package static let reference =
     "Draelos, R. L., Carin, L. (2020). Use HiResCAM instead of Grad-CAM for faithful explanations of "
     + "convolutional neural networks. arXiv:2011.08891."
 
-  public init() {}
+  package init() {}
 
-  public func map(activations: Tensor, gradient: Tensor) -> Tensor {
+  package func map(activations: Tensor, gradient: Tensor) -> Tensor {
     (activations * gradient).sum(axes: [3])
   }
 }
 
 /// Without the final ReLU.
-public struct GradCAM: ClassActivationMap {
-  public static let name = "gradcam"
-  public static let title = "Grad-CAM"
+package struct GradCAM: ClassActivationMap {
+  package static let name = "gradcam"
+  package static let title = "Grad-CAM"
 
-  public static let definition =
+  package static let definition =
     "for each cell of the target layer, the sum over channels of activation times the channel’s mean gradient"
 
-  public static let reference =
+  package static let reference =
     "Selvaraju, R. R., Cogswell, M., Das, A., Vedantam, R., Parikh, D., Batra, D. (2017). Grad-CAM: Visual "
     + "explanations from deep networks via gradient-based localization. ICCV, 618–626."
 
-  public init() {}
+  package init() {}
 
-  public func map(activations: Tensor, gradient: Tensor) -> Tensor {
+  package func map(activations: Tensor, gradient: Tensor) -> Tensor {
     (activations * gradient.mean(axes: [1, 2], keepingAxes: true)).sum(axes: [3])
   }
 }
@@ -75,21 +76,21 @@ public struct GradCAM: ClassActivationMap {
 /// S the sum of A over its cells, and g+ = max(g, 0), the channel's weight is the sum over cells of alpha g+, with
 /// alpha = g^2 / (2 g^2 + S g^3 + 1e-6). The 1e-6 avoids 0/0, but makes the map depend on the scale of gradients near
 /// 0.001 or below.
-public struct GradCAMPlusPlus: ClassActivationMap {
-  public static let name = "gradcam_plus_plus"
-  public static let title = "Grad-CAM++"
+package struct GradCAMPlusPlus: ClassActivationMap {
+  package static let name = "gradcam_plus_plus"
+  package static let title = "Grad-CAM++"
 
-  public static let definition =
+  package static let definition =
     "for each cell of the target layer, the sum over channels of activation times a weighted sum of the channel’s "
     + "positive gradients"
 
-  public static let reference =
+  package static let reference =
     "Chattopadhay, A., Sarkar, A., Howlader, P., Balasubramanian, V. N. (2018). Grad-CAM++: Generalized "
     + "gradient-based visual explanations for deep convolutional networks. WACV, 839–847."
 
-  public init() {}
+  package init() {}
 
-  public func map(activations: Tensor, gradient: Tensor) -> Tensor {
+  package func map(activations: Tensor, gradient: Tensor) -> Tensor {
     // Other cells do not contribute. With g+ instead of g, no denominator is 0, unless activations are negative.
     let positive = relu(gradient)
     let square = positive * positive
@@ -102,7 +103,7 @@ public struct GradCAMPlusPlus: ClassActivationMap {
 extension Network.Outputs {
   /// With the batch statistics as constants, samples do not affect each other, so that one backward pass from the sum
   /// of the logits gives the gradient of each sample's own logit.
-  public func classGradients(of classes: [Int], wrt tensors: [Tensor], isDifferentiable: Bool) -> [Tensor] {
+  package func classGradients(of classes: [Int], wrt tensors: [Tensor], isDifferentiable: Bool) -> [Tensor] {
     gradients(of: logits.gathered(columns: classes), wrt: tensors, isDifferentiable: isDifferentiable)
   }
 
@@ -111,5 +112,5 @@ extension Network.Outputs {
     gradient(of: scores.sum(), wrt: tensors, isDifferentiable: isDifferentiable, constants: batchStatistics)
   }
 
-  public var predictedClasses: [Int] { logits.indicesOfRowMaxima.values.map { $0 % logits.shape[1] } }
+  package var predictedClasses: [Int] { logits.indicesOfRowMaxima.values.map { $0 % logits.shape[1] } }
 }

@@ -8,24 +8,24 @@ import Kernels
 /// shows only what decides between the two classes, in favor of either. The name is from “Improving feature
 /// alignment in ConvNets using ContrastiveCAMs and core-focused cross-entropy” (OpenReview BDNctVKwuD); `reference` has
 /// the same idea for Grad-CAM.
-public struct ContrastiveCAM: ClassActivationMap {
-  public static let name = "contrastive_cam"
-  public static let title = "ContrastiveCAM"
-  public static let explainsTrueClass = true
+package struct ContrastiveCAM: ClassActivationMap {
+  package static let name = "contrastive_cam"
+  package static let title = "ContrastiveCAM"
+  package static let explainsTrueClass = true
 
-  public static let definition = """
+  package static let definition = """
     the magnitude of the difference between the HiResCAM maps of the true class and of the other class with the \
     highest logit
     """
 
-  public static let reference = """
+  package static let reference = """
     Piland, J., Sweet, C., Czajka, A. (2025). DiffGradCAM: A universal class activation map resistant to adversarial \
     training. arXiv:2506.08514.
     """
 
-  public init() {}
+  package init() {}
 
-  public func score(logits: Tensor, classes: [Int]) -> Tensor {
+  package func score(logits: Tensor, classes: [Int]) -> Tensor {
     let classCount = logits.shape[1]
     var exclusions = [Float](repeating: 0, count: logits.shape.count)
     for (row, classIndex) in classes.enumerated() {
@@ -35,7 +35,7 @@ public struct ContrastiveCAM: ClassActivationMap {
     return logits.gathered(columns: classes) - logits.gathered(at: rivals, shape: [classes.count])
   }
 
-  public func map(activations: Tensor, gradient: Tensor) -> Tensor {
+  package func map(activations: Tensor, gradient: Tensor) -> Tensor {
     abs(HiResCAM().map(activations: activations, gradient: gradient))
   }
 }

@@ -3,16 +3,16 @@ import Kernels
 import Networks
 
 /// A trained network to be explained. Attribution methods use it to compute logits, activations and gradients.
-public struct Explainer {
-  public let network: Network
+package struct Explainer {
+  package let network: Network
 
   /// The layer from whose activations `ClassActivationMap` methods compute maps.
-  public let layer: String
+  package let layer: String
 
   let parameters: Parameters
 
   /// - Parameter layer: a layer whose output has rows and columns; the first of `network.attributionLayers` if `nil`.
-  public init(_ network: Network, _ parameters: Parameters, layer: String? = nil) {
+  package init(_ network: Network, _ parameters: Parameters, layer: String? = nil) {
     let layer = layer ?? network.attributionLayers[0]
     precondition(network.mapSize(ofLayer: layer) != nil, "\(network.name) has no layer \(layer) with pixels")
     self.network = network
@@ -20,21 +20,21 @@ public struct Explainer {
     self.parameters = parameters.requiringGradients(for: [])
   }
 
-  public func outputs(_ images: Tensor) -> Network.Outputs {
+  package func outputs(_ images: Tensor) -> Network.Outputs {
     network(images, parameters, layers: [layer])
   }
 
-  public func classLogits(_ images: Tensor, classes: [Int]) -> [Float] {
+  package func classLogits(_ images: Tensor, classes: [Int]) -> [Float] {
     network(images, parameters).logits.gathered(columns: classes).array
   }
 
-  public func probabilities(_ images: Tensor, of target: Int) -> [Double] {
+  package func probabilities(_ images: Tensor, of target: Int) -> [Double] {
     let logits = network(images, parameters).logits
     let columns = [Int](repeating: target, count: logits.shape[0])
     return softmax(logits).gathered(columns: columns).array.map(Double.init)
   }
 
-  public func inputGradient(_ images: Tensor, classes: [Int]) -> Tensor {
+  package func inputGradient(_ images: Tensor, classes: [Int]) -> Tensor {
     let outputs = network(images, parameters, needsInputGradients: true)
     guard let variables = outputs.images else { preconditionFailure("input gradients were requested") }
     return outputs.classGradients(of: classes, wrt: [variables], isDifferentiable: false)[0]

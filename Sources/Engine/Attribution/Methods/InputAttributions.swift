@@ -3,63 +3,63 @@ import Foundation
 import Kernels
 
 /// Like Captum's `Saliency`.
-public struct InputGradient: AttributionMethod {
-  public static let name = "input_gradient"
-  public static let title = "input gradient"
-  public static let definition = "the magnitude of the gradient with respect to the pixel, summed over its channels"
+package struct InputGradient: AttributionMethod {
+  package static let name = "input_gradient"
+  package static let title = "input gradient"
+  package static let definition = "the magnitude of the gradient with respect to the pixel, summed over its channels"
 
-  public static let reference =
+  package static let reference =
     "Simonyan, K., Vedaldi, A., Zisserman, A. (2014). Deep inside convolutional networks: Visualising image "
     + "classification models and saliency maps. ICLR workshop."
 
-  public init() {}
+  package init() {}
 
-  public func map(of explainer: Explainer, _ images: Tensor, classes: [Int]) -> Tensor {
+  package func map(of explainer: Explainer, _ images: Tensor, classes: [Int]) -> Tensor {
     abs(explainer.inputGradient(images, classes: classes)).sum(axes: [3])
   }
 }
 
 /// Like Captum's `InputXGradient`. Pixels of value 0 add nothing.
-public struct GradientTimesInput: AttributionMethod {
-  public static let name = "gradient_times_input"
-  public static let title = "gradient × input"
-  public static let definition = "the gradient with respect to the pixel times its value, summed over its channels"
+package struct GradientTimesInput: AttributionMethod {
+  package static let name = "gradient_times_input"
+  package static let title = "gradient × input"
+  package static let definition = "the gradient with respect to the pixel times its value, summed over its channels"
 
-  public static let reference =
+  package static let reference =
     "Shrikumar, A., Greenside, P., Kundaje, A. (2017). Learning important features through propagating "
     + "activation differences. ICML, 3145–3153."
 
-  public init() {}
+  package init() {}
 
-  public func map(of explainer: Explainer, _ images: Tensor, classes: [Int]) -> Tensor {
+  package func map(of explainer: Explainer, _ images: Tensor, classes: [Int]) -> Tensor {
     (images * explainer.inputGradient(images, classes: classes)).sum(axes: [3])
   }
 }
 
 /// The sum over channels of (x - b) times the mean of ds/dx on the line from a baseline b to x, with s the logit of the
 /// class, by Gauss-Legendre quadrature, like Captum's default. The map adds up to approximately s(x) - s(b).
-public struct IntegratedGradients: AttributionMethod {
-  public static let name = "integrated_gradients"
-  public static let title = "integrated gradients"
+package struct IntegratedGradients: AttributionMethod {
+  package static let name = "integrated_gradients"
+  package static let title = "integrated gradients"
 
-  public static let definition =
+  package static let definition =
     "the pixel’s difference from black times the mean gradient on the way from a black image to the image, in 32 "
     + "steps, summed over its channels"
 
-  public static let reference =
+  package static let reference =
     "Sundararajan, M., Taly, A., Yan, Q. (2017). Axiomatic attribution for deep networks. ICML, 3319–3328."
 
-  public static let isSlow = true
+  package static let isSlow = true
 
   /// The value of all pixels of the baseline image.
-  public var baseline: Float = -1
+  package var baseline: Float = -1
 
   /// Forward and backward passes.
-  public var steps = 32
+  package var steps = 32
 
-  public init() {}
+  package init() {}
 
-  public func map(of explainer: Explainer, _ images: Tensor, classes: [Int]) -> Tensor {
+  package func map(of explainer: Explainer, _ images: Tensor, classes: [Int]) -> Tensor {
     let difference = images - baseline
     var mean = Tensor(repeating: 0, images.shape)
     for point in GaussLegendre.nodes(count: steps) {

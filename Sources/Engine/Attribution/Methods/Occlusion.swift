@@ -2,31 +2,31 @@ import Autodiff
 import Kernels
 
 /// Like Captum's `Occlusion`.
-public struct Occlusion: AttributionMethod {
-  public static let name = "occlusion"
-  public static let title = "occlusion"
+package struct Occlusion: AttributionMethod {
+  package static let name = "occlusion"
+  package static let title = "occlusion"
 
-  public static let definition =
+  package static let definition =
     "the decrease of the class’s logit if the pixel’s window of 15 x 15 pixels is replaced by black"
 
-  public static let reference =
+  package static let reference =
     "Zeiler, M. D., Fergus, R. (2014). Visualizing and understanding convolutional networks. ECCV, 818–833."
 
-  public static let isSlow = true
+  package static let isSlow = true
 
   /// In pixels. The default divides the synthetic cardiac images, 105 x 135 pixels, into 7 x 9 windows.
-  public var window = 15
+  package var window = 15
 
   /// The distance between windows in pixels, at most `window`, so that every pixel is hidden at least once. The value
   /// of a pixel is the mean over all windows that hide it.
-  public var stride = 15
+  package var stride = 15
 
   /// The value of hidden pixels.
-  public var baseline: Float = -1
+  package var baseline: Float = -1
 
-  public init() {}
+  package init() {}
 
-  public func map(of explainer: Explainer, _ images: Tensor, classes: [Int]) -> Tensor {
+  package func map(of explainer: Explainer, _ images: Tensor, classes: [Int]) -> Tensor {
     let batchSize = images.shape[0]
     let height = images.shape[1]
     let width = images.shape[2]

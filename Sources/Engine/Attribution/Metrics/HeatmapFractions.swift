@@ -1,20 +1,20 @@
 extension Quantity {
-  public static let inside = Quantity(
+  package static let inside = Quantity(
     "inside", title: "heatmap {target}", axisTitle: "fraction of the heatmap",
     definition: "the fraction of the heatmap inside the mask"
   ) { $0.fractions.inside }
 
-  public static let onFat = Quantity(
+  package static let onFat = Quantity(
     "on_fat", title: "heatmap on the body fat", axisTitle: "fraction of the heatmap",
     definition: "the fraction of the heatmap on the body fat", higherIsBetter: false
   ) { $0.fractions.onFat }
 
-  public static let onMarker = Quantity(
+  package static let onMarker = Quantity(
     "on_marker", title: "heatmap on the marker", axisTitle: "fraction of the heatmap",
     definition: "the fraction of the heatmap on the marker, over the images that have one", higherIsBetter: false
   ) { $0.fractions.onMarker }
 
-  public static let outside = Quantity(
+  package static let outside = Quantity(
     "outside", title: "heatmap elsewhere", axisTitle: "fraction of the heatmap",
     definition: "the fraction of the heatmap outside all regions", higherIsBetter: false
   ) { heatmap in
@@ -25,7 +25,7 @@ extension Quantity {
   }
 
   /// 1 for a constant heatmap.
-  public static let lift = Quantity(
+  package static let lift = Quantity(
     "lift", title: "lift {target}", axisTitle: "fraction of the heatmap / fraction of the area",
     definition: "lift, the fraction of the heatmap inside the mask divided by the mask’s fraction of the area",
     range: 0...Double.greatestFiniteMagnitude, isPercentage: false

@@ -5,8 +5,8 @@ import Networks
 
 /// Bilinear upsampling of a map to the size of its image. If the cells divide the image evenly, the result equals that
 /// of OpenCV, TensorFlow and PyTorch (`align_corners=False`).
-public struct BilinearUpsampling: Sendable {
-  public let geometry: MapGeometry
+package struct BilinearUpsampling: Sendable {
+  package let geometry: MapGeometry
   private let vertical: [Tap]
   private let horizontal: [Tap]
 
@@ -17,7 +17,7 @@ public struct BilinearUpsampling: Sendable {
     let weight: Float
   }
 
-  public init(_ geometry: MapGeometry) {
+  package init(_ geometry: MapGeometry) {
     self.geometry = geometry
     vertical = Self.taps(along: geometry.rows)
     horizontal = Self.taps(along: geometry.columns)
@@ -34,7 +34,7 @@ public struct BilinearUpsampling: Sendable {
   }
 
   /// Returns height x width values for a map of rows x columns.
-  public func upsample(_ map: [Float]) -> [Float] {
+  package func upsample(_ map: [Float]) -> [Float] {
     precondition(map.count == geometry.cellCount, "a map has a value for each cell")
     let columns = geometry.columns.cellCount
     let width = horizontal.count
@@ -55,8 +55,8 @@ public struct BilinearUpsampling: Sendable {
 
 /// Downsampling of an image, such as a mask, to the cells of a map. Each cell gets the mean of the area that is nearer
 /// to its center than to any other. A cell in an area of zeros or ones gets exactly this value.
-public struct AreaDownsampling: Sendable {
-  public let geometry: MapGeometry
+package struct AreaDownsampling: Sendable {
+  package let geometry: MapGeometry
   private let vertical: [Span]
   private let horizontal: [Span]
 
@@ -66,7 +66,7 @@ public struct AreaDownsampling: Sendable {
     let weights: [Double]
   }
 
-  public init(_ geometry: MapGeometry) {
+  package init(_ geometry: MapGeometry) {
     self.geometry = geometry
     vertical = Self.spans(along: geometry.rows)
     horizontal = Self.spans(along: geometry.columns)
@@ -85,7 +85,7 @@ public struct AreaDownsampling: Sendable {
   }
 
   /// Returns rows x columns means for an image of height x width values.
-  public func downsample(_ pixels: [Float]) -> [Float] {
+  package func downsample(_ pixels: [Float]) -> [Float] {
     let width = geometry.columns.pixelCount
     precondition(pixels.count == geometry.rows.pixelCount * width, "an image has a value for each pixel")
     return vertical.flatMap { rows in

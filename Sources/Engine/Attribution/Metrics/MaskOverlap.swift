@@ -1,6 +1,6 @@
 extension Quantity {
   /// The intersection over union (Jaccard, 1912) of the mask and the pixels of the heatmap that reach a threshold.
-  public static let iou = Quantity(
+  package static let iou = Quantity(
     "iou", title: "IoU with the mask", axisTitle: "intersection over union",
     definition:
       "the intersection over union of the mask and the heatmap above a threshold tuned on the validation images",
@@ -12,7 +12,7 @@ extension Quantity {
 }
 
 extension UpsampledMap {
-  public func intersectionOverUnion(with region: [Bool], threshold: Float) -> Double {
+  package func intersectionOverUnion(with region: [Bool], threshold: Float) -> Double {
     precondition(threshold > 0 && threshold <= 1, "a threshold is above 0 and at most 1")
     precondition(pixels.count == region.count, "a region has a value for each pixel")
     var intersection = 0
@@ -30,8 +30,8 @@ extension UpsampledMap {
 
 /// Finds the threshold with the largest mean intersection over union, on validation images, so that the result on test
 /// images is not fitted to them.
-public struct ThresholdTuner: Sendable {
-  public let candidates: [Float]
+package struct ThresholdTuner: Sendable {
+  package let candidates: [Float]
 
   /// The sum of the intersections over union for each candidate.
   private var sums: [Double]
@@ -39,14 +39,14 @@ public struct ThresholdTuner: Sendable {
   private var hasMaps = false
 
   /// - Parameter candidates: fractions of each map's maximum, above 0 and at most 1.
-  public init(candidates: [Float] = (1...19).map { Float($0) / 20 }) {
+  package init(candidates: [Float] = (1...19).map { Float($0) / 20 }) {
     precondition(!candidates.isEmpty, "expected at least one candidate")
     self.candidates = candidates
     sums = [Double](repeating: 0, count: candidates.count)
   }
 
   /// Adds a validation image. Maps without a positive value (`nil`) are ignored.
-  public mutating func add(_ map: UpsampledMap?, region: [Bool]) {
+  package mutating func add(_ map: UpsampledMap?, region: [Bool]) {
     guard let map else { return }
     hasMaps = true
     for (index, threshold) in candidates.enumerated() {
@@ -55,7 +55,7 @@ public struct ThresholdTuner: Sendable {
   }
 
   /// The threshold with the largest mean overlap, the first of equals; `nil` if no map had a positive value.
-  public var best: Float? {
+  package var best: Float? {
     guard hasMaps, let maximum = sums.max() else { return nil }
     return sums.firstIndex(of: maximum).map { candidates[$0] }
   }

@@ -1,9 +1,9 @@
 import Autodiff
 
 /// The regions of one image, as a Boolean per pixel.
-public struct ImageMasks: Sendable {
+package struct ImageMasks: Sendable {
   /// The relevant region; `nil` without a mask, and if no pixel is irrelevant.
-  public let inside: [Bool]?
+  package let inside: [Bool]?
 
   /// The weight of each pixel in the relevant region, from 0 to 1; `nil` unless the mask is soft.
   let weights: [Float]?
@@ -14,7 +14,7 @@ public struct ImageMasks: Sendable {
   /// `nil` if the image has none.
   let marker: [Bool]?
 
-  public init(inside: [Bool]?, weights: [Float]? = nil, fat: [Bool]? = nil, marker: [Bool]? = nil) {
+  package init(inside: [Bool]?, weights: [Float]? = nil, fat: [Bool]? = nil, marker: [Bool]? = nil) {
     self.inside = inside
     self.weights = weights
     self.fat = fat
@@ -23,7 +23,7 @@ public struct ImageMasks: Sendable {
 }
 
 /// The heatmap of an image, and everything that metrics compare it with.
-public struct MaskedHeatmap {
+package struct MaskedHeatmap {
   /// `nil` if the heatmap has no positive value. Its fractions are then 0, since excluding such heatmaps would favor
   /// models with few meaningful ones.
   package let map: UpsampledMap?
@@ -41,9 +41,9 @@ public struct MaskedHeatmap {
 
   /// The image (height x width x channels), and a function that computes the probability of the explained class for
   /// each of a batch of changed images. `nil` to omit slow metrics.
-  public var prediction: (image: Tensor, score: (Tensor) -> [Double])?
+  package var prediction: (image: Tensor, score: (Tensor) -> [Double])?
 
-  public init(_ map: UpsampledMap?, _ masks: ImageMasks, iouThreshold: Float? = nil, meanValue: Float? = nil) {
+  package init(_ map: UpsampledMap?, _ masks: ImageMasks, iouThreshold: Float? = nil, meanValue: Float? = nil) {
     self.map = map
     self.masks = masks
     self.iouThreshold = iouThreshold

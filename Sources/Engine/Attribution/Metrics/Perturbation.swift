@@ -4,16 +4,16 @@ import Kernels
 /// Deletion and insertion (Petsiuk et al., 2018): the probability of a class while the pixels of an image are replaced
 /// by those of another one, in the order of a heatmap. If the heatmap is faithful, removing pixels has a small area
 /// under the curve, and inserting them into a blank image a large one.
-public struct PerturbationCurve {
+package struct PerturbationCurve {
   /// Before the first step and after each step.
-  public private(set) var probabilities: [Double] = []
+  package private(set) var probabilities: [Double] = []
 
   /// - Parameters:
   ///   - first: height x width x channels, like `last`.
   ///   - map: height x width. Equal values are taken in reading order.
   ///   - steps: each changes about the same number of pixels.
   ///   - score: returns the probability for each of a batch of images.
-  public init(
+  package init(
     from first: Tensor, to last: Tensor, map: [Float], steps: Int = 12, batchSize: Int = 20,
     score: (Tensor) -> [Double]
   ) {
@@ -46,14 +46,14 @@ public struct PerturbationCurve {
   }
 
   /// The area under the curve by the trapezoidal rule, as a function of the fraction of changed pixels.
-  public var area: Double {
+  package var area: Double {
     let ends = (probabilities[0] + probabilities[probabilities.count - 1]) / 2
     return (probabilities.reduce(0, +) - ends) / Double(probabilities.count - 1)
   }
 }
 
 extension Quantity {
-  public static let deletion = Quantity(
+  package static let deletion = Quantity(
     "deletion", title: "deletion score", axisTitle: "area under the curve",
     definition:
       "the deletion score, the area under the class probability as pixels are removed in order of their attribution",
@@ -64,7 +64,7 @@ extension Quantity {
     return PerturbationCurve(from: image, to: black, map: map.pixels, score: score).area
   }
 
-  public static let insertion = Quantity(
+  package static let insertion = Quantity(
     "insertion", title: "insertion score", axisTitle: "area under the curve",
     definition:
       "the insertion score, the area under the class probability as pixels are inserted in order of their attribution",

@@ -1,6 +1,6 @@
 extension Quantity {
   /// The first of equal maxima in reading order counts.
-  public static let pointing = Quantity(
+  package static let pointing = Quantity(
     "pointing", title: "pointing-game accuracy",
     definition: "pointing-game accuracy, the fraction of images whose heatmap peaks inside the mask",
     reference: "Zhang, J., Bargal, S. A., Lin, Z., Brandt, J., Shen, X., Sclaroff, S. (2018). Top-down neural "

@@ -1,41 +1,41 @@
 import Registry
 
 /// What a metric measures, with everything that study files, results and reports say about it.
-public struct Quantity: Sendable, Hashable {
+package struct Quantity: Sendable, Hashable {
   /// In study files, `results.csv` and `summary.json`, such as `wrong_reasons`; for heatmaps, after the name of the
   /// attribution method.
-  public let rawValue: String
+  package let rawValue: String
 
   /// In reports, for heatmaps after the title of the method. `{target}` stands for the place where heatmaps should be,
   /// such as `in the heart`. Only fractions of the heatmap have a title that begins with `heatmap`.
-  public let title: String
+  package let title: String
 
-  public let axisTitle: String
+  package let axisTitle: String
 
   /// The formula in words, for a methods section and `cluster/studies/README.md`.
-  public let definition: String
+  package let definition: String
 
   /// The publication, as in `NamedLoss`.
-  public let reference: String?
+  package let reference: String?
 
   /// The possible values. Those of heatmaps are also at most the number of pixels.
-  public let range: ClosedRange<Double>
+  package let range: ClosedRange<Double>
 
-  public let isPercentage: Bool
+  package let isPercentage: Bool
 
   /// Excluded trials rank below all values in worst-rank comparisons if `true`, above them if `false`.
-  public let higherIsBetter: Bool
+  package let higherIsBetter: Bool
 
   /// Whether the value of a single image is 0 or 1, and stored as a Boolean.
-  public let isBoolean: Bool
+  package let isBoolean: Bool
 
   /// Whether predictions for changed images are needed instead of a mask. Only a few images are then evaluated.
-  public let isSlow: Bool
+  package let isSlow: Bool
 
   /// Computes the value of a heatmap, `nil` if it is undefined for the image. `nil` for quantities of predictions.
-  public let value: (@Sendable (MaskedHeatmap) -> Double?)?
+  package let value: (@Sendable (MaskedHeatmap) -> Double?)?
 
-  public init(
+  package init(
     _ name: String, title: String, axisTitle: String = "accuracy", definition: String, reference: String? = nil,
     range: ClosedRange<Double> = 0...1, isPercentage: Bool = true, higherIsBetter: Bool = true,
     isBoolean: Bool = false, isSlow: Bool = false, value: (@Sendable (MaskedHeatmap) -> Double?)? = nil
@@ -53,11 +53,11 @@ public struct Quantity: Sendable, Hashable {
     self.value = value
   }
 
-  public static func == (first: Self, second: Self) -> Bool {
+  package static func == (first: Self, second: Self) -> Bool {
     first.rawValue == second.rawValue
   }
 
-  public func hash(into hasher: inout Hasher) {
+  package func hash(into hasher: inout Hasher) {
     hasher.combine(rawValue)
   }
 
@@ -65,7 +65,7 @@ public struct Quantity: Sendable, Hashable {
   package static let registry = Registry<Quantity>()
 
   /// All quantities of heatmaps, in the order of the columns of `results.csv`.
-  public static let mapQuantities = builtIn + registry.elements
+  package static let mapQuantities = builtIn + registry.elements
 
   private static let builtIn: [Quantity] = [
     .inside,

@@ -1,13 +1,13 @@
 /// An attribution map as shown over an image: its positive part, divided by its maximum and upsampled bilinearly.
-public struct UpsampledMap: Sendable {
+package struct UpsampledMap: Sendable {
   /// height x width values between 0 and 1.
-  public let pixels: [Float]
+  package let pixels: [Float]
 
   /// The number of columns of pixels.
   package let width: Int
 
   /// Returns `nil` if no value is positive, or if a value is not finite. Negative values count as 0.
-  public init?(_ map: some Sequence<Float>, upsampling: BilinearUpsampling) {
+  package init?(_ map: some Sequence<Float>, upsampling: BilinearUpsampling) {
     let map = Array(map)
     guard let maximum = map.max(), maximum > 0, map.allSatisfy(\.isFinite) else { return nil }
     pixels = upsampling.upsample(map.map { max($0, 0) / maximum })
@@ -16,7 +16,7 @@ public struct UpsampledMap: Sendable {
 
   /// Creates the mean of several layers' maps of the same image, divided by its maximum. Returns `nil` if none of them
   /// has a positive value.
-  public init?(meanOf maps: [UpsampledMap?]) {
+  package init?(meanOf maps: [UpsampledMap?]) {
     let defined = maps.compactMap(\.self)
     guard let first = defined.first else { return nil }
     guard defined.count > 1 else {
@@ -30,7 +30,7 @@ public struct UpsampledMap: Sendable {
   }
 
   /// The fraction of the map in a soft region: each pixel counts with its weight, from 0 to 1.
-  public func fraction(weightedBy weights: [Float]) -> Double {
+  package func fraction(weightedBy weights: [Float]) -> Double {
     precondition(pixels.count == weights.count, "a region has a weight for each pixel")
     let total = pixels.reduce(0) { $0 + Double($1) }
     guard total > 0 else { return 0 }
@@ -42,7 +42,7 @@ public struct UpsampledMap: Sendable {
   }
 
   /// The fraction of the map in a region, a Boolean per pixel.
-  public func fraction(in region: [Bool]) -> Double {
+  package func fraction(in region: [Bool]) -> Double {
     precondition(pixels.count == region.count, "a region has a value for each pixel")
     var inside = 0.0
     var total = 0.0

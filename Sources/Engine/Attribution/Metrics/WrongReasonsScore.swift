@@ -1,6 +1,6 @@
 extension Quantity {
   /// The threshold is the mean of all pixels of all heatmaps of the validation images.
-  public static let wrongReasons = Quantity(
+  package static let wrongReasons = Quantity(
     "wrong_reasons", title: "wrong-reasons score", axisTitle: "fraction of the pixels outside the mask",
     definition:
       "the wrong-reasons score, the fraction of pixels outside the mask where the heatmap exceeds its mean",

@@ -3,54 +3,54 @@ import Kernels
 // Operators with NumPy's broadcasting.
 
 extension Tensor {
-  public static func + (a: Tensor, b: Tensor) -> Tensor {
+  package static func + (a: Tensor, b: Tensor) -> Tensor {
     broadcasting(a, b, ElementWise.add) { cotangent, _, _, _ in [cotangent, cotangent] }
   }
 
-  public static func - (a: Tensor, b: Tensor) -> Tensor {
+  package static func - (a: Tensor, b: Tensor) -> Tensor {
     broadcasting(a, b, ElementWise.subtract) { cotangent, _, _, needsGradient in
       [cotangent, needsGradient[1] ? -cotangent : nil]
     }
   }
 
-  public static func * (a: Tensor, b: Tensor) -> Tensor {
+  package static func * (a: Tensor, b: Tensor) -> Tensor {
     broadcasting(a, b, ElementWise.multiply) { cotangent, inputs, _, needsGradient in
       [needsGradient[0] ? cotangent * inputs[1] : nil, needsGradient[1] ? cotangent * inputs[0] : nil]
     }
   }
 
-  public static func / (a: Tensor, b: Tensor) -> Tensor {
+  package static func / (a: Tensor, b: Tensor) -> Tensor {
     broadcasting(a, b, ElementWise.divide) { cotangent, inputs, output, needsGradient in
       let dividendCotangent = cotangent / inputs[1]
       return [dividendCotangent, needsGradient[1] ? -(dividendCotangent * output) : nil]
     }
   }
 
-  public static prefix func - (x: Tensor) -> Tensor {
+  package static prefix func - (x: Tensor) -> Tensor {
     affine(x, scale: -1)
   }
 
-  public static func + (x: Tensor, c: Float) -> Tensor {
+  package static func + (x: Tensor, c: Float) -> Tensor {
     affine(x, scale: 1, offset: c)
   }
 
-  public static func - (x: Tensor, c: Float) -> Tensor {
+  package static func - (x: Tensor, c: Float) -> Tensor {
     affine(x, scale: 1, offset: -c)
   }
 
-  public static func - (c: Float, x: Tensor) -> Tensor {
+  package static func - (c: Float, x: Tensor) -> Tensor {
     affine(x, scale: -1, offset: c)
   }
 
-  public static func * (c: Float, x: Tensor) -> Tensor {
+  package static func * (c: Float, x: Tensor) -> Tensor {
     affine(x, scale: c)
   }
 
-  public static func * (x: Tensor, c: Float) -> Tensor {
+  package static func * (x: Tensor, c: Float) -> Tensor {
     affine(x, scale: c)
   }
 
-  public static func / (x: Tensor, c: Float) -> Tensor {
+  package static func / (x: Tensor, c: Float) -> Tensor {
     affine(x, scale: 1 / c)
   }
 }
@@ -77,7 +77,7 @@ private func affine(_ x: Tensor, scale: Float, offset: Float = 0) -> Tensor {
 /// Multiplies `a` (rows x inner, or inner x rows if `transposesLeft`) by `b` (inner x columns, or columns x inner if
 /// `transposesRight`). Axes before the last two are a batch of matrices; both operands must have the same.
 /// - Parameter bias: added to each row of a single product.
-public func matrixProduct(
+package func matrixProduct(
   _ a: Tensor, _ b: Tensor, transposesLeft: Bool = false, transposesRight: Bool = false, bias: Tensor? = nil
 ) -> Tensor {
   if let bias { requireValuePerChannel(bias.shape, of: b.shape) }

@@ -9,7 +9,7 @@ func requireValuePerChannel(_ valuesShape: Shape, of shape: Shape) {
 }
 
 /// Computes relu(x + bias) in one pass, with a bias per channel.
-public func biasRelu(_ x: Tensor, _ bias: Tensor) -> Tensor {
+package func biasRelu(_ x: Tensor, _ bias: Tensor) -> Tensor {
   requireValuePerChannel(bias.shape, of: x.shape)
   let values = ElementWise.addBiasRelu(x.buffer, bias.buffer)
   return recorded(x.shape, values, from: [x, bias]) { cotangent, inputs, output, needsGradient in
@@ -20,7 +20,7 @@ public func biasRelu(_ x: Tensor, _ bias: Tensor) -> Tensor {
 
 extension Tensor {
   /// Adds a bias per channel, without a broadcast copy of it.
-  public func addingBias(_ bias: Tensor) -> Tensor {
+  package func addingBias(_ bias: Tensor) -> Tensor {
     requireValuePerChannel(bias.shape, of: shape)
     let values = ElementWise.addBias(buffer, bias.buffer)
     return recorded(shape, values, from: [self, bias]) { cotangent, inputs, _, needsGradient in
@@ -28,7 +28,7 @@ extension Tensor {
     }
   }
 
-  public func channelAffine(scale: Tensor, offset: Tensor? = nil) -> Tensor {
+  package func channelAffine(scale: Tensor, offset: Tensor? = nil) -> Tensor {
     requireValuePerChannel(scale.shape, of: shape)
     guard let offset else { return channelScaled(by: scale) }
     requireValuePerChannel(offset.shape, of: shape)
@@ -50,7 +50,7 @@ extension Tensor {
   }
 
   /// Computes `relu(channelAffine(scale: scale, offset: offset) + residual)` in one pass.
-  public func channelAffineRelu(scale: Tensor, offset: Tensor, residual: Tensor? = nil) -> Tensor {
+  package func channelAffineRelu(scale: Tensor, offset: Tensor, residual: Tensor? = nil) -> Tensor {
     requireValuePerChannel(scale.shape, of: shape)
     requireValuePerChannel(offset.shape, of: shape)
     if let residual { precondition(residual.shape == shape, "\(residual.shape) cannot be added to \(shape)") }
@@ -64,7 +64,7 @@ extension Tensor {
   /// Computes batch normalization on a device, optionally plus a residual and followed by ReLU. With `channelAffine`,
   /// both passes would need dozens of operations on a few numbers, for each of which the CPU has to call the device.
   /// - Parameter moments: `channelMoments`.
-  public func normalized(
+  package func normalized(
     on device: any Device, by moments: (mean: Tensor, variance: Tensor), scale: Tensor, shift: Tensor, epsilon: Float,
     adding residual: Tensor?, appliesRelu: Bool
   ) -> Tensor {
@@ -80,7 +80,7 @@ extension Tensor {
   }
 
   /// The mean and the variance over all pixels, each of shape [channels].
-  public var channelMoments: (mean: Tensor, variance: Tensor) {
+  package var channelMoments: (mean: Tensor, variance: Tensor) {
     let channels = shape.sizes.last ?? 1
     let (center, values) = PerChannel.moments(buffer, channels: channels)
     let moments = ChannelMoments(center: center).record([values.count], values, from: [self])

@@ -101,7 +101,7 @@ extension ConvolutionShape {
 }
 
 /// Convolves `x` (batch x height x width x inputs) with `weights` (rows x columns x inputs / groups x outputs).
-public func convolution(_ x: Tensor, _ weights: Tensor, window: Window = .same3x3, groups: Int = 1) -> Tensor {
+package func convolution(_ x: Tensor, _ weights: Tensor, window: Window = .same3x3, groups: Int = 1) -> Tensor {
   TrilinearConvolution(shape: ConvolutionShape(x, weights, window, groups: groups))(x, weights)
 }
 
@@ -119,7 +119,7 @@ private struct ConvolutionBiasRelu: DerivativeRule {
 
 /// Computes `biasRelu(convolution(x, weights), bias)` without intermediate results. Pooling comes before bias and ReLU,
 /// which preserve the order of values.
-public func convolutionBiasRelu(
+package func convolutionBiasRelu(
   _ x: Tensor, _ weights: Tensor, _ bias: Tensor, window: Window = .same3x3, groups: Int = 1,
   appliesMaxPool: Bool = false
 ) -> Tensor {

@@ -4,7 +4,7 @@ import Kernels
 // Functions of single elements. Their derivatives at a kink are those of PyTorch.
 
 /// Vectorized only for tensors with more than two axes, for the reason given for `sigmoid`.
-public func exp(_ x: Tensor) -> Tensor {
+package func exp(_ x: Tensor) -> Tensor {
   let values =
     if x.shape.rank > 2 {
       ElementWise.exp(x.buffer)
@@ -15,14 +15,14 @@ public func exp(_ x: Tensor) -> Tensor {
 }
 
 /// The natural logarithm.
-public func log(_ x: Tensor) -> Tensor {
+package func log(_ x: Tensor) -> Tensor {
   let values = ElementWise.mapScalars(x.buffer, as: .logarithm) { Foundation.log($0) }
   return x.result(values) { cotangent, x, _ in cotangent / x }
 }
 
 /// 1 / (1 + exp(-x)). Matrices, such as logits, use the C library's exponential, which is slower and more accurate.
 /// Tensors with more axes, such as images, use a vectorized one that may differ in the last bits.
-public func sigmoid(_ x: Tensor) -> Tensor {
+package func sigmoid(_ x: Tensor) -> Tensor {
   let values =
     if x.shape.rank > 2 {
       ElementWise.sigmoid(x.buffer)
@@ -32,13 +32,13 @@ public func sigmoid(_ x: Tensor) -> Tensor {
   return x.result(values) { cotangent, _, output in cotangent * (output - output * output) }
 }
 
-public func inverseSquareRoot(_ x: Tensor) -> Tensor {
+package func inverseSquareRoot(_ x: Tensor) -> Tensor {
   let values = ElementWise.mapScalars(x.buffer, as: .inverseSquareRoot) { 1 / $0.squareRoot() }
   return x.result(values) { cotangent, _, output in cotangent * output * output * output * -0.5 }
 }
 
 /// x to the power of a constant.
-public func pow(_ x: Tensor, _ exponent: Float) -> Tensor {
+package func pow(_ x: Tensor, _ exponent: Float) -> Tensor {
   switch exponent {
   case 0: return Tensor(repeating: 1, x.shape)
   case 1: return x
@@ -49,12 +49,12 @@ public func pow(_ x: Tensor, _ exponent: Float) -> Tensor {
   }
 }
 
-public func erf(_ x: Tensor) -> Tensor {
+package func erf(_ x: Tensor) -> Tensor {
   let values = ElementWise.mapScalars(x.buffer, as: .errorFunction) { Foundation.erf($0) }
   return x.result(values) { cotangent, x, _ in cotangent * exp(-(x * x)) * (2 / Float.pi.squareRoot()) }
 }
 
-public func gelu(_ x: Tensor) -> Tensor {
+package func gelu(_ x: Tensor) -> Tensor {
   GELU(derivative: 0)(x)
 }
 
@@ -77,7 +77,7 @@ private struct GELU: DerivativeRule {
 }
 
 /// max(x, 0). The derivative at 0 is defined as 0.
-public func relu(_ x: Tensor) -> Tensor {
+package func relu(_ x: Tensor) -> Tensor {
   x.result(ElementWise.relu(x.buffer)) { cotangent, _, output in gated(cotangent, by: output.buffer) }
 }
 
@@ -87,7 +87,7 @@ func gated(_ x: Tensor, by gate: Buffer) -> Tensor {
 }
 
 /// x clamped to `low`...`high`. The derivative at both bounds is defined as 0.
-public func clip(_ x: Tensor, from low: Float, to high: Float) -> Tensor {
+package func clip(_ x: Tensor, from low: Float, to high: Float) -> Tensor {
   x.result(ElementWise.clip(x.buffer, low, high)) { cotangent, _, output in
     // Positive where x was not clamped.
     gated(cotangent, by: ElementWise.isBetween(output.buffer, low, high))
@@ -95,34 +95,34 @@ public func clip(_ x: Tensor, from low: Float, to high: Float) -> Tensor {
 }
 
 /// The magnitude of each element. The derivative at 0 is defined as 0.
-public func abs(_ x: Tensor) -> Tensor {
+package func abs(_ x: Tensor) -> Tensor {
   relu(x) + relu(-x)
 }
 
-public func tanh(_ x: Tensor) -> Tensor {
+package func tanh(_ x: Tensor) -> Tensor {
   sigmoid(x * 2) * 2 - 1
 }
 
 /// log(1 + exp(x)).
-public func softplus(_ x: Tensor) -> Tensor {
+package func softplus(_ x: Tensor) -> Tensor {
   // exp(-|x|) cannot overflow.
   let positive = relu(x)
   return positive + log(exp(x - positive * 2) + 1)
 }
 
 /// x where it is positive, otherwise x times a slope.
-public func leakyRelu(_ x: Tensor, slope: Tensor) -> Tensor {
+package func leakyRelu(_ x: Tensor, slope: Tensor) -> Tensor {
   x * slope + relu(x) * (1 - slope)
 }
 
 /// x where it is positive, otherwise scale (exp(x) - 1).
-public func elu(_ x: Tensor, scale: Float) -> Tensor {
+package func elu(_ x: Tensor, scale: Float) -> Tensor {
   let positive = relu(x)
   return positive + (exp(x - positive) - 1) * scale
 }
 
 /// x tanh(softplus(x)) (Misra, 2020).
-public func mish(_ x: Tensor) -> Tensor {
+package func mish(_ x: Tensor) -> Tensor {
   // tanh(log(1 + e)) = e (e + 2) / (e (e + 2) + 2). It is 1 from x = 20 on, and e^2 overflows from x = 44 on.
   let exponential = exp(clip(x, from: -.greatestFiniteMagnitude, to: 20))
   let product = exponential * (exponential + 2)
@@ -130,7 +130,7 @@ public func mish(_ x: Tensor) -> Tensor {
 }
 
 /// The larger of two elements, with broadcasting. Of equal ones, the gradient goes to the second.
-public func maximum(_ a: Tensor, _ b: Tensor) -> Tensor {
+package func maximum(_ a: Tensor, _ b: Tensor) -> Tensor {
   // Positive where the first one is larger. Gates must not be negative.
   let excess = relu(a.detached - b.detached)
   let a = a.broadcast(to: excess.shape)

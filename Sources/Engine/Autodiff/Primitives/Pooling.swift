@@ -28,27 +28,27 @@ private func findMaxima(
 }
 
 /// Max-pooling per channel. Padding is never the maximum. The default window drops an odd last row or column.
-public func maxPool(_ x: Tensor, window: Window = Window(2, stride: 2)) -> Tensor {
+package func maxPool(_ x: Tensor, window: Window = Window(2, stride: 2)) -> Tensor {
   findMaxima(of: x, window: window).values
 }
 
 extension Tensor {
   /// The same as `maxPool` after `channelAffineRelu`, but pools first, so that fewer elements are scaled.
-  public func channelAffineReluMaxPool(scale: Tensor, offset: Tensor, window: Window) -> Tensor {
+  package func channelAffineReluMaxPool(scale: Tensor, offset: Tensor, window: Window) -> Tensor {
     requireValuePerChannel(scale.shape, of: shape)
     return findMaxima(of: self, window: window, scale: scale).values.channelAffineRelu(scale: scale, offset: offset)
   }
 }
 
 /// Max-pools the sum of the tensors, and returns each tensor's own elements at the positions of the maxima.
-public func maxPoolBySum(_ tensors: [Tensor], window: Window) -> [Tensor] {
+package func maxPoolBySum(_ tensors: [Tensor], window: Window) -> [Tensor] {
   let sum = tensors.dropFirst().reduce(tensors[0].detached) { $0 + $1.detached }
   let maxima = findMaxima(of: sum, window: window).maxima
   return tensors.map { pooled($0, at: maxima) }
 }
 
 /// - Parameter countsPadding: whether padding counts as zeros (`count_include_pad` in PyTorch).
-public func averagePool(_ x: Tensor, window: Window, countsPadding: Bool) -> Tensor {
+package func averagePool(_ x: Tensor, window: Window, countsPadding: Bool) -> Tensor {
   let channels = x.shape[3]
   // A depthwise convolution with ones, divided by the number of pixels under the window.
   let ones = Tensor(repeating: 1, [window.rows.size, window.columns.size, 1, channels])

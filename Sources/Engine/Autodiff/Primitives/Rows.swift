@@ -2,7 +2,7 @@ import Kernels
 
 // Operations on each row, that is, along the last axis.
 
-public func softmax(_ x: Tensor) -> Tensor {
+package func softmax(_ x: Tensor) -> Tensor {
   Softmax().record(x.shape, Rows.softmax(x.buffer, rowLength: x.shape.rowLength), from: [x])
 }
 
@@ -20,7 +20,7 @@ private struct Softmax: DerivativeRule {
 
 extension Tensor {
   /// Subtracts the mean of each row and divides by the standard deviation; `epsilon` is added to the variance.
-  public func standardizedRows(epsilon: Float) -> Tensor {
+  package func standardizedRows(epsilon: Float) -> Tensor {
     let values = Rows.standardize(buffer, rowLength: shape.rowLength, epsilon: epsilon)
     return Standardize(epsilon: epsilon).record(shape, values, from: [self])
   }

@@ -2,7 +2,7 @@ import Kernels
 
 extension Tensor {
   /// Repeats along axes that are missing or have size 1, by NumPy's rules.
-  public func broadcast(to target: Shape) -> Tensor {
+  package func broadcast(to target: Shape) -> Tensor {
     guard target != shape else { return self }
     guard let view = StridedView(contiguous: shape.sizes).expanded(to: target.sizes) else {
       preconditionFailure("\(shape) does not broadcast to \(target)")
@@ -11,7 +11,7 @@ extension Tensor {
   }
 
   /// Sums to a shape that broadcasts to this one: the adjoint of broadcasting.
-  public func summed(to target: Shape) -> Tensor {
+  package func summed(to target: Shape) -> Tensor {
     guard target != shape else { return self }
     guard let view = StridedView(contiguous: target.sizes).expanded(to: shape.sizes) else {
       preconditionFailure("\(shape) does not sum to \(target)")
@@ -22,21 +22,21 @@ extension Tensor {
   }
 
   /// Returns the same elements in the same order with another shape, not copied.
-  public func reshaped(_ target: Shape) -> Tensor {
+  package func reshaped(_ target: Shape) -> Tensor {
     guard target != shape else { return self }
     precondition(target.count == shape.count, "\(shape) cannot be reshaped to \(target)")
     return result(buffer, target) { cotangent, x, _ in cotangent.reshaped(x.shape) }
   }
 
   /// Returns the elements at `indices`, counted in memory order, as a tensor of the given shape.
-  public func gathered(at indices: ElementIndices, shape: Shape) -> Tensor {
+  package func gathered(at indices: ElementIndices, shape: Shape) -> Tensor {
     result(Indexing.gather(buffer, indices: indices), shape) { cotangent, x, _ in
       cotangent.scattered(to: indices, shape: x.shape)
     }
   }
 
   /// Returns one element of each row of a rows x columns tensor: shape [rows].
-  public func gathered(columns: [Int]) -> Tensor {
+  package func gathered(columns: [Int]) -> Tensor {
     precondition(
       shape.rank == 2 && shape[0] == columns.count, "expected one column per row of \(shape), found \(columns.count)")
     precondition(
@@ -54,7 +54,7 @@ extension Tensor {
 }
 
 /// Concatenates tensors along the last axis. All other axes must have the same sizes.
-public func concatenated(_ tensors: [Tensor]) -> Tensor {
+package func concatenated(_ tensors: [Tensor]) -> Tensor {
   let tensors = tensors.filter { $0.shape.sizes.last != 0 }
   precondition(
     !tensors.isEmpty && tensors.allSatisfy { $0.shape.sizes.dropLast() == tensors[0].shape.sizes.dropLast() },

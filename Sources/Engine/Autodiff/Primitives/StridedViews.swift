@@ -2,7 +2,7 @@ import Kernels
 
 extension Tensor {
   /// Returns a copy of the elements of a view, with the view's sizes.
-  public func elements(of view: StridedView) -> Tensor {
+  package func elements(of view: StridedView) -> Tensor {
     ReadView(view: view).record(Shape(view.sizes), Indexing.read(buffer, view), from: [self])
   }
 
@@ -13,12 +13,12 @@ extension Tensor {
   }
 
   /// Returns the tensor with its axes in another order (`permute` in PyTorch).
-  public func permuted(_ axes: [Int]) -> Tensor {
+  package func permuted(_ axes: [Int]) -> Tensor {
     elements(of: StridedView(contiguous: shape.sizes).transposed(axes))
   }
 
   /// Returns the tensor with a border of a constant value: numbers of elements before and after each axis.
-  public func padded(before: [Int], after: [Int], value: Float = 0) -> Tensor {
+  package func padded(before: [Int], after: [Int], value: Float = 0) -> Tensor {
     let padded = Shape(shape.sizes.indices.map { before[$0] + shape[$0] + after[$0] })
     let strides = padded.strides
     let offset = zip(before, strides).map(*).reduce(0, +)
@@ -36,7 +36,7 @@ extension Tensor {
   }
 
   /// - Parameter axis: the last one if `nil`.
-  public func sliced(_ range: Range<Int>, axis: Int? = nil) -> Tensor {
+  package func sliced(_ range: Range<Int>, axis: Int? = nil) -> Tensor {
     let axis = axis ?? shape.rank - 1
     guard range != 0..<shape[axis] else { return self }
     return elements(

@@ -1,21 +1,21 @@
 /// The sizes of a convolution. The input is batch x height x width x inputChannels; the weights are window rows x
 /// window columns x (inputChannels / groups) x outputChannels; the output is batch x outputHeight x outputWidth x
 /// outputChannels.
-public struct ConvolutionShape: Hashable, Sendable {
-  public let batch: Int
-  public let height: Int
-  public let width: Int
-  public let inputChannels: Int
-  public let outputChannels: Int
-  public let window: Window
+package struct ConvolutionShape: Hashable, Sendable {
+  package let batch: Int
+  package let height: Int
+  package let width: Int
+  package let inputChannels: Int
+  package let outputChannels: Int
+  package let window: Window
 
   /// Each output channel depends only on the input channels of its group.
-  public let groups: Int
+  package let groups: Int
 
-  public let outputHeight: Int
-  public let outputWidth: Int
+  package let outputHeight: Int
+  package let outputWidth: Int
 
-  public init(
+  package init(
     batch: Int, height: Int, width: Int, inputChannels: Int, outputChannels: Int, window: Window = .same3x3,
     groups: Int = 1
   ) {
@@ -30,17 +30,17 @@ public struct ConvolutionShape: Hashable, Sendable {
     outputWidth = window.columns.outputSize(for: width)
   }
 
-  public var inputCount: Int { batch * height * width * inputChannels }
+  package var inputCount: Int { batch * height * width * inputChannels }
 
-  public var weightCount: Int { window.elementCount * inputChannels / groups * outputChannels }
+  package var weightCount: Int { window.elementCount * inputChannels / groups * outputChannels }
 
-  public var outputCount: Int { batch * outputHeight * outputWidth * outputChannels }
+  package var outputCount: Int { batch * outputHeight * outputWidth * outputChannels }
 
-  public var poolingShape: PoolingShape {
+  package var poolingShape: PoolingShape {
     PoolingShape(batch: batch, height: outputHeight, width: outputWidth, channels: outputChannels)
   }
 
-  public enum Method: Sendable {
+  package enum Method: Sendable {
     case winograd, pointwise, depthwise, indirect, im2col
   }
 
@@ -52,7 +52,7 @@ public struct ConvolutionShape: Hashable, Sendable {
   /// - `indirect`, a matrix product over the pixels under the window, for whole panels of channels.
   /// - `depthwise`, a loop over channels, if every channel is convolved by itself.
   /// - `im2col`, a matrix product over copied pixels, for the rest, such as images with one or three channels.
-  public var method: Method {
+  package var method: Method {
     if groups == 1, window == .same3x3, inputChannels.isMultiple(of: 16), outputChannels.isMultiple(of: 16) {
       return .winograd
     }
@@ -65,9 +65,9 @@ public struct ConvolutionShape: Hashable, Sendable {
 /// Convolution, optionally followed by 2 x 2 max-pooling, and its two gradients, each by the algorithm for the shape.
 ///
 /// The cotangent is the loss's gradient with respect to the output; if the convolution is pooled, to the pooled output.
-public enum ConvolutionDispatch {
+package enum ConvolutionDispatch {
   /// With a bias, max(sum + bias, 0).
-  public static func forward(input: Buffer, weights: Buffer, bias: Buffer? = nil, shape: ConvolutionShape) -> Buffer {
+  package static func forward(input: Buffer, weights: Buffer, bias: Buffer? = nil, shape: ConvolutionShape) -> Buffer {
     if let device = commonDevice(input, weights) {
       let sums = device.convolution(input, weights: weights, bias: bias, shape: shape)
       return bias == nil ? sums : device.apply(.relu, to: sums)
@@ -78,7 +78,7 @@ public enum ConvolutionDispatch {
   }
 
   /// The maxima of 2 x 2 windows; with a bias, max(maximum + bias, 0).
-  public static func pooledForward(
+  package static func pooledForward(
     input: Buffer, weights: Buffer, bias: Buffer? = nil, shape: ConvolutionShape
   ) -> (values: Buffer, indices: MaxPooling.Indices) {
     guard shape.fusesMaxPooling, commonDevice(input, weights) == nil else {
@@ -93,7 +93,7 @@ public enum ConvolutionDispatch {
   }
 
   /// At the positions of the maxima of an earlier pooling.
-  public static func forward(
+  package static func forward(
     input: Buffer, weights: Buffer, poolingIndices: MaxPooling.Indices, shape: ConvolutionShape
   ) -> Buffer {
     guard shape.method == .im2col, shape.fusesMaxPooling, commonDevice(input, weights) == nil else {
@@ -135,13 +135,13 @@ public enum ConvolutionDispatch {
     }
   }
 
-  public typealias Gradients = (input: Buffer?, weights: Buffer?)
+  package typealias Gradients = (input: Buffer?, weights: Buffer?)
 
   /// - Parameters:
   ///   - input: `nil` if the gradient with respect to the weights is not needed.
   ///   - weights: `nil` if the gradient with respect to the input is not needed.
   ///   - poolingIndices: if the convolution is pooled.
-  public static func gradients(
+  package static func gradients(
     input: Buffer?, weights: Buffer?, cotangent: Buffer, poolingIndices: MaxPooling.Indices?, shape: ConvolutionShape
   ) -> Gradients {
     if let device = commonDevice(cotangent, input ?? weights ?? cotangent) {

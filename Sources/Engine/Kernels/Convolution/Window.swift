@@ -1,18 +1,18 @@
 /// The window of a convolution or a pooling, and how it slides over images.
-public struct Window: Codable, Hashable, Sendable {
-  public struct Axis: Codable, Hashable, Sendable {
-    public var size: Int
+package struct Window: Codable, Hashable, Sendable {
+  package struct Axis: Codable, Hashable, Sendable {
+    package var size: Int
 
     /// From one position of the window to the next, in pixels.
-    public var stride: Int
+    package var stride: Int
 
     /// From one element of the window to the next, in pixels.
-    public var dilation: Int
+    package var dilation: Int
 
-    public var paddingBefore: Int
-    public var paddingAfter: Int
+    package var paddingBefore: Int
+    package var paddingAfter: Int
 
-    public init(_ size: Int, stride: Int = 1, dilation: Int = 1, paddingBefore: Int = 0, paddingAfter: Int = 0) {
+    package init(_ size: Int, stride: Int = 1, dilation: Int = 1, paddingBefore: Int = 0, paddingAfter: Int = 0) {
       self.size = size
       self.stride = stride
       self.dilation = dilation
@@ -21,13 +21,13 @@ public struct Window: Codable, Hashable, Sendable {
     }
 
     /// 0 if the window does not fit.
-    public func outputSize(for imageSize: Int) -> Int {
+    package func outputSize(for imageSize: Int) -> Int {
       let room = imageSize + paddingBefore + paddingAfter - (self.size - 1) * dilation - 1
       return room < 0 ? 0 : room / stride + 1
     }
 
     /// Whether the window never covers only padding.
-    public func alwaysOverlapsImage(ofSize imageSize: Int) -> Bool {
+    package func alwaysOverlapsImage(ofSize imageSize: Int) -> Bool {
       (0..<outputSize(for: imageSize)).allSatisfy { position in
         (0..<size).contains { (0..<imageSize).contains(pixel(at: position, element: $0)) }
       }
@@ -40,26 +40,26 @@ public struct Window: Codable, Hashable, Sendable {
     }
   }
 
-  public var rows: Axis
-  public var columns: Axis
+  package var rows: Axis
+  package var columns: Axis
 
-  public init(rows: Axis, columns: Axis) {
+  package init(rows: Axis, columns: Axis) {
     self.rows = rows
     self.columns = columns
   }
 
-  public init(_ size: Int, stride: Int = 1, padding: Int = 0, dilation: Int = 1) {
+  package init(_ size: Int, stride: Int = 1, padding: Int = 0, dilation: Int = 1) {
     let axis = Axis(size, stride: stride, dilation: dilation, paddingBefore: padding, paddingAfter: padding)
     self.init(rows: axis, columns: axis)
   }
 
-  public static let same3x3 = Window(3, padding: 1)
+  package static let same3x3 = Window(3, padding: 1)
 
-  public var isPadded: Bool {
+  package var isPadded: Bool {
     [rows.paddingBefore, rows.paddingAfter, columns.paddingBefore, columns.paddingAfter].contains { $0 > 0 }
   }
 
-  public var elementCount: Int { rows.size * columns.size }
+  package var elementCount: Int { rows.size * columns.size }
 }
 
 /// Pairs of elements of a window and the pixels under them ("taps") along one axis, by position of the window; or, for

@@ -6,7 +6,7 @@
 ///
 /// Methods cannot throw. After an error, such as exhausted memory, results are undefined, and `throwPendingError`
 /// throws.
-public protocol Device: AnyObject, Sendable {
+package protocol Device: AnyObject, Sendable {
   /// Must be called before results are used.
   func throwPendingError() throws
 
@@ -108,7 +108,7 @@ public protocol Device: AnyObject, Sendable {
 }
 
 /// Elements in the memory of a device.
-public protocol DeviceMemory: AnyObject, Sendable {
+package protocol DeviceMemory: AnyObject, Sendable {
   var device: any Device { get }
 
   /// Waits until the device has computed the elements, which must fill `target`.
@@ -116,7 +116,7 @@ public protocol DeviceMemory: AnyObject, Sendable {
 }
 
 /// An element-wise function of one operand. `ElementWise` documents the less obvious ones.
-public enum UnaryFunction: Sendable {
+package enum UnaryFunction: Sendable {
   case exponential, logarithm, sigmoid, inverseSquareRoot, relu, gelu, errorFunction
   case power(Float)
   case affine(scale: Float, offset: Float)
@@ -125,7 +125,7 @@ public enum UnaryFunction: Sendable {
 }
 
 /// An element-wise function of two operands.
-public enum BinaryFunction: Sendable {
+package enum BinaryFunction: Sendable {
   case add, subtract, multiply, divide
 
   /// The first operand where the second one is positive, otherwise 0.
@@ -136,44 +136,44 @@ public enum BinaryFunction: Sendable {
 }
 
 /// The number and size of images that a device stores.
-public struct StoredImages: Sendable, Hashable {
-  public let count: Int
-  public let valuesPerImage: Int
+package struct StoredImages: Sendable, Hashable {
+  package let count: Int
+  package let valuesPerImage: Int
 
   /// 8 or 16 per value.
-  public let bits: Int
+  package let bits: Int
 
-  public init(count: Int, valuesPerImage: Int, bits: Int) {
+  package init(count: Int, valuesPerImage: Int, bits: Int) {
     self.count = count
     self.valuesPerImage = valuesPerImage
     self.bits = bits
   }
 
-  public var bytesPerImage: Int { valuesPerImage * bits / 8 }
+  package var bytesPerImage: Int { valuesPerImage * bits / 8 }
 }
 
 /// The middle axis of a buffer with outer x size x inner elements.
-public struct IndexedAxis: Sendable {
-  public let outer: Int
-  public let size: Int
-  public let inner: Int
+package struct IndexedAxis: Sendable {
+  package let outer: Int
+  package let size: Int
+  package let inner: Int
 
-  public init(outer: Int = 1, size: Int, inner: Int = 1) {
+  package init(outer: Int = 1, size: Int, inner: Int = 1) {
     self.outer = outer
     self.size = size
     self.inner = inner
   }
 
-  public var count: Int { outer * size * inner }
+  package var count: Int { outer * size * inner }
 }
 
 /// Indices of elements in a buffer.
-public enum ElementIndices: Sendable {
+package enum ElementIndices: Sendable {
   case mainMemory([Int])
   case deviceMemory(any DeviceMemory, in: IndexedAxis, count: Int)
 
   /// Stores indices where a buffer has its elements.
-  public init(_ values: [Int], for buffer: Buffer) {
+  package init(_ values: [Int], for buffer: Buffer) {
     if let device = buffer.device {
       self = .deviceMemory(device.indices(copying: values), in: IndexedAxis(size: buffer.count), count: values.count)
     } else {
@@ -181,7 +181,7 @@ public enum ElementIndices: Sendable {
     }
   }
 
-  public var count: Int {
+  package var count: Int {
     switch self {
     case .mainMemory(let values): values.count
     case .deviceMemory(_, _, let count): count
@@ -189,7 +189,7 @@ public enum ElementIndices: Sendable {
   }
 
   /// In main memory. Waits for the device that has them, if any.
-  public var values: [Int] {
+  package var values: [Int] {
     switch self {
     case .mainMemory(let values): values
     case .deviceMemory(let memory, let axis, let count):
@@ -207,24 +207,24 @@ public enum ElementIndices: Sendable {
 }
 
 /// The device on which new tensors are stored.
-public enum DefaultDevice {
+package enum DefaultDevice {
   /// `nil` for the CPU.
-  @TaskLocal public static var current: (any Device)?
+  @TaskLocal package static var current: (any Device)?
 }
 
 extension Device {
   /// Tensors that `body` creates are stored here, and everything computed from them is computed here.
-  public func run<Result>(_ body: () throws -> Result) rethrows -> Result {
+  package func run<Result>(_ body: () throws -> Result) rethrows -> Result {
     try DefaultDevice.$current.withValue(self, operation: body)
   }
 }
 
 extension Buffer {
   /// `nil` for main memory.
-  public var device: (any Device)? { deviceMemory?.device }
+  package var device: (any Device)? { deviceMemory?.device }
 
   /// This buffer, or its copy in the memory of the default device.
-  public var onDefaultDevice: Buffer {
+  package var onDefaultDevice: Buffer {
     guard deviceMemory == nil, let device = DefaultDevice.current else { return self }
     return withExtendedLifetime(self) { device.buffer(copying: UnsafeBufferPointer(start: pointer, count: count)) }
   }

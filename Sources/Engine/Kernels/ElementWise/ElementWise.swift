@@ -1,13 +1,13 @@
 import Microkernels
 
 /// Element-wise operations on whole buffers.
-public enum ElementWise {
-  public static func add(_ a: Buffer, _ b: Buffer) -> Buffer {
+package enum ElementWise {
+  package static func add(_ a: Buffer, _ b: Buffer) -> Buffer {
     zip(.add, a, b) { $0 + $1 }
   }
 
   /// In the memory of `a` if it is not shared.
-  public static func accumulate(_ a: consuming Buffer, _ b: Buffer) -> Buffer {
+  package static func accumulate(_ a: consuming Buffer, _ b: Buffer) -> Buffer {
     if let device = commonDevice(a, b) { return device.apply(.add, to: a, b) }
     let result = Buffer.reusing(&a)
     let from = a.pointer
@@ -17,49 +17,49 @@ public enum ElementWise {
     return result
   }
 
-  public static func subtract(_ a: Buffer, _ b: Buffer) -> Buffer {
+  package static func subtract(_ a: Buffer, _ b: Buffer) -> Buffer {
     zip(.subtract, a, b) { $0 - $1 }
   }
 
-  public static func multiply(_ a: Buffer, _ b: Buffer) -> Buffer {
+  package static func multiply(_ a: Buffer, _ b: Buffer) -> Buffer {
     zip(.multiply, a, b) { $0 * $1 }
   }
 
-  public static func divide(_ a: Buffer, _ b: Buffer) -> Buffer {
+  package static func divide(_ a: Buffer, _ b: Buffer) -> Buffer {
     zip(.divide, a, b) { $0 / $1 }
   }
 
-  public static func affine(_ x: Buffer, scale: Float, offset: Float) -> Buffer {
+  package static func affine(_ x: Buffer, scale: Float, offset: Float) -> Buffer {
     map(.affine(scale: scale, offset: offset), x) { scale * $0 + offset }
   }
 
   /// max(x, 0); NaN stays NaN, so that a diverged model is noticed.
-  public static func relu(_ x: Buffer) -> Buffer {
+  package static func relu(_ x: Buffer) -> Buffer {
     map(.relu, x) { $0.replacing(with: 0, where: $0 .< 0) }
   }
 
   /// x if `gate` is positive, otherwise 0.
-  public static func select(_ x: Buffer, wherePositive gate: Buffer) -> Buffer {
+  package static func select(_ x: Buffer, wherePositive gate: Buffer) -> Buffer {
     zip(.selectWherePositive, x, gate) { Lanes.zero.replacing(with: $0, where: $1 .> 0) }
   }
 
   /// 1 if low < x < high, otherwise 0.
-  public static func isBetween(_ x: Buffer, _ low: Float, _ high: Float) -> Buffer {
+  package static func isBetween(_ x: Buffer, _ low: Float, _ high: Float) -> Buffer {
     map(.isBetween(low, high), x) { Lanes.zero.replacing(with: 1, where: ($0 .> low) .& ($0 .< high)) }
   }
 
   /// min(max(x, low), high); NaN stays NaN.
-  public static func clip(_ x: Buffer, _ low: Float, _ high: Float) -> Buffer {
+  package static func clip(_ x: Buffer, _ low: Float, _ high: Float) -> Buffer {
     map(.clip(low, high), x) { $0.replacing(with: low, where: $0 .< low).replacing(with: high, where: $0 .> high) }
   }
 
   /// 1 / (1 + exp(-x)), to within a few units in the last place, or 1e-38 if x < -88; NaN stays NaN.
-  public static func sigmoid(_ x: Buffer) -> Buffer {
+  package static func sigmoid(_ x: Buffer) -> Buffer {
     x.device?.apply(.sigmoid, to: x) ?? map(.sigmoid, x)
   }
 
   /// exp(x), to within a few units in the last place, or 1e-38 if x < -87 and 2e38 if x > 88; NaN stays NaN.
-  public static func exp(_ x: Buffer) -> Buffer {
+  package static func exp(_ x: Buffer) -> Buffer {
     x.device?.apply(.exponential, to: x) ?? map(.exponential(offset: 0), x)
   }
 
@@ -79,7 +79,7 @@ public enum ElementWise {
 
   /// Applies a function that has no vector form, one element at a time: for the small tensors at the end of a network.
   /// - Parameter function: the same function for devices.
-  public static func mapScalars(_ x: Buffer, as function: UnaryFunction, _ formula: (Float) -> Float) -> Buffer {
+  package static func mapScalars(_ x: Buffer, as function: UnaryFunction, _ formula: (Float) -> Float) -> Buffer {
     if let device = x.device { return device.apply(function, to: x) }
     let result = Buffer(uninitialized: x.count)
     for index in 0..<x.count {
@@ -127,13 +127,13 @@ public enum ElementWise {
 
 extension ElementWise {
   /// One bias per channel (the last axis).
-  public static func addBias(_ x: Buffer, _ bias: Buffer) -> Buffer {
+  package static func addBias(_ x: Buffer, _ bias: Buffer) -> Buffer {
     if let device = commonDevice(x, bias) { return device.apply(.add, to: x, bias) }
     return mapWithBias(x, bias) { $0 + $1 }
   }
 
   /// max(x + bias, 0); NaN stays NaN.
-  public static func addBiasRelu(_ x: Buffer, _ bias: Buffer) -> Buffer {
+  package static func addBiasRelu(_ x: Buffer, _ bias: Buffer) -> Buffer {
     if let device = commonDevice(x, bias) { return device.apply(.relu, to: device.apply(.add, to: x, bias)) }
     return mapWithBias(x, bias, addRelu)
   }

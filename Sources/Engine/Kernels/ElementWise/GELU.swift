@@ -5,7 +5,7 @@ extension ElementWise {
   /// - Parameters:
   ///   - derivative: 0 for the function itself.
   ///   - factor: multiplied with the result, which reuses this memory if it is not shared.
-  public static func gelu(_ x: Buffer, derivative: Int = 0, times factor: consuming Buffer? = nil) -> Buffer {
+  package static func gelu(_ x: Buffer, derivative: Int = 0, times factor: consuming Buffer? = nil) -> Buffer {
     if let device = x.device { return gelu(x, derivative: derivative, times: factor, on: device) }
     let function: ExponentialFunction =
       switch derivative {

@@ -1,7 +1,7 @@
 /// Operations that select or rearrange elements, and the adjoint of `gather`.
-public enum Indexing {
+package enum Indexing {
   /// result[i] = x[indices[i]].
-  public static func gather(_ x: Buffer, indices: ElementIndices) -> Buffer {
+  package static func gather(_ x: Buffer, indices: ElementIndices) -> Buffer {
     switch indices {
     case .deviceMemory(let indices, let axis, let count):
       return indices.device.gather(x, at: indices, in: axis, count: count)
@@ -16,7 +16,7 @@ public enum Indexing {
   }
 
   /// result[indices[i]] += x[i], starting from `count` zeros.
-  public static func scatterAdd(_ x: Buffer, indices: ElementIndices, count: Int) -> Buffer {
+  package static func scatterAdd(_ x: Buffer, indices: ElementIndices, count: Int) -> Buffer {
     switch indices {
     case .deviceMemory(let indices, let axis, _): return indices.device.scatterAdd(x, at: indices, in: axis)
     case .mainMemory(let indices):
@@ -31,7 +31,7 @@ public enum Indexing {
   }
 
   /// The index in the whole buffer of the first maximum of each row.
-  public static func maxima(_ x: Buffer, rowLength: Int) -> ElementIndices {
+  package static func maxima(_ x: Buffer, rowLength: Int) -> ElementIndices {
     precondition(rowLength > 0 && x.count.isMultiple(of: rowLength), "rows must be whole and not empty")
     if let device = x.device {
       let rows = x.count / rowLength
@@ -49,7 +49,7 @@ public enum Indexing {
   }
 
   /// Row by row. Each buffer has rows of its own length.
-  public static func concatenate(_ buffers: [Buffer], rowLengths: [Int]) -> Buffer {
+  package static func concatenate(_ buffers: [Buffer], rowLengths: [Int]) -> Buffer {
     if let device = buffers.lazy.compactMap(\.device).first {
       return device.concatenate(buffers, rowLengths: rowLengths)
     }

@@ -1,11 +1,11 @@
 import CProcessor
 
 /// Operations on each channel (the last axis) by itself: scaling, and sums over all pixels.
-public enum PerChannel {
+package enum PerChannel {
   /// x * scale + offset, with one scale and offset per channel, optionally followed by ReLU; NaN stays NaN.
   /// - Parameter addend: a buffer of the size of x that is added before ReLU. The result reuses the addend's memory if
   ///   that is not shared.
-  public static func affine(
+  package static func affine(
     _ x: Buffer, scale: Buffer, offset: Buffer?, adding addend: consuming Buffer? = nil, appliesRelu: Bool = false
   ) -> Buffer {
     let channels = scale.count
@@ -45,12 +45,12 @@ public enum PerChannel {
     return result
   }
 
-  public static func sum(_ x: Buffer, channels: Int) -> Buffer {
+  package static func sum(_ x: Buffer, channels: Int) -> Buffer {
     if let device = x.device { return device.sum(x, from: [x.count / channels, channels], to: [channels]) }
     return Buffer(sums(x.count / channels, channels) { access, index, _ in [access.load(x.pointer + index)] })
   }
 
-  public static func sumOfProducts(_ x: Buffer, _ y: Buffer, channels: Int) -> Buffer {
+  package static func sumOfProducts(_ x: Buffer, _ y: Buffer, channels: Int) -> Buffer {
     precondition(x.count == y.count, "both factors must have the same number of elements")
     if let device = commonDevice(x, y) {
       return device.channelAffineGradient(y, x: x, scale: nil, channels: channels).scale
@@ -67,7 +67,7 @@ public enum PerChannel {
   /// they are passed * scale for x, the sums of passed * x and of passed for scale and offset, and passed for the
   /// addend.
   /// - Parameter cotangent: the gradient with respect to x reuses this memory if it is not shared.
-  public static func affineReluGradient(
+  package static func affineReluGradient(
     _ cotangent: consuming Buffer, output: Buffer, x: Buffer, scale: Buffer, needsAddendGradient: Bool
   ) -> (x: Buffer, scale: Buffer, offset: Buffer, addend: Buffer?) {
     let channels = scale.count
@@ -96,7 +96,7 @@ public enum PerChannel {
   }
 
   /// Around a constant near the mean of each channel.
-  public static func moments(_ x: Buffer, channels: Int) -> (center: Buffer, moments: Buffer) {
+  package static func moments(_ x: Buffer, channels: Int) -> (center: Buffer, moments: Buffer) {
     if let device = x.device {
       // The mean of x - mean is 0.
       let (mean, variance) = device.channelMoments(x, channels: channels)

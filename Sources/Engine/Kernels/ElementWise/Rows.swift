@@ -1,7 +1,7 @@
 /// Operations on each row of a matrix by itself: softmax and standardization, and their gradients.
-public enum Rows {
+package enum Rows {
   /// Subtracts each row's maximum first to avoid overflow.
-  public static func softmax(_ x: Buffer, rowLength: Int) -> Buffer {
+  package static func softmax(_ x: Buffer, rowLength: Int) -> Buffer {
     if let device = x.device { return device.softmax(x, rowLength: rowLength) }
     let result = Buffer(uninitialized: x.count)
     forEachRow(x.count, rowLength) { start in
@@ -18,7 +18,7 @@ public enum Rows {
   /// - Parameters:
   ///   - cotangent: g, the gradient with respect to the output. The result reuses this memory if it is not shared.
   ///   - output: y, the result of `softmax`.
-  public static func softmaxGradient(_ cotangent: consuming Buffer, output: Buffer, rowLength: Int) -> Buffer {
+  package static func softmaxGradient(_ cotangent: consuming Buffer, output: Buffer, rowLength: Int) -> Buffer {
     if let device = commonDevice(cotangent, output) {
       return device.softmaxGradient(cotangent, output: output, rowLength: rowLength)
     }
@@ -37,7 +37,7 @@ public enum Rows {
   }
 
   /// (x - mean) / sqrt(variance + epsilon) for each row.
-  public static func standardize(_ x: Buffer, rowLength: Int, epsilon: Float) -> Buffer {
+  package static func standardize(_ x: Buffer, rowLength: Int, epsilon: Float) -> Buffer {
     if let device = x.device { return device.standardize(x, rowLength: rowLength, epsilon: epsilon) }
     let result = Buffer(uninitialized: x.count)
     forEachRow(x.count, rowLength) { start in
@@ -55,7 +55,7 @@ public enum Rows {
   /// - Parameters:
   ///   - cotangent: g, the gradient with respect to the output. The result reuses this memory if it is not shared.
   ///   - output: y, the result of `standardize`.
-  public static func standardizeGradient(
+  package static func standardizeGradient(
     _ cotangent: consuming Buffer, output: Buffer, x: Buffer, rowLength: Int, epsilon: Float
   ) -> Buffer {
     if let device = commonDevice(cotangent, x) {

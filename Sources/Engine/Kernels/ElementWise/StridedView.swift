@@ -1,12 +1,12 @@
 /// Elements of a buffer at constant distances along several axes, such as transposes, slices and repetitions.
-public struct StridedView: Hashable, Sendable {
-  public let offset: Int
-  public let sizes: [Int]
+package struct StridedView: Hashable, Sendable {
+  package let offset: Int
+  package let sizes: [Int]
 
   /// Between neighbours along each axis, at least 0; 0 repeats elements.
-  public let strides: [Int]
+  package let strides: [Int]
 
-  public init(offset: Int = 0, sizes: [Int], strides: [Int]) {
+  package init(offset: Int = 0, sizes: [Int], strides: [Int]) {
     precondition(
       sizes.count == strides.count && (sizes + strides).allSatisfy { $0 >= 0 } && offset >= 0,
       "a view needs a size and a stride for each axis")
@@ -16,15 +16,15 @@ public struct StridedView: Hashable, Sendable {
   }
 
   /// A whole buffer with the given shape.
-  public init(contiguous sizes: [Int]) {
+  package init(contiguous sizes: [Int]) {
     self.init(sizes: sizes, strides: Shape(sizes).strides)
   }
 
-  public func transposed(_ axes: [Int]) -> StridedView {
+  package func transposed(_ axes: [Int]) -> StridedView {
     StridedView(offset: offset, sizes: axes.map { sizes[$0] }, strides: axes.map { strides[$0] })
   }
 
-  public func sliced(axis: Int, from start: Int, count: Int, step: Int = 1) -> StridedView {
+  package func sliced(axis: Int, from start: Int, count: Int, step: Int = 1) -> StridedView {
     var sizes = sizes
     var strides = strides
     sizes[axis] = count
@@ -34,7 +34,7 @@ public struct StridedView: Hashable, Sendable {
 
   /// Repeats the axes that are missing or have size 1, by NumPy's broadcasting rules. `nil` if the sizes are
   /// incompatible.
-  public func expanded(to target: [Int]) -> StridedView? {
+  package func expanded(to target: [Int]) -> StridedView? {
     let missing = target.count - sizes.count
     guard missing >= 0 else { return nil }
     var strides = [Int](repeating: 0, count: target.count)
@@ -45,10 +45,10 @@ public struct StridedView: Hashable, Sendable {
     return StridedView(offset: offset, sizes: target, strides: strides)
   }
 
-  public var count: Int { sizes.reduce(1, *) }
+  package var count: Int { sizes.reduce(1, *) }
 
   /// Of a buffer that contains the view.
-  public var requiredCount: Int {
+  package var requiredCount: Int {
     guard count != 0 else { return 0 }
     var lastIndex = offset
     for (size, stride) in zip(sizes, strides) {
@@ -74,7 +74,7 @@ public struct StridedView: Hashable, Sendable {
   }
 
   /// The view that restores the buffer's order; `nil` unless this view contains each of `count` elements once.
-  public var inverse: StridedView? {
+  package var inverse: StridedView? {
     // Between neighbours in the view.
     let viewStrides = Shape(sizes).strides
     let axes = sizes.indices.filter { sizes[$0] != 1 }.sorted { strides[$0] > strides[$1] }
@@ -89,7 +89,7 @@ public struct StridedView: Hashable, Sendable {
 }
 
 extension Indexing {
-  public static func read(_ x: Buffer, _ view: StridedView) -> Buffer {
+  package static func read(_ x: Buffer, _ view: StridedView) -> Buffer {
     precondition(view.requiredCount <= x.count, "the view exceeds the buffer")
     if let device = x.device { return device.elements(of: view, in: x) }
     let result = Buffer(uninitialized: view.count)
@@ -122,7 +122,7 @@ extension Indexing {
   }
 
   /// In x's memory if it is not shared: the adjoint of `read`.
-  public static func add(_ values: Buffer, to x: consuming Buffer, _ view: StridedView) -> Buffer {
+  package static func add(_ values: Buffer, to x: consuming Buffer, _ view: StridedView) -> Buffer {
     precondition(view.requiredCount <= x.count && values.count == view.count, "the view does not fit its operands")
     if let device = commonDevice(x, values) { return device.add(values, to: x, view) }
     let result = isKnownUniquelyReferenced(&x) ? Buffer.reusing(&x) : Buffer(copying: x)
@@ -149,7 +149,7 @@ extension Indexing {
 
   /// Adds up the elements that a view of a buffer of shape `target` repeats, in memory order: the adjoint of `read`.
   /// - Parameter x: has the sizes of the view.
-  public static func sum(_ x: Buffer, _ view: StridedView, to target: Shape) -> Buffer {
+  package static func sum(_ x: Buffer, _ view: StridedView, to target: Shape) -> Buffer {
     if let device = x.device { return device.sum(x, from: Shape(view.sizes), to: target) }
     return add(x, to: Buffer(repeating: 0, count: target.count), view)
   }

@@ -10,7 +10,7 @@ import Synchronization
 #endif
 
 /// The vector instructions that kernels use. oneDNN's matrix products are rounded differently with each set.
-public enum InstructionSet: String, Codable, Sendable, CaseIterable {
+package enum InstructionSet: String, Codable, Sendable, CaseIterable {
   /// Registers of eight floats: AVX2 with fused multiply-add on x86-64, pairs of NEON registers on ARM.
   case avx2
 
@@ -18,7 +18,7 @@ public enum InstructionSet: String, Codable, Sendable, CaseIterable {
   case avx512
 
   /// `HEATSWEEP_MAX_CPU_ISA=AVX2` disables AVX-512.
-  public static let widest: InstructionSet = {
+  package static let widest: InstructionSet = {
     #if arch(x86_64)
       let limit = ProcessInfo.processInfo.environment["HEATSWEEP_MAX_CPU_ISA"]
       return heatsweep_cpu_has_avx512() != 0 && limit != "AVX2" ? .avx512 : .avx2
@@ -28,14 +28,14 @@ public enum InstructionSet: String, Codable, Sendable, CaseIterable {
   }()
 
   /// The pinned set, or else the widest. It does not change after its first use.
-  public static let current: InstructionSet = pinned.withLock { $0 } ?? widest
+  package static let current: InstructionSet = pinned.withLock { $0 } ?? widest
 
   private static let pinned = Mutex<InstructionSet?>(nil)
 
   /// Fixes the set for this process, so that results are identical on different CPUs. Must be called before any
   /// computation.
   /// - Throws: `InstructionSetError` if the CPU does not support the set, or if the process already uses another one.
-  public static func pin(_ set: InstructionSet) throws {
+  package static func pin(_ set: InstructionSet) throws {
     guard set.canBePinned else { throw InstructionSetError.unsupported(set) }
     // The first use of `current` takes the pinned set, so the set is stored before `current` is read.
     let isFirstPin = pinned.withLock { pinned in
@@ -46,7 +46,7 @@ public enum InstructionSet: String, Codable, Sendable, CaseIterable {
     guard current == set, !isFirstPin || limitOneDNN() else { throw InstructionSetError.otherSetInUse(set) }
   }
 
-  public var name: String {
+  package var name: String {
     #if arch(x86_64)
       rawValue
     #else
@@ -85,11 +85,11 @@ public enum InstructionSet: String, Codable, Sendable, CaseIterable {
 let microkernels: any MicrokernelSet.Type = InstructionSet.current.microkernels
 
 /// An instruction set that a study requires and this process cannot use.
-public enum InstructionSetError: Error, Equatable, CustomStringConvertible {
+package enum InstructionSetError: Error, Equatable, CustomStringConvertible {
   case unsupported(InstructionSet)
   case otherSetInUse(InstructionSet)
 
-  public var description: String {
+  package var description: String {
     switch self {
     case .unsupported(let set):
       "instruction_set: the study requires \(set.rawValue), which this CPU (\(Processor.model)) does not support"
@@ -99,8 +99,8 @@ public enum InstructionSetError: Error, Equatable, CustomStringConvertible {
   }
 }
 
-public enum Processor {
-  public static let model: String = {
+package enum Processor {
+  package static let model: String = {
     let lines = (try? String(contentsOfFile: "/proc/cpuinfo", encoding: .utf8))?.split(separator: "\n") ?? []
     let model = lines.first { $0.hasPrefix("model name") }?.split(separator: ":").last
     return model.map { $0.trimmingCharacters(in: .whitespaces) } ?? "unknown"

@@ -4,19 +4,19 @@ import Parallelism
 import Synchronization
 
 /// The number of threads per kernel. Results do not depend on it: the order of every summation is fixed.
-public enum Threads {
+package enum Threads {
   private static let limit = Atomic<Int>(1)
 
   /// 1 by default, since a sweep keeps the cores busy with workers of one thread each.
-  public static var count: Int { limit.load(ordering: .relaxed) }
+  package static var count: Int { limit.load(ordering: .relaxed) }
 
-  public static func setCount(_ count: Int) {
+  package static func setCount(_ count: Int) {
     precondition(count >= 1, "a kernel needs at least one thread")
     limit.store(count, ordering: .relaxed)
   }
 
   /// Returns the results of `transform` for `0..<count`, computed on the threads of the kernels.
-  public static func map<Result>(_ count: Int, _ transform: (Int) -> Result) -> [Result] {
+  package static func map<Result>(_ count: Int, _ transform: (Int) -> Result) -> [Result] {
     withoutActuallyEscaping(transform) { transform in
       // Safe to share: callers only read what they capture, and all calls finish before this function returns.
       nonisolated(unsafe) let transform = transform

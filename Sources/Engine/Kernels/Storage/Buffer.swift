@@ -6,14 +6,14 @@ import Synchronization
 ///
 /// `@unchecked Sendable`: after the kernel that allocated a buffer has returned, only a kernel that holds the only
 /// reference may overwrite it (`reusing`). `cache` is behind a lock.
-public final class Buffer: @unchecked Sendable {
-  public let count: Int
+package final class Buffer: @unchecked Sendable {
+  package let count: Int
 
   /// Valid for `count` floats; unsafe so that kernels vectorise without bounds checks. `invalidPointer` on a device.
-  public let pointer: UnsafeMutablePointer<Float>
+  package let pointer: UnsafeMutablePointer<Float>
 
   /// `nil` if the elements are in main memory.
-  public let deviceMemory: (any DeviceMemory)?
+  package let deviceMemory: (any DeviceMemory)?
 
   /// In floats, of the block from the pool; 0 without one.
   private let capacity: Int
@@ -21,7 +21,7 @@ public final class Buffer: @unchecked Sendable {
   private let cache = Mutex<[CacheKey: Buffer]>([:])
 
   /// The caller must write every element.
-  public init(uninitialized count: Int) {
+  package init(uninitialized count: Int) {
     precondition(count >= 0, "a buffer's count must not be negative")
     self.count = count
     deviceMemory = nil
@@ -30,7 +30,7 @@ public final class Buffer: @unchecked Sendable {
   }
 
   /// For elements that a device has computed or copied.
-  public init(_ memory: any DeviceMemory, count: Int) {
+  package init(_ memory: any DeviceMemory, count: Int) {
     self.count = count
     deviceMemory = memory
     capacity = 0
@@ -41,12 +41,12 @@ public final class Buffer: @unchecked Sendable {
   /// computing wrong values. Not zero, so there is a pointer.
   private static var invalidPointer: UnsafeMutablePointer<Float> { UnsafeMutablePointer(bitPattern: 64)! }
 
-  public convenience init(repeating value: Float, count: Int) {
+  package convenience init(repeating value: Float, count: Int) {
     self.init(uninitialized: count)
     pointer.update(repeating: value, count: count)
   }
 
-  public convenience init(_ values: [Float]) {
+  package convenience init(_ values: [Float]) {
     self.init(uninitialized: values.count)
     values.withUnsafeBufferPointer { source in
       if let base = source.baseAddress { pointer.update(from: base, count: values.count) }
@@ -54,7 +54,7 @@ public final class Buffer: @unchecked Sendable {
   }
 
   /// To new main memory. Waits for the device that has the elements, if any.
-  public convenience init(copying other: Buffer) {
+  package convenience init(copying other: Buffer) {
     self.init(uninitialized: other.count)
     if let memory = other.deviceMemory {
       memory.copy(to: UnsafeMutableRawBufferPointer(start: pointer, count: 4 * count))
@@ -67,12 +67,12 @@ public final class Buffer: @unchecked Sendable {
     if deviceMemory == nil { BufferPool.release(UnsafeMutableRawPointer(pointer), capacity: capacity) }
   }
 
-  public var inMainMemory: Buffer { deviceMemory == nil ? self : Buffer(copying: self) }
+  package var inMainMemory: Buffer { deviceMemory == nil ? self : Buffer(copying: self) }
 
-  public var array: [Float] { withBytes { Array($0.bindMemory(to: Float.self)) } }
+  package var array: [Float] { withBytes { Array($0.bindMemory(to: Float.self)) } }
 
   /// The bytes are valid only during the call.
-  public func withBytes<Result>(_ body: (UnsafeRawBufferPointer) throws -> Result) rethrows -> Result {
+  package func withBytes<Result>(_ body: (UnsafeRawBufferPointer) throws -> Result) rethrows -> Result {
     let buffer = inMainMemory
     return try withExtendedLifetime(buffer) {
       try body(UnsafeRawBufferPointer(start: buffer.pointer, count: 4 * count))
@@ -80,12 +80,12 @@ public final class Buffer: @unchecked Sendable {
   }
 
   /// Of a buffer on a device, all elements are copied: use `array` to read several.
-  public subscript(index: Int) -> Float {
+  package subscript(index: Int) -> Float {
     precondition(index >= 0 && index < count, "buffer index out of range")
     return deviceMemory == nil ? pointer[index] : array[index]
   }
 
-  public var isFinite: Bool {
+  package var isFinite: Bool {
     withBytes { bytes in
       var sum: Float = 0
       // Zero times a finite number is zero; times infinity or NaN it is NaN, and so is the sum.

@@ -1,12 +1,12 @@
 /// A format of floating-point numbers in files, which are little-endian.
-public enum FloatFormat {
+package enum FloatFormat {
   case float64, float32, float16
 
   /// The upper half of a Float32.
   case bfloat16
 
   /// In bytes.
-  public var size: Int {
+  package var size: Int {
     switch self {
     case .float64: 8
     case .float32: 4
@@ -15,7 +15,7 @@ public enum FloatFormat {
   }
 
   /// Converts numbers, which may be unaligned, to Float32. An incomplete number at the end is ignored.
-  public func decode(_ bytes: UnsafeRawBufferPointer, to target: UnsafeMutablePointer<Float>) {
+  package func decode(_ bytes: UnsafeRawBufferPointer, to target: UnsafeMutablePointer<Float>) {
     let count = bytes.count / size
     switch self {
     case .float64:
@@ -37,7 +37,7 @@ public enum FloatFormat {
     }
   }
 
-  public func numbers(_ bytes: UnsafeRawBufferPointer) -> [Float] {
+  package func numbers(_ bytes: UnsafeRawBufferPointer) -> [Float] {
     [Float](unsafeUninitializedCapacity: bytes.count / size) { target, count in
       count = bytes.count / size
       if let start = target.baseAddress { decode(bytes, to: start) }

@@ -1,29 +1,29 @@
 /// The sizes of a tensor's axes, outermost first. Images are batch x height x width x channels, with contiguous
 /// channels.
-public struct Shape: Hashable, Sendable, CustomStringConvertible, ExpressibleByArrayLiteral {
-  public let sizes: [Int]
+package struct Shape: Hashable, Sendable, CustomStringConvertible, ExpressibleByArrayLiteral {
+  package let sizes: [Int]
 
-  public init(_ sizes: [Int]) {
+  package init(_ sizes: [Int]) {
     precondition(sizes.allSatisfy { $0 >= 0 }, "a shape's sizes must not be negative: \(sizes)")
     self.sizes = sizes
   }
 
-  public init(arrayLiteral elements: Int...) {
+  package init(arrayLiteral elements: Int...) {
     self.init(elements)
   }
 
-  public static let scalar = Shape([])
+  package static let scalar = Shape([])
 
-  public var count: Int { sizes.reduce(1, *) }
+  package var count: Int { sizes.reduce(1, *) }
 
-  public var rank: Int { sizes.count }
+  package var rank: Int { sizes.count }
 
-  public subscript(axis: Int) -> Int { sizes[axis] }
+  package subscript(axis: Int) -> Int { sizes[axis] }
 
-  public var description: String { "[" + sizes.map(String.init).joined(separator: ", ") + "]" }
+  package var description: String { "[" + sizes.map(String.init).joined(separator: ", ") + "]" }
 
   /// Between neighbours along each axis, in elements.
-  public var strides: [Int] {
+  package var strides: [Int] {
     var result = [Int](repeating: 1, count: rank)
     for axis in stride(from: rank - 2, through: 0, by: -1) {
       result[axis] = result[axis + 1] * sizes[axis + 1]
@@ -32,12 +32,12 @@ public struct Shape: Hashable, Sendable, CustomStringConvertible, ExpressibleByA
   }
 
   /// As after a reduction with `keepdim=True` in PyTorch.
-  public func withSizeOne(at axes: [Int]) -> Shape {
+  package func withSizeOne(at axes: [Int]) -> Shape {
     Shape(sizes.enumerated().map { axes.contains($0.offset) ? 1 : $0.element })
   }
 
   /// By NumPy's broadcasting rules: missing axes and those of size 1 are repeated. `nil` for incompatible shapes.
-  public static func broadcast(_ a: Shape, _ b: Shape) -> Shape? {
+  package static func broadcast(_ a: Shape, _ b: Shape) -> Shape? {
     let rank = max(a.rank, b.rank)
     var sizes: [Int] = []
     for axis in 0..<rank {

@@ -4,30 +4,30 @@ import Synchronization
 
 /// An architecture that can be selected by name. To add one, write a file with everything about it, and add a line to
 /// `builtIn`.
-public struct Architecture: Sendable {
-  public let name: String
+package struct Architecture: Sendable {
+  package let name: String
 
   /// Such as `ResNet-18 (He et al., 2016)`.
-  public let summary: String
+  package let summary: String
 
   /// The publication: authors (year). Title. Journal. `nil` if there is none.
-  public var reference: String?
+  package var reference: String?
 
   /// The repository with recommended pretrained weights on the Hugging Face Hub; `nil` if there is none.
-  public var pretrainedWeights: String?
+  package var pretrainedWeights: String?
 
   /// The number of channels that images must have; `nil` for any. Gray images are repeated over the channels.
   var requiredChannels: Int? = 3
 
   /// The sides of images should be multiples of this number of pixels.
-  public var sizeUnit = 32
+  package var sizeUnit = 32
 
   let addLayers: @Sendable (_ network: inout Network, _ classCount: Int) throws -> Void
 
   /// The architectures that the program adds.
   package static let registry = Registry<Architecture>()
 
-  public static let all = builtIn + registry.elements
+  package static let all = builtIn + registry.elements
 
   private static let builtIn: [Architecture] = [
     compact,
@@ -56,13 +56,13 @@ extension Architecture {
       })
   }
 
-  public init?(named name: String) {
+  package init?(named name: String) {
     guard let known = Self.all.first(where: { $0.name == name }) else { return nil }
     self = known
   }
 
   /// The name of the same architecture in timm; `nil` if there is none.
-  public var timmName: String? {
+  package var timmName: String? {
     guard let weights = pretrainedWeights, weights.hasPrefix("timm/") else { return nil }
     return String(weights.dropFirst("timm/".count).prefix { $0 != "." })
   }
@@ -76,7 +76,7 @@ extension Architecture {
   /// Trials ask for their network again and again, and a transformer has hundreds of layers.
   private static let networks = Mutex<[NetworkKey: Network]>([:])
 
-  public func network(imageHeight: Int, imageWidth: Int, imageChannels: Int, classCount: Int) throws -> Network {
+  package func network(imageHeight: Int, imageWidth: Int, imageChannels: Int, classCount: Int) throws -> Network {
     let sizes = [imageHeight, imageWidth, requiredChannels ?? imageChannels]
     let key = NetworkKey(name: name, imageSizes: sizes, classCount: classCount)
     if let network = Self.networks.withLock({ $0[key] }) { return network }

@@ -2,7 +2,7 @@ import Kernels
 
 extension Network {
   /// ReLU follows every convolution and every dense layer except the last.
-  public static func sequential(_ name: String, inputShape: Shape, layers specifications: [String]) throws -> Network {
+  package static func sequential(_ name: String, inputShape: Shape, layers specifications: [String]) throws -> Network {
     var network = Network(name: name, inputShape: inputShape)
     var counts: [String: Int] = [:]
     for (index, specification) in specifications.enumerated() {
@@ -68,7 +68,7 @@ extension Network {
     return network
   }
 
-  public static let layerSyntax =
+  package static let layerSyntax =
     "`conv 3x3x16` (optional: `stride 2`, `padding 1`), `pool`, `pool 3`, `average 2`, `global average`, "
     + "`batchnorm`, `dropout 0.5` or `dense 100`"
 }

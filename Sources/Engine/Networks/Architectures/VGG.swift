@@ -56,5 +56,5 @@ extension Network {
 
 extension Initializer {
   /// For the last layer: logits start very near zero (see `Architecture.compact`).
-  public static let nearZero = Initializer.uniform(within: 1e-4)
+  package static let nearZero = Initializer.uniform(within: 1e-4)
 }

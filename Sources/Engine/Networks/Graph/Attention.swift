@@ -3,18 +3,18 @@ import Kernels
 
 extension Network {
   /// The attention of a transformer whose blocks relate all tokens of an image to each other.
-  public struct Attention: Sendable {
+  package struct Attention: Sendable {
     /// The layers that compute the weights: heads x tokens x tokens.
     let layerIndices: [Int]
 
-    public let grid: PixelGrid
+    package let grid: PixelGrid
 
     /// Where the tokens of `grid` lie in the image.
-    public let geometry: MapGeometry
+    package let geometry: MapGeometry
   }
 
   /// `nil` if the network has no attention, or if it relates only the tokens within windows, as in Swin.
-  public var attention: Attention? {
+  package var attention: Attention? {
     let indices = layers.indices.filter { index in
       let sizes = layers[index].shape.sizes.suffix(2)
       return layers[index].operation is Softmax && sizes.count == 2 && sizes.first == sizes.last

@@ -2,25 +2,25 @@ import Autodiff
 import Kernels
 
 extension Network {
-  public struct Outputs {
+  package struct Outputs {
     /// batch x classes.
-    public let logits: Tensor
+    package let logits: Tensor
 
     /// batch x height x width x channels, requiring a gradient; `nil` unless input gradients were requested.
-    public let images: Tensor?
+    package let images: Tensor?
 
     /// See `Network.attributionLayers`.
-    public let attributionLayers: [String]
+    package let attributionLayers: [String]
 
     /// The activations of each attribution layer, batch x rows x columns x channels, requiring a gradient.
-    public let attributionActivations: [Tensor]
+    package let attributionActivations: [Tensor]
 
     /// The updated running statistics of batch normalization, by parameter name.
-    public let runningStatistics: [(name: String, value: Tensor)]
+    package let runningStatistics: [(name: String, value: Tensor)]
 
     /// The means and variances that batch normalization computed from the batch. Attribution methods treat them as
     /// constants, so that a sample's gradient does not depend on the other samples.
-    public let batchStatistics: [Tensor]
+    package let batchStatistics: [Tensor]
 
     private let activationsByLayer: [String: Tensor]
     private let network: Network
@@ -40,7 +40,7 @@ extension Network {
     }
 
     /// - Parameter layer: an attribution layer, or one of the `layers` that the forward pass was called with.
-    public func activations(of layer: String) -> Tensor {
+    package func activations(of layer: String) -> Tensor {
       guard let activations = activationsByLayer[layer] else {
         preconditionFailure("the forward pass did not return the activations of \(layer)")
       }
@@ -48,7 +48,7 @@ extension Network {
     }
 
     /// Returns where the rows and columns of `activations(of:)` lie in the images.
-    public func mapGeometry(of layer: String) -> MapGeometry {
+    package func mapGeometry(of layer: String) -> MapGeometry {
       guard let geometry = network.mapGeometry(ofLayer: layer) else {
         preconditionFailure("\(network.name) has no layer \(layer) with pixels")
       }
@@ -57,7 +57,7 @@ extension Network {
   }
 
   /// - Parameter layers: layers whose activations are needed, in addition to the attribution layers.
-  public func callAsFunction(
+  package func callAsFunction(
     _ images: Tensor, _ parameters: Parameters, layers: [String] = [], needsInputGradients: Bool = false,
     training: TrainingMode? = nil
   ) -> Outputs {
@@ -79,13 +79,13 @@ extension Network {
   }
 
   /// Runs the layers up to `featureLayerIndex`. If none of them is trained, their output can be cached.
-  public func forwardFeatures(_ images: Tensor, _ parameters: Parameters) -> Tensor {
+  package func forwardFeatures(_ images: Tensor, _ parameters: Parameters) -> Tensor {
     featureLayerIndex < 0 ? images : output(of: featureLayerIndex, images, parameters)
   }
 
   /// Runs the remaining layers on the output of `forwardFeatures`.
   /// - Parameter layers: those among them whose activations are needed, in addition to the attribution layers.
-  public func forwardFromFeatures(
+  package func forwardFromFeatures(
     _ features: Tensor, _ parameters: Parameters, layers: [String] = [], training: TrainingMode? = nil
   ) -> Outputs {
     outputs(features, after: featureLayerIndex, parameters, layers, images: nil, training)

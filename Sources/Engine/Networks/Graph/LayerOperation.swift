@@ -3,7 +3,7 @@ import Kernels
 
 /// The operation of a layer on each image of a batch. To add one, write a new file and add the type to
 /// `OperationRegistry`. Shapes are those of one image.
-public protocol LayerOperation: Codable, Hashable, Sendable {
+package protocol LayerOperation: Codable, Hashable, Sendable {
   /// - Throws: `NetworkError` if the input shapes or the operation's own settings are invalid, since networks can come
   ///   from untrusted files.
   func outputShape(for inputs: [Shape]) throws -> Shape
@@ -36,29 +36,29 @@ public protocol LayerOperation: Codable, Hashable, Sendable {
 }
 
 extension LayerOperation {
-  public func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] {
+  package func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] {
     []
   }
 
-  public func multiplyAccumulates(for inputs: [Shape]) -> Int {
+  package func multiplyAccumulates(for inputs: [Shape]) -> Int {
     0
   }
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+  package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
     .channelsFirst
   }
 
-  public func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry {
+  package func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry {
     input
   }
 
-  public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
+  package func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
     inputs.lazy.compactMap { $0.grid?.fitting(shape) }.first
   }
 }
 
-public enum OperationRegistry {
-  public static let all: [any LayerOperation.Type] = [
+package enum OperationRegistry {
+  package static let all: [any LayerOperation.Type] = [
     Convolution.self, Dense.self, MaxPool.self, AveragePool.self, BatchNormalization.self, GroupNormalization.self,
     LayerNormalization.self, Activation.self, ParametricRelu.self, Arithmetic.self, Concatenation.self, Reshaping.self,
     Dropout.self, Rearrangement.self, MatrixMultiplication.self, Softmax.self, Reduction.self, LearnedTensor.self,
@@ -71,30 +71,30 @@ public enum OperationRegistry {
 }
 
 /// An invalid network, or a model file that is invalid or not supported. The description is one line.
-public struct NetworkError: Error, Equatable, CustomStringConvertible {
-  public let description: String
+package struct NetworkError: Error, Equatable, CustomStringConvertible {
+  package let description: String
 
-  public init(_ description: String) {
+  package init(_ description: String) {
     self.description = description
   }
 }
 
 /// The settings of a forward pass during training.
-public struct TrainingMode: Sendable {
+package struct TrainingMode: Sendable {
   /// The seed for dropout; different in every step.
-  public let seed: UInt64
+  package let seed: UInt64
 
   /// Whether batch normalization uses its running statistics and does not update them.
-  public let freezesBatchNorm: Bool
+  package let freezesBatchNorm: Bool
 
-  public init(seed: UInt64, freezesBatchNorm: Bool = false) {
+  package init(seed: UInt64, freezesBatchNorm: Bool = false) {
     self.seed = seed
     self.freezesBatchNorm = freezesBatchNorm
   }
 }
 
 /// The state shared by the layers of a forward pass.
-public final class ForwardContext {
+package final class ForwardContext {
   /// `nil` for inference.
   let training: TrainingMode?
 

@@ -6,37 +6,37 @@ import Kernels
 /// before it (Araujo et al., 2019, "Computing receptive fields of convolutional neural networks"). In general, cells do
 /// not divide the image evenly: pooling drops the last row of an odd number, and a padded convolution with a stride
 /// centers its first window on the first pixel.
-public struct MapGeometry: Hashable, Sendable {
+package struct MapGeometry: Hashable, Sendable {
   /// The rows or the columns of a map. Lengths are in pixels of the image, whose pixel i extends from i to i + 1.
-  public struct Axis: Hashable, Sendable {
-    public let pixelCount: Int
-    public fileprivate(set) var cellCount: Int
+  package struct Axis: Hashable, Sendable {
+    package let pixelCount: Int
+    package fileprivate(set) var cellCount: Int
 
     /// The center of the first cell.
-    public fileprivate(set) var firstCenter: Double
+    package fileprivate(set) var firstCenter: Double
 
     /// The distance between the centers of neighboring cells.
-    public fileprivate(set) var stride: Double
+    package fileprivate(set) var stride: Double
 
     /// The length of the region that can affect a cell, including padding. Infinite after layers that relate all
     /// positions, such as attention.
-    public fileprivate(set) var receptiveField: Double
+    package fileprivate(set) var receptiveField: Double
   }
 
-  public let rows: Axis
-  public let columns: Axis
+  package let rows: Axis
+  package let columns: Axis
 }
 
 extension MapGeometry {
   /// Creates a map with a cell for each pixel of an image.
-  public init(height: Int, width: Int) {
+  package init(height: Int, width: Int) {
     self.init(rows: Axis(pixelCount: height), columns: Axis(pixelCount: width))
   }
 
-  public var cellCount: Int { rows.cellCount * columns.cellCount }
+  package var cellCount: Int { rows.cellCount * columns.cellCount }
 
   /// Whether the receptive field of a cell is at least as large as the image.
-  public var receptiveFieldCoversImage: Bool {
+  package var receptiveFieldCoversImage: Bool {
     [rows, columns].allSatisfy { $0.receptiveField >= Double($0.pixelCount) }
   }
 
@@ -44,14 +44,14 @@ extension MapGeometry {
   var hasValidStrides: Bool { [rows, columns].allSatisfy { (1e-9...1e9).contains($0.stride) } }
 
   /// Returns the geometry of the output of a convolution or a pooling.
-  public func sliding(_ window: Window) -> MapGeometry {
+  package func sliding(_ window: Window) -> MapGeometry {
     MapGeometry(rows: rows.sliding(window.rows), columns: columns.sliding(window.columns))
   }
 
   /// Returns the geometry of another number of cells that divide the same area evenly.
   /// - Parameter aligningCorners: whether the first and last cells keep their centers instead, as with `align_corners`
   ///   in PyTorch.
-  public func resized(rows rowCount: Int, columns columnCount: Int, aligningCorners: Bool = false) -> MapGeometry {
+  package func resized(rows rowCount: Int, columns columnCount: Int, aligningCorners: Bool = false) -> MapGeometry {
     MapGeometry(
       rows: rows.resized(to: rowCount, aligningCorners: aligningCorners),
       columns: columns.resized(to: columnCount, aligningCorners: aligningCorners))
@@ -88,7 +88,7 @@ extension MapGeometry.Axis {
     self.init(pixelCount: pixelCount, cellCount: pixelCount, firstCenter: 0.5, stride: 1, receptiveField: 1)
   }
 
-  public func center(ofCell index: Int) -> Double {
+  package func center(ofCell index: Int) -> Double {
     firstCenter + Double(index) * stride
   }
 

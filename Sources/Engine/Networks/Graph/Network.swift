@@ -2,18 +2,18 @@ import Autodiff
 import Kernels
 
 /// An image classifier: a graph of layers from the images to the logits, without the weights (`Parameters`).
-public struct Network: Sendable {
-  public let name: String
+package struct Network: Sendable {
+  package let name: String
 
   /// The shape of an image: rows x columns x channels.
-  public let inputShape: Shape
+  package let inputShape: Shape
 
-  public private(set) var layers: [Layer] = []
+  package private(set) var layers: [Layer] = []
 
   /// The layers from whose activations heatmaps are computed. Default: the last one of at least 5 x 5 pixels that is
   /// not a pooling layer; if all are smaller, the last one with several pixels. Names can be shortened to their first
   /// components: `layer4` is the last layer whose name starts with `layer4.`.
-  public var attributionLayers: [String] {
+  package var attributionLayers: [String] {
     get { chosenAttributionLayers ?? [defaultAttributionLayer] }
     set { chosenAttributionLayers = newValue }
   }
@@ -22,10 +22,10 @@ public struct Network: Sendable {
 
   /// The normalization of the images before the first layer; `nil` for none. The images range from -1 (black) to 1
   /// (white).
-  public var inputNormalization: InputNormalization?
+  package var inputNormalization: InputNormalization?
 
   /// The index of the first layer that is trained; `nil` for that of the head.
-  public var firstTrainedLayerIndex: Int?
+  package var firstTrainedLayerIndex: Int?
 
   /// Lets a network that was derived from another one share its stored features.
   var maxFeatureLayerIndex = Int.max
@@ -33,33 +33,33 @@ public struct Network: Sendable {
   /// The indices of the layers that use each layer's output, ascending.
   private(set) var consumers: [[Int]] = []
 
-  public init(name: String, inputShape: Shape) {
+  package init(name: String, inputShape: Shape) {
     self.name = name
     self.inputShape = inputShape
   }
 
-  public var imageHeight: Int { inputShape[0] }
+  package var imageHeight: Int { inputShape[0] }
 
-  public var imageWidth: Int { inputShape[1] }
+  package var imageWidth: Int { inputShape[1] }
 
-  public var imageChannels: Int { inputShape[2] }
+  package var imageChannels: Int { inputShape[2] }
 
-  public var imageGeometry: MapGeometry { MapGeometry(height: imageHeight, width: imageWidth) }
+  package var imageGeometry: MapGeometry { MapGeometry(height: imageHeight, width: imageWidth) }
 
-  public var classCount: Int { layers.last?.shape.count ?? 0 }
+  package var classCount: Int { layers.last?.shape.count ?? 0 }
 
   /// Maximum sizes, the last two per layer, since networks may come from untrusted files and peers.
   private static let limits = (layers: 10_000, elements: 1 << 28, parameters: 1 << 31)
 
   /// Stands for the images where the index of a layer is expected.
-  public static let imagesIndex = -1
+  package static let imagesIndex = -1
 
   /// Adds a layer and returns its index.
   /// - Parameters:
   ///   - inputs: indices of earlier layers, or `imagesIndex`. If empty, the last layer so far, or the images.
   ///   - aliases: the layer's names in the weights files of other libraries.
   @discardableResult
-  public mutating func add(
+  package mutating func add(
     _ name: String, _ operation: some LayerOperation, _ inputs: [Int] = [], aliases: [String] = []
   ) throws -> Int {
     let inputs = inputs.isEmpty ? [layers.count - 1] : inputs
@@ -109,24 +109,24 @@ public struct Network: Sendable {
     return layers.count - 1
   }
 
-  public struct Layer: Sendable {
-    public let name: String
-    public let aliases: [String]
-    public let operation: any LayerOperation
+  package struct Layer: Sendable {
+    package let name: String
+    package let aliases: [String]
+    package let operation: any LayerOperation
 
     /// The indices of the layers whose outputs it uses, or `imagesIndex`.
-    public let inputs: [Int]
+    package let inputs: [Int]
 
     /// For one image: rows x columns x channels, or units.
-    public let inputShapes: [Shape]
+    package let inputShapes: [Shape]
 
-    public let shape: Shape
+    package let shape: Shape
 
     /// The pixels that the positions of the output belong to; `nil` if it has none.
-    public let grid: PixelGrid?
+    package let grid: PixelGrid?
 
     /// Where the pixels of `grid` lie in the image; `nil` if there is no grid.
-    public let geometry: MapGeometry?
+    package let geometry: MapGeometry?
 
     /// `false` for learned tensors, such as position embeddings, and for what is computed from them alone.
     let dependsOnImage: Bool
@@ -135,23 +135,23 @@ public struct Network: Sendable {
     let localParameterDeclarations: [ParameterDeclaration]
 
     /// The parameters with their names in the network, such as `conv1/kernel`.
-    public var parameterDeclarations: [ParameterDeclaration] {
+    package var parameterDeclarations: [ParameterDeclaration] {
       localParameterDeclarations.map {
         ParameterDeclaration(name: "\(name)/\($0.name)", shape: $0.shape, initializer: $0.initializer, role: $0.role)
       }
     }
 
-    public var multiplyAccumulates: Int { operation.multiplyAccumulates(for: inputShapes) }
+    package var multiplyAccumulates: Int { operation.multiplyAccumulates(for: inputShapes) }
   }
 }
 
 extension Network {
-  public var parameterDeclarations: [ParameterDeclaration] { layers.flatMap(\.parameterDeclarations) }
+  package var parameterDeclarations: [ParameterDeclaration] { layers.flatMap(\.parameterDeclarations) }
 
-  public var trainableParameterNames: [String] { trainableParameterNames(from: 0) }
+  package var trainableParameterNames: [String] { trainableParameterNames(from: 0) }
 
   /// Returns `trained` and, unless batch normalization is frozen, the running statistics of the same layers.
-  public func updatedParameterNames(trained: [String], freezesBatchNorm: Bool = false) -> [String] {
+  package func updatedParameterNames(trained: [String], freezesBatchNorm: Bool = false) -> [String] {
     let trained = Set(trained)
     return layers.flatMap { layer in
       let declarations = layer.parameterDeclarations
@@ -192,15 +192,15 @@ extension Network {
     return (classifiers.sorted(), following)
   }
 
-  public var headParameterNames: [String] { trainableParameterNames(from: headStartIndex) }
+  package var headParameterNames: [String] { trainableParameterNames(from: headStartIndex) }
 
   /// Returns the index of the first layer that has a name, or whose name starts with it and a dot; `nil` if there is
   /// none.
-  public func firstIndex(ofLayer name: String) -> Int? {
+  package func firstIndex(ofLayer name: String) -> Int? {
     layers.firstIndex { $0.name == name || $0.name.hasPrefix(name + ".") }
   }
 
-  public func trainableParameterNames(from index: Int) -> [String] {
+  package func trainableParameterNames(from index: Int) -> [String] {
     layers[index...].flatMap(\.parameterDeclarations).filter { $0.role == .trainable }.map(\.name)
   }
 
@@ -233,17 +233,17 @@ extension Network {
     return Self.imagesIndex
   }
 
-  public var featureShape: Shape { featureLayerIndex < 0 ? inputShape : layers[featureLayerIndex].shape }
+  package var featureShape: Shape { featureLayerIndex < 0 ? inputShape : layers[featureLayerIndex].shape }
 
   /// Returns the index of the layer that a name refers to (see `attributionLayers`), if it has pixels.
   package func index(ofLayer name: String) -> Int? {
     layers.lastIndex { $0.grid != nil && ($0.name == name || $0.name.hasPrefix(name + ".")) }
   }
 
-  public var attributionLayerIndex: Int? { attributionLayers.first.flatMap(index(ofLayer:)) }
+  package var attributionLayerIndex: Int? { attributionLayers.first.flatMap(index(ofLayer:)) }
 
   /// Whether HiResCAM and Grad-CAM give identical maps, since a channel's gradient is the same at every position.
-  public var hasIdenticalCAMs: Bool {
+  package var hasIdenticalCAMs: Bool {
     guard let index = attributionLayerIndex else { return false }
     let following = layers[(index + 1)...]
     let isPooledGlobally = following.first?.operation as? AveragePool == .global && following.first?.inputs == [index]
@@ -255,19 +255,19 @@ extension Network {
   }
 
   /// Returns the geometry of a layer's maps; `nil` if the network has no layer of this name with pixels.
-  public func mapGeometry(ofLayer layer: String) -> MapGeometry? {
+  package func mapGeometry(ofLayer layer: String) -> MapGeometry? {
     index(ofLayer: layer).flatMap { layers[$0].geometry }
   }
 
   /// Whether the logits depend on the pixels of a layer. If not, such as after the last attention of a transformer that
   /// classifies by its class token, all class activation maps of the layer are zero.
-  public func logitsDepend(onPixelsOf layer: String) -> Bool {
+  package func logitsDepend(onPixelsOf layer: String) -> Bool {
     index(ofLayer: layer).map { layersWhosePixelsAffectLogits[$0] } ?? false
   }
 
   /// Whether each pixel of a layer is normalized before it is used, so that the logits do not depend on its scale.
   /// HiResCAM, which is their derivative with respect to that scale, is then zero.
-  public func normalizesPixels(of layer: String) -> Bool {
+  package func normalizesPixels(of layer: String) -> Bool {
     index(ofLayer: layer).map(normalizesPixels) ?? false
   }
 
@@ -275,12 +275,12 @@ extension Network {
     !consumers[index].isEmpty && consumers[index].allSatisfy { layers[$0].operation is LayerNormalization }
   }
 
-  public func mapSize(ofLayer layer: String) -> (rows: Int, columns: Int)? {
+  package func mapSize(ofLayer layer: String) -> (rows: Int, columns: Int)? {
     index(ofLayer: layer).flatMap { layers[$0].grid }.map { ($0.rows, $0.columns) }
   }
 
   /// The names of the layers with parameters and pixels, which error messages suggest as attribution layers.
-  public var availableAttributionLayers: [String] {
+  package var availableAttributionLayers: [String] {
     layers.filter { $0.grid != nil && !$0.localParameterDeclarations.isEmpty }.map(\.name)
   }
 
@@ -334,7 +334,7 @@ extension Network {
 
   /// Returns the same network, except that feature maps that only dense layers use are flattened in channels-last
   /// order, which needs no copy. `StoredTensor` converts the dense layers' kernels from PyTorch's order.
-  public func flatteningChannelsLast() throws -> Network {
+  package func flatteningChannelsLast() throws -> Network {
     func feedsOnlyDenseLayers(_ index: Int) -> Bool {
       !consumers[index].isEmpty
         && consumers[index].allSatisfy { consumer in
@@ -352,7 +352,7 @@ extension Network {
     }
   }
 
-  public func replacingClassifier(classCount count: Int) throws -> Network {
+  package func replacingClassifier(classCount count: Int) throws -> Network {
     guard count != classCount else { return self }
     let (classifiers, following) = classifiersAndFollowing
     guard !classifiers.isEmpty else {
@@ -391,18 +391,18 @@ extension Network {
 // Serialization without weights. Operations are identified by type name.
 extension Network {
   /// A network without its weights and its image size.
-  public struct Description: Codable, Equatable, Sendable {
-    public let name: String
-    public let channels: Int
+  package struct Description: Codable, Equatable, Sendable {
+    package let name: String
+    package let channels: Int
     private let layers: [LayerDescription]
 
-    public init(_ network: Network, name: String? = nil) {
+    package init(_ network: Network, name: String? = nil) {
       self.name = name ?? network.name
       channels = network.imageChannels
       layers = network.layers.map(LayerDescription.init)
     }
 
-    public func network(for inputShape: Shape) throws -> Network {
+    package func network(for inputShape: Shape) throws -> Network {
       var network = Network(name: name, inputShape: inputShape)
       for layer in layers {
         try network.add(layer.name, layer.operation, layer.inputs, aliases: layer.aliases)

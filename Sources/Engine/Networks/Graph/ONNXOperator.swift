@@ -2,15 +2,15 @@ import Autodiff
 import Kernels
 
 /// An ONNX operator, as written to a file: https://onnx.ai/onnx/operators/
-public struct ONNXOperator: Sendable {
-  public enum Attribute: Sendable, Equatable {
+package struct ONNXOperator: Sendable {
+  package enum Attribute: Sendable, Equatable {
     case integer(Int)
     case integers([Int])
     case float(Float)
     case text(String)
   }
 
-  public enum Constant: Sendable {
+  package enum Constant: Sendable {
     case integers([Int])
     case float(Float)
 
@@ -21,29 +21,29 @@ public struct ONNXOperator: Sendable {
     case sizesWithBatch([Int])
   }
 
-  public let opType: String
-  public let attributes: KeyValuePairs<String, Attribute>
+  package let opType: String
+  package let attributes: KeyValuePairs<String, Attribute>
 
   /// The constant inputs, which follow the layer's inputs and parameters.
-  public let constants: [Constant]
+  package let constants: [Constant]
 
   /// Whether the operator also takes the layer's first input, such as the `Mul` in x sigmoid(x).
-  public let alsoTakesLayerInput: Bool
+  package let alsoTakesLayerInput: Bool
 
   /// Whether parameters and constants precede the layer's inputs in the list of the operator's inputs.
-  public let startsWithParameters: Bool
+  package let startsWithParameters: Bool
 
   /// The indices of the layer's parameters that the operator takes; `nil` for all if it is the first operator, and none
   /// otherwise.
-  public let parameters: [Int]?
+  package let parameters: [Int]?
 
   /// Whether the operator takes the layer's inputs or the previous operator's output.
-  public let takesInputs: Bool
+  package let takesInputs: Bool
 
   /// The lowest opset version that supports the operator as it is used here.
-  public let opsetVersion: Int
+  package let opsetVersion: Int
 
-  public init(
+  package init(
     _ opType: String, _ attributes: KeyValuePairs<String, Attribute> = [:], constants: [Constant] = [],
     alsoTakesLayerInput: Bool = false, startsWithParameters: Bool = false, parameters: [Int]? = nil,
     takesInputs: Bool = true, opsetVersion: Int = 17
@@ -60,7 +60,7 @@ public struct ONNXOperator: Sendable {
 }
 
 /// The order of the axes of a tensor in an exported ONNX model. The batch is always the first axis.
-public enum ONNXLayout: Sendable {
+package enum ONNXLayout: Sendable {
   /// The last axis of a layer's output precedes the others, as in PyTorch's images.
   case channelsFirst
 
@@ -70,10 +70,10 @@ public enum ONNXLayout: Sendable {
 
 extension Shape {
   /// The sizes in the order of ONNX and PyTorch: channels first.
-  public var channelsFirst: [Int] { rank < 2 ? sizes : [sizes[rank - 1]] + sizes.dropLast() }
+  package var channelsFirst: [Int] { rank < 2 ? sizes : [sizes[rank - 1]] + sizes.dropLast() }
 
   /// Creates a shape from sizes in the order of ONNX and PyTorch: channels first.
-  public init(channelsFirst sizes: [Int]) {
+  package init(channelsFirst sizes: [Int]) {
     self.init(sizes.count < 2 ? sizes : sizes.dropFirst() + [sizes[0]])
   }
 }

@@ -2,12 +2,12 @@ import Kernels
 
 /// The pixels that the positions of a layer's output belong to: those of an image, or the tokens of a transformer,
 /// first tokens without a pixel, such as the class token, and then a token for each pixel in reading order.
-public struct PixelGrid: Hashable, Sendable {
-  public let rows: Int
-  public let columns: Int
+package struct PixelGrid: Hashable, Sendable {
+  package let rows: Int
+  package let columns: Int
 
   /// The number of tokens without a pixel, which precede the others.
-  public let leadingTokens: Int
+  package let leadingTokens: Int
 
   init(rows: Int, columns: Int, leadingTokens: Int = 0) {
     self.rows = rows
@@ -21,7 +21,7 @@ public struct PixelGrid: Hashable, Sendable {
     self.init(rows: shape[0], columns: shape[1])
   }
 
-  public var positionCount: Int { leadingTokens + rows * columns }
+  package var positionCount: Int { leadingTokens + rows * columns }
 
   /// Returns the grid if an output of the given shape can have the same positions, otherwise `nil`.
   func fitting(_ shape: Shape) -> PixelGrid? {
@@ -39,9 +39,9 @@ public struct PixelGrid: Hashable, Sendable {
   }
 }
 
-public struct LayerInput: Sendable {
-  public let shape: Shape
-  public let grid: PixelGrid?
+package struct LayerInput: Sendable {
+  package let shape: Shape
+  package let grid: PixelGrid?
 }
 
 extension Network {

@@ -2,8 +2,8 @@ import Autodiff
 import Kernels
 
 /// An element-wise activation function.
-public struct Activation: LayerOperation {
-  public enum Function: Codable, Hashable, Sendable {
+package struct Activation: LayerOperation {
+  package enum Function: Codable, Hashable, Sendable {
     case relu
 
     /// Clamps to the range from the first to the second bound, as in `relu6`.
@@ -57,17 +57,17 @@ public struct Activation: LayerOperation {
     case power(Float)
   }
 
-  public var function: Function
+  package var function: Function
 
-  public init(_ function: Function) {
+  package init(_ function: Function) {
     self.function = function
   }
 
-  public static let relu = Activation(.relu)
-  public static let relu6 = Activation(.clip(0, 6))
-  public static let silu = Activation(.silu)
+  package static let relu = Activation(.relu)
+  package static let relu6 = Activation(.clip(0, 6))
+  package static let silu = Activation(.silu)
 
-  public func outputShape(for inputs: [Shape]) throws -> Shape {
+  package func outputShape(for inputs: [Shape]) throws -> Shape {
     guard inputs.count == 1 else { throw NetworkError("expected one input, found \(inputs.count)") }
     // Not `low > high`, which is false for NaN.
     if case .clip(let low, let high) = function, !(low <= high) {
@@ -76,7 +76,7 @@ public struct Activation: LayerOperation {
     return inputs[0]
   }
 
-  public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
+  package func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
     let x = inputs[0]
     return switch function {
     case .relu: Autodiff.relu(x)
@@ -103,7 +103,7 @@ public struct Activation: LayerOperation {
     }
   }
 
-  public var summary: String {
+  package var summary: String {
     switch function {
     case .relu: "ReLU"
     case .clip(0, 6): "ReLU6"
@@ -126,18 +126,18 @@ public struct Activation: LayerOperation {
   }
 
   /// The functions that are a single ONNX operator without attributes.
-  public static let onnxFunctions: [String: Function] = [
+  package static let onnxFunctions: [String: Function] = [
     "Relu": .relu, "Sigmoid": .sigmoid, "HardSwish": .hardSwish, "Tanh": .tanh, "Softplus": .softplus, "Mish": .mish,
     "Softsign": .softsign, "Abs": .absolute, "Neg": .negative, "Exp": .exponential, "Log": .logarithm, "Erf": .erf,
   ]
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+  package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
     nil
   }
 
   private var onnxFunctionName: String { Self.onnxFunctions.first(where: { $0.value == function })?.key ?? "" }
 
-  public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
+  package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     switch function {
     case .clip(let low, let high): [ONNXOperator("Clip", constants: [.float(low), .float(high)])]
     case .silu: [ONNXOperator("Sigmoid"), ONNXOperator("Mul", alsoTakesLayerInput: true)]
@@ -155,15 +155,15 @@ public struct Activation: LayerOperation {
 }
 
 /// Parametric ReLU (He et al., 2015): x where it is positive, otherwise x times a trained slope.
-public struct ParametricRelu: LayerOperation {
+package struct ParametricRelu: LayerOperation {
   /// The slopes: one for all elements, or one per channel.
-  public var slope: ConstantParameter
+  package var slope: ConstantParameter
 
-  public init(_ slope: ConstantParameter) {
+  package init(_ slope: ConstantParameter) {
     self.slope = slope
   }
 
-  public func outputShape(for inputs: [Shape]) throws -> Shape {
+  package func outputShape(for inputs: [Shape]) throws -> Shape {
     let slopes = try slope.checkedShape()
     guard inputs.count == 1, Shape.broadcast(inputs[0], slopes) == inputs[0] else {
       throw NetworkError("\(inputs.map(\.text).joined(separator: " and ")) do not fit slopes of \(slopes.text)")
@@ -171,21 +171,21 @@ public struct ParametricRelu: LayerOperation {
     return inputs[0]
   }
 
-  public func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] {
+  package func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] {
     [slope.declaration]
   }
 
-  public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
+  package func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
     leakyRelu(inputs[0], slope: parameters[0])
   }
 
-  public var summary: String { "parametric ReLU" }
+  package var summary: String { "parametric ReLU" }
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+  package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
     nil
   }
 
-  public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
+  package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     [ONNXOperator("PRelu")]
   }
 }

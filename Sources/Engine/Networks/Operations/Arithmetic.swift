@@ -2,8 +2,8 @@ import Autodiff
 import Kernels
 
 /// Element-wise arithmetic on two inputs, or on an input and a parameter, with broadcasting along axes of size 1.
-public struct Arithmetic: LayerOperation {
-  public enum Function: String, Codable, Sendable, CaseIterable {
+package struct Arithmetic: LayerOperation {
+  package enum Function: String, Codable, Sendable, CaseIterable {
     case add = "Add"
     case subtract = "Sub"
     case multiply = "Mul"
@@ -12,24 +12,24 @@ public struct Arithmetic: LayerOperation {
     case minimum = "Min"
   }
 
-  public var function: Function
+  package var function: Function
 
   /// The operand that is the same for all images; `nil` if both operands are inputs.
-  public var constant: ConstantParameter?
+  package var constant: ConstantParameter?
 
   /// Whether the constant operand is the left one.
-  public var isConstantFirst: Bool
+  package var isConstantFirst: Bool
 
-  public init(_ function: Function, constant: ConstantParameter? = nil, isConstantFirst: Bool = false) {
+  package init(_ function: Function, constant: ConstantParameter? = nil, isConstantFirst: Bool = false) {
     self.function = function
     self.constant = constant
     self.isConstantFirst = isConstantFirst
   }
 
-  public static let add = Arithmetic(.add)
-  public static let multiply = Arithmetic(.multiply)
+  package static let add = Arithmetic(.add)
+  package static let multiply = Arithmetic(.multiply)
 
-  public func outputShape(for inputs: [Shape]) throws -> Shape {
+  package func outputShape(for inputs: [Shape]) throws -> Shape {
     var shapes = inputs
     if let constant { shapes.append(try constant.checkedShape()) }
     guard shapes.count == 2, shapes[0].rank == shapes[1].rank else {
@@ -42,11 +42,11 @@ public struct Arithmetic: LayerOperation {
     return shape
   }
 
-  public func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] {
+  package func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] {
     constant.map { [$0.declaration] } ?? []
   }
 
-  public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
+  package func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
     let operands = isConstantFirst ? parameters + inputs : inputs + parameters
     let a = operands[0]
     let b = operands[1]
@@ -60,7 +60,7 @@ public struct Arithmetic: LayerOperation {
     }
   }
 
-  public var summary: String {
+  package var summary: String {
     switch function {
     case .add: "sum"
     case .subtract: "difference"
@@ -70,11 +70,11 @@ public struct Arithmetic: LayerOperation {
     }
   }
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+  package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
     nil
   }
 
-  public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
+  package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     [ONNXOperator(function.rawValue, startsWithParameters: isConstantFirst)]
   }
 }

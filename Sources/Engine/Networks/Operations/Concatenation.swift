@@ -2,15 +2,15 @@ import Autodiff
 import Kernels
 
 /// The concatenation of inputs along an axis.
-public struct Concatenation: LayerOperation {
+package struct Concatenation: LayerOperation {
   /// The axis within one image; `nil` for the last axis, the channels.
-  public var axis: Int?
+  package var axis: Int?
 
-  public init(axis: Int? = nil) {
+  package init(axis: Int? = nil) {
     self.axis = axis
   }
 
-  public func outputShape(for inputs: [Shape]) throws -> Shape {
+  package func outputShape(for inputs: [Shape]) throws -> Shape {
     guard let first = inputs.first, first.rank > 0, (0..<first.rank).contains(axis ?? 0) else {
       throw NetworkError("expected at least one input that has axis \(axis ?? 0)")
     }
@@ -25,7 +25,7 @@ public struct Concatenation: LayerOperation {
     return Shape(sizes)
   }
 
-  public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
+  package func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
     let rank = inputs[0].shape.rank
     guard let axis, axis < rank - 2 else { return concatenated(inputs) }
     // `concatenated` joins tensors along their last axis, so this axis and all after it are merged into one.
@@ -40,7 +40,7 @@ public struct Concatenation: LayerOperation {
   }
 
   /// If tokens are concatenated, those before the pixels have no pixel.
-  public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
+  package func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
     guard axis == 0, shape.rank == 2, let index = inputs.firstIndex(where: { $0.grid != nil }),
       let grid = inputs[index].grid
     else { return inputs.lazy.compactMap { $0.grid?.fitting(shape) }.first }
@@ -49,13 +49,13 @@ public struct Concatenation: LayerOperation {
       .fitting(shape)
   }
 
-  public var summary: String { "concatenation" }
+  package var summary: String { "concatenation" }
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+  package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
     nil
   }
 
-  public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
+  package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     let last = inputs[0].rank - 1
     let axis = axis ?? last
     let channelsFirstPosition = axis == last ? 1 : axis + 2

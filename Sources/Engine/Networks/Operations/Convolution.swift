@@ -2,17 +2,17 @@ import Autodiff
 import Kernels
 
 /// A two-dimensional convolution. Its kernel is rows x columns x channels / groups x filters; the bias is optional.
-public struct Convolution: LayerOperation {
-  public var filters: Int
-  public var window: Window
+package struct Convolution: LayerOperation {
+  package var filters: Int
+  package var window: Window
 
   /// The number of groups that the channels are divided into; as many as channels for a depthwise convolution.
-  public var groups: Int
+  package var groups: Int
 
-  public var hasBias: Bool
-  public var initializer: Initializer
+  package var hasBias: Bool
+  package var initializer: Initializer
 
-  public init(
+  package init(
     filters: Int, window: Window, groups: Int = 1, hasBias: Bool = false, initializer: Initializer = .heNormal
   ) {
     self.filters = filters
@@ -22,7 +22,7 @@ public struct Convolution: LayerOperation {
     self.initializer = initializer
   }
 
-  public func outputShape(for inputs: [Shape]) throws -> Shape {
+  package func outputShape(for inputs: [Shape]) throws -> Shape {
     let image = try imageShape(inputs)
     try require(filters, in: 1...65_536, "filters")
     try require(groups, in: 1...65_536, "groups")
@@ -33,34 +33,34 @@ public struct Convolution: LayerOperation {
     return [rows, columns, filters]
   }
 
-  public func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] {
+  package func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] {
     let kernel: Shape = [window.rows.size, window.columns.size, inputs[0][2] / groups, filters]
     return [ParameterDeclaration(name: "kernel", shape: kernel, initializer: initializer)]
       + (hasBias ? [ParameterDeclaration(name: "bias", shape: [filters], initializer: .zeros)] : [])
   }
 
-  public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
+  package func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
     let sums = convolution(inputs[0], parameters[0], window: window, groups: groups)
     return hasBias ? sums.addingBias(parameters[1]) : sums
   }
 
-  public func multiplyAccumulates(for inputs: [Shape]) -> Int {
+  package func multiplyAccumulates(for inputs: [Shape]) -> Int {
     let image = inputs[0]
     return window.rows.outputSize(for: image[0]) * window.columns.outputSize(for: image[1]) * window.elementCount
       * image[2] / groups * filters
   }
 
-  public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
+  package func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
     PixelGrid(shape)
   }
 
-  public func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry {
+  package func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry {
     input.sliding(window)
   }
 
-  public var summary: String { "convolution \(window.summary)" + (groups > 1 ? ", \(groups) groups" : "") }
+  package var summary: String { "convolution \(window.summary)" + (groups > 1 ? ", \(groups) groups" : "") }
 
-  public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
+  package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     let attributes: KeyValuePairs<String, ONNXOperator.Attribute> = [
       "kernel_shape": .integers([window.rows.size, window.columns.size]), "strides": .integers(window.strides),
       "pads": .integers(window.pads), "dilations": .integers([window.rows.dilation, window.columns.dilation]),
@@ -88,7 +88,7 @@ extension LayerOperation {
 
 extension Shape {
   /// The sizes as text, such as `56 x 56 x 64`.
-  public var text: String { sizes.map(String.init).joined(separator: " x ") }
+  package var text: String { sizes.map(String.init).joined(separator: " x ") }
 }
 
 extension Window {

@@ -2,31 +2,31 @@ import Autodiff
 import Kernels
 
 /// A fully connected layer on the last axis. Its kernel is inputs x units; the bias is optional.
-public struct Dense: LayerOperation {
-  public var units: Int
-  public var hasBias: Bool
-  public var initializer: Initializer
+package struct Dense: LayerOperation {
+  package var units: Int
+  package var hasBias: Bool
+  package var initializer: Initializer
 
-  public init(_ units: Int, hasBias: Bool = true, initializer: Initializer = .heUniform) {
+  package init(_ units: Int, hasBias: Bool = true, initializer: Initializer = .heUniform) {
     self.units = units
     self.hasBias = hasBias
     self.initializer = initializer
   }
 
-  public func outputShape(for inputs: [Shape]) throws -> Shape {
+  package func outputShape(for inputs: [Shape]) throws -> Shape {
     guard inputs.count == 1, inputs[0].rank > 0 else { throw NetworkError("expected one input with axes") }
     try require(units, in: 1...1_000_000, "units")
     return Shape(inputs[0].sizes.dropLast() + [units])
   }
 
-  public func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] {
+  package func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] {
     let inputCount = inputs[0].sizes.last ?? 1
     let kernel = ParameterDeclaration(name: "kernel", shape: [inputCount, units], initializer: initializer)
     guard hasBias else { return [kernel] }
     return [kernel, ParameterDeclaration(name: "bias", shape: [units], initializer: .zeros)]
   }
 
-  public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
+  package func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
     product(inputs[0], parameters[0], bias: hasBias ? parameters[1] : nil)
   }
 
@@ -35,17 +35,17 @@ public struct Dense: LayerOperation {
     return matrixProduct(rows, kernel, bias: bias).reshaped(Shape(x.shape.sizes.dropLast() + [kernel.shape[1]]))
   }
 
-  public func multiplyAccumulates(for inputs: [Shape]) -> Int {
+  package func multiplyAccumulates(for inputs: [Shape]) -> Int {
     inputs[0].count * units
   }
 
-  public var summary: String { "dense" }
+  package var summary: String { "dense" }
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+  package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
     .channelsLast
   }
 
-  public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
+  package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     guard inputs[0].rank > 1 else { return [ONNXOperator("Gemm", ["transB": .integer(1)])] }
     // `Gemm` takes matrices only, and the kernel is stored as units x inputs.
     let multiplication = ONNXOperator("Einsum", ["equation": .text("...i,oi->...o")], parameters: [0])

@@ -2,8 +2,8 @@ import Autodiff
 import Kernels
 
 /// Resizes the rows and columns of images. Each output pixel is a weighted mean of input pixels.
-public struct Interpolation: LayerOperation {
-  public enum Method: String, Codable, Sendable, CaseIterable {
+package struct Interpolation: LayerOperation {
+  package enum Method: String, Codable, Sendable, CaseIterable {
     /// The pixel at the position rounded down, as in PyTorch's `nearest`.
     case nearest
 
@@ -20,17 +20,17 @@ public struct Interpolation: LayerOperation {
     case area
   }
 
-  public var rows: Int
-  public var columns: Int
-  public var method: Method
+  package var rows: Int
+  package var columns: Int
+  package var method: Method
 
-  public init(rows: Int, columns: Int, _ method: Method) {
+  package init(rows: Int, columns: Int, _ method: Method) {
     self.rows = rows
     self.columns = columns
     self.method = method
   }
 
-  public func outputShape(for inputs: [Shape]) throws -> Shape {
+  package func outputShape(for inputs: [Shape]) throws -> Shape {
     let image = try imageShape(inputs)
     for size in [rows, columns] {
       try require(size, in: 1...65_536, "rows and columns")
@@ -38,7 +38,7 @@ public struct Interpolation: LayerOperation {
     return [rows, columns, image[2]]
   }
 
-  public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
+  package func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
     let batch = inputs[0].shape[0]
     let height = inputs[0].shape[1]
     let width = inputs[0].shape[2]
@@ -55,24 +55,24 @@ public struct Interpolation: LayerOperation {
     return resized.reshaped([batch, rows, columns, channels])
   }
 
-  public func multiplyAccumulates(for inputs: [Shape]) -> Int {
+  package func multiplyAccumulates(for inputs: [Shape]) -> Int {
     let height = inputs[0][0]
     let width = inputs[0][1]
     let channels = inputs[0][2]
     return rows * (height + columns) * width * channels
   }
 
-  public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
+  package func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
     PixelGrid(shape)
   }
 
-  public func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry {
+  package func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry {
     input.resized(rows: rows, columns: columns, aligningCorners: method == .linearAlignedCorners)
   }
 
-  public var summary: String { "resize to \(rows) x \(columns), \(method == .area ? "mean" : method.rawValue)" }
+  package var summary: String { "resize to \(rows) x \(columns), \(method == .area ? "mean" : method.rawValue)" }
 
-  public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
+  package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     let rowWeights = method.matrix(from: inputs[0][0], to: rows)
     let columnWeights = method.matrix(from: inputs[0][1], to: columns)
     return [

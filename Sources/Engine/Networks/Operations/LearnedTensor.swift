@@ -2,53 +2,53 @@ import Autodiff
 import Kernels
 
 /// A parameter that is the same for all images, such as the class token of a transformer.
-public struct LearnedTensor: LayerOperation {
-  public var parameter: ConstantParameter
+package struct LearnedTensor: LayerOperation {
+  package var parameter: ConstantParameter
 
-  public init(_ parameter: ConstantParameter) {
+  package init(_ parameter: ConstantParameter) {
     self.parameter = parameter
   }
 
   /// - Parameter inputs: one input of any shape, which only determines the number of images.
-  public func outputShape(for inputs: [Shape]) throws -> Shape {
+  package func outputShape(for inputs: [Shape]) throws -> Shape {
     guard inputs.count == 1 else { throw NetworkError("expected one input, found \(inputs.count)") }
     return try parameter.checkedShape()
   }
 
-  public func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] {
+  package func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] {
     [parameter.declaration]
   }
 
-  public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
+  package func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
     parameters[0].broadcast(to: Shape([inputs[0].shape[0]] + parameters[0].shape.sizes))
   }
 
-  public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
+  package func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
     nil
   }
 
-  public var summary: String { parameter.isTrainable ? "learned tensor" : "constant" }
+  package var summary: String { parameter.isTrainable ? "learned tensor" : "constant" }
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+  package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
     .channelsLast
   }
 
-  public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
+  package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     [ONNXOperator("Expand", constants: [.sizesWithBatch(parameter.shape)], takesInputs: false)]
   }
 }
 
 /// A parameter that a layer combines with its input element by element, instead of as a kernel or a bias.
-public struct ConstantParameter: Codable, Hashable, Sendable {
-  public var name: String
-  public var shape: [Int]
-  public var isTrainable: Bool
+package struct ConstantParameter: Codable, Hashable, Sendable {
+  package var name: String
+  package var shape: [Int]
+  package var isTrainable: Bool
 
   /// The sizes in PyTorch's `state_dict`, where the elements have the same order; `nil` if the channels come first
   /// there.
-  public var storedSizes: [Int]?
+  package var storedSizes: [Int]?
 
-  public init(name: String = "constant", shape: [Int], isTrainable: Bool = false, storedSizes: [Int]? = nil) {
+  package init(name: String = "constant", shape: [Int], isTrainable: Bool = false, storedSizes: [Int]? = nil) {
     self.name = name
     self.shape = shape
     self.isTrainable = isTrainable
@@ -56,7 +56,7 @@ public struct ConstantParameter: Codable, Hashable, Sendable {
   }
 
   /// Studies of earlier versions contain only the shape.
-  public init(from decoder: any Decoder) throws {
+  package init(from decoder: any Decoder) throws {
     if let shape = try? decoder.singleValueContainer().decode([Int].self) {
       self.init(shape: shape)
       return

@@ -3,22 +3,22 @@ import Kernels
 
 /// The products of the matrices in two inputs, such as the scores of attention. Axes before the last two are a batch of
 /// matrices.
-public struct MatrixMultiplication: LayerOperation {
+package struct MatrixMultiplication: LayerOperation {
   /// Whether the matrices of the first input are transposed before the multiplication.
-  public var transposesLeft: Bool
+  package var transposesLeft: Bool
 
-  public var transposesRight: Bool
+  package var transposesRight: Bool
 
   /// The factor of the products; `nil` for 1.
-  public var scale: Float?
+  package var scale: Float?
 
-  public init(transposesLeft: Bool = false, transposesRight: Bool = false, scale: Float? = nil) {
+  package init(transposesLeft: Bool = false, transposesRight: Bool = false, scale: Float? = nil) {
     self.transposesLeft = transposesLeft
     self.transposesRight = transposesRight
     self.scale = scale
   }
 
-  public func outputShape(for inputs: [Shape]) throws -> Shape {
+  package func outputShape(for inputs: [Shape]) throws -> Shape {
     guard inputs.count == 2, inputs.allSatisfy({ $0.rank >= 2 }),
       inputs[0].sizes.dropLast(2) == inputs[1].sizes.dropLast(2)
     else { throw NetworkError("\(inputs.map(\.text).joined(separator: " and ")) are not pairs of matrices") }
@@ -32,28 +32,28 @@ public struct MatrixMultiplication: LayerOperation {
     return Shape(inputs[0].sizes.dropLast(2) + [left[0], right[1]])
   }
 
-  public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
+  package func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
     let products = matrixProduct(inputs[0], inputs[1], transposesLeft: transposesLeft, transposesRight: transposesRight)
     return scale.map { products * $0 } ?? products
   }
 
-  public func multiplyAccumulates(for inputs: [Shape]) -> Int {
+  package func multiplyAccumulates(for inputs: [Shape]) -> Int {
     let a = inputs[0]
     let b = inputs[1]
     return a.count * b[b.rank - (transposesRight ? 2 : 1)]
   }
 
-  public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
+  package func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
     nil
   }
 
-  public var summary: String { "matrix product" }
+  package var summary: String { "matrix product" }
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+  package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
     .channelsLast
   }
 
-  public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
+  package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     let scaling = scale.map { [ONNXOperator("Mul", constants: [.float($0)])] } ?? []
     guard transposesLeft || transposesRight else { return [ONNXOperator("MatMul")] + scaling }
     let equation = "...\(transposesLeft ? "ki" : "ik"),...\(transposesRight ? "jk" : "kj")->...ij"
@@ -62,25 +62,25 @@ public struct MatrixMultiplication: LayerOperation {
 }
 
 /// The softmax along the last axis, such as that of attention.
-public struct Softmax: LayerOperation {
-  public init() {}
+package struct Softmax: LayerOperation {
+  package init() {}
 
-  public func outputShape(for inputs: [Shape]) throws -> Shape {
+  package func outputShape(for inputs: [Shape]) throws -> Shape {
     guard inputs.count == 1, inputs[0].rank > 0 else { throw NetworkError("expected one input with axes") }
     return inputs[0]
   }
 
-  public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
+  package func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
     softmax(inputs[0])
   }
 
-  public var summary: String { "softmax" }
+  package var summary: String { "softmax" }
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+  package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
     .channelsLast
   }
 
-  public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
+  package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     [ONNXOperator("Softmax", ["axis": .integer(-1)])]
   }
 }

@@ -6,26 +6,26 @@ import Kernels
 ///
 /// Training uses the statistics of the batch and updates running statistics with them. Inference uses the running
 /// statistics; so does training if the scale is frozen or if `TrainingMode.freezesBatchNorm` is set.
-public struct BatchNormalization: LayerOperation {
-  public var epsilon: Float
+package struct BatchNormalization: LayerOperation {
+  package var epsilon: Float
 
   /// The weight of the old value when running statistics are updated, as in ONNX and Keras; PyTorch's momentum is 1
   /// minus this.
-  public var momentum: Float
+  package var momentum: Float
 
-  public init(epsilon: Float = 1e-5, momentum: Float = 0.9) {
+  package init(epsilon: Float = 1e-5, momentum: Float = 0.9) {
     self.epsilon = epsilon
     self.momentum = momentum
   }
 
-  public func outputShape(for inputs: [Shape]) throws -> Shape {
+  package func outputShape(for inputs: [Shape]) throws -> Shape {
     guard inputs.count == 1, inputs[0].rank > 0, epsilon > 0, epsilon < 1, momentum >= 0, momentum <= 1 else {
       throw NetworkError("expected one input, and an epsilon and a momentum between 0 and 1")
     }
     return inputs[0]
   }
 
-  public func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] {
+  package func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] {
     let channels: Shape = [inputs[0].sizes.last ?? 1]
     return [ParameterDeclaration].scaleAndShift(channels) + [
       ParameterDeclaration(name: "mean", shape: channels, initializer: .zeros, role: .runningStatistic),
@@ -33,7 +33,7 @@ public struct BatchNormalization: LayerOperation {
     ]
   }
 
-  public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
+  package func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
     let (factor, offset) = affine(inputs[0], parameters, context)
     return inputs[0].channelAffine(scale: factor, offset: offset)
   }
@@ -75,25 +75,25 @@ public struct BatchNormalization: LayerOperation {
     return (factor, parameters[1] - mean * factor)
   }
 
-  public var summary: String { "batch normalization" }
+  package var summary: String { "batch normalization" }
 
-  public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
+  package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     [ONNXOperator("BatchNormalization", ["epsilon": .float(epsilon), "momentum": .float(momentum)])]
   }
 }
 
 /// Group normalization (Wu and He, 2018): standardizes each group of channels per image, then scales and shifts each
 /// channel.
-public struct GroupNormalization: LayerOperation {
-  public var groups: Int
-  public var epsilon: Float
+package struct GroupNormalization: LayerOperation {
+  package var groups: Int
+  package var epsilon: Float
 
-  public init(groups: Int, epsilon: Float = 1e-5) {
+  package init(groups: Int, epsilon: Float = 1e-5) {
     self.groups = groups
     self.epsilon = epsilon
   }
 
-  public func outputShape(for inputs: [Shape]) throws -> Shape {
+  package func outputShape(for inputs: [Shape]) throws -> Shape {
     try require(groups, in: 1...65_536, "groups")
     guard inputs.count == 1, inputs[0].rank > 1, inputs[0][inputs[0].rank - 1].isMultiple(of: groups), epsilon > 0,
       epsilon < 1
@@ -104,11 +104,11 @@ public struct GroupNormalization: LayerOperation {
     return inputs[0]
   }
 
-  public func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] {
+  package func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] {
     .scaleAndShift([inputs[0].sizes.last ?? 1])
   }
 
-  public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
+  package func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
     let shape = inputs[0].shape
     let channels = shape[shape.rank - 1]
     let grouped = inputs[0].reshaped([shape[0], shape.count / shape[0] / channels, groups, channels / groups])
@@ -118,9 +118,9 @@ public struct GroupNormalization: LayerOperation {
       .channelAffine(scale: parameters[0], offset: parameters[1])
   }
 
-  public var summary: String { "group normalization, \(groups) groups" }
+  package var summary: String { "group normalization, \(groups) groups" }
 
-  public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
+  package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     [
       ONNXOperator(
         "GroupNormalization", ["epsilon": .float(epsilon), "num_groups": .integer(groups)], opsetVersion: 21)
@@ -129,35 +129,35 @@ public struct GroupNormalization: LayerOperation {
 }
 
 /// Layer normalization (Ba et al., 2016) of each pixel over its channels.
-public struct LayerNormalization: LayerOperation {
-  public var epsilon: Float
+package struct LayerNormalization: LayerOperation {
+  package var epsilon: Float
 
-  public init(epsilon: Float) {
+  package init(epsilon: Float) {
     self.epsilon = epsilon
   }
 
-  public func outputShape(for inputs: [Shape]) throws -> Shape {
+  package func outputShape(for inputs: [Shape]) throws -> Shape {
     guard inputs.count == 1, inputs[0].rank > 0, epsilon > 0, epsilon < 1 else {
       throw NetworkError("expected one input with axes, and an epsilon between 0 and 1")
     }
     return inputs[0]
   }
 
-  public func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] {
+  package func parameterDeclarations(for inputs: [Shape]) -> [ParameterDeclaration] {
     .scaleAndShift([inputs[0].sizes.last ?? 1])
   }
 
-  public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
+  package func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
     inputs[0].standardizedRows(epsilon: epsilon).channelAffine(scale: parameters[0], offset: parameters[1])
   }
 
-  public var summary: String { "layer normalization" }
+  package var summary: String { "layer normalization" }
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+  package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
     .channelsLast
   }
 
-  public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
+  package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     [ONNXOperator("LayerNormalization", ["epsilon": .float(epsilon), "axis": .integer(-1)])]
   }
 }

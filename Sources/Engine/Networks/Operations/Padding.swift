@@ -2,20 +2,20 @@ import Autodiff
 import Kernels
 
 /// Adds a border with a constant value.
-public struct Padding: LayerOperation {
+package struct Padding: LayerOperation {
   /// The elements added before and after each axis of an image.
-  public var before: [Int]
+  package var before: [Int]
 
-  public var after: [Int]
-  public var value: Float
+  package var after: [Int]
+  package var value: Float
 
-  public init(before: [Int], after: [Int], value: Float = 0) {
+  package init(before: [Int], after: [Int], value: Float = 0) {
     self.before = before
     self.after = after
     self.value = value
   }
 
-  public func outputShape(for inputs: [Shape]) throws -> Shape {
+  package func outputShape(for inputs: [Shape]) throws -> Shape {
     guard inputs.count == 1, before.count == inputs[0].rank, after.count == inputs[0].rank else {
       throw NetworkError("expected one input with \(before.count) axes")
     }
@@ -25,28 +25,28 @@ public struct Padding: LayerOperation {
     return Shape(inputs[0].sizes.indices.map { before[$0] + inputs[0][$0] + after[$0] })
   }
 
-  public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
+  package func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
     inputs[0].padded(before: [0] + before, after: [0] + after, value: value)
   }
 
-  public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
+  package func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
     inputs[0].shape.rank == 3 && inputs[0].grid != nil ? PixelGrid(shape) : nil
   }
 
-  public func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry {
+  package func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry {
     input.sliding(
       Window(
         rows: Window.Axis(1, paddingBefore: before[0], paddingAfter: after[0]),
         columns: Window.Axis(1, paddingBefore: before[1], paddingAfter: after[1])))
   }
 
-  public var summary: String { "padding" }
+  package var summary: String { "padding" }
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+  package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
     .channelsLast
   }
 
-  public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
+  package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     [ONNXOperator("Pad", constants: [.integers([0] + before + [0] + after), .float(value)])]
   }
 }

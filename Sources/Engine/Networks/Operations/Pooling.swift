@@ -2,35 +2,35 @@ import Autodiff
 import Kernels
 
 /// Max-pooling per channel. Padding is never the maximum.
-public struct MaxPool: LayerOperation {
-  public var window: Window
+package struct MaxPool: LayerOperation {
+  package var window: Window
 
   /// The default halves the rows and columns. If their number is odd, the last one is ignored.
-  public init(_ window: Window = Window(2, stride: 2)) {
+  package init(_ window: Window = Window(2, stride: 2)) {
     self.window = window
   }
 
-  public func outputShape(for inputs: [Shape]) throws -> Shape {
+  package func outputShape(for inputs: [Shape]) throws -> Shape {
     let image = try imageShape(inputs)
     let (rows, columns) = try window.outputSize(for: image)
     return [rows, columns, image[2]]
   }
 
-  public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
+  package func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
     maxPool(inputs[0], window: window)
   }
 
-  public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
+  package func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
     PixelGrid(shape)
   }
 
-  public func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry {
+  package func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry {
     input.sliding(window)
   }
 
-  public var summary: String { "max-pool \(window.summary)" }
+  package var summary: String { "max-pool \(window.summary)" }
 
-  public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
+  package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     let attributes: KeyValuePairs<String, ONNXOperator.Attribute> = [
       "kernel_shape": .integers([window.rows.size, window.columns.size]), "strides": .integers(window.strides),
       "pads": .integers(window.pads), "dilations": .integers([window.rows.dilation, window.columns.dilation]),
@@ -40,21 +40,21 @@ public struct MaxPool: LayerOperation {
 }
 
 /// Average-pooling per channel, with a window or over the whole image.
-public struct AveragePool: LayerOperation {
+package struct AveragePool: LayerOperation {
   /// `nil` for global pooling, whose output is 1 x 1 pixel.
-  public var window: Window?
+  package var window: Window?
 
   /// Whether padding counts as zeros (`count_include_pad` in PyTorch).
-  public var countsPadding: Bool
+  package var countsPadding: Bool
 
-  public init(_ window: Window?, countsPadding: Bool = true) {
+  package init(_ window: Window?, countsPadding: Bool = true) {
     self.window = window
     self.countsPadding = countsPadding
   }
 
-  public static let global = AveragePool(nil)
+  package static let global = AveragePool(nil)
 
-  public func outputShape(for inputs: [Shape]) throws -> Shape {
+  package func outputShape(for inputs: [Shape]) throws -> Shape {
     let image = try imageShape(inputs)
     guard let window else { return [1, 1, image[2]] }
     // If padding does not count, a window without a pixel of the image has no mean.
@@ -62,22 +62,22 @@ public struct AveragePool: LayerOperation {
     return [rows, columns, image[2]]
   }
 
-  public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
+  package func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
     guard let window else { return inputs[0].mean(axes: [1, 2], keepingAxes: true) }
     return averagePool(inputs[0], window: window, countsPadding: countsPadding)
   }
 
-  public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
+  package func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
     PixelGrid(shape)
   }
 
-  public func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry {
+  package func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry {
     window.map(input.sliding) ?? input
   }
 
-  public var summary: String { window.map { "average-pool \($0.summary)" } ?? "global average-pool" }
+  package var summary: String { window.map { "average-pool \($0.summary)" } ?? "global average-pool" }
 
-  public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
+  package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     guard let window else { return [ONNXOperator("GlobalAveragePool")] }
     let attributes: KeyValuePairs<String, ONNXOperator.Attribute> = [
       "kernel_shape": .integers([window.rows.size, window.columns.size]), "strides": .integers(window.strides),

@@ -2,19 +2,19 @@ import Autodiff
 import Kernels
 
 /// A copy of the input's elements in another order: a transpose, a slice, a repetition, or a combination of them.
-public struct Rearrangement: LayerOperation {
+package struct Rearrangement: LayerOperation {
   /// The index of the first element in the input.
-  public var offset: Int
+  package var offset: Int
 
   /// The sizes of the axes along which elements are read, outermost first.
-  public var sizes: [Int]
+  package var sizes: [Int]
 
   /// The distance in the input between neighbours along each of these axes; 0 repeats elements.
-  public var strides: [Int]
+  package var strides: [Int]
 
-  public var shape: [Int]
+  package var shape: [Int]
 
-  public init(_ view: StridedView, shape: [Int]) {
+  package init(_ view: StridedView, shape: [Int]) {
     offset = view.offset
     sizes = view.sizes
     strides = view.strides
@@ -23,7 +23,7 @@ public struct Rearrangement: LayerOperation {
 
   var view: StridedView { StridedView(offset: offset, sizes: sizes, strides: strides) }
 
-  public func outputShape(for inputs: [Shape]) throws -> Shape {
+  package func outputShape(for inputs: [Shape]) throws -> Shape {
     for size in sizes + shape {
       try require(size, in: 1...1 << 28, "sizes")
     }
@@ -43,14 +43,14 @@ public struct Rearrangement: LayerOperation {
     return Shape(shape)
   }
 
-  public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
+  package func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
     let batch = inputs[0].shape[0]
     let view = StridedView(
       offset: offset, sizes: [batch] + sizes, strides: [inputs[0].shape.count / max(1, batch)] + strides)
     return inputs[0].elements(of: view).reshaped(Shape([batch] + shape))
   }
 
-  public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
+  package func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
     let channels = inputs[0].shape.sizes.last ?? 1
     let grid = inputs[0].grid
     guard let grid, channels > 0 else { return nil }
@@ -76,7 +76,7 @@ public struct Rearrangement: LayerOperation {
     return grid.droppingTokens(offset / channels, remaining: positions)?.fitting(shape)
   }
 
-  public func mapGeometry(from input: MapGeometry, shape inputShape: Shape) -> MapGeometry {
+  package func mapGeometry(from input: MapGeometry, shape inputShape: Shape) -> MapGeometry {
     cropWindow(in: inputShape).map(input.sliding) ?? input
   }
 
@@ -112,16 +112,16 @@ public struct Rearrangement: LayerOperation {
     return Window(rows: rows, columns: columns)
   }
 
-  public var summary: String {
+  package var summary: String {
     if strides.contains(0) { return "repetition" }
     return offset == 0 && view.count == view.requiredCount ? "transpose" : "slice"
   }
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+  package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
     .channelsLast
   }
 
-  public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
+  package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     let result = ONNXOperator("Reshape", constants: [.integers([0] + shape)])
     guard let (axes, order) = factorization(of: inputs[0].count) else {
       return [
@@ -166,7 +166,7 @@ public struct Rearrangement: LayerOperation {
 
 extension StridedView {
   /// The index in the buffer of each element.
-  public var indices: [Int] {
+  package var indices: [Int] {
     zip(sizes, strides).reduce([offset]) { starts, axis in
       starts.flatMap { start in (0..<axis.0).map { start + $0 * axis.1 } }
     }

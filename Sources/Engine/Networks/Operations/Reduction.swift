@@ -2,8 +2,8 @@ import Autodiff
 import Kernels
 
 /// The mean, sum, norm or maximum over some axes, which remain with size 1.
-public struct Reduction: LayerOperation {
-  public enum Function: String, Codable, Sendable, CaseIterable {
+package struct Reduction: LayerOperation {
+  package enum Function: String, Codable, Sendable, CaseIterable {
     case mean = "ReduceMean"
     case sum = "ReduceSum"
     case norm = "ReduceL2"
@@ -11,24 +11,24 @@ public struct Reduction: LayerOperation {
     case minimum = "ReduceMin"
   }
 
-  public var function: Function
+  package var function: Function
 
   /// The axes within one image.
-  public var axes: [Int]
+  package var axes: [Int]
 
-  public init(_ function: Function, axes: [Int]) {
+  package init(_ function: Function, axes: [Int]) {
     self.function = function
     self.axes = axes
   }
 
-  public func outputShape(for inputs: [Shape]) throws -> Shape {
+  package func outputShape(for inputs: [Shape]) throws -> Shape {
     guard inputs.count == 1, axes.allSatisfy(inputs[0].sizes.indices.contains), Set(axes).count == axes.count else {
       throw NetworkError("expected one input that has the axes \(axes)")
     }
     return inputs[0].withSizeOne(at: axes)
   }
 
-  public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
+  package func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
     // The first axis of the tensor is the batch.
     let x = inputs[0]
     let axes = axes.map { $0 + 1 }
@@ -44,16 +44,16 @@ public struct Reduction: LayerOperation {
     }
   }
 
-  public var summary: String {
+  package var summary: String {
     let numbers = axes.map { String($0 + 1) }.joined(separator: " and ")
     return "\(function) over \(axes.count == 1 ? "axis" : "axes") \(numbers)"
   }
 
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+  package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
     .channelsLast
   }
 
-  public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
+  package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     [ONNXOperator(function.rawValue, constants: [.integers(axes.map { $0 + 1 })], opsetVersion: 18)]
   }
 }

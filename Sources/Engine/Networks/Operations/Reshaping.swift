@@ -2,19 +2,19 @@ import Autodiff
 import Kernels
 
 /// Reshapes an image, for example to a vector. The elements stay the same.
-public struct Reshaping: LayerOperation {
+package struct Reshaping: LayerOperation {
   /// Rows x columns x channels, or the number of elements.
-  public var sizes: [Int]
+  package var sizes: [Int]
 
   /// Whether elements are read and written in channels-first order, as in PyTorch, which needs a copy.
-  public var isChannelsFirst: Bool
+  package var isChannelsFirst: Bool
 
-  public init(_ sizes: [Int], isChannelsFirst: Bool = false) {
+  package init(_ sizes: [Int], isChannelsFirst: Bool = false) {
     self.sizes = sizes
     self.isChannelsFirst = isChannelsFirst
   }
 
-  public func outputShape(for inputs: [Shape]) throws -> Shape {
+  package func outputShape(for inputs: [Shape]) throws -> Shape {
     for size in sizes {
       try require(size, in: 1...1 << 28, "sizes")
     }
@@ -31,7 +31,7 @@ public struct Reshaping: LayerOperation {
     return Shape(sizes)
   }
 
-  public func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
+  package func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
     let x = inputs[0]
     let batch = inputs[0].shape[0]
     guard isChannelsFirst else { return x.reshaped(Shape([batch] + sizes)) }
@@ -42,19 +42,19 @@ public struct Reshaping: LayerOperation {
     return resultRank > 2 ? result.permuted([0] + Array(2..<resultRank) + [1]) : result
   }
 
-  public func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
+  package func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
     inputs[0].grid?.fitting(shape)
   }
 
-  public var summary: String { sizes.count == 1 ? "flatten" : "reshape" }
+  package var summary: String { sizes.count == 1 ? "flatten" : "reshape" }
 
   /// A flattened image has channels-first order in ONNX, and so do the weights of the dense layer after it
   /// (`Network.flattenedMapShape`).
-  public func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+  package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
     isChannelsFirst || (sizes.count == 1 && inputs[0].rank == 3) ? .channelsFirst : .channelsLast
   }
 
-  public func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
+  package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     guard sizes.count > 1 else { return [ONNXOperator("Flatten", ["axis": .integer(1)])] }
     let onnxSizes = layout == .channelsFirst ? Shape(sizes).channelsFirst : sizes
     return [ONNXOperator("Reshape", constants: [.integers([0] + onnxSizes)])]

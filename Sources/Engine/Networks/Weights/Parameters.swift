@@ -4,18 +4,18 @@ import Kernels
 import Randomness
 
 /// The parameters of a network by name, in the order of its layers.
-public struct Parameters {
-  public private(set) var names: [String]
+package struct Parameters {
+  package private(set) var names: [String]
   private var tensors: [String: Tensor]
 
   /// - Parameter values: the names must be unique.
-  public init(_ values: [(name: String, tensor: Tensor)]) {
+  package init(_ values: [(name: String, tensor: Tensor)]) {
     names = values.map(\.name)
     tensors = Dictionary(uniqueKeysWithValues: values.map { ($0.name, $0.tensor) })
   }
 
   /// Traps if the network does not have the parameter.
-  public subscript(name: String) -> Tensor {
+  package subscript(name: String) -> Tensor {
     get {
       guard let tensor = tensors[name] else { preconditionFailure("the network has no parameter \(name)") }
       return tensor
@@ -27,7 +27,7 @@ public struct Parameters {
   }
 
   /// Returns the same values, except for the given ones, by parameter name.
-  public func replacing(_ values: [String: Tensor]) -> Parameters {
+  package func replacing(_ values: [String: Tensor]) -> Parameters {
     var parameters = self
     for (name, value) in values {
       parameters[name] = value
@@ -36,22 +36,22 @@ public struct Parameters {
   }
 
   /// Returns the same values, with the named parameters as variables and all others as constants.
-  public func requiringGradients(for variables: some Sequence<String>) -> Parameters {
+  package func requiringGradients(for variables: some Sequence<String>) -> Parameters {
     let variables = Set(variables)
     return Parameters(names.map { ($0, variables.contains($0) ? self[$0].asVariable : self[$0].detached) })
   }
 
-  public var count: Int { names.reduce(0) { $0 + self[$1].shape.count } }
+  package var count: Int { names.reduce(0) { $0 + self[$1].shape.count } }
 
-  public func safetensors(metadata: [String: String] = [:]) -> Safetensors {
+  package func safetensors(metadata: [String: String] = [:]) -> Safetensors {
     Safetensors(tensors: names.map { ($0, self[$0]) }, metadata: metadata)
   }
 }
 
 /// A parameter of a layer.
-public struct ParameterDeclaration: Sendable {
+package struct ParameterDeclaration: Sendable {
   /// How training updates a parameter.
-  public enum Role: Sendable {
+  package enum Role: Sendable {
     /// Updated by its gradient.
     case trainable
 
@@ -61,16 +61,16 @@ public struct ParameterDeclaration: Sendable {
     case constant
   }
 
-  public let name: String
-  public let shape: Shape
-  public let initializer: Initializer
-  public var role = Role.trainable
+  package let name: String
+  package let shape: Shape
+  package let initializer: Initializer
+  package var role = Role.trainable
 
   /// The sizes in PyTorch's `state_dict` if the elements have the same order there; otherwise `nil`.
-  public var storedSizes: [Int]?
+  package var storedSizes: [Int]?
 }
 
-public enum Initializer: Codable, Hashable, Sendable {
+package enum Initializer: Codable, Hashable, Sendable {
   case zeros
   case ones
 
@@ -88,7 +88,7 @@ public enum Initializer: Codable, Hashable, Sendable {
   case fanInUniform
 
   /// Samples initial values for a shape such as inputs x outputs, or rows x columns x inputs x outputs.
-  public func sample(_ shape: Shape, seed: UInt64) -> Buffer {
+  package func sample(_ shape: Shape, seed: UInt64) -> Buffer {
     let kernelPixels = Double(shape.sizes.dropLast(2).reduce(1, *))
     let fanIn = kernelPixels * Double(shape.rank >= 2 ? shape[shape.rank - 2] : 1)
     var random = RandomGenerator(seed: seed)
@@ -110,7 +110,7 @@ public enum Initializer: Codable, Hashable, Sendable {
 
 extension Network {
   /// - Parameter name: the file's name, for error messages.
-  public func parameters(from file: Safetensors, name: String) throws -> Parameters {
+  package func parameters(from file: Safetensors, name: String) throws -> Parameters {
     let tensors = Dictionary(file.tensors.map { ($0.name, $0.tensor) }, uniquingKeysWith: { first, _ in first })
     return Parameters(
       try parameterDeclarations.map { declaration in
@@ -126,7 +126,7 @@ extension Network {
   }
 
   /// Reads the parameters from a file that was created by `Parameters.safetensors`.
-  public func parameters(contentsOf url: URL) throws -> Parameters {
+  package func parameters(contentsOf url: URL) throws -> Parameters {
     try parameters(from: Safetensors(contentsOf: url), name: url.path)
   }
 }

@@ -5,12 +5,12 @@ import Randomness
 
 /// Weights with which a network is initialized, except the head if they come from a safetensors file, so that networks
 /// still differ by their seeds.
-public struct PretrainedWeights: Sendable {
+package struct PretrainedWeights: Sendable {
   /// By parameter name.
   fileprivate let values: [String: Value]
 
   /// - Parameter values: by parameter name. Parameters without a value are initialized randomly.
-  public init(_ values: [String: Tensor]) {
+  package init(_ values: [String: Tensor]) {
     self.values = values.mapValues(\.value)
   }
 
@@ -21,7 +21,7 @@ public struct PretrainedWeights: Sendable {
   }
 
   /// Reads only the network's weights: names and layout of heatsweep, Keras, torchvision or timm, and any prefix.
-  public init(of network: Network, data: Data, name: String) throws {
+  package init(of network: Network, data: Data, name: String) throws {
     // The first pass reads only the names, since a file can contain much more data than is needed.
     var storedNames: Set<String> = []
     _ = try Safetensors(data: data, name: name) {
@@ -91,7 +91,7 @@ public struct PretrainedWeights: Sendable {
 extension Network {
   /// The random initial weights depend only on the seed and the parameter's name.
   /// - Parameter lastLayer: the initializer of the layers that would start near zero: those that compute the logits.
-  public func initialParameters(
+  package func initialParameters(
     seed: UInt64, pretrained weights: PretrainedWeights? = nil, lastLayer: Initializer = .nearZero
   ) -> Parameters {
     Parameters(
@@ -109,9 +109,9 @@ extension Network {
 }
 
 /// A parameter of a network as it is stored in a weights file.
-public struct StoredTensor {
-  public let name: String
-  public let parameterName: String
+package struct StoredTensor {
+  package let name: String
+  package let parameterName: String
   let isInHead: Bool
   let usesPyTorchLayout: Bool
 
@@ -133,7 +133,7 @@ public struct StoredTensor {
     return (flattenedMapShape?.sizes ?? [1, 1, shape[0]]) + [shape[1]]
   }
 
-  public var fileSizes: [Int] {
+  package var fileSizes: [Int] {
     guard usesPyTorchLayout else { return shape.sizes }
     guard isKernel else { return storedSizes ?? shape.channelsFirst }
     // PyTorch's kernels are outputs x inputs x rows x columns, or outputs x inputs.
@@ -141,14 +141,14 @@ public struct StoredTensor {
   }
 
   /// Converts a tensor from the file's layout to the network's.
-  public func toNetworkLayout(_ tensor: Tensor) -> Tensor {
+  package func toNetworkLayout(_ tensor: Tensor) -> Tensor {
     guard usesPyTorchLayout, let axes = fileAxes else { return tensor.reshaped(shape) }
     let networkAxes = axes.indices.map { axis in axes.firstIndex(of: axis) ?? axis }
     return tensor.reshaped(Shape(axes.map { unflattenedSizes[$0] })).permuted(networkAxes).reshaped(shape)
   }
 
   /// Converts a tensor from the network's layout to the file's.
-  public func toFileLayout(_ tensor: Tensor) -> Tensor {
+  package func toFileLayout(_ tensor: Tensor) -> Tensor {
     guard usesPyTorchLayout, let axes = fileAxes else { return tensor.reshaped(Shape(fileSizes)) }
     return tensor.reshaped(Shape(unflattenedSizes)).permuted(axes).reshaped(Shape(fileSizes))
   }
@@ -199,7 +199,7 @@ extension Network {
   }
 
   /// - Parameter alias: the index of the alias to use for each layer that has it; -1 for none.
-  public func pyTorchTensors(alias: Int = 0) -> [StoredTensor] {
+  package func pyTorchTensors(alias: Int = 0) -> [StoredTensor] {
     let names = [
       "kernel": "weight", "scale": "weight", "shift": "bias", "mean": "running_mean", "variance": "running_var",
     ]
@@ -231,7 +231,7 @@ extension Network {
 
 extension Parameters {
   /// Returns a file that PyTorch's `load_state_dict` accepts.
-  public func pyTorchSafetensors(of network: Network, metadata: [String: String] = [:]) -> Safetensors {
+  package func pyTorchSafetensors(of network: Network, metadata: [String: String] = [:]) -> Safetensors {
     Safetensors(
       tensors: network.pyTorchTensors().map { ($0.name, $0.toFileLayout(self[$0.parameterName])) }, metadata: metadata)
   }

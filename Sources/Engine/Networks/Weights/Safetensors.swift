@@ -6,23 +6,23 @@ import Kernels
 /// Named tensors in the safetensors format: 8 bytes with the length of the header (little endian), a JSON header, and
 /// the data. Tensors are Float32 in memory; half precision (`F16`, `BF16`) is converted on reading. Written files
 /// contain `F32`.
-public struct Safetensors {
-  public var tensors: [(name: String, tensor: Tensor)]
-  public var metadata: [String: String]
+package struct Safetensors {
+  package var tensors: [(name: String, tensor: Tensor)]
+  package var metadata: [String: String]
 
-  public init(tensors: [(name: String, tensor: Tensor)], metadata: [String: String] = [:]) {
+  package init(tensors: [(name: String, tensor: Tensor)], metadata: [String: String] = [:]) {
     self.tensors = tensors
     self.metadata = metadata
   }
 
-  public subscript(name: String) -> Tensor? { tensors.first { $0.name == name }?.tensor }
+  package subscript(name: String) -> Tensor? { tensors.first { $0.name == name }?.tensor }
 }
 
 /// An invalid or unreadable weights file. The description contains the file's name.
-public struct WeightsError: Error, CustomStringConvertible, Equatable {
-  public let description: String
+package struct WeightsError: Error, CustomStringConvertible, Equatable {
+  package let description: String
 
-  public init(_ description: String) {
+  package init(_ description: String) {
     self.description = description
   }
 }
@@ -62,12 +62,12 @@ extension Safetensors {
     }
   }
 
-  public init(contentsOf url: URL) throws {
+  package init(contentsOf url: URL) throws {
     try self.init(data: Self.contents(of: url), name: url.path)
   }
 
   /// Maps a file into memory.
-  public static func contents(of url: URL) throws -> Data {
+  package static func contents(of url: URL) throws -> Data {
     do {
       return try Data(contentsOf: url, options: .mappedIfSafe)
     } catch {
@@ -76,7 +76,7 @@ extension Safetensors {
   }
 
   /// - Parameter isIncluded: whether to read a tensor. Those that are not included may have any type.
-  public init(data: Data, name: String, isIncluded: (String) -> Bool = { _ in true }) throws {
+  package init(data: Data, name: String, isIncluded: (String) -> Bool = { _ in true }) throws {
     func invalid(_ reason: String) -> WeightsError {
       WeightsError("\(name): invalid safetensors file: \(reason)")
     }
@@ -145,7 +145,7 @@ extension Safetensors {
     return count
   }
 
-  public func encoded() throws -> Data {
+  package func encoded() throws -> Data {
     var header: [String: HeaderEntry] = metadata.isEmpty ? [:] : ["__metadata__": .metadata(metadata)]
     var offset = 0
     for (name, tensor) in tensors {
@@ -167,7 +167,7 @@ extension Safetensors {
     return data
   }
 
-  public func write(to url: URL) throws {
+  package func write(to url: URL) throws {
     try DurableFile.write(encoded(), to: url.path)
   }
 }

@@ -2,13 +2,13 @@ import Kernels
 
 extension TorchDevice {
   /// Batch normalization with a mean of 0 and a variance of 1, since it needs a single pass over memory.
-  public func channelAffine(_ x: Buffer, scale: Buffer, offset: Buffer) -> Buffer {
+  package func channelAffine(_ x: Buffer, scale: Buffer, offset: Buffer) -> Buffer {
     let zeros = buffer(constant(0, [scale.count]))
     let ones = buffer(constant(1, [scale.count]))
     return normalize(x, mean: zeros, variance: ones, scale: scale, shift: offset, epsilon: 0)
   }
 
-  public func normalize(
+  package func normalize(
     _ x: Buffer, mean: Buffer, variance: Buffer, scale: Buffer, shift: Buffer, epsilon: Float
   ) -> Buffer {
     let channels = scale.count
@@ -21,7 +21,7 @@ extension TorchDevice {
     return buffer(imageResult(results[0], x.count, channels))
   }
 
-  public func normalizationGradient(
+  package func normalizationGradient(
     _ cotangent: Buffer, x: Buffer, mean: Buffer, variance: Buffer, scale: Buffer, epsilon: Float
   ) -> (x: Buffer, scale: Buffer, shift: Buffer) {
     let channels = scale.count
@@ -39,7 +39,7 @@ extension TorchDevice {
     .some(.tensor(view(contiguous(tensor(of: x)), [x.count])))
   }
 
-  public func channelAffineGradient(
+  package func channelAffineGradient(
     _ cotangent: Buffer, x: Buffer, scale: Buffer?, channels: Int
   ) -> (x: Buffer?, scale: Buffer, offset: Buffer) {
     let results = call(
@@ -52,7 +52,7 @@ extension TorchDevice {
     return (scale == nil ? nil : buffer(imageResult(results[0], x.count, channels)), sums[0], sums[1])
   }
 
-  public func channelMoments(_ x: Buffer, channels: Int) -> (mean: Buffer, variance: Buffer) {
+  package func channelMoments(_ x: Buffer, channels: Int) -> (mean: Buffer, variance: Buffer) {
     let results = call(
       "aten::batch_norm_update_stats", .tensor(image(x, channels)), .none, .none, .double(0), results: 2)
     let moments = results.map { buffer(TorchTensor($0, on: self, sizes: [channels])) }

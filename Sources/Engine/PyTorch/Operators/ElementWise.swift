@@ -1,7 +1,7 @@
 import Kernels
 
 extension TorchDevice {
-  public func apply(_ function: UnaryFunction, to x: Buffer) -> Buffer {
+  package func apply(_ function: UnaryFunction, to x: Buffer) -> Buffer {
     let x = tensor(of: x)
     let result =
       switch function {
@@ -39,7 +39,7 @@ extension TorchDevice {
     return unary("aten::sign", unary("aten::relu", distance))
   }
 
-  public func apply(_ function: BinaryFunction, to a: Buffer, _ b: Buffer) -> Buffer {
+  package func apply(_ function: BinaryFunction, to a: Buffer, _ b: Buffer) -> Buffer {
     let (a, b) = aligned(tensor(of: a), tensor(of: b))
     let result =
       switch function {
@@ -87,7 +87,7 @@ extension TorchDevice {
     return a.isContiguous ? (view(a, b.sizes), b) : (a, view(contiguous(b), a.sizes))
   }
 
-  public func sum(_ x: Buffer, from: Shape, to target: Shape) -> Buffer {
+  package func sum(_ x: Buffer, from: Shape, to target: Shape) -> Buffer {
     let x = tensor(of: x)
     let axes = from.sizes.indices.filter { axis in
       let remaining = axis - (from.rank - target.rank)

@@ -4,7 +4,7 @@ extension TorchDevice {
   /// Bytes that are copied at once.
   private static let chunkSize = 64 << 20
 
-  public func store(
+  package func store(
     _ images: StoredImages, copy: (_ index: Int, _ target: UnsafeMutableRawBufferPointer) -> Void
   ) -> (any DeviceMemory)? {
     guard images.count * images.bytesPerImage <= maxDatasetSize else { return nil }
@@ -34,7 +34,7 @@ extension TorchDevice {
     return memory
   }
 
-  public func images(_ memory: any DeviceMemory, _ images: StoredImages, at indices: [Int]) -> Buffer {
+  package func images(_ memory: any DeviceMemory, _ images: StoredImages, at indices: [Int]) -> Buffer {
     let rows = call(
       "aten::index_select", .tensor(tensor(of: memory)), .integer(0),
       .tensor(tensor(of: self.indices(copying: indices))), results: 1)
@@ -47,7 +47,7 @@ extension TorchDevice {
     return buffer(subtract(TorchTensor(scaled[0], on: self, sizes: sizes), constant(1), factor: 1, sizes: sizes))
   }
 
-  public func resample(
+  package func resample(
     _ x: Buffer, size: (batch: Int, height: Int, width: Int, channels: Int), transforms: [Float]
   ) -> Buffer {
     let sizes = [size.batch, size.channels, size.height, size.width]

@@ -1,7 +1,7 @@
 import Kernels
 
 extension TorchDevice {
-  public func gather(_ x: Buffer, at indices: any DeviceMemory, in axis: IndexedAxis, count: Int) -> Buffer {
+  package func gather(_ x: Buffer, at indices: any DeviceMemory, in axis: IndexedAxis, count: Int) -> Buffer {
     let x = contiguous(tensor(of: x))
     let indices = tensor(of: indices)
     // Much faster on CPUs, but only for a single axis.
@@ -17,7 +17,7 @@ extension TorchDevice {
     return buffer(TorchTensor(result[0], on: self, sizes: sizes))
   }
 
-  public func scatterAdd(_ x: Buffer, at indices: any DeviceMemory, in axis: IndexedAxis) -> Buffer {
+  package func scatterAdd(_ x: Buffer, at indices: any DeviceMemory, in axis: IndexedAxis) -> Buffer {
     let x = contiguous(tensor(of: x))
     let indices = tensor(of: indices)
     let sizes = [axis.outer, x.count / (axis.outer * axis.inner), axis.inner]
@@ -27,7 +27,7 @@ extension TorchDevice {
     return buffer(TorchTensor(result[0], on: self, sizes: axis.sizes))
   }
 
-  public func argmax(_ x: Buffer, rowLength: Int) -> any DeviceMemory {
+  package func argmax(_ x: Buffer, rowLength: Int) -> any DeviceMemory {
     let rows = x.count / rowLength
     let result = call(
       "aten::argmax", .tensor(view(contiguous(tensor(of: x)), [rows, rowLength])), .some(.integer(1)), .bool(false),
@@ -35,7 +35,7 @@ extension TorchDevice {
     return TorchTensor(result[0], on: self, sizes: [rows], .int64)
   }
 
-  public func concatenate(_ buffers: [Buffer], rowLengths: [Int]) -> Buffer {
+  package func concatenate(_ buffers: [Buffer], rowLengths: [Int]) -> Buffer {
     let parts = zip(buffers, rowLengths).map { buffer, length in
       view(contiguous(tensor(of: buffer)), [buffer.count / length, length])
     }
@@ -43,11 +43,11 @@ extension TorchDevice {
     return buffer(contiguous(tensor(result[0], [parts[0].sizes[0], rowLengths.reduce(0, +)])))
   }
 
-  public func elements(of view: StridedView, in x: Buffer) -> Buffer {
+  package func elements(of view: StridedView, in x: Buffer) -> Buffer {
     buffer(self.view(contiguous(tensor(of: x)), view.sizes, strides: view.strides, offset: view.offset))
   }
 
-  public func add(_ values: Buffer, to x: Buffer, _ view: StridedView) -> Buffer {
+  package func add(_ values: Buffer, to x: Buffer, _ view: StridedView) -> Buffer {
     let result = copy(contiguous(tensor(of: x)), strides: nil)
     // An element that the view repeats gets the sum of all its values.
     let repeatedAxes = view.sizes.indices.filter { view.strides[$0] == 0 }

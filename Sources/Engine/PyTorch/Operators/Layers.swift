@@ -18,7 +18,7 @@ extension TorchDevice {
     view(x, axes.map { x.sizes[$0] }, strides: axes.map { x.strides[$0] })
   }
 
-  public func maximum(_ input: Buffer, _ shape: PoolingShape) -> (values: Buffer, indices: any DeviceMemory) {
+  package func maximum(_ input: Buffer, _ shape: PoolingShape) -> (values: Buffer, indices: any DeviceMemory) {
     let window = shape.window
     var image = images(input, [shape.batch, shape.height, shape.width, shape.channels])
     var padding = window.symmetricPadding
@@ -66,7 +66,7 @@ extension TorchDevice {
     return tensor(handle, [sizes[0], sizes[1], height, width])
   }
 
-  public func matrixProduct(
+  package func matrixProduct(
     _ a: Buffer, isTransposed aTransposed: Bool, _ b: Buffer, isTransposed bTransposed: Bool, batch: Int, rows: Int,
     columns: Int, inner: Int
   ) -> Buffer {
@@ -82,7 +82,7 @@ extension TorchDevice {
     return buffer(tensor(result[0], batch == 1 ? [rows, columns] : [batch, rows, columns]))
   }
 
-  public func convolution(_ input: Buffer, weights: Buffer, bias: Buffer?, shape: ConvolutionShape) -> Buffer {
+  package func convolution(_ input: Buffer, weights: Buffer, bias: Buffer?, shape: ConvolutionShape) -> Buffer {
     let result = call(
       "aten::convolution", .tensor(convolutionInput(input, shape)), .tensor(convolutionWeights(weights, shape)),
       bias.map { .some(.tensor(contiguous(tensor(of: $0)))) } ?? .none, .integers(shape.strides),
@@ -91,7 +91,7 @@ extension TorchDevice {
     return buffer(images(result[0], [shape.batch, shape.outputChannels, shape.outputHeight, shape.outputWidth]))
   }
 
-  public func convolutionGradients(
+  package func convolutionGradients(
     input: Buffer?, weights: Buffer?, cotangent: Buffer, shape: ConvolutionShape
   ) -> (input: Buffer?, weights: Buffer?) {
     // PyTorch reads only the sizes and strides of an operand that the requested gradient does not depend on.
@@ -141,7 +141,7 @@ extension TorchDevice {
     }
   }
 
-  public func apply(
+  package func apply(
     _ step: AdamStep, to parameter: Buffer, gradient: Buffer, firstMoment: inout Buffer, secondMoment: inout Buffer
   ) -> Buffer {
     // The operator needs the same order in memory for all four tensors: that of the gradient, which PyTorch chose.

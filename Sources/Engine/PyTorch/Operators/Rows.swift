@@ -1,19 +1,19 @@
 import Kernels
 
 extension TorchDevice {
-  public func softmax(_ x: Buffer, rowLength: Int) -> Buffer {
+  package func softmax(_ x: Buffer, rowLength: Int) -> Buffer {
     let result = call("aten::_softmax", .tensor(rows(x, rowLength)), .integer(1), .bool(false), results: 1)
     return rows(result[0], x.count, rowLength)
   }
 
-  public func softmaxGradient(_ cotangent: Buffer, output: Buffer, rowLength: Int) -> Buffer {
+  package func softmaxGradient(_ cotangent: Buffer, output: Buffer, rowLength: Int) -> Buffer {
     let result = call(
       "aten::_softmax_backward_data", .tensor(rows(cotangent, rowLength)), .tensor(rows(output, rowLength)),
       .integer(1), .elementType(.float32), results: 1)
     return rows(result[0], output.count, rowLength)
   }
 
-  public func standardize(_ x: Buffer, rowLength: Int, epsilon: Float) -> Buffer {
+  package func standardize(_ x: Buffer, rowLength: Int, epsilon: Float) -> Buffer {
     let results = layerNormalization(rows(x, rowLength), epsilon)
     for statistic in results[1...] {
       delete(statistic)
@@ -21,7 +21,7 @@ extension TorchDevice {
     return rows(results[0], x.count, rowLength)
   }
 
-  public func standardizeGradient(_ cotangent: Buffer, x: Buffer, rowLength: Int, epsilon: Float) -> Buffer {
+  package func standardizeGradient(_ cotangent: Buffer, x: Buffer, rowLength: Int, epsilon: Float) -> Buffer {
     let input = rows(x, rowLength)
     // The statistics are computed again, as on the CPU.
     let results = layerNormalization(input, epsilon)

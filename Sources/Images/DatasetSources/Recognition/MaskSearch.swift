@@ -3,7 +3,7 @@ import Foundation
 import Images
 
 /// The values of the field `masks` that name no folder.
-public enum MaskSearch: String, Codable, Sendable {
+package enum MaskSearch: String, Codable, Sendable {
   /// The masks that are recognized anywhere in the dataset's folder.
   case automatic = "auto"
 

@@ -4,28 +4,28 @@ import Foundation
 import Images
 
 /// A dataset that the program knows by name and can download: 28 x 28 gray images of ten classes, in four IDX files.
-public struct BuiltInDataset: Sendable {
-  public enum File: String, CaseIterable, Sendable {
+package struct BuiltInDataset: Sendable {
+  package enum File: String, CaseIterable, Sendable {
     case trainingImages = "train-images-idx3-ubyte"
     case trainingLabels = "train-labels-idx1-ubyte"
     case testImages = "t10k-images-idx3-ubyte"
     case testLabels = "t10k-labels-idx1-ubyte"
   }
 
-  public let name: String
+  package let name: String
 
   /// In the order of the labels.
-  public let classes: [String]
+  package let classes: [String]
 
   /// Base URLs of the gzip-compressed files, with a trailing slash.
-  public let mirrors: [String]
+  package let mirrors: [String]
 
-  public let debianPackage: String?
+  package let debianPackage: String?
 
   /// The SHA-256 of each decompressed file.
   private let digests: [File: String]
 
-  public static let all = [
+  package static let all = [
     // Xiao et al. (2017).
     BuiltInDataset(
       name: "fashion-mnist",
@@ -51,12 +51,12 @@ public struct BuiltInDataset: Sendable {
       ]),
   ]
 
-  public var downloadFolder: URL { UserDirectory.data.appending(path: name) }
+  package var downloadFolder: URL { UserDirectory.data.appending(path: name) }
 
   private var debianFolder: URL? { debianPackage.map { _ in URL(filePath: "/usr/share/datasets/\(name)") } }
 
   /// The first folder with all files, downloaded or from the Debian package; `nil` if no folder is complete.
-  public var installedFolder: URL? {
+  package var installedFolder: URL? {
     [downloadFolder, debianFolder].compactMap(\.self).first { folder in
       File.allCases.allSatisfy { (try? Self.path(of: $0, in: folder)) != nil }
     }
@@ -71,7 +71,7 @@ public struct BuiltInDataset: Sendable {
   }
 
   /// Copies the files to the download folder after checking their digests.
-  public func install(from folder: URL) throws {
+  package func install(from folder: URL) throws {
     for file in File.allCases {
       try install(file, from: try Self.path(of: file, in: folder))
     }
@@ -98,7 +98,7 @@ public struct BuiltInDataset: Sendable {
 }
 
 extension BuiltInDataset {
-  public init?(named name: String) {
+  package init?(named name: String) {
     guard let dataset = Self.all.first(where: { $0.name == name }) else { return nil }
     self = dataset
   }

@@ -8,18 +8,18 @@ import Synchronization
 /// DecoyMNIST and similar benchmarks (Ross et al., 2017): each image has a patch of 4 x 4 pixels (the decoy) in a
 /// random corner, whose gray level encodes the class, except in the test set. The mask marks the decoy as irrelevant,
 /// and all other pixels with an intensity above 1 as the object.
-public struct DecoyImages: Codable, Sendable, Equatable {
+package struct DecoyImages: Codable, Sendable, Equatable {
   /// `fashion-mnist`, `mnist`, or a folder with the four files of a similar dataset.
-  public var dataset: String
+  package var dataset: String
 
   /// The SHA-256 of the files' contents; empty if the study file was read without looking at files.
-  public var digest: String
+  package var digest: String
 
   /// `false` for the original images, on which the accuracy is an upper bound for any method against the shortcut.
-  public var hasDecoys: Bool
+  package var hasDecoys: Bool
 
   /// The probability, 0...1, that a decoy encodes the class of a training or validation image, not a random class.
-  public var shortcutStrength: Double
+  package var shortcutStrength: Double
 
   private static let side = 28
   private static let patchSize = 4
@@ -27,7 +27,7 @@ public struct DecoyImages: Codable, Sendable, Equatable {
   private static let decoyValue: UInt8 = 2
 
   /// Checks that the files have the required number of images, unless `folder`, the base of relative paths, is `nil`.
-  public init(
+  package init(
     dataset: String, hasDecoys: Bool, shortcutStrength: Double = 1, folder: URL?,
     images: (training: Int, validation: Int, test: Int)
   ) throws {
@@ -44,7 +44,7 @@ public struct DecoyImages: Codable, Sendable, Equatable {
     digest = files.digest
   }
 
-  public var format: ImageFormat {
+  package var format: ImageFormat {
     let segments = [
       // Only the patch is irrelevant.
       Segment(value: 0, name: "background", region: .inside),
@@ -56,10 +56,10 @@ public struct DecoyImages: Codable, Sendable, Equatable {
       segments: segments + (hasDecoys ? [Segment(value: Self.decoyValue, name: "decoy", region: .marker)] : []))
   }
 
-  public var name: String { URL(filePath: dataset).lastPathComponent }
+  package var name: String { URL(filePath: dataset).lastPathComponent }
 
   /// Classes alternate. Training images are from the beginning of the training file, validation images from its end.
-  public func generate(training: Int, validation: Int, test: Int, seed: UInt64) throws -> ImageSets {
+  package func generate(training: Int, validation: Int, test: Int, seed: UInt64) throws -> ImageSets {
     let files = try DatasetFiles.load(dataset)
     guard digest.isEmpty || files.digest == digest else {
       throw DatasetError(
@@ -106,7 +106,7 @@ public struct DecoyImages: Codable, Sendable, Equatable {
       markers: Self.markerData(.uint8(unmarked), count: classIndices.count))
   }
 
-  public func images(encoded bytes: Data, count: Int) -> ImageDataset? {
+  package func images(encoded bytes: Data, count: Int) -> ImageDataset? {
     guard var images = ImageDataset(encoded: bytes, format, hasMarkers: hasDecoys, count: count) else { return nil }
     // Marker positions are not encoded.
     if let markers = images.markers { images.markers = Self.markerData(markers.unmarked, count: count) }

@@ -7,8 +7,8 @@ import Synchronization
 
 /// Photographs of functional and defective solar cells with a timestamp that correlates with the class: a known
 /// shortcut on real images. The cells are from the ELPV dataset (Deitsch et al., 2019; CC BY-NC-SA 4.0).
-public struct SolarCellImages: Codable, Sendable, Equatable {
-  public enum TimestampPosition: String, Codable, Sendable, CaseIterable {
+package struct SolarCellImages: Codable, Sendable, Equatable {
+  package enum TimestampPosition: String, Codable, Sendable, CaseIterable {
     /// The upper left corner.
     case fixed = "stamp"
 
@@ -16,22 +16,22 @@ public struct SolarCellImages: Codable, Sendable, Equatable {
   }
 
   /// `solar-cells`, or a folder with `labels.csv` and `images`.
-  public var dataset: String
+  package var dataset: String
 
   /// The SHA-256 of the files' contents; empty if the study file was read without looking at files.
-  public var digest: String
+  package var digest: String
 
   /// `nil` to add none: the accuracy is then a reference for methods that mitigate the shortcut.
-  public var timestampPosition: TimestampPosition?
+  package var timestampPosition: TimestampPosition?
 
   /// The fraction of images, 0...1, in which exactly defective cells have a timestamp. In the others, chance decides.
-  public var shortcutStrength: Double
+  package var shortcutStrength: Double
 
   private static let side = 128
   private static let classes = ["functional", "defective"]
 
   /// Checks that the files have the required number of images, unless `folder`, the base of relative paths, is `nil`.
-  public init(
+  package init(
     dataset: String, timestampPosition: TimestampPosition?, shortcutStrength: Double = 0.9, folder: URL?,
     images: (training: Int, validation: Int, test: Int)
   ) throws {
@@ -48,17 +48,17 @@ public struct SolarCellImages: Codable, Sendable, Equatable {
     digest = cells.digest
   }
 
-  public var format: ImageFormat {
+  package var format: ImageFormat {
     let cell = Segment(value: 0, name: "cell", region: .inside)
     return ImageFormat(
       height: Self.side, width: Self.side, classes: Self.classes,
       segments: timestampPosition == nil ? [cell] : [cell, Segment(value: 1, name: "timestamp", region: .marker)])
   }
 
-  public var name: String { URL(filePath: dataset).lastPathComponent }
+  package var name: String { URL(filePath: dataset).lastPathComponent }
 
   /// Generates the three sets. Classes alternate.
-  public func generate(training: Int, validation: Int, test: Int, seed: UInt64) throws -> ImageSets {
+  package func generate(training: Int, validation: Int, test: Int, seed: UInt64) throws -> ImageSets {
     let cells = try SolarCells.load(dataset)
     guard digest.isEmpty || cells.digest == digest else {
       throw DatasetError(
@@ -79,7 +79,7 @@ public struct SolarCellImages: Codable, Sendable, Equatable {
       test: try generate(.test, training + validation..<training + validation + test))
   }
 
-  public func images(encoded bytes: Data, count: Int, split: DatasetSplit, seed: UInt64) -> ImageDataset? {
+  package func images(encoded bytes: Data, count: Int, split: DatasetSplit, seed: UInt64) -> ImageDataset? {
     let images = ImageDataset(encoded: bytes, format, hasMarkers: timestampPosition != nil, count: count)
     guard let images, let markers = images.markers else { return images }
     // Marker positions are not encoded, but reproduced from the seed.
@@ -186,10 +186,10 @@ private struct Timestamp {
 }
 
 /// The files of the ELPV dataset: `labels.csv` and the photographs that it lists.
-public struct SolarCells: Sendable {
-  public static let name = "solar-cells"
-  public static let pypiPackage = "elpv-dataset"
-  public static let license = "CC BY-NC-SA 4.0, Deitsch et al., https://github.com/zae-bayern/elpv-dataset"
+package struct SolarCells: Sendable {
+  package static let name = "solar-cells"
+  package static let pypiPackage = "elpv-dataset"
+  package static let license = "CC BY-NC-SA 4.0, Deitsch et al., https://github.com/zae-bayern/elpv-dataset"
 
   /// The SHA-256 of `labels.csv` and the photographs in its order.
   private static let publishedDigest = "78ce8c6eb2b8fb03e9d864c92380dde91c030f2a7ee99f72186a42e27ad20ad0"
@@ -214,14 +214,14 @@ public struct SolarCells: Sendable {
     return cells
   }
 
-  public static var downloadFolder: URL { UserDirectory.data.appending(path: name) }
+  package static var downloadFolder: URL { UserDirectory.data.appending(path: name) }
 
-  public static var isInstalled: Bool {
+  package static var isInstalled: Bool {
     FileManager.default.fileExists(atPath: downloadFolder.appending(path: "labels.csv").path)
   }
 
   /// Checks the files, `labels.csv` and `images` or the unpacked package, and copies them to the download folder.
-  public static func install(from folder: URL) throws {
+  package static func install(from folder: URL) throws {
     let packageFolder = folder.appending(path: "elpv_dataset/data")
     let source = FileManager.default.fileExists(atPath: packageFolder.path) ? packageFolder : folder
     let cells = try SolarCells(source)

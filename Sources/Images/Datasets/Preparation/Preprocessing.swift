@@ -3,25 +3,25 @@ import Foundation
 import Images
 
 /// Prepares single files for a model exactly as its training images were prepared, for predictions and exported models.
-public struct Preprocessing: Codable, Sendable {
+package struct Preprocessing: Codable, Sendable {
   private var settings: DatasetSettings
   private let format: ImageFormat
 
-  public var height: Int { format.height }
+  package var height: Int { format.height }
 
-  public var width: Int { format.width }
+  package var width: Int { format.width }
 
   /// How the patients of the training images were found in their paths; `nil` if the study sets no rule.
-  public var patientRule: PatientRule? { settings.patients }
+  package var patientRule: PatientRule? { settings.patients }
 
   /// The name of a column in the table of the training images, or its default name.
-  public func name(of column: TableFormat.Column) -> String {
+  package func name(of column: TableFormat.Column) -> String {
     guard case .table(_, let table) = settings.source else { return column.rawValue }
     return table.columns[column] ?? column.rawValue
   }
 
   /// The same preprocessing without the location of the training images, for files that leave this machine.
-  public var withoutPaths: Preprocessing {
+  package var withoutPaths: Preprocessing {
     var preprocessing = self
     preprocessing.settings.source = .folder(path: "")
     preprocessing.settings.filePattern = nil
@@ -32,7 +32,7 @@ public struct Preprocessing: Codable, Sendable {
   }
 
   /// - Parameter settings: of the training images; `nil` if these were from a built-in dataset.
-  public init(_ settings: DatasetSettings?, format: ImageFormat) {
+  package init(_ settings: DatasetSettings?, format: ImageFormat) {
     var fileSettings = settings ?? DatasetSettings(source: .folder(path: ""))
     // As in built-in datasets, the file type determines which values are shown as black and as white.
     if settings == nil { fileSettings.intensities = .full }
@@ -43,7 +43,7 @@ public struct Preprocessing: Codable, Sendable {
   }
 
   /// The image files at some paths, including those in folders and the folders below them.
-  public static func imageFiles(at paths: [String]) throws -> [URL] {
+  package static func imageFiles(at paths: [String]) throws -> [URL] {
     try paths.flatMap { path -> [URL] in
       var isFolder: ObjCBool = false
       guard FileManager.default.fileExists(atPath: path, isDirectory: &isFolder), isFolder.boolValue else {
@@ -57,7 +57,7 @@ public struct Preprocessing: Codable, Sendable {
 
   /// A NumPy expression that normalizes `pixels`, the values of a file or volume. It may use `is_8_bit`, `is_16_bit`
   /// and `window`, which is `None` or the intensities of black and white that a DICOM file states.
-  public var intensityExpression: String {
+  package var intensityExpression: String {
     guard format.bits == 16 else { return "pixels / 127.5 - 1" }
     let bitDepths = settings.source.possibleBitDepths
     var bounds = bitDepths.map { IntensityScaling.resolved(settings.intensities, for: $0).numPyBounds }
@@ -76,7 +76,7 @@ public struct Preprocessing: Codable, Sendable {
     return "numpy.interp(pixels, \(choice), [-1, 1])"
   }
 
-  public var sizeDescription: String {
+  package var sizeDescription: String {
     let reduction = settings.resolution.map { "reduced to a longer side of at most \($0) pixels, then " } ?? ""
     let size = "\(format.height) x \(format.width) pixels"
     let steps = [
@@ -92,19 +92,19 @@ public struct Preprocessing: Codable, Sendable {
   /// - Parameters:
   ///   - masks: one file per file, or none. Without masks, all slices of a volume are used.
   ///   - warn: receives a line for each file of an unusual size, or whose mask may be misaligned.
-  public func images(files: [URL], masks: [URL], warn: (String) -> Void = { _ in }) throws -> ImageDataset {
+  package func images(files: [URL], masks: [URL], warn: (String) -> Void = { _ in }) throws -> ImageDataset {
     let preprocessing = !masks.isEmpty && format.segments.isEmpty ? withBinaryMasks : self
     return try preprocessing.images(entries(files, masks), selectsSlices: !masks.isEmpty, isExternal: false, warn: warn)
   }
 
   /// Prepares all images of another dataset: a folder with a folder per class or a table, or a table.
-  public func labeledImages(at path: String, warn: (String) -> Void = { _ in }) throws -> ImageDataset {
+  package func labeledImages(at path: String, warn: (String) -> Void = { _ in }) throws -> ImageDataset {
     try labeledImages(of: ExternalDataset(path: path), warn: warn)
   }
 
   /// Prepares all images of an external test set, with their masks in the values of the training masks. A mask that
   /// cannot be used causes a warning, since predictions do not need it.
-  public func labeledImages(of dataset: ExternalDataset, warn: (String) -> Void = { _ in }) throws -> ImageDataset {
+  package func labeledImages(of dataset: ExternalDataset, warn: (String) -> Void = { _ in }) throws -> ImageDataset {
     let entries = try ExternalLayout(dataset: dataset, classes: format.classes, training: settings).entries(warn: warn)
     let hasMasks = entries.contains { $0.mask != nil }
     let preprocessing = hasMasks && format.segments.isEmpty ? withBinaryMasks : self

@@ -4,12 +4,12 @@ import Images
 
 /// Prepared datasets in files that are mapped into memory, so that all processes of a machine share them. Files are
 /// named by `DatasetSettings.key`, and linked by the digest of the images, which names files from other machines.
-public struct DatasetCache: Sendable {
+package struct DatasetCache: Sendable {
   private let directory: CacheDirectory
   let build: @Sendable () -> String
 
   /// - Parameter build: identifies the program, since another build may prepare images differently.
-  public init(url: URL, build: @escaping @Sendable () -> String) {
+  package init(url: URL, build: @escaping @Sendable () -> String) {
     directory = CacheDirectory(url: url, fileExtension: "images", mode: 0o700)
     self.build = build
   }

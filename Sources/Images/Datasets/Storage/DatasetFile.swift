@@ -7,15 +7,15 @@ import Synchronization
 
 /// The training, validation and test images of an experiment, with a summary.
 @dynamicMemberLookup
-public struct PreparedDataset: Sendable {
-  public let sets: ImageSets
-  public let summary: DatasetSummary
+package struct PreparedDataset: Sendable {
+  package let sets: ImageSets
+  package let summary: DatasetSummary
 
   /// The dataset file, mapped from disk or only in memory. Other machines can use a copy of it.
-  public let file: Data
+  package let file: Data
 
   /// `nil` if the file is only in memory.
-  public let path: String?
+  package let path: String?
 
   /// Fails if the data is not a complete dataset file.
   init?(file: Data, path: String? = nil) {
@@ -27,9 +27,9 @@ public struct PreparedDataset: Sendable {
     self.path = path
   }
 
-  public var foldCount: Int? { sets.training.foldIndices.max().map { $0 + 1 } }
+  package var foldCount: Int? { sets.training.foldIndices.max().map { $0 + 1 } }
 
-  public subscript<Value>(dynamicMember path: KeyPath<ImageSets, Value>) -> Value { sets[keyPath: path] }
+  package subscript<Value>(dynamicMember path: KeyPath<ImageSets, Value>) -> Value { sets[keyPath: path] }
 }
 
 /// Everything about a dataset except its pixels.

@@ -5,12 +5,12 @@ import Images
 import Synchronization
 
 /// Provides prepared datasets: from those that it has opened before, from the machine's cache, or from their files.
-public final class DatasetStore: Sendable {
+package final class DatasetStore: Sendable {
   /// `nil` to keep datasets in memory, where each process has its own copy.
   private let cache: DatasetCache?
 
   /// Receives a line of progress from time to time, and `nil` at the end.
-  public let report: @Sendable (String?) -> Void
+  package let report: @Sendable (String?) -> Void
 
   /// Receives a line if the cache cannot be used.
   private let warn: @Sendable (String) -> Void
@@ -23,7 +23,7 @@ public final class DatasetStore: Sendable {
   /// While they are open, their files remain in the cache. `request` is `nil` for those that were found by digest.
   private let opened = Mutex<[(dataset: PreparedDataset, request: Request?)]>([])
 
-  public init(
+  package init(
     cache: DatasetCache? = nil, report: @escaping @Sendable (String?) -> Void = { _ in },
     warn: @escaping @Sendable (String) -> Void = { _ in }
   ) {
@@ -33,7 +33,7 @@ public final class DatasetStore: Sendable {
   }
 
   /// Returns the dataset whose images have this digest, or `nil` if it has not been prepared on this machine.
-  public func dataset(digest: String) -> PreparedDataset? {
+  package func dataset(digest: String) -> PreparedDataset? {
     if let known = opened.withLock({ $0.first { $0.dataset.digest == digest }?.dataset }) { return known }
     guard let dataset = cache?.dataset(digest: digest) else { return nil }
     keep(dataset, for: nil)
@@ -43,7 +43,7 @@ public final class DatasetStore: Sendable {
   /// Returns the dataset with these settings, which is prepared if necessary.
   /// - Parameter progress: receives a line from time to time. Its errors stop the preparation.
   /// - Throws: `DatasetError`, and the errors of `progress`.
-  public func dataset(
+  package func dataset(
     _ settings: DatasetSettings, seed: UInt64, progress: (String) throws -> Void
   ) throws -> PreparedDataset {
     let request = Request(settings: settings, seed: seed)
@@ -79,7 +79,7 @@ public final class DatasetStore: Sendable {
   }
 
   /// The dataset whose images have this digest, from the cache or else from `remote`; `nil` if that is no dataset.
-  public func dataset(
+  package func dataset(
     digest: String, progress: (String) throws -> Void, remote: RemoteData
   ) throws -> PreparedDataset? {
     var dataset = try fromCache { try $0.dataset(digest: digest, progress: progress, remote: remote) }

@@ -2,7 +2,7 @@ import Foundation
 import Randomness
 
 /// The classes of hearts: normal, and three diseases that change the size of chambers or walls.
-public enum Diagnosis: Int, CaseIterable, Codable, Sendable {
+package enum Diagnosis: Int, CaseIterable, Codable, Sendable {
   case nor
 
   /// Dilated cardiomyopathy: a wide left ventricle with a thin wall.
@@ -15,7 +15,7 @@ public enum Diagnosis: Int, CaseIterable, Codable, Sendable {
   case arv
 
   /// Such as `NOR`.
-  public var name: String { "\(self)".uppercased() }
+  package var name: String { "\(self)".uppercased() }
 
   var maleFraction: Double {
     switch self {

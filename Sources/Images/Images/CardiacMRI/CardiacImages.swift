@@ -2,7 +2,7 @@ import Foundation
 import Randomness
 
 /// Synthetic cardiac datasets, like the datasets of the paper that heatsweep implements (see `README.md`).
-public enum SyntheticDataset: String, Codable, Sendable, CaseIterable {
+package enum SyntheticDataset: String, Codable, Sendable, CaseIterable {
   /// The paper's experiment 1: body size and fat differ between the sexes. No markers.
   case size
 
@@ -18,7 +18,7 @@ public enum SyntheticDataset: String, Codable, Sendable, CaseIterable {
   /// Like `corner`, with smaller boxes so near to the heart that its cells in a heatmap see them.
   case near
 
-  public var hasMarkers: Bool { self != .size }
+  package var hasMarkers: Bool { self != .size }
 
   /// The marker of the `marker` dataset, one pixel from the edges.
   private static let lowerRightMarker = PixelRectangle(rows: 95..<104, columns: 125..<134)
@@ -69,7 +69,7 @@ public enum SyntheticDataset: String, Codable, Sendable, CaseIterable {
 
 extension ImageFormat {
   /// 105 x 135 pixels, 8-bit gray, four diagnoses, mask values by `Tissue`.
-  public static let cardiac = ImageFormat(
+  package static let cardiac = ImageFormat(
     height: 105, width: 135, classes: Diagnosis.allCases.map(\.name),
     segments: Tissue.allCases.filter { $0 != .background }.map { tissue in
       Segment(value: tissue.rawValue, name: tissue.name, region: tissue.region)
@@ -86,7 +86,7 @@ extension ImageDataset {
   ///   - shortcutStrength: for the `marker` dataset. The fraction of images, 0...1, in which the class decides whether
   ///     there is a marker: HCM and ARV images have one. In the remaining images, chance decides. If `nil`, the images
   ///     of males have the marker.
-  public init(synthetic: SyntheticDataset, count: Int, seed: UInt64, shortcutStrength: Double? = nil) {
+  package init(synthetic: SyntheticDataset, count: Int, seed: UInt64, shortcutStrength: Double? = nil) {
     precondition(count >= 0, "the number of images must not be negative")
     let format = ImageFormat.cardiac
     var unmarked: [UInt8] = []
@@ -121,7 +121,7 @@ extension ImageDataset {
   }
 
   /// Decodes a dataset of another machine; `nil` if the bytes do not encode `count` images.
-  public init?(encoded bytes: some DataProtocol, synthetic: SyntheticDataset, count: Int) {
+  package init?(encoded bytes: some DataProtocol, synthetic: SyntheticDataset, count: Int) {
     guard
       let dataset = ImageDataset(encoded: Data(bytes), .cardiac, hasMarkers: synthetic.hasMarkers, count: count),
       dataset.classIndices == Diagnosis.classIndices(count: count)

@@ -1,7 +1,7 @@
 import Randomness
 
 /// The structure that a pixel shows. Raw values are mask values.
-public enum Tissue: UInt8, CaseIterable, Sendable {
+package enum Tissue: UInt8, CaseIterable, Sendable {
   case background = 0
   case leftCavity = 11
   case rightCavity = 12

@@ -28,7 +28,7 @@ enum DICOM: DecodableImageFormat {
 
 extension ImageDecoder {
   /// Whether a file has the usual prefix of DICOM files, with any name.
-  public static func isDICOM(_ url: URL) -> Bool {
+  package static func isDICOM(_ url: URL) -> Bool {
     (try? FileBytes(contentsOf: url)).map(DICOM.hasPrefix) ?? false
   }
 }

@@ -1,18 +1,18 @@
 import Foundation
 
 /// A problem with a file, in one line: `FILE: REASON`.
-public struct ImageFileError: Error, CustomStringConvertible, Equatable, Sendable {
+package struct ImageFileError: Error, CustomStringConvertible, Equatable, Sendable {
   /// The file's path; for an array in an archive, `PATH: NAME`.
-  public let file: String
+  package let file: String
 
-  public let reason: String
+  package let reason: String
 
-  public init(file: String, reason: String) {
+  package init(file: String, reason: String) {
     self.file = file
     self.reason = reason
   }
 
-  public var description: String { "\(file): \(reason)".inOneLine }
+  package var description: String { "\(file): \(reason)".inOneLine }
 }
 
 extension String {

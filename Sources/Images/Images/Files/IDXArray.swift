@@ -1,11 +1,11 @@
 import Foundation
 
 /// An array of bytes in MNIST's file format, with one to four axes, optionally compressed by gzip.
-public struct IDXArray: Sendable {
-  public let shape: [Int]
-  public let bytes: Data
+package struct IDXArray: Sendable {
+  package let shape: [Int]
+  package let bytes: Data
 
-  public init(contentsOf url: URL) throws(ImageFileError) {
+  package init(contentsOf url: URL) throws(ImageFileError) {
     let file = try FileBytes(contentsOf: url)
     guard file.hasBytes([0x1F, 0x8B]) else {
       shape = try Self.shape(file)

@@ -2,40 +2,40 @@ import CImageFormats
 import Foundation
 
 /// An image from a file of any supported format, upright and without transparency.
-public struct DecodedImage: Sendable {
+package struct DecodedImage: Sendable {
   /// The number of images of this size in a DICOM or TIFF file, which are the slices of a volume.
-  public private(set) var frameCount = 1
+  package private(set) var frameCount = 1
 
-  public var height: Int
-  public var width: Int
+  package var height: Int
+  package var width: Int
 
   /// 1 (gray) or 3 (red, green, blue).
-  public var channels: Int
+  package var channels: Int
 
   /// The value of white, 255 or 65,535, if the file's type defines it; `nil` for measurements, as in gray DICOM files.
-  public var whiteLevel: Int?
+  package var whiteLevel: Int?
 
   /// Black and white, if a DICOM file states them.
-  public var displayWindow: ClosedRange<Double>?
+  package var displayWindow: ClosedRange<Double>?
 
-  public var origin = FileOrigin()
+  package var origin = FileOrigin()
 
   /// Of the file, upright: larger than `height` and `width` if the image was reduced while it was decoded.
-  public var fullHeight: Int
+  package var fullHeight: Int
 
-  public var fullWidth: Int
+  package var fullWidth: Int
 
   /// frameCount x height x width x channels.
-  public var values: [Float]
+  package var values: [Float]
 
   /// Of a PNG or BMP file: the red, green and blue of each index, blended with black.
-  public internal(set) var palette: [UInt8]?
+  package internal(set) var palette: [UInt8]?
 
   /// How rows and columns must be turned, 1 to 8 as defined by EXIF and TIFF; 0 and 1 are upright.
   private var orientation = 0
 
   /// Whether compression has changed the values of a mask.
-  public var isJPEG: Bool { origin.quantization > 0 }
+  package var isJPEG: Bool { origin.quantization > 0 }
 
   init(height: Int, width: Int, channels: Int, whiteLevel: Int?, values: [Float]) {
     self.height = height
@@ -49,22 +49,22 @@ public struct DecodedImage: Sendable {
 }
 
 /// What a file states of the origin of its image. Texts are empty if it states nothing.
-public struct FileOrigin: Sendable, Equatable {
+package struct FileOrigin: Sendable, Equatable {
   /// In a DICOM file.
-  public var patient = ""
+  package var patient = ""
 
-  public var study = ""
+  package var study = ""
 
   /// The manufacturer and the model of the camera or scanner.
-  public var device = ""
+  package var device = ""
 
   /// Begins with the year.
-  public var date = ""
+  package var date = ""
 
   /// The sum of a JPEG file's quantization table, which is larger for stronger compression; 0 for other formats.
-  public var quantization = 0
+  package var quantization = 0
 
-  public init() {}
+  package init() {}
 
   fileprivate init(_ image: heatsweep_image) {
     patient = String(cArray: image.patient)
@@ -79,14 +79,14 @@ public struct FileOrigin: Sendable, Equatable {
 ///
 /// Images are rotated as their metadata (EXIF, or TIFF's own field) requires, so that they match masks drawn on the
 /// displayed image. Transparent pixels are blended with black: images that look the same have the same values.
-public enum ImageDecoder {
+package enum ImageDecoder {
   private static let formats = imageFileFormats.compactMap { $0 as? any DecodableImageFormat.Type }
-  public static let fileExtensions = formats.flatMap { $0.fileExtensions }
+  package static let fileExtensions = formats.flatMap { $0.fileExtensions }
 
   /// - Parameter target: the size to which the caller will resize the image. JPEG files, and large PNG and TIFF files,
   ///   are decoded at 1/2, 1/4 or 1/8 of their size if that is still at least twice as large, which takes less time and
   ///   memory. `nil` for the full size.
-  public static func read(
+  package static func read(
     _ url: URL, reducingTo target: (height: Int, width: Int)? = nil
   ) throws(ImageFileError) -> DecodedImage {
     guard let target else { return try image(FileBytes(contentsOf: url)) }
@@ -94,25 +94,25 @@ public enum ImageDecoder {
     return try image(FileBytes(contentsOf: url), minSize)
   }
 
-  public static func read(_ data: Data, file: String) throws(ImageFileError) -> DecodedImage {
+  package static func read(_ data: Data, file: String) throws(ImageFileError) -> DecodedImage {
     try image(FileBytes(data, file: file))
   }
 
   /// Reads a mask with the values that the file stores: gray values, palette indices, or colors from 0 to 255. Pixels
   /// that are more than half transparent are 0.
   /// - Parameter minSize: large masks may be reduced to this size.
-  public static func readMask(
+  package static func readMask(
     _ url: URL, minSize: (height: Int, width: Int) = (0, 0)
   ) throws(ImageFileError) -> DecodedImage {
     try mask(FileBytes(contentsOf: url), minSize)
   }
 
-  public static func readMask(_ data: Data, file: String) throws(ImageFileError) -> DecodedImage {
+  package static func readMask(_ data: Data, file: String) throws(ImageFileError) -> DecodedImage {
     try mask(FileBytes(data, file: file))
   }
 
   /// Keeps freed memory for the next image, which saves a third of the time.
-  public static func withReusedMemory<Result>(_ decodeImages: () throws -> Result) rethrows -> Result {
+  package static func withReusedMemory<Result>(_ decodeImages: () throws -> Result) rethrows -> Result {
     heatsweep_keep_freed_memory()
     defer { heatsweep_release_freed_memory() }
     return try decodeImages()
@@ -234,7 +234,7 @@ extension DecodedImage {
   }
 
   /// Divides values of all frames, such as `values`, into those of each frame.
-  public func frames<Value>(of values: [Value]) -> [[Value]] {
+  package func frames<Value>(of values: [Value]) -> [[Value]] {
     let length = values.count / frameCount
     return frameCount == 1 ? [values] : (0..<frameCount).map { Array(values[$0 * length..<($0 + 1) * length]) }
   }

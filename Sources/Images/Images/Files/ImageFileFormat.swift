@@ -2,7 +2,7 @@ import CImageFormats
 
 /// A format of image files. Everything about it stands beside its decoder. To add one, write a new file, and add the
 /// type to `imageFileFormats`. Its extensions no longer belong in `unsupportedFileExtensions`.
-public protocol ImageFileFormat: Sendable {
+package protocol ImageFileFormat: Sendable {
   /// In errors and help texts, such as `PNG`.
   static var name: String { get }
 
@@ -20,7 +20,7 @@ protocol DecodableImageFormat: ImageFileFormat {
 }
 
 /// All formats of image files, in the order in which they are listed.
-public let imageFileFormats: [any ImageFileFormat.Type] = [
+package let imageFileFormats: [any ImageFileFormat.Type] = [
   PNG.self, JPEG.self, TIFF.self, WebP.self, BMP.self, DICOM.self, PNM.self, NumPyArray.self, Volume.self,
 ]
 

@@ -3,16 +3,16 @@ import Foundation
 /// A NumPy array: a `.npy` file or an entry of a `.npz` file. Elements are read from the file on demand.
 ///
 /// Supported are bool, integers of 8 to 64 bits, floats of 16 to 64 bits and strings (`S` and `U`).
-public struct NumPyArray: ImageFileFormat {
-  public static let name = "NumPy"
-  public static let fileExtensions = ["npy"]
+package struct NumPyArray: ImageFileFormat {
+  package static let name = "NumPy"
+  package static let fileExtensions = ["npy"]
 
-  public var shape: [Int] { header.shape }
+  package var shape: [Int] { header.shape }
 
   /// The file's path and, for an array in an archive, its name.
-  public var file: String { bytes.file }
+  package var file: String { bytes.file }
 
-  public var isString: Bool {
+  package var isString: Bool {
     if case .number = header.element {
       false
     } else {
@@ -20,7 +20,7 @@ public struct NumPyArray: ImageFileFormat {
     }
   }
 
-  public var isUInt8: Bool {
+  package var isUInt8: Bool {
     if case .number(let format) = header.element {
       format.kind == .uint8
     } else {
@@ -32,12 +32,12 @@ public struct NumPyArray: ImageFileFormat {
   private let bytes: FileBytes
 
   /// The file must not change while the array is in use.
-  public init(contentsOf url: URL) throws(ImageFileError) {
+  package init(contentsOf url: URL) throws(ImageFileError) {
     try self.init(FileBytes(contentsOf: url))
   }
 
   /// - Parameter file: its name in errors.
-  public init(data: Data, file: String) throws(ImageFileError) {
+  package init(data: Data, file: String) throws(ImageFileError) {
     try self.init(FileBytes(data, file: file))
   }
 
@@ -47,7 +47,7 @@ public struct NumPyArray: ImageFileFormat {
   }
 
   /// Of entry `index` along the first axis, in C order, rounded to `Float`; at most 2^28.
-  public func numbers(at index: Int) throws(ImageFileError) -> [Float] {
+  package func numbers(at index: Int) throws(ImageFileError) -> [Float] {
     guard let entryCount = shape.first, index >= 0, index < entryCount else {
       throw bytes.failure("expected an entry \(index), found the shape \(Self.description(of: shape))")
     }
@@ -56,12 +56,12 @@ public struct NumPyArray: ImageFileFormat {
   }
 
   /// In C order, at most 2^28. Integers beyond 2^53 are rounded.
-  public func numbers() throws(ImageFileError) -> [Double] {
+  package func numbers() throws(ImageFileError) -> [Double] {
     try decode(0..<header.count)
   }
 
   /// In C order, at most 2^24. Bytes (`S`) must be UTF-8. Padding zeros are removed.
-  public func strings() throws(ImageFileError) -> [String] {
+  package func strings() throws(ImageFileError) -> [String] {
     guard isString else { throw bytes.failure("expected strings, found numbers") }
     guard header.count <= Limits.strings else {
       throw bytes.failure("expected at most \(Limits.strings) strings, found the shape \(Self.description(of: shape))")
@@ -148,19 +148,19 @@ extension NumPyArray {
 }
 
 /// The arrays of a `.npz` file, compressed or not.
-public struct NumPyArchive: Sendable {
+package struct NumPyArchive: Sendable {
   /// In file order, without `.npy`. Other entries of the archive are ignored.
-  public let names: [String]
+  package let names: [String]
 
   private let entries: [String: ZipEntry]
   private let bytes: FileBytes
 
   /// The file must not change while the archive or its arrays are in use.
-  public init(contentsOf url: URL) throws(ImageFileError) {
+  package init(contentsOf url: URL) throws(ImageFileError) {
     try self.init(FileBytes(contentsOf: url))
   }
 
-  public init(data: Data, file: String) throws(ImageFileError) {
+  package init(data: Data, file: String) throws(ImageFileError) {
     try self.init(FileBytes(data, file: file))
   }
 
@@ -181,7 +181,7 @@ public struct NumPyArchive: Sendable {
 
   /// Verifies the array's checksum. Errors name it `FILE: NAME`. A compressed array, of at most 2 GiB, is decompressed
   /// into memory; elements of an uncompressed array are read on demand.
-  public func array(_ name: String) throws(ImageFileError) -> NumPyArray {
+  package func array(_ name: String) throws(ImageFileError) -> NumPyArray {
     guard let entry = entries[name] else {
       let available = names.isEmpty ? "none" : names.prefix(20).map(\.quoted).joined(separator: ", ")
       throw bytes.failure("no array \(name.quoted); the archive contains \(available)")

@@ -1,8 +1,8 @@
 import Foundation
 
 /// Writes NumPy files in C order.
-public enum NumPyWriter {
-  public static func npy(shape: [Int], floats: [Float]) -> Data {
+package enum NumPyWriter {
+  package static func npy(shape: [Int], floats: [Float]) -> Data {
     precondition(Limits.product(shape) == floats.count, "expected values for the shape \(shape), found \(floats.count)")
     return npy(shape: shape, type: "<f4", floats.withUnsafeBytes { Data($0) })
   }

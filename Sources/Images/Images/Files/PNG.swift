@@ -16,8 +16,8 @@ enum PNG: DecodableImageFormat {
 }
 
 /// Writes PNG files of 8 bits per sample.
-public enum PNGWriter {
-  public enum ColorType: Sendable {
+package enum PNGWriter {
+  package enum ColorType: Sendable {
     case gray, rgb
 
     var channels: Int { self == .rgb ? 3 : 1 }
@@ -25,7 +25,7 @@ public enum PNGWriter {
 
   /// - Parameter pixels: height x width x 1 (gray) or 3 (RGB).
   /// - Throws: `ImageFileError` if there are no pixels, or their number does not match the size.
-  public static func encode(
+  package static func encode(
     _ pixels: [UInt8], width: Int, height: Int, as colorType: ColorType
   ) throws(ImageFileError) -> Data {
     guard width > 0, height > 0, pixels.count == Limits.product([height, width, colorType.channels]) else {

@@ -4,18 +4,18 @@ import Foundation
 ///
 /// Voxels are decoded on demand and scaled as the file says (`scl_slope`, `scl_inter`), without reorientation or
 /// resampling. NIfTI-2, pairs of `.hdr` and `.img`, complex numbers and colors are rejected.
-public struct Volume: ImageFileFormat {
-  public static let name = "NIfTI"
-  public static let fileExtensions = ["nii", "nii.gz"]
+package struct Volume: ImageFileFormat {
+  package static let name = "NIfTI"
+  package static let fileExtensions = ["nii", "nii.gz"]
 
   /// Voxels along i (fastest), j, k and time.
   private let extents: [Int]
 
   /// Of neighbors along i, j and k in millimeters; 1 if the file states none for a dimension of one voxel.
-  public let spacing: (x: Double, y: Double, z: Double)
+  package let spacing: (x: Double, y: Double, z: Double)
 
   /// `nil` if the file states no position.
-  public let affine: VoxelAffine?
+  package let affine: VoxelAffine?
 
   private let format: NumberFormat
 
@@ -27,22 +27,22 @@ public struct Volume: ImageFileFormat {
   private let voxels: FileBytes
 
   /// Along i.
-  public var width: Int { extents[0] }
+  package var width: Int { extents[0] }
 
   /// Along j.
-  public var height: Int { extents[1] }
+  package var height: Int { extents[1] }
 
   /// Along k.
-  public var sliceCount: Int { extents[2] }
+  package var sliceCount: Int { extents[2] }
 
-  public var frameCount: Int { extents[3] }
+  package var frameCount: Int { extents[3] }
 
   /// At most 2^28 voxels. The file must not change while the volume is in use.
-  public init(contentsOf url: URL) throws(ImageFileError) {
+  package init(contentsOf url: URL) throws(ImageFileError) {
     try self.init(FileBytes(contentsOf: url))
   }
 
-  public init(data: Data, file: String) throws(ImageFileError) {
+  package init(data: Data, file: String) throws(ImageFileError) {
     try self.init(FileBytes(data, file: file))
   }
 
@@ -72,7 +72,7 @@ public struct Volume: ImageFileFormat {
   }
 
   /// height x width: row j, column i.
-  public func slice(_ k: Int, frame: Int) -> [Float] {
+  package func slice(_ k: Int, frame: Int) -> [Float] {
     precondition((0..<sliceCount).contains(k) && (0..<frameCount).contains(frame), "the slice or frame does not exist")
     let start = (frame * sliceCount + k) * height * width
     guard slope != 1 || intercept != 0 else { return decode(from: start) }

@@ -1,9 +1,9 @@
 /// The position of a volume's voxels in space: millimeters to the patient's right, front and top ("RAS+").
-public struct VoxelAffine: Sendable, Equatable {
+package struct VoxelAffine: Sendable, Equatable {
   /// From a voxel to its neighbor along i, j and k.
-  public let steps: [SIMD3<Double>]
+  package let steps: [SIMD3<Double>]
 
-  public let origin: SIMD3<Double>
+  package let origin: SIMD3<Double>
 
   /// - Returns: `nil` if a step is zero, if two steps are almost parallel, or if a number is not finite.
   init?(steps: [SIMD3<Double>], origin: SIMD3<Double>) {
@@ -25,21 +25,21 @@ public struct VoxelAffine: Sendable, Equatable {
 }
 
 /// The permutation and flips of axes that align one volume with another volume.
-public struct VoxelOrder: Sendable, Equatable {
+package struct VoxelOrder: Sendable, Equatable {
   /// For i, j and k of the other volume, the parallel axis of the aligned volume.
-  public let axes: [Int]
+  package let axes: [Int]
 
   /// Whether these axes run in opposite directions.
-  public let isReversed: [Bool]
+  package let isReversed: [Bool]
 
   /// For axes that count as parallel.
   private static let minCosine = 0.95
 
   private static let permutations = [[0, 1, 2], [1, 0, 2], [0, 2, 1], [2, 1, 0], [1, 2, 0], [2, 0, 1]]
-  public static let asStored = VoxelOrder(axes: [0, 1, 2], isReversed: [false, false, false])
+  package static let asStored = VoxelOrder(axes: [0, 1, 2], isReversed: [false, false, false])
 
   /// - Returns: `nil` if flips and permutations of axes cannot align the volumes.
-  public init?(aligning volume: VoxelAffine, to other: VoxelAffine) {
+  package init?(aligning volume: VoxelAffine, to other: VoxelAffine) {
     let cosines = other.steps.map { step in volume.steps.map { VoxelAffine.cosine(step, $0) } }
     let matchingAxes = Self.permutations.first { axes in
       axes.enumerated().allSatisfy { abs(cosines[$0][$1]) >= Self.minCosine }
@@ -56,7 +56,7 @@ public struct VoxelOrder: Sendable, Equatable {
   /// - Parameters:
   ///   - slices: along k, each with rows j and columns i.
   ///   - extents: voxels along i, j and k.
-  public func apply<Value>(to slices: [[Value]], extents: [Int]) -> (slices: [[Value]], extents: [Int]) {
+  package func apply<Value>(to slices: [[Value]], extents: [Int]) -> (slices: [[Value]], extents: [Int]) {
     guard self != .asStored else { return (slices, extents) }
     // The stored voxel that becomes the first one, and the steps between stored voxels along i, j and k.
     var first = SIMD3<Int>.zero
@@ -89,7 +89,7 @@ extension VoxelAffine {
   /// the same point.
   /// - Returns: `order` is `nil` if flips and permutations of axes cannot align the volumes. `isKnown` is `false` if
   ///   only one volume has a position.
-  public static func order(
+  package static func order(
     aligning affine: VoxelAffine?, extents: [Int], to other: VoxelAffine?
   ) -> (order: VoxelOrder?, isKnown: Bool) {
     guard let affine, let other else { return (.asStored, affine == nil && other == nil) }

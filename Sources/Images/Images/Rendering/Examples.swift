@@ -1,49 +1,49 @@
 /// An image of a study with its mask, shown as an example of its class.
-public struct ExampleImage: Sendable, Equatable {
-  public var experiment: String
-  public var className: String
-  public var format: ImageFormat
+package struct ExampleImage: Sendable, Equatable {
+  package var experiment: String
+  package var className: String
+  package var format: ImageFormat
 
   /// In 8 bits, height x width x channels.
-  public var pixels: [UInt8]
+  package var pixels: [UInt8]
 
   /// height x width.
-  public var mask: [UInt8]
+  package var mask: [UInt8]
 }
 
 /// A model's heatmap for one image.
-public struct ExampleMap: Sendable, Equatable {
+package struct ExampleMap: Sendable, Equatable {
   /// The rank among all test images by the fraction of the heatmap in the region `inside`.
-  public enum Rank: String, Sendable, CaseIterable {
+  package enum Rank: String, Sendable, CaseIterable {
     case best, median, worst
   }
 
-  public var experiment: String
-  public var arm: String
-  public var trialID: String
+  package var experiment: String
+  package var arm: String
+  package var trialID: String
 
   /// The index among the model's test images.
-  public var image = 0
+  package var image = 0
 
-  public var className: String
-  public var format: ImageFormat
+  package var className: String
+  package var format: ImageFormat
 
   /// In 8 bits, height x width x channels.
-  public var pixels: [UInt8]
+  package var pixels: [UInt8]
 
   /// height x width.
-  public var mask: [UInt8]
+  package var mask: [UInt8]
 
   /// The attribution map upsampled to height x width, with negative values set to 0.
-  public var map: [Float]
+  package var map: [Float]
 
   /// `nil` for the example of a class, which is the same image for all arms.
-  public var rank: Rank?
+  package var rank: Rank?
 
   /// The wrong prediction with its probability, such as `dog 98 %`, if the image is an example of an error.
-  public var error: String?
+  package var error: String?
 
-  public init(
+  package init(
     experiment: String, arm: String, trialID: String, className: String, format: ImageFormat, pixels: [UInt8],
     mask: [UInt8], map: [Float], rank: Rank? = nil, error: String? = nil
   ) {
@@ -61,13 +61,13 @@ public struct ExampleMap: Sendable, Equatable {
 }
 
 extension ExampleImage {
-  public init(_ example: ExampleMap) {
+  package init(_ example: ExampleMap) {
     self.init(
       experiment: example.experiment, className: example.className, format: example.format, pixels: example.pixels,
       mask: example.mask)
   }
 
-  public static func samples(of dataset: ImageDataset, experiment: String, perClass: Int) -> [ExampleImage] {
+  package static func samples(of dataset: ImageDataset, experiment: String, perClass: Int) -> [ExampleImage] {
     dataset.format.classes.indices.flatMap { classIndex in
       (0..<dataset.count).filter { dataset.classIndices[$0] == classIndex }.prefix(perClass).map { index in
         ExampleImage(

@@ -24,14 +24,14 @@ extension StudyReport {
   private static let maxCaveatCount = 3
 
   /// The most important ones, which stand right below the verdict.
-  public var caveats: [String] { Array(texts(.caveat).prefix(Self.maxCaveatCount)) }
+  package var caveats: [String] { Array(texts(.caveat).prefix(Self.maxCaveatCount)) }
 
   /// These are among the limitations.
   var furtherCaveats: [String] { Array(texts(.caveat).dropFirst(Self.maxCaveatCount)) }
 
   private var isVerdictExternal: Bool { verdict?.metric.scope.contains(.external) == true }
 
-  public var warnings: [String] { texts(.warning) }
+  package var warnings: [String] { texts(.warning) }
 
   func texts(_ kinds: Remark.Kind...) -> [String] {
     remarks.filter { kinds.contains($0.kind) }.map(\.text)

@@ -5,14 +5,14 @@ import Statistics
 import Studies
 
 /// A warning about a custom dataset, with the experiments that use the dataset.
-public struct DataWarning: Sendable, Equatable {
-  public var experiments: [String]
-  public var warning: DatasetWarning
+package struct DataWarning: Sendable, Equatable {
+  package var experiments: [String]
+  package var warning: DatasetWarning
 
   /// Whether the text only says how the dataset was read, as `DatasetSummary.grouping` does.
   var isNotice: Bool
 
-  public init(experiments: [String], warning: DatasetWarning, isNotice: Bool = false) {
+  package init(experiments: [String], warning: DatasetWarning, isNotice: Bool = false) {
     self.experiments = experiments
     self.warning = warning
     self.isNotice = isNotice

@@ -6,7 +6,7 @@ extension StudyReport {
   /// - Parameters:
   ///   - directory: the output directory, for the next command.
   ///   - studyFile: the same for the study file.
-  public func summary(directory: String = "DIRECTORY", studyFile: String = "STUDY") -> [String] {
+  package func summary(directory: String = "DIRECTORY", studyFile: String = "STUDY") -> [String] {
     guard let verdict, !isInterim else { return [finding] }
     let table = VerdictTable(verdict)
     let others = analysis.verdicts.dropFirst().map { "\($0.experiment.name): \($0.sentence(counts: analysis.counts))" }

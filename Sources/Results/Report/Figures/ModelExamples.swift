@@ -4,18 +4,18 @@ import Studies
 
 /// The example heatmaps that a report shows, from the files that workers have saved: those of each arm's `medianModel`
 /// and, if an experiment has only one arm, its errors.
-public struct ModelExamples: Sendable {
-  public private(set) var images: [ExampleImage] = []
-  public private(set) var maps: [ExampleMap] = []
+package struct ModelExamples: Sendable {
+  package private(set) var images: [ExampleImage] = []
+  package private(set) var maps: [ExampleMap] = []
 
   /// The regions that a model of each arm predicts, for the arms that do.
-  public private(set) var regions: [RegionExample] = []
+  package private(set) var regions: [RegionExample] = []
 
   /// Warnings about files that couldn't be read, one line each; their pictures are missing.
-  public private(set) var warnings: [String] = []
+  package private(set) var warnings: [String] = []
 
   /// - Parameter models: the directory with a folder for each trained trial.
-  public init(records: [TrialRecord], study: Study, models: URL, externalTests: [ExternalTest] = []) {
+  package init(records: [TrialRecord], study: Study, models: URL, externalTests: [ExternalTest] = []) {
     // Earlier versions have saved no examples.
     let saved = records.filter { FileManager.default.fileExists(atPath: $0.examplesFile(in: models).path) }
     for experiment in study.experiments {
@@ -176,7 +176,7 @@ extension Collection where Element == TrialRecord {
 extension Sequence where Element == TrialRecord {
   /// The included model with the median fraction of its HiResCAM heatmap inside the mask or, without masks, with the
   /// median test accuracy (lower of two).
-  public func medianModel(experiment: String, arm: String) -> TrialRecord? {
+  package func medianModel(experiment: String, arm: String) -> TrialRecord? {
     medianModel(experiment: experiment, arm: arm, by: .hirescamInside)
       ?? medianModel(experiment: experiment, arm: arm, by: .testAccuracy)
   }

@@ -2,7 +2,7 @@ import Images
 import Studies
 
 /// A test image with the region that a model has predicted.
-public struct RegionExample: Sendable, Equatable {
+package struct RegionExample: Sendable, Equatable {
   let experiment: String
   let arm: String
   let trialID: String

@@ -3,12 +3,12 @@ import Mitigations
 import Networks
 
 /// The configuration of several trainings, the arm's trials. The arms of an experiment are compared with each other.
-public struct Arm: Codable, Sendable, Equatable {
-  public var name: String
-  public var classificationLoss: ClassificationLossKind
+package struct Arm: Codable, Sendable, Equatable {
+  package var name: String
+  package var classificationLoss: ClassificationLossKind
 
   /// The methods against shortcuts, all of which are applied; empty to train with the classification loss alone.
-  public var mitigations: [MitigationSettings] {
+  package var mitigations: [MitigationSettings] {
     get { mitigation?.items ?? [] }
     set { mitigation = MitigationList(newValue) }
   }
@@ -16,61 +16,61 @@ public struct Arm: Codable, Sendable, Equatable {
   private var mitigation: MitigationList?
 
   /// The index of the mitigation that the study file calls `recommended`; `nil` if it names all.
-  public var recommendedIndex: Int?
+  package var recommendedIndex: Int?
 
-  public var trainableLayers: TrainableLayers
-  public var optimizer: OptimizerKind
+  package var trainableLayers: TrainableLayers
+  package var optimizer: OptimizerKind
 
   /// Trial k has the same rate in all matched arms (see `Experiment.areMatched`).
-  public var learningRate: LearningRateSampler
+  package var learningRate: LearningRateSampler
 
-  public var learningRateSchedule: LearningRateSchedule
+  package var learningRateSchedule: LearningRateSchedule
 
   /// The number of epochs; the maximum with `patience`.
-  public var epochs: Int
+  package var epochs: Int
 
   /// Training ends after this many epochs without a higher `EpochResult.selectionAccuracy`; `nil` for all epochs.
-  public var patience: Int?
+  package var patience: Int?
 
-  public var keep = KeptEpoch.last
-  public var batchSize: Int
+  package var keep = KeptEpoch.last
+  package var batchSize: Int
 
   /// `nil` means `.batch`.
-  public var batchNorm: BatchNormMode?
+  package var batchNorm: BatchNormMode?
 
-  public var classWeights: ClassWeights?
+  package var classWeights: ClassWeights?
 
   /// The fraction of each label that is distributed over all classes, 0...1; `nil` for none.
-  public var labelSmoothing: Double?
+  package var labelSmoothing: Double?
 
-  public var weightDecay: Double?
+  package var weightDecay: Double?
 
   /// The learning rates of layers, relative to that of the trial; `nil` if all have the same.
-  public var learningRateMultipliers: [LearningRateMultiplier]?
+  package var learningRateMultipliers: [LearningRateMultiplier]?
 
   /// The norm to which larger gradients of a step are scaled; `nil` for no maximum.
-  public var maxGradientNorm: Double?
+  package var maxGradientNorm: Double?
 
   /// The initial weights, if the arms of the experiment differ in them; `nil` for those of the experiment.
-  public var initialWeights: InitialWeights?
+  package var initialWeights: InitialWeights?
 
   /// `nil` means `.nearZero`.
-  public var lastLayerInit: LastLayerInit?
+  package var lastLayerInit: LastLayerInit?
 
   /// The decay of the `WeightAverage` that is evaluated and saved; `nil` for the weights of the last step.
-  public var averageDecay: Double?
+  package var averageDecay: Double?
 
   /// `nil` if all arms have the model, the target layers and the augmentation of the experiment.
-  public var model: ArmModel?
+  package var model: ArmModel?
 
   /// Settings that are sampled for each replicate; `nil` for none. Their properties have the upper bounds, except in
   /// the arm of a trial.
-  public var ranges: [SettingRange]?
+  package var ranges: [SettingRange]?
 
   /// `nil` if the arm has no lists of values in the study file.
-  public var sweep: ArmSweep?
+  package var sweep: ArmSweep?
 
-  public init(
+  package init(
     name: String, classificationLoss: ClassificationLossKind = .crossEntropy, mitigations: [MitigationSettings] = [],
     trainableLayers: TrainableLayers = .all, optimizer: OptimizerKind = .adam,
     learningRate: LearningRateSampler = .grid([]), learningRateSchedule: LearningRateSchedule = .constant,
@@ -89,9 +89,9 @@ public struct Arm: Codable, Sendable, Equatable {
 }
 
 /// The initial weights of an arm's models.
-public struct InitialWeights: Codable, Sendable, Equatable {
-  public var file: WeightsFile?
-  public var inputNormalization: InputNormalization?
+package struct InitialWeights: Codable, Sendable, Equatable {
+  package var file: WeightsFile?
+  package var inputNormalization: InputNormalization?
 }
 
 extension Arm {
@@ -112,7 +112,7 @@ extension Arm {
 }
 
 /// The classification term of a loss.
-public enum ClassificationLossKind: String, Codable, Sendable, CaseIterable {
+package enum ClassificationLossKind: String, Codable, Sendable, CaseIterable {
   case crossEntropy = "cross_entropy"
 
   /// Cross-entropy of sigmoid(logits) divided by their sum: used in the paper (see `README.md`) without a heatmap term.
@@ -123,7 +123,7 @@ public enum ClassificationLossKind: String, Codable, Sendable, CaseIterable {
 }
 
 /// The initial weights of the layer that computes the logits. Both kinds are the same random numbers, on another scale.
-public enum LastLayerInit: String, Codable, Sendable, CaseIterable {
+package enum LastLayerInit: String, Codable, Sendable, CaseIterable {
   /// Within ±0.0001. A heatmap loss that ignores the scale of maps then has a far larger gradient than the
   /// classification loss at first, and places the maps before the classes are learned.
   case nearZero = "near_zero"
@@ -133,7 +133,7 @@ public enum LastLayerInit: String, Codable, Sendable, CaseIterable {
 }
 
 /// The statistics that batch normalization uses in training.
-public enum BatchNormMode: String, Codable, Sendable, CaseIterable {
+package enum BatchNormMode: String, Codable, Sendable, CaseIterable {
   /// Those of each batch, which also update the running statistics.
   case batch
 
@@ -141,7 +141,7 @@ public enum BatchNormMode: String, Codable, Sendable, CaseIterable {
   case frozen
 }
 
-public enum OptimizerKind: String, Codable, Sendable, CaseIterable {
+package enum OptimizerKind: String, Codable, Sendable, CaseIterable {
   /// Adam (Kingma and Ba, 2015) with the default decay rates.
   case adam
 
@@ -156,8 +156,8 @@ public enum OptimizerKind: String, Codable, Sendable, CaseIterable {
 }
 
 /// A linear warm-up, in which the moment estimates of Adam improve, then a constant learning rate or a decay to zero.
-public struct LearningRateSchedule: Codable, Sendable, Equatable {
-  public enum Decay: String, Codable, Sendable, CaseIterable {
+package struct LearningRateSchedule: Codable, Sendable, Equatable {
+  package enum Decay: String, Codable, Sendable, CaseIterable {
     case none
     case linear
 
@@ -166,19 +166,19 @@ public struct LearningRateSchedule: Codable, Sendable, Equatable {
   }
 
   /// The fraction of all steps, 0...1, over which the rate rises linearly to the trial's learning rate.
-  public var warmupRatio: Double
+  package var warmupRatio: Double
 
-  public var decay: Decay
+  package var decay: Decay
 
-  public init(warmupRatio: Double, decay: Decay) {
+  package init(warmupRatio: Double, decay: Decay) {
     self.warmupRatio = warmupRatio
     self.decay = decay
   }
 
-  public static let constant = LearningRateSchedule(warmupRatio: 0, decay: .none)
+  package static let constant = LearningRateSchedule(warmupRatio: 0, decay: .none)
 
   /// The factor of the trial's learning rate in a step, above 0 and at most 1. Steps are counted over all epochs.
-  public func factor(step: Int, of stepCount: Int) -> Double {
+  package func factor(step: Int, of stepCount: Int) -> Double {
     let warmupSteps = Int((warmupRatio * Double(stepCount)).rounded())
     if step < warmupSteps { return Double(step + 1) / Double(warmupSteps + 1) }
     // 0 in the first step after the warm-up, and below 1 in the last step.

@@ -1,16 +1,16 @@
 /// The settings of an experiment that its arms override, if they differ in them.
-public struct ArmModel: Codable, Sendable, Equatable {
-  public var kind: ModelKind
+package struct ArmModel: Codable, Sendable, Equatable {
+  package var kind: ModelKind
 
   /// `nil` for the network's default.
-  public var targetLayers: [String]?
+  package var targetLayers: [String]?
 
-  public var augmentation: Augmentation?
+  package var augmentation: Augmentation?
 }
 
 extension Experiment {
   /// The experiment with only this arm, and with the arm's model.
-  public func reduced(to arm: Arm) -> Experiment {
+  package func reduced(to arm: Arm) -> Experiment {
     var experiment = self
     experiment.arms = [arm]
     experiment.inputNormalization = inputNormalization(of: arm)

@@ -1,7 +1,7 @@
 import Mitigations
 
 /// A setting in which arms can differ. Those with `requiresMitigation` are properties of `MitigationSettings`.
-public enum ArmSetting: CaseIterable, Sendable {
+package enum ArmSetting: CaseIterable, Sendable {
   case classificationLoss, classWeights, labelSmoothing
   case mitigation, attributionMethod, targetLayers, targetClass, fill, mask, startEpoch, mitigationWeight
   case initialWeights, lastLayerInit, trainableLayers, batchNorm
@@ -10,13 +10,13 @@ public enum ArmSetting: CaseIterable, Sendable {
   case model, heatmapLayers, augmentation
 
   /// Whether the setting configures the mitigation, and is undefined for arms without one.
-  public var requiresMitigation: Bool {
+  package var requiresMitigation: Bool {
     [.attributionMethod, .targetLayers, .targetClass, .fill, .mask, .startEpoch, .mitigationWeight].contains(self)
   }
 }
 
 extension Arm {
-  public func hasSame(_ setting: ArmSetting, as other: Arm) -> Bool {
+  package func hasSame(_ setting: ArmSetting, as other: Arm) -> Bool {
     func agree(on value: (MitigationSettings) -> some Equatable) -> Bool {
       mitigations.map(value) == other.mitigations.map(value)
     }
@@ -57,7 +57,7 @@ extension Arm {
 
   /// Settings in which two arms differ. If they have different numbers of mitigations, the settings of these aren't
   /// listed separately.
-  public func differences(from other: Arm) -> [ArmSetting] {
+  package func differences(from other: Arm) -> [ArmSetting] {
     let hasOtherCount = mitigations.count != other.mitigations.count
     return ArmSetting.allCases.filter { !hasSame($0, as: other) && !(hasOtherCount && $0.requiresMitigation) }
   }

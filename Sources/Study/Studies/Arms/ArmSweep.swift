@@ -1,24 +1,24 @@
 /// The origin of an arm that is one combination of the listed values of some settings.
-public struct ArmSweep: Codable, Sendable, Equatable {
+package struct ArmSweep: Codable, Sendable, Equatable {
   /// One of the listed values of a setting.
-  public struct Value: Codable, Sendable, Hashable {
+  package struct Value: Codable, Sendable, Hashable {
     /// A field of the study file, such as `batch_size` or `mitigation.weight`.
-    public var setting: String
+    package var setting: String
 
     /// As in the study file.
-    public var text: String
+    package var text: String
   }
 
   /// The name of the arm in the study file; empty if the file has no `arms`.
-  public var baseName: String
+  package var baseName: String
 
   /// At least one.
-  public var values: [Value]
+  package var values: [Value]
 }
 
 extension Arm {
   /// The name in the study file, which the arms of all combinations share.
-  public var baseName: String { sweep?.baseName ?? name }
+  package var baseName: String { sweep?.baseName ?? name }
 
   /// Whether the settings that are swept in both arms have the same values.
   func agreesInSweptValues(with other: Arm) -> Bool {

@@ -1,7 +1,7 @@
 import Documents
 
 /// The weights of the classes in the training loss, a weighted mean over each batch. Only their ratios matter.
-public enum ClassWeights: Codable, Sendable, Equatable {
+package enum ClassWeights: Codable, Sendable, Equatable {
   /// With n images in k classes, a class of m images has the weight n / (k m).
   case balanced
 

@@ -1,5 +1,5 @@
 /// The epoch whose weights are tested and saved: the field `keep`.
-public enum KeptEpoch: String, Codable, Sendable, CaseIterable {
+package enum KeptEpoch: String, Codable, Sendable, CaseIterable {
   case last
 
   /// The epoch with the highest `EpochResult.selectionAccuracy`.
@@ -12,7 +12,7 @@ extension Arm {
   package var comparesEpochs: Bool { keep == .best || patience != nil }
 
   /// Whether training ends after the epochs with these results.
-  public func isComplete(after results: [EpochResult]) -> Bool {
+  package func isComplete(after results: [EpochResult]) -> Bool {
     guard results.count < epochs else { return true }
     // `max` returns the first of several equally accurate epochs.
     guard let patience,
@@ -22,7 +22,7 @@ extension Arm {
   }
 
   /// The index of the epoch to keep if training ends after the epochs with these results; `nil` without epochs.
-  public func keptEpoch(of results: [EpochResult]) -> Int? {
+  package func keptEpoch(of results: [EpochResult]) -> Int? {
     let last = results.indices.last
     guard keep == .best else { return last }
     let best = comparedEpochs(results).max { results[$0].isWorse(than: results[$1]) }
@@ -38,7 +38,7 @@ extension Arm {
 
 extension EpochResult {
   /// Whether the other epoch is preferred: it has the higher accuracy or, with equal accuracy, the lower loss.
-  public func isWorse(than other: EpochResult) -> Bool {
+  package func isWorse(than other: EpochResult) -> Bool {
     guard selectionAccuracy == other.selectionAccuracy else { return selectionAccuracy < other.selectionAccuracy }
     return validationLoss > other.validationLoss
   }

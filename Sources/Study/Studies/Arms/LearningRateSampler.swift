@@ -1,7 +1,7 @@
 import Randomness
 
 /// The sampler of an arm's learning rates, and of its mitigation weights if the study searches them too.
-public enum LearningRateSampler: Codable, Sendable, Equatable {
+package enum LearningRateSampler: Codable, Sendable, Equatable {
   /// Log-uniform random rates between the bounds.
   case random(low: Double, high: Double)
 
@@ -15,7 +15,7 @@ public enum LearningRateSampler: Codable, Sendable, Equatable {
   case bayesian(low: Double, high: Double)
 
   /// Whether the hyperparameter search chooses the rate of a trial when the trial begins.
-  public var isChosenBySearch: Bool { if case .bayesian = self { true } else { false } }
+  package var isChosenBySearch: Bool { if case .bayesian = self { true } else { false } }
 
   /// The learning rates that study files may contain. Training in single precision makes no progress with others.
   private static let range = 1e-12...10.0

@@ -28,10 +28,10 @@ struct MitigationList: Codable, Sendable, Equatable {
 
 extension Arm {
   /// The range of the one mitigation whose weight is searched; `nil` if none is.
-  public var mitigationWeightRange: MitigationWeightRange? { mitigations.lazy.compactMap(\.weightRange).first }
+  package var mitigationWeightRange: MitigationWeightRange? { mitigations.lazy.compactMap(\.weightRange).first }
 
   /// The weight that is searched or, if none is, that of the first mitigation; `nil` without a mitigation.
-  public var mitigationWeight: Double? {
+  package var mitigationWeight: Double? {
     (mitigations.first { $0.weightRange != nil } ?? mitigations.first)?.weight
   }
 }

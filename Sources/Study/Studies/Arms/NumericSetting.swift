@@ -1,12 +1,12 @@
 import Mitigations
 
 /// A number in a study file that may be a range instead. The learning rate has a `LearningRateSampler`.
-public struct NumericSetting: Sendable {
+package struct NumericSetting: Sendable {
   /// The path of the field, such as `lr_schedule.warmup_ratio`.
   let name: String
 
   /// The setting of arms that it belongs to.
-  public let armSetting: ArmSetting
+  package let armSetting: ArmSetting
 
   let limits: ClosedRange<Double>
   let isInteger: Bool
@@ -34,7 +34,7 @@ public struct NumericSetting: Sendable {
     Self("augmentation.noise", .augmentation, StudyLimits.fraction) { $1.experiment.augmentation?.noise = $0 },
   ]
 
-  public init?(named name: String) {
+  package init?(named name: String) {
     guard let setting = Self.all.first(where: { $0.name == name }) else { return nil }
     self = setting
   }
@@ -71,7 +71,7 @@ extension Arm {
   }
 
   /// The ranges that belong to a setting.
-  public func ranges(for setting: ArmSetting) -> [SettingRange] {
+  package func ranges(for setting: ArmSetting) -> [SettingRange] {
     (ranges ?? []).filter { NumericSetting(named: $0.setting)?.armSetting == setting }
   }
 }

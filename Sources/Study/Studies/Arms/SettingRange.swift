@@ -3,18 +3,18 @@ import Randomness
 import Search
 
 /// The range from which a setting is sampled for each replicate.
-public struct SettingRange: Codable, Sendable, Equatable {
+package struct SettingRange: Codable, Sendable, Equatable {
   /// See `LearningRateSampler`. `grid` takes five evenly spaced values in turn.
-  public enum Sampler: String, Codable, Sendable, CaseIterable {
+  package enum Sampler: String, Codable, Sendable, CaseIterable {
     case random, sobol, grid, bayesian
   }
 
   /// The name of a `NumericSetting`.
-  public var setting: String
+  package var setting: String
 
-  public var sampler: Sampler
-  public var low: Double
-  public var high: Double
+  package var sampler: Sampler
+  package var low: Double
+  package var high: Double
 
   /// Logarithmic, unless the range begins at 0.
   var dimension: SearchDimension {
@@ -73,7 +73,7 @@ extension Arm {
 
 extension Study {
   /// A line for each experiment whose arms take more values in turn than they have trials.
-  public var untrainedValueWarnings: [String] {
+  package var untrainedValueWarnings: [String] {
     fullExperiments.compactMap { experiment in
       guard let arm = experiment.arms.max(by: { $0.gridSize < $1.gridSize }), arm.gridSize > experiment.trialsPerArm
       else { return nil }

@@ -2,7 +2,7 @@ import Documents
 import Networks
 
 /// A range of layers up to the last one: those that are trained, or those with a learning rate of their own.
-public enum TrainableLayers: RawRepresentable, Codable, Sendable, Equatable {
+package enum TrainableLayers: RawRepresentable, Codable, Sendable, Equatable {
   case all
 
   /// The dense layers at the end.
@@ -11,7 +11,7 @@ public enum TrainableLayers: RawRepresentable, Codable, Sendable, Equatable {
   /// A layer and all later ones. The name can be shortened to its first components, such as `layer4`.
   case from(String)
 
-  public init(rawValue: String) {
+  package init(rawValue: String) {
     self =
       switch rawValue {
       case "all": .all
@@ -20,7 +20,7 @@ public enum TrainableLayers: RawRepresentable, Codable, Sendable, Equatable {
       }
   }
 
-  public var rawValue: String {
+  package var rawValue: String {
     switch self {
     case .all: "all"
     case .head: "head"
@@ -58,11 +58,11 @@ public enum TrainableLayers: RawRepresentable, Codable, Sendable, Equatable {
 }
 
 /// The learning rate of a range of layers, relative to that of the trial.
-public struct LearningRateMultiplier: Codable, Sendable, Equatable {
-  public var layers: TrainableLayers
-  public var factor: Double
+package struct LearningRateMultiplier: Codable, Sendable, Equatable {
+  package var layers: TrainableLayers
+  package var factor: Double
 
-  public init(layers: TrainableLayers, factor: Double) {
+  package init(layers: TrainableLayers, factor: Double) {
     self.layers = layers
     self.factor = factor
   }

@@ -1,5 +1,5 @@
 /// The comparisons and criteria of a study when its first results arrived, so that the report can state later changes.
-public struct AnalysisPlan: Codable, Sendable, Equatable {
+package struct AnalysisPlan: Codable, Sendable, Equatable {
   /// A comparison of the study file, or one that was removed from the file when its result was known.
   struct Entry: Codable, Sendable, Equatable {
     var comparison: PlannedComparison
@@ -9,10 +9,10 @@ public struct AnalysisPlan: Codable, Sendable, Equatable {
   }
 
   /// The settings of an experiment that affect p-values.
-  public struct Criteria: Codable, Sendable, Equatable {
-    public var trialsPerArm: Int
-    public var minValidationAccuracy: Double
-    public var minSelectionAccuracy: Double?
+  package struct Criteria: Codable, Sendable, Equatable {
+    package var trialsPerArm: Int
+    package var minValidationAccuracy: Double
+    package var minSelectionAccuracy: Double?
 
     /// - Parameter experiment: of the full study, since running a subset is not a change of plans.
     init(_ experiment: Experiment) {
@@ -27,7 +27,7 @@ public struct AnalysisPlan: Codable, Sendable, Equatable {
   /// By experiment name.
   private var criteria: [String: Criteria]
 
-  public init(_ study: Study) {
+  package init(_ study: Study) {
     entries = study.plannedComparisons.map { Entry(comparison: $0) }
     criteria = study.plannedCriteria
   }
@@ -35,7 +35,7 @@ public struct AnalysisPlan: Codable, Sendable, Equatable {
   /// - Parameters:
   ///   - newName: returns the new name of an arm, given its experiment and its old name.
   ///   - hasResults: whether any trial of an arm has a result, given its experiment and its new name.
-  public mutating func update(
+  package mutating func update(
     to study: Study, newName: (_ experiment: String, _ arm: String) -> String,
     hasResults: (_ experiment: String, _ arm: String) -> Bool, time: Double
   ) {
@@ -62,18 +62,18 @@ public struct AnalysisPlan: Codable, Sendable, Equatable {
   }
 
   /// Seconds since 1970 if a comparison was added when its result was known; `nil` if it was planned.
-  public func lateAddition(of comparison: PlannedComparison) -> Double? {
+  package func lateAddition(of comparison: PlannedComparison) -> Double? {
     entries.first { $0.comparison == comparison }?.lateAddition
   }
 
   /// The comparisons that were removed from the study file when their results were known.
-  public func removedComparisons(from study: Study) -> [PlannedComparison] {
+  package func removedComparisons(from study: Study) -> [PlannedComparison] {
     let comparisons = Set(study.plannedComparisons)
     return entries.map(\.comparison).filter { !comparisons.contains($0) }
   }
 
   /// The settings when the first result arrived, if they have changed since then.
-  public func earlierCriteria(of experiment: String, in study: Study) -> Criteria? {
+  package func earlierCriteria(of experiment: String, in study: Study) -> Criteria? {
     guard let earlier = criteria[experiment], earlier != study.plannedCriteria[experiment] else { return nil }
     return earlier
   }

@@ -3,26 +3,26 @@ import Documents
 import Networks
 
 /// The attribution methods that the trained models of an experiment are evaluated with.
-public struct EvaluationPlan: Codable, Sendable, Equatable {
-  public var methods: [AttributionMethodKind]
+package struct EvaluationPlan: Codable, Sendable, Equatable {
+  package var methods: [AttributionMethodKind]
 
   /// Test images per class for slow methods and the metrics `deletion` and `insertion`; 0 to skip them.
-  public var slowMethodImages: Int
+  package var slowMethodImages: Int
 
   /// `true` if models are not tested on images with changed regions, which takes most of the time if only the head is
   /// trained; otherwise `nil`.
-  public var skipsRobustness: Bool?
+  package var skipsRobustness: Bool?
 
-  public init(methods: [AttributionMethodKind], slowMethodImages: Int) {
+  package init(methods: [AttributionMethodKind], slowMethodImages: Int) {
     self.methods = methods
     self.slowMethodImages = slowMethodImages
   }
 
   /// The default: these methods reuse the forward pass of the classification.
-  public static let activationMaps = EvaluationPlan(methods: [.hirescam, .gradcam], slowMethodImages: 0)
+  package static let activationMaps = EvaluationPlan(methods: [.hirescam, .gradcam], slowMethodImages: 0)
 
   /// The method that the network does not support, with the reason; `nil` if it supports all.
-  public func unsupportedMethod(of network: Network) -> String? {
+  package func unsupportedMethod(of network: Network) -> String? {
     methods.first { !$0.type.isSupported(by: network) }
       .map { "`\($0.rawValue)` needs \($0.type.requirement ?? "another network"), unlike \(network.name)" }
   }

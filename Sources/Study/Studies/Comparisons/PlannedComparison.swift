@@ -1,15 +1,15 @@
 import Documents
 
 /// A comparison of two arms by one metric. p-values are corrected over all planned comparisons.
-public struct PlannedComparison: Codable, Sendable, Hashable {
+package struct PlannedComparison: Codable, Sendable, Hashable {
   /// `nil` for all experiments that have both arms.
-  public var experiment: String?
+  package var experiment: String?
 
-  public var metric: Metric
-  public var reference: String
-  public var arm: String
+  package var metric: Metric
+  package var reference: String
+  package var arm: String
 
-  public init(experiment: String? = nil, metric: Metric, reference: String, arm: String) {
+  package init(experiment: String? = nil, metric: Metric, reference: String, arm: String) {
     self.experiment = experiment
     self.metric = metric
     self.reference = reference
@@ -94,13 +94,13 @@ extension StudyField {
 
 extension Study {
   /// The default metrics for comparing arms. Only a few, since each costs power in the correction of p-values.
-  public static func defaultMetrics(for source: ImageSource) -> [Metric] {
+  package static func defaultMetrics(for source: ImageSource) -> [Metric] {
     [.robustAccuracy, source.accuracyMetric, .hirescamInside]
   }
 
   /// The planned comparisons of each experiment, with `experiment` set, except those by metrics that it does not have.
   /// Without a plan in the study file, the first arm of each experiment is compared with all others.
-  public var plannedComparisons: [PlannedComparison] {
+  package var plannedComparisons: [PlannedComparison] {
     experiments.flatMap { experiment -> [PlannedComparison] in
       let planned =
         comparisons.isEmpty
@@ -141,7 +141,7 @@ extension Experiment {
     }
   }
 
-  public func evaluates(_ metric: Metric) -> Bool {
+  package func evaluates(_ metric: Metric) -> Bool {
     guard metric.isDefined(for: source) else { return false }
     guard let method = metric.method else {
       return evaluation.skipsRobustness != true || !metric.quantity.changesMaskedRegions
@@ -152,7 +152,7 @@ extension Experiment {
 
   /// Whether two arms are matched: trial k has the same seed, learning rate and, if both sample them, other
   /// settings. Arms with an adaptive search are never matched, since the learning rates depend on the results.
-  public func areMatched(_ first: Arm, _ second: Arm) -> Bool {
+  package func areMatched(_ first: Arm, _ second: Arm) -> Bool {
     first.learningRate == second.learningRate && !first.learningRate.isChosenBySearch
       && first.mitigationWeightRange == second.mitigationWeightRange && first.hasSameSamples(as: second)
   }

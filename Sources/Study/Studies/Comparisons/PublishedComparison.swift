@@ -1,30 +1,30 @@
 import Documents
 
 /// The published result of a comparison that a study replicates. The report shows it beside the study's own result.
-public struct PublishedComparison: Codable, Sendable, Equatable {
+package struct PublishedComparison: Codable, Sendable, Equatable {
   /// The published values of a group of models, and the arm that replicates the group.
-  public struct Group: Codable, Sendable, Equatable {
-    public var arm: String
-    public var modelCount: Int
+  package struct Group: Codable, Sendable, Equatable {
+    package var arm: String
+    package var modelCount: Int
 
     /// In the unit of the metric's column in `results.csv`.
-    public var mean: Double
+    package var mean: Double
 
     /// `nil` if it was not published.
-    public var median: Double?
+    package var median: Double?
   }
 
-  public var experiment: String
-  public var metric: Metric
-  public var reference: Group
-  public var treatment: Group
+  package var experiment: String
+  package var metric: Metric
+  package var reference: Group
+  package var treatment: Group
 
   /// The Mann-Whitney U of `reference`: the number of pairs in which its value is higher; `nil` if it was not
   /// published.
-  public var u: Double?
+  package var u: Double?
 
   /// The two-sided p-value.
-  public var p: Double
+  package var p: Double
 }
 
 extension PublishedComparison {

@@ -4,25 +4,25 @@ import Files
 import Images
 
 /// The user's own images, identified by their digest, so that all workers and resumed training runs use the same ones.
-public struct CustomDataset: Codable, Sendable, Equatable {
-  public var settings: DatasetSettings
-  public var seed: UInt64
+package struct CustomDataset: Codable, Sendable, Equatable {
+  package var settings: DatasetSettings
+  package var seed: UInt64
 
   /// The format of all images; without classes if the study file was parsed without reading files.
-  public var format: ImageFormat
+  package var format: ImageFormat
 
-  public var counts: ImageCounts
+  package var counts: ImageCounts
 
   /// The same for each fold of a cross-validation, of which `counts` is the first; `nil` without folds.
-  public var foldCounts: [ImageCounts]?
+  package var foldCounts: [ImageCounts]?
 
   /// `true` if some classes have so few test images that accuracy hides errors in them; otherwise `nil`.
-  public var hasRareClasses: Bool?
+  package var hasRareClasses: Bool?
 
   /// SHA-256 over the digests of the three splits; empty if the study file was parsed without reading files.
-  public var digest: String
+  package var digest: String
 
-  public init(settings: DatasetSettings, seed: UInt64, format: ImageFormat, counts: ImageCounts, digest: String) {
+  package init(settings: DatasetSettings, seed: UInt64, format: ImageFormat, counts: ImageCounts, digest: String) {
     self.settings = settings
     self.seed = seed
     self.format = format
@@ -48,7 +48,7 @@ public struct CustomDataset: Codable, Sendable, Equatable {
   ///   - remoteData: returns the file of the dataset; `nil` if this machine has the study's files.
   ///   - progress: receives a line from time to time. If it throws an error, the preparation stops.
   /// - Throws: `DatasetError`; `ImageError` if the images have changed since the study began; errors of `remoteData`.
-  public func load(
+  package func load(
     from store: DatasetStore, remoteData: () throws -> RemoteData?, progress: (String) throws -> Void
   ) throws -> PreparedDataset {
     // The digest is unknown until the study is resolved.
@@ -74,7 +74,7 @@ public struct CustomDataset: Codable, Sendable, Equatable {
   }
 
   /// Returns the prepared images, on a machine that has the study's files.
-  public func load(from store: DatasetStore) throws -> PreparedDataset {
+  package func load(from store: DatasetStore) throws -> PreparedDataset {
     try load(from: store, remoteData: { nil }, progress: store.report)
   }
 }
@@ -99,8 +99,8 @@ extension CustomDataset {
 }
 
 /// An error in the images of a trial.
-public struct ImageError: Error, CustomStringConvertible {
-  public let description: String
+package struct ImageError: Error, CustomStringConvertible {
+  package let description: String
 
   package init(_ description: String) {
     self.description = description

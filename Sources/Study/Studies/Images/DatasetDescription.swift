@@ -1,24 +1,24 @@
 import Images
 
 /// The words in which reports speak about a dataset.
-public struct DatasetDescription: Sendable, Equatable {
+package struct DatasetDescription: Sendable, Equatable {
   /// Such as `lesions, 5 classes, 128 x 128 pixels`.
-  public var title: String
+  package var title: String
 
   /// A few sentences.
-  public var explanation: String
+  package var explanation: String
 
   /// The irrelevant region, which may still predict the class, such as `the timestamp`.
-  public var shortcut: String
+  package var shortcut: String
 
   /// What the outline of a mask surrounds, such as `the heart`.
-  public var outlinedRegion: String
+  package var outlinedRegion: String
 
   /// Where a heatmap should be, such as `in the heart`.
-  public var targetLocation: String
+  package var targetLocation: String
 
   /// The full names of classes whose names are abbreviations.
-  public var classTitles: [String: String] = [:]
+  package var classTitles: [String: String] = [:]
 
   /// - Parameter isShortcutMarked: whether masks mark the shortcut instead of the relevant region.
   init(title: String, explanation: String, shortcut: String, isShortcutMarked: Bool) {

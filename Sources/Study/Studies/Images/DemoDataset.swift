@@ -4,7 +4,7 @@ import Images
 import Randomness
 
 /// A built-in dataset with a planted shortcut, whose truth is therefore known.
-public enum DemoDataset: Codable, Sendable, Equatable {
+package enum DemoDataset: Codable, Sendable, Equatable {
   /// Synthetic cardiac MR images, in the dataset `marker` with a white box in some of them. In the fraction
   /// `shortcutStrength` of the images, 0...1, the class decides whether there is a marker; in the others, chance
   /// decides. If it is `nil`, the images of males have the marker, as in the paper (see `README.md`).
@@ -39,7 +39,7 @@ public enum DemoDataset: Codable, Sendable, Equatable {
 
   /// Whether the shortcut misleads in the unchanged test images, so that only validation images show how accurate
   /// models are while it holds.
-  public var hasMisleadingTestImages: Bool {
+  package var hasMisleadingTestImages: Bool {
     guard case .decoys = self else { return false }
     return true
   }

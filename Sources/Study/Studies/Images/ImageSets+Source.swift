@@ -5,13 +5,13 @@ import Randomness
 
 extension ImageSets {
   /// Everything that determines the images of an experiment.
-  public struct Source: Sendable, Equatable {
+  package struct Source: Sendable, Equatable {
     package let imageSource: ImageSource
     package let counts: ImageCounts
     package let seed: UInt64
     let fold: Int?
 
-    public init(of trial: Trial) {
+    package init(of trial: Trial) {
       imageSource = trial.experiment.source
       counts = trial.experiment.images
       seed = trial.imageSeed
@@ -19,7 +19,7 @@ extension ImageSets {
     }
 
     /// By which workers request the images from the coordinator, such as `size 2000 600 300 17`.
-    public var name: String {
+    package var name: String {
       let numbers = "\(counts.training) \(counts.validation) \(counts.test)"
       return switch imageSource {
       case .demo(let dataset): dataset.name(numbers: "\(numbers) \(seed)")
@@ -28,7 +28,7 @@ extension ImageSets {
     }
 
     /// The images as `RemoteData` of other machines, and the file that contains them, if any.
-    public func encodedImages(from store: DatasetStore) throws -> (bytes: Data, path: String?) {
+    package func encodedImages(from store: DatasetStore) throws -> (bytes: Data, path: String?) {
       guard let dataset = imageSource.customDataset else { return (try ImageSets(self, from: store).encoded, nil) }
       let prepared = try dataset.load(from: store)
       return (prepared.file, prepared.path)
@@ -36,7 +36,7 @@ extension ImageSets {
   }
 
   /// - Throws: `DatasetError` or `ImageError` if the images cannot be read or have changed.
-  public init(_ source: Source, from store: DatasetStore) throws {
+  package init(_ source: Source, from store: DatasetStore) throws {
     switch source.imageSource {
     case .demo(let dataset): self = try dataset.generate(source.counts, seed: source.seed)
     case .custom(let dataset): self.init(try dataset.load(from: store), source)
@@ -70,7 +70,7 @@ extension ImageSets {
   }
 
   /// Decodes images that another machine has created from the same source.
-  public init?(encoded data: Data, _ source: Source) {
+  package init?(encoded data: Data, _ source: Source) {
     // For other datasets, `ImageCache` copies the prepared file instead.
     guard let dataset = source.imageSource.demoDataset else { return nil }
     var rest = data[...]

@@ -4,30 +4,30 @@ import Documents
 import Images
 
 /// The source of an experiment's images.
-public enum ImageSource: Sendable, Equatable {
+package enum ImageSource: Sendable, Equatable {
   case demo(DemoDataset)
   case custom(CustomDataset)
 
   /// `nil` for demo datasets.
-  public var customDataset: CustomDataset? {
+  package var customDataset: CustomDataset? {
     guard case .custom(let dataset) = self else { return nil }
     return dataset
   }
 
   /// `nil` for the user's own images.
-  public var demoDataset: DemoDataset? {
+  package var demoDataset: DemoDataset? {
     guard case .demo(let dataset) = self else { return nil }
     return dataset
   }
 
-  public var format: ImageFormat {
+  package var format: ImageFormat {
     switch self {
     case .demo(let dataset): dataset.format
     case .custom(let dataset): dataset.format
     }
   }
 
-  public var description: DatasetDescription {
+  package var description: DatasetDescription {
     switch self {
     case .demo(let dataset): dataset.description
     case .custom(let dataset): dataset.description
@@ -40,17 +40,17 @@ public enum ImageSource: Sendable, Equatable {
   package var foldCount: Int? { foldCounts?.count }
 
   /// With rare classes, the mean accuracy over the classes says more than the accuracy.
-  public var accuracyMetric: Metric {
+  package var accuracyMetric: Metric {
     customDataset?.hasRareClasses == true ? Metric(.balancedAccuracy) : .testAccuracy
   }
 
-  public var regions: Set<Region> { demoDataset?.regions ?? format.regions }
+  package var regions: Set<Region> { demoDataset?.regions ?? format.regions }
 
   /// Whether any image has a mask; `true` if the study file was parsed without reading files.
   var mayHaveMasks: Bool { format.classes.isEmpty || !format.segments.isEmpty }
 
   /// Whether masks can mark an irrelevant region; `true` if the study file was parsed without reading files.
-  public var mayHaveIrrelevantRegions: Bool {
+  package var mayHaveIrrelevantRegions: Bool {
     guard !format.classes.isEmpty else { return true }
     // If the background (mask value 0) is relevant, another mask value has to mark an irrelevant region.
     let isBackgroundInside = format.membership(of: .inside)[0]
@@ -61,10 +61,10 @@ public enum ImageSource: Sendable, Equatable {
   var imageCountDivisor: Int { demoDataset?.format.classes.count ?? 1 }
 
   /// Whether markers can be removed, added or swapped without any other change.
-  public var supportsMarkerInterventions: Bool { demoDataset?.hasMarkers ?? false }
+  package var supportsMarkerInterventions: Bool { demoDataset?.hasMarkers ?? false }
 
   /// The steps that turn an image file into the input of a model.
-  public var preprocessing: Preprocessing { Preprocessing(customDataset?.settings, format: format) }
+  package var preprocessing: Preprocessing { Preprocessing(customDataset?.settings, format: format) }
 }
 
 /// A demo dataset is encoded by itself, since that is part of the identity of its trials.
@@ -77,7 +77,7 @@ extension ImageSource: Codable {
     case custom
   }
 
-  public init(from decoder: any Decoder) throws {
+  package init(from decoder: any Decoder) throws {
     guard try decoder.container(keyedBy: CodingKeys.self).contains(.custom) else {
       self = .demo(try DemoDataset(from: decoder))
       return
@@ -87,7 +87,7 @@ extension ImageSource: Codable {
     }
   }
 
-  public func encode(to encoder: any Encoder) throws {
+  package func encode(to encoder: any Encoder) throws {
     switch self {
     case .demo(let dataset): try dataset.encode(to: encoder)
     case .custom(let dataset): try Stored.custom(dataset).encode(to: encoder)

@@ -3,12 +3,12 @@ import Foundation
 import Networks
 
 /// Pretrained weights from the Hugging Face Hub, which `heatsweep model fetch` downloads.
-public struct HubWeights: Sendable {
+package struct HubWeights: Sendable {
   /// The owner and name on the hub, such as `timm/resnet18.a1_in1k`.
-  public let repository: String
+  package let repository: String
 
   /// - Returns: `nil` unless `repository` has the form `OWNER/NAME`, with the characters that the hub allows.
-  public init?(repository: String) {
+  package init?(repository: String) {
     let fileExtensions = [".safetensors", ".pth", ".pt", ".ckpt", ".onnx", ".bin", ".h5", ".tar"]
     guard repository.wholeMatch(of: /[A-Za-z0-9_-][A-Za-z0-9._-]*\/[A-Za-z0-9_-][A-Za-z0-9._-]*/) != nil,
       !fileExtensions.contains(where: repository.hasSuffix)
@@ -22,17 +22,17 @@ public struct HubWeights: Sendable {
     return String(name.prefix { $0 != "." })
   }
 
-  public var directory: URL { UserDirectory.data.appending(path: "weights").appending(path: repository) }
+  package var directory: URL { UserDirectory.data.appending(path: "weights").appending(path: repository) }
 
   /// The downloaded weights. The file `config.json` next to them states the preprocessing of images.
-  public var file: URL { directory.appending(path: Self.weightsFileName) }
+  package var file: URL { directory.appending(path: Self.weightsFileName) }
 
-  public var isDownloaded: Bool { FileManager.default.fileExists(atPath: file.path) }
+  package var isDownloaded: Bool { FileManager.default.fileExists(atPath: file.path) }
 
   package static let weightsFileName = "model.safetensors"
 
   /// Downloads the weights and their configuration. If an error is thrown, the directory is unchanged.
-  public func fetch(download: (_ file: String, _ target: URL) throws -> Void) throws {
+  package func fetch(download: (_ file: String, _ target: URL) throws -> Void) throws {
     let draft = directory.deletingLastPathComponent().appending(path: ".\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: draft, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: draft) }

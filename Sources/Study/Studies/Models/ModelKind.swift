@@ -4,7 +4,7 @@ import Images
 import Networks
 
 /// The network architecture of an experiment, independent of the images' size and classes.
-public enum ModelKind: Codable, Sendable, Equatable {
+package enum ModelKind: Codable, Sendable, Equatable {
   case named(String)
 
   /// A network from an ONNX file, or from a list of layers in the study file.
@@ -14,14 +14,14 @@ public enum ModelKind: Codable, Sendable, Equatable {
   case file(String)
 
   /// Five convolutions, whose feature maps are as large as those of VGG16's five blocks; trained from scratch.
-  public static let compact = ModelKind.named("compact")
+  package static let compact = ModelKind.named("compact")
 
-  public static let vgg16 = ModelKind.named("vgg16")
+  package static let vgg16 = ModelKind.named("vgg16")
 
   /// The publications of all architectures.
-  public static let references = Architecture.all.compactMap(\.reference)
+  package static let references = Architecture.all.compactMap(\.reference)
 
-  public var name: String {
+  package var name: String {
     switch self {
     case .named(let name): name
     case .described(let description): description.name
@@ -29,7 +29,7 @@ public enum ModelKind: Codable, Sendable, Equatable {
     }
   }
 
-  public var title: String {
+  package var title: String {
     if case .named(let name) = self {
       Architecture(named: name)?.summary ?? name
     } else {
@@ -40,7 +40,7 @@ public enum ModelKind: Codable, Sendable, Equatable {
   /// The network for images of a format, with one logit per class.
   /// - Parameter layers: the layers whose class activation maps are used; empty for the network's default.
   /// - Throws: `NetworkError` or, for an invalid name in `layers`, `LayerNameError`.
-  public func network(for format: ImageFormat, layers: [String] = []) throws -> Network {
+  package func network(for format: ImageFormat, layers: [String] = []) throws -> Network {
     let classCount = format.classes.count
     var network: Network
     switch self {
@@ -63,7 +63,7 @@ public enum ModelKind: Codable, Sendable, Equatable {
   }
 
   // An architecture is encoded as its name alone.
-  public init(from decoder: any Decoder) throws {
+  package init(from decoder: any Decoder) throws {
     if let name = try? decoder.singleValueContainer().decode(String.self) {
       self = .named(name)
     } else if let path = try? decoder.singleValueContainer().decode([String: String].self)["file"] {
@@ -73,7 +73,7 @@ public enum ModelKind: Codable, Sendable, Equatable {
     }
   }
 
-  public func encode(to encoder: any Encoder) throws {
+  package func encode(to encoder: any Encoder) throws {
     var container = encoder.singleValueContainer()
     switch self {
     case .named(let name): try container.encode(name)
@@ -86,7 +86,7 @@ public enum ModelKind: Codable, Sendable, Equatable {
 extension Experiment {
   /// The network of all trials.
   /// - Precondition: the experiment was read by `StudyFile` with its files, or its trial has no `rejectionReason`.
-  public var network: Network {
+  package var network: Network {
     do {
       var network = try model.network(for: source.format, layers: targetLayers ?? [])
       network.inputNormalization = inputNormalization
@@ -97,7 +97,7 @@ extension Experiment {
   }
 
   /// The means and standard deviations that normalize the images; `nil` if images range from -1 to 1.
-  public var preprocessingTitle: String? {
+  package var preprocessingTitle: String? {
     guard let normalization = inputNormalization, normalization != .inception else { return nil }
 
     func list(_ numbers: [Double]) -> String {
@@ -112,20 +112,20 @@ extension Experiment {
   }
 
   /// Whether HiResCAM and Grad-CAM give the same map.
-  public var hasIdenticalCAMs: Bool {
+  package var hasIdenticalCAMs: Bool {
     (try? model.network(for: source.format, layers: targetLayers ?? []))?.hasIdenticalCAMs ?? false
   }
 
   /// The size of maps that are too coarse to localize a region; `nil` for finer ones.
-  public var coarseMapSize: (rows: Int, columns: Int)? {
+  package var coarseMapSize: (rows: Int, columns: Int)? {
     guard let network = try? model.network(for: source.format, layers: targetLayers ?? []) else { return nil }
     return network.attributionLayers.compactMap { network.mapSize(ofLayer: $0) }.first { min($0.rows, $0.columns) < 5 }
   }
 }
 
 /// An invalid name in a list of attribution layers, whose class activation maps are used.
-public struct LayerNameError: Error, CustomStringConvertible {
-  public let description: String
+package struct LayerNameError: Error, CustomStringConvertible {
+  package let description: String
 }
 
 extension Network {

@@ -4,7 +4,7 @@ import Networks
 
 extension Study {
   /// Warnings about models that would be trained in another way than expected, one line each.
-  public var modelWarnings: [String] {
+  package var modelWarnings: [String] {
     var warnings: [String] = []
 
     func add(_ warning: String?) {

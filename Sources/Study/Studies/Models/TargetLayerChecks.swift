@@ -78,7 +78,7 @@ extension Arm {
 
 extension Experiment {
   /// For each layer whose maps are used, a line with their size and the pixels that a cell sees.
-  public var targetLayerDescriptions: [String] {
+  package var targetLayerDescriptions: [String] {
     guard arms.contains(where: { $0.model != nil }) else { return layerDescriptions }
     return arms.flatMap { arm in
       let experiment = reduced(to: arm)
@@ -115,7 +115,7 @@ extension Experiment {
 
   /// Returns a warning if each cell of an arm's heatmaps can see the whole image, and therefore any shortcut. A model
   /// can then satisfy the loss by reading the shortcut in the cells inside the mask.
-  public func receptiveFieldWarning(for arm: Arm) -> String? {
+  package func receptiveFieldWarning(for arm: Arm) -> String? {
     guard let network = try? model.network(for: source.format, layers: targetLayers ?? []) else { return nil }
     let layers = arm.mitigations.flatMap { $0.mapLayers(in: network) }
     guard let layer = layers.first,

@@ -6,24 +6,24 @@ import ModelExchange
 import Networks
 
 /// A file of pretrained weights, identified by its digest, so that all workers use the same ones.
-public struct WeightsFile: Codable, Sendable, Hashable {
+package struct WeightsFile: Codable, Sendable, Hashable {
   /// Absolute, since each worker has its own working directory; as in the study file if no files were read.
-  public var path: String
+  package var path: String
 
   /// SHA-256 in hexadecimal digits; empty if no files were read.
-  public var digest: String
+  package var digest: String
 
   /// By which workers request the file from the coordinator.
-  public var name: String { "weights \(digest)" }
+  package var name: String { "weights \(digest)" }
 
   /// The name of the file, or of its folder if all files of the Hugging Face Hub have the name.
-  public var title: String {
+  package var title: String {
     let url = URL(fileURLWithPath: path)
     guard url.lastPathComponent == HubWeights.weightsFileName else { return url.lastPathComponent }
     return url.deletingLastPathComponent().lastPathComponent
   }
 
-  public init(path: String, digest: String) {
+  package init(path: String, digest: String) {
     self.path = path
     self.digest = digest
   }

@@ -1,7 +1,7 @@
 import Foundation
 
 /// The predicted probability of each class for the test images.
-public struct ClassProbabilities: Sendable, Equatable {
+package struct ClassProbabilities: Sendable, Equatable {
   /// A result is sent as one message of limited size. Enough for 100,000 images of 10 classes.
   private static let maxCount = 1_000_000
 
@@ -11,15 +11,15 @@ public struct ClassProbabilities: Sendable, Equatable {
   package let classCount: Int
 
   /// Stores the probabilities (images x classes) of as many images as `maxCount` allows.
-  public init(_ values: [Float], classCount: Int) {
+  package init(_ values: [Float], classCount: Int) {
     self.values = Array(values.prefix(Self.maxCount / classCount * classCount))
     self.classCount = classCount
   }
 
-  public var imageCount: Int { values.count / classCount }
+  package var imageCount: Int { values.count / classCount }
 
   /// The probability of each class for the image at `index`; empty if none are stored.
-  public subscript(index: Int) -> ArraySlice<Float> {
+  package subscript(index: Int) -> ArraySlice<Float> {
     index < imageCount ? values[index * classCount..<(index + 1) * classCount] : []
   }
 
@@ -33,7 +33,7 @@ extension ClassProbabilities: Codable {
     case classCount, values
   }
 
-  public init(from decoder: any Decoder) throws {
+  package init(from decoder: any Decoder) throws {
     let container = try decoder.container(keyedBy: CodingKeys.self)
     classCount = try container.decode(Int.self, forKey: .classCount)
     let bytes = try container.decode(Data.self, forKey: .values)
@@ -46,7 +46,7 @@ extension ClassProbabilities: Codable {
     }
   }
 
-  public func encode(to encoder: any Encoder) throws {
+  package func encode(to encoder: any Encoder) throws {
     var container = encoder.container(keyedBy: CodingKeys.self)
     try container.encode(classCount, forKey: .classCount)
     try container.encode(values.withUnsafeBytes { Data($0) }, forKey: .values)

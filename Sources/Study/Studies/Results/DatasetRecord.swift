@@ -3,18 +3,18 @@ import Images
 
 /// What a report says about the user's own images in an experiment. It is stored with the results, so that a report
 /// can be written without the images.
-public struct DatasetRecord: Codable, Sendable, Equatable {
-  public var experiment: String
+package struct DatasetRecord: Codable, Sendable, Equatable {
+  package var experiment: String
 
   /// See `DatasetSummary.grouping`.
-  public var grouping: String?
+  package var grouping: String?
 
-  public var warnings: [DatasetWarning]
+  package var warnings: [DatasetWarning]
 
   /// The test images of each fold of a cross-validation, or of the only split.
-  public var folds: [TestImages]
+  package var folds: [TestImages]
 
-  public init(experiment: String, grouping: String? = nil, warnings: [DatasetWarning] = [], folds: [TestImages] = []) {
+  package init(experiment: String, grouping: String? = nil, warnings: [DatasetWarning] = [], folds: [TestImages] = []) {
     self.experiment = experiment
     self.grouping = grouping
     self.warnings = warnings
@@ -23,24 +23,24 @@ public struct DatasetRecord: Codable, Sendable, Equatable {
 }
 
 /// The files, subgroups and patients of test images. Each array has an element per image, or is empty.
-public struct TestImages: Codable, Sendable, Equatable {
-  public var files: [String]
-  public var groups: [String]
+package struct TestImages: Codable, Sendable, Equatable {
+  package var files: [String]
+  package var groups: [String]
 
   /// See `ImageDataset.patientIndices`.
-  public var patients: [Int]
+  package var patients: [Int]
 
   /// See `ImageDataset.patientNames`.
-  public var patientNames: [String]
+  package var patientNames: [String]
 
-  public init(files: [String], groups: [String] = [], patients: [Int] = [], patientNames: [String] = []) {
+  package init(files: [String], groups: [String] = [], patients: [Int] = [], patientNames: [String] = []) {
     self.patientNames = patientNames
     self.files = files
     self.groups = groups
     self.patients = patients
   }
 
-  public init(_ images: ImageDataset) {
+  package init(_ images: ImageDataset) {
     self.init(
       files: images.names, groups: images.format.groups == nil ? [] : images.groupNames,
       patients: images.patientIndices, patientNames: images.patientNames)
@@ -50,7 +50,7 @@ public struct TestImages: Codable, Sendable, Equatable {
 extension Study {
   /// Returns a record for each experiment on the user's own images.
   /// - Throws: `DatasetError` or `ImageError` if the images cannot be read or have changed.
-  public func datasetRecords(from store: DatasetStore) throws -> [DatasetRecord] {
+  package func datasetRecords(from store: DatasetStore) throws -> [DatasetRecord] {
     try experiments.compactMap { experiment in
       guard let dataset = experiment.source.customDataset else { return nil }
       let prepared = try dataset.load(from: store)

@@ -1,31 +1,31 @@
 import Attribution
 
 /// The loss and accuracy of one training epoch, and of the validation after it.
-public struct EpochResult: Codable, Sendable, Equatable {
+package struct EpochResult: Codable, Sendable, Equatable {
   /// The mean of the whole loss, including the heatmap term.
-  public var trainingLoss: Double
+  package var trainingLoss: Double
 
   /// The accuracy of the predictions made during training, 0...1.
-  public var trainingAccuracy: Double
+  package var trainingAccuracy: Double
 
   /// The mean classification loss on the validation images, without the heatmap term.
-  public var validationLoss: Double
+  package var validationLoss: Double
 
-  public var validationAccuracy: Double
+  package var validationAccuracy: Double
 
   /// The mean validation accuracy over the classes; `nil` if it equals `validationAccuracy`.
-  public var balancedAccuracy: Double?
+  package var balancedAccuracy: Double?
 
   /// The validation accuracy if irrelevant regions are exchanged between classes; `nil` if it was not computed.
-  public var robustAccuracy: Double?
+  package var robustAccuracy: Double?
 
   /// For the epoch's first batch; `nil` without a heatmap term.
-  public var gradientNorms: GradientNorms?
+  package var gradientNorms: GradientNorms?
 
   /// The temperature that calibrates the probabilities (see `calibrationTemperature`); `nil` if unknown.
-  public var temperature: Double?
+  package var temperature: Double?
 
-  public init(
+  package init(
     trainingLoss: Double, trainingAccuracy: Double, validationLoss: Double, validationAccuracy: Double,
     balancedAccuracy: Double? = nil, robustAccuracy: Double? = nil, gradientNorms: GradientNorms? = nil,
     temperature: Double? = nil
@@ -41,5 +41,5 @@ public struct EpochResult: Codable, Sendable, Equatable {
   }
 
   /// The accuracy by which models are selected. It does not reward shortcuts or neglect rare classes, if possible.
-  public var selectionAccuracy: Double { robustAccuracy ?? balancedAccuracy ?? validationAccuracy }
+  package var selectionAccuracy: Double { robustAccuracy ?? balancedAccuracy ?? validationAccuracy }
 }

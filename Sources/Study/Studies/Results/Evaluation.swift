@@ -1,20 +1,20 @@
 import Attribution
 
 /// The metrics of a model on a set of images.
-public struct Evaluation: Codable, Sendable, Equatable {
-  public var imageCount: Int
-  public var accuracy: Double
-  public var loss: Double
-  public var mapMetrics: [AttributionMethodKind: MapMetrics]
+package struct Evaluation: Codable, Sendable, Equatable {
+  package var imageCount: Int
+  package var accuracy: Double
+  package var loss: Double
+  package var mapMetrics: [AttributionMethodKind: MapMetrics]
 
-  public init(imageCount: Int, accuracy: Double, loss: Double, mapMetrics: [AttributionMethodKind: MapMetrics]) {
+  package init(imageCount: Int, accuracy: Double, loss: Double, mapMetrics: [AttributionMethodKind: MapMetrics]) {
     self.imageCount = imageCount
     self.accuracy = accuracy
     self.loss = loss
     self.mapMetrics = mapMetrics
   }
 
-  public subscript(method: AttributionMethodKind) -> MapMetrics? {
+  package subscript(method: AttributionMethodKind) -> MapMetrics? {
     get { mapMetrics[method] }
     set { mapMetrics[method] = newValue }
   }
@@ -22,21 +22,21 @@ public struct Evaluation: Codable, Sendable, Equatable {
 
 /// The mean metrics of one method's attribution maps on a set of images. The fractions of empty maps, which have no
 /// positive value, count as 0, since excluding them would favor models with few meaningful maps.
-public struct MapMetrics: Codable, Sendable, Equatable {
+package struct MapMetrics: Codable, Sendable, Equatable {
   package var means: [Metric.Quantity: Double]
 
   /// The means over the maps that are not empty, to check whether empty maps change a comparison.
   package var meansExcludingEmpty: [Metric.Quantity: Double]
 
   /// The number of images with a computed map, empty or not.
-  public var imageCount: Int
+  package var imageCount: Int
 
-  public var emptyCount: Int
+  package var emptyCount: Int
 
   /// Those with `meansExcludingEmpty`.
   private static let checkedQuantities: [Metric.Quantity] = [.inside, .onMarker]
 
-  public init(
+  package init(
     _ means: [Metric.Quantity: Double?] = [:], excludingEmpty: [Metric.Quantity: Double?] = [:], imageCount: Int = 0,
     emptyCount: Int = 0
   ) {
@@ -54,17 +54,17 @@ public struct MapMetrics: Codable, Sendable, Equatable {
     emptyCount = isEmpty ? 1 : 0
   }
 
-  public func value(of quantity: Metric.Quantity) -> Double? {
+  package func value(of quantity: Metric.Quantity) -> Double? {
     means[quantity]
   }
 
   /// The mean fraction of the maps inside the mask.
-  public var inside: Double? {
+  package var inside: Double? {
     get { means[.inside] }
     set { means[.inside] = newValue }
   }
 
-  public init(from decoder: any Decoder) throws {
+  package init(from decoder: any Decoder) throws {
     let container = try decoder.container(keyedBy: ResultKey.self)
     self.init(
       imageCount: try container.decode(Int.self, forKey: .imageCount),
@@ -77,7 +77,7 @@ public struct MapMetrics: Codable, Sendable, Equatable {
     }
   }
 
-  public func encode(to encoder: any Encoder) throws {
+  package func encode(to encoder: any Encoder) throws {
     var container = encoder.container(keyedBy: ResultKey.self)
     for (quantity, mean) in means {
       try container.encode(mean, forKey: ResultKey(quantity))
@@ -91,20 +91,20 @@ public struct MapMetrics: Codable, Sendable, Equatable {
 }
 
 /// The metrics of one method's attribution map for each test image, in order. Undefined values are `nil`.
-public struct ImageMetrics: Codable, Sendable, Equatable {
+package struct ImageMetrics: Codable, Sendable, Equatable {
   /// Results are sent as one message of limited size.
-  public static let maxImages = 10_000
+  package static let maxImages = 10_000
 
   /// For each quantity, a value per image. Those of `Quantity.isBoolean` are 0 or 1, and encoded as Booleans.
   private var values: [Metric.Quantity: [Float?]]
 
-  public init(_ values: [Metric.Quantity: [Float?]] = [:]) {
+  package init(_ values: [Metric.Quantity: [Float?]] = [:]) {
     self.values = values
   }
 
-  public subscript(quantity: Metric.Quantity) -> [Float?] { values[quantity] ?? [] }
+  package subscript(quantity: Metric.Quantity) -> [Float?] { values[quantity] ?? [] }
 
-  public var inside: [Float?] { self[.inside] }
+  package var inside: [Float?] { self[.inside] }
 
   /// Appends the metrics of the next image's map; `nil` if no map was computed.
   package mutating func append(_ metrics: [Metric.Quantity: Double]?) {
@@ -119,7 +119,7 @@ public struct ImageMetrics: Codable, Sendable, Equatable {
     return quantity.isBoolean ? "\(value == 1)" : "\(value)"
   }
 
-  public init(from decoder: any Decoder) throws {
+  package init(from decoder: any Decoder) throws {
     let container = try decoder.container(keyedBy: ResultKey.self)
     self.init()
     for quantity in Metric.Quantity.mapQuantities {
@@ -133,7 +133,7 @@ public struct ImageMetrics: Codable, Sendable, Equatable {
     }
   }
 
-  public func encode(to encoder: any Encoder) throws {
+  package func encode(to encoder: any Encoder) throws {
     var container = encoder.container(keyedBy: ResultKey.self)
     for quantity in Metric.Quantity.mapQuantities where values[quantity] != nil {
       if quantity.isBoolean {

@@ -3,45 +3,45 @@ import Foundation
 
 /// The results of a study's models on an external test set: images that were used neither for training nor for any
 /// decision.
-public struct ExternalTest: Codable, Sendable, Equatable {
-  public var name: String
+package struct ExternalTest: Codable, Sendable, Equatable {
+  package var name: String
 
   /// The location of the images, on which later models are tested too; `nil` in the files of earlier versions.
-  public var dataset: ExternalDataset?
+  package var dataset: ExternalDataset?
 
   /// By class.
-  public var imageCounts: [String: Int]
+  package var imageCounts: [String: Int]
 
   /// By trial ID.
-  public var metrics: [String: PredictionMetrics]
+  package var metrics: [String: PredictionMetrics]
 
   /// By experiment, since these may have different classes; `nil` in the files of earlier versions.
-  public var predictions: [String: Predictions]?
+  package var predictions: [String: Predictions]?
 
   /// By trial ID, for the models that predict regions.
-  public var regionOverlaps: [String: RegionOverlap]?
+  package var regionOverlaps: [String: RegionOverlap]?
 
   /// By trial ID, for one model of each arm that predicts regions: see `TrialExamples.encoded(format:)`.
-  public var regionExamples: [String: Data]?
+  package var regionExamples: [String: Data]?
 
   /// The predictions of an experiment's models.
-  public struct Predictions: Codable, Sendable, Equatable {
-    public var images: TestImages
-    public var trueClasses: [Int]
+  package struct Predictions: Codable, Sendable, Equatable {
+    package var images: TestImages
+    package var trueClasses: [Int]
 
     /// By trial ID.
-    public var probabilities: [String: ClassProbabilities] = [:]
+    package var probabilities: [String: ClassProbabilities] = [:]
 
     /// By trial ID; see `TrialResult.patientProbabilities`.
-    public var patientProbabilities: [String: ClassProbabilities]?
+    package var patientProbabilities: [String: ClassProbabilities]?
 
-    public init(images: TestImages, trueClasses: [Int]) {
+    package init(images: TestImages, trueClasses: [Int]) {
       self.images = images
       self.trueClasses = trueClasses
     }
   }
 
-  public init(name: String) {
+  package init(name: String) {
     self.name = name
     imageCounts = [:]
     metrics = [:]
@@ -50,7 +50,7 @@ public struct ExternalTest: Codable, Sendable, Equatable {
 
   /// Adds the results of an experiment's models.
   /// - Parameter probabilities: by trial ID, images x classes.
-  public mutating func add(
+  package mutating func add(
     _ probabilities: [String: [Float]], of experiment: Experiment, on images: TestImages, trueClasses: [Int]
   ) {
     let classes = experiment.source.format.classes

@@ -6,7 +6,7 @@ extension Study {
   /// Trials with the same frozen layers share their outputs. The shortest time for these in an arm is taken as that for
   /// reading them, which every trial needs, and any additional time as that for computing, which is needed once.
   /// - Returns: `nil` if an arm has no tested model.
-  public func fullStudySeconds(from records: [TrialRecord]) -> Double? {
+  package func fullStudySeconds(from records: [TrialRecord]) -> Double? {
     var seconds = 0.0
     for (experiment, fullExperiment) in zip(experiments, fullExperiments) {
       for arm in experiment.arms {

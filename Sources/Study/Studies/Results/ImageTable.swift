@@ -2,14 +2,14 @@ import Attribution
 import Documents
 
 /// The contents of `images.csv`: one row per trial and test image, including those of external test sets.
-public struct ImageTable: Sendable {
-  public let header: [String]
+package struct ImageTable: Sendable {
+  package let header: [String]
   private let records: [TrialRecord]
   private let testSets: TestSets
   private let classes: [String]
   private let methods: [AttributionMethodKind]
 
-  public init(_ records: some Sequence<TrialRecord>, testSets: TestSets = TestSets()) {
+  package init(_ records: some Sequence<TrialRecord>, testSets: TestSets = TestSets()) {
     let sorted = records.sorted { $0.trial.number < $1.trial.number }
     let usedMethods = Set(sorted.compactMap(\.result).flatMap(\.imageMetrics.keys))
     self.records = sorted.filter { $0.result?.trueClasses.isEmpty == false }
@@ -28,10 +28,10 @@ public struct ImageTable: Sendable {
     header = imageColumns + probabilities + mapMetrics
   }
 
-  public var isEmpty: Bool { records.isEmpty }
+  package var isEmpty: Bool { records.isEmpty }
 
   /// Calls `body` with the header, and then with the rows of each trial, since the whole table can take gigabytes.
-  public func forEachPart(_ body: (String) throws -> Void) rethrows {
+  package func forEachPart(_ body: (String) throws -> Void) rethrows {
     try body(CSVWriter.line(header))
     for record in records {
       try body(rows(record))

@@ -2,37 +2,37 @@ import Attribution
 import Images
 
 /// A metric of a trained model on the test images, by which arms (training configurations) are compared.
-public struct Metric: Sendable, Hashable {
-  public let quantity: Quantity
+package struct Metric: Sendable, Hashable {
+  package let quantity: Quantity
 
   /// The method that computes the maps; `nil` for metrics of predictions.
-  public let method: AttributionMethodKind?
+  package let method: AttributionMethodKind?
 
-  public let scope: Scope
+  package let scope: Scope
 
   /// What a metric of predictions is computed from, instead of the study's own test images.
-  public struct Scope: OptionSet, Sendable, Hashable {
-    public let rawValue: Int
+  package struct Scope: OptionSet, Sendable, Hashable {
+    package let rawValue: Int
 
-    public init(rawValue: Int) {
+    package init(rawValue: Int) {
       self.rawValue = rawValue
     }
 
     /// The external test set. With several, the metric is the mean over them.
-    public static let external = Scope(rawValue: 1)
+    package static let external = Scope(rawValue: 1)
 
     /// One prediction per patient, from the mean probabilities of the patient's images.
-    public static let patients = Scope(rawValue: 2)
+    package static let patients = Scope(rawValue: 2)
   }
 
-  public init(_ method: AttributionMethodKind, _ quantity: Quantity) {
+  package init(_ method: AttributionMethodKind, _ quantity: Quantity) {
     precondition(quantity.needsMap, "\(quantity.rawValue) is not a quantity of maps")
     self.method = method
     scope = []
     self.quantity = quantity
   }
 
-  public init(_ quantity: Quantity, scope: Scope = []) {
+  package init(_ quantity: Quantity, scope: Scope = []) {
     precondition(scope.isEmpty || Quantity.predictionQuantities.contains(quantity), "expected a metric of predictions")
     precondition(!quantity.needsMap, "\(quantity.rawValue) is a quantity of maps")
     method = nil
@@ -41,33 +41,33 @@ public struct Metric: Sendable, Hashable {
   }
 
   /// The metric of the paper (see `README.md`).
-  public static let hirescamInside = Metric(.hirescam, .inside)
+  package static let hirescamInside = Metric(.hirescam, .inside)
 
-  public static let hirescamOnMarker = Metric(.hirescam, .onMarker)
-  public static let gradcamInside = Metric(.gradcam, .inside)
-  public static let gradcamOnMarker = Metric(.gradcam, .onMarker)
-  public static let testAccuracy = Metric(.testAccuracy)
-  public static let robustAccuracy = Metric(.robustAccuracy)
+  package static let hirescamOnMarker = Metric(.hirescam, .onMarker)
+  package static let gradcamInside = Metric(.gradcam, .inside)
+  package static let gradcamOnMarker = Metric(.gradcam, .onMarker)
+  package static let testAccuracy = Metric(.testAccuracy)
+  package static let robustAccuracy = Metric(.robustAccuracy)
 
   /// The metrics of patients and of external test sets.
-  public static let scoped: [Metric] = [Scope.patients, .external, [.external, .patients]].flatMap { scope in
+  package static let scoped: [Metric] = [Scope.patients, .external, [.external, .patients]].flatMap { scope in
     Quantity.predictionQuantities.map { Metric($0, scope: scope) }
   }
 
   /// The metrics of the study's own test images.
-  public static let all: [Metric] =
+  package static let all: [Metric] =
     Quantity.all.filter { !$0.needsMap }.map { Metric($0) }
     + AttributionMethodKind.allCases.flatMap { method in Quantity.mapQuantities.map { Metric(method, $0) } }
 
   /// The name in study files, `results.csv` and `summary.json`, such as `hirescam_inside` or `external_auroc`.
-  public var name: String {
+  package var name: String {
     if let method { return "\(method.rawValue)_\(quantity.rawValue)" }
     guard !scope.isEmpty else { return quantity.rawValue }
     let prefix = (scope.contains(.external) ? "external_" : "") + (scope.contains(.patients) ? "patient_" : "")
     return prefix + quantity.nameAfterPrefix
   }
 
-  public init?(name: String) {
+  package init?(name: String) {
     guard let metric = Self.byName[name] else { return nil }
     self = metric
   }
@@ -75,11 +75,11 @@ public struct Metric: Sendable, Hashable {
   private static let byName = Dictionary(uniqueKeysWithValues: (all + scoped).map { ($0.name, $0) })
 
   /// `nil` if the model was not tested or the metric is undefined for all test images.
-  public func value(of record: TrialRecord) -> Double? {
+  package func value(of record: TrialRecord) -> Double? {
     scope.isEmpty ? record.result.flatMap(value) : record.scopedMetrics[self]
   }
 
-  public func value(of result: TrialResult) -> Double? {
+  package func value(of result: TrialResult) -> Double? {
     guard scope.isEmpty, let test = result.test else { return nil }
     if let method { return test[method]?.value(of: quantity) }
     let robustness = result.robustness
@@ -99,7 +99,7 @@ public struct Metric: Sendable, Hashable {
     }
   }
 
-  public func isDefined(for source: ImageSource) -> Bool {
+  package func isDefined(for source: ImageSource) -> Bool {
     switch quantity {
     case .onFat: source.regions.contains(.fat)
     case .onMarker: source.regions.contains(.marker)
@@ -115,7 +115,7 @@ public struct Metric: Sendable, Hashable {
 
 /// Encoded as the metric's name.
 extension Metric: Codable {
-  public init(from decoder: any Decoder) throws {
+  package init(from decoder: any Decoder) throws {
     let container = try decoder.singleValueContainer()
     let name = try container.decode(String.self)
     guard let metric = Metric(name: name) else {
@@ -124,7 +124,7 @@ extension Metric: Codable {
     self = metric
   }
 
-  public func encode(to encoder: any Encoder) throws {
+  package func encode(to encoder: any Encoder) throws {
     try name.encode(to: encoder)
   }
 }

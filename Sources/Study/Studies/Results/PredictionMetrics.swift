@@ -4,19 +4,19 @@ import Statistics
 ///
 /// With two classes, the second one is positive. With more classes, AUROC and average precision are means over the
 /// classes, each against all others. Means exclude classes without images.
-public struct PredictionMetrics: Codable, Sendable, Equatable {
+package struct PredictionMetrics: Codable, Sendable, Equatable {
   /// Estimates of the quantities in `Metric.Quantity.predictionQuantities`, except undefined ones.
-  public typealias Estimates = [Metric.Quantity: Estimate]
+  package typealias Estimates = [Metric.Quantity: Estimate]
 
-  public var overall: Estimates
+  package var overall: Estimates
 
   /// AUROC, average precision, sensitivity and specificity of each class against all others, by class name.
-  public var byClass: [String: Estimates]
+  package var byClass: [String: Estimates]
 
   /// By subgroup (see `ImageDataset.groupNames`); empty if there are no subgroups.
-  public var byGroup: [String: Estimates]
+  package var byGroup: [String: Estimates]
 
-  public init(overall: Estimates, byClass: [String: Estimates] = [:], byGroup: [String: Estimates] = [:]) {
+  package init(overall: Estimates, byClass: [String: Estimates] = [:], byGroup: [String: Estimates] = [:]) {
     self.overall = overall
     self.byClass = byClass
     self.byGroup = byGroup

@@ -1,14 +1,14 @@
 import Attribution
 
 extension Metric {
-  public typealias Quantity = Attribution.Quantity
+  package typealias Quantity = Attribution.Quantity
 }
 
 extension Quantity {
   package static let all = predictionQuantities + interventionQuantities + mapQuantities
 
   /// The quantities in `PredictionMetrics`.
-  public static let predictionQuantities: [Quantity] = [
+  package static let predictionQuantities: [Quantity] = [
     .testAccuracy, .auroc, .averagePrecision, .balancedAccuracy, .sensitivity, .specificity, .calibrationError,
     .brierScore,
   ]
@@ -19,7 +19,7 @@ extension Quantity {
     .accuracyMarkerRemoved, .accuracyMarkerAdded, .accuracyMarkerSwapped, .flipRateMarkerSwapped,
   ]
 
-  public var needsMap: Bool { value != nil }
+  package var needsMap: Bool { value != nil }
 
   /// The name after a prefix such as `external_`, which says what is tested.
   var nameAfterPrefix: String { self == .testAccuracy ? "accuracy" : rawValue }
@@ -27,76 +27,76 @@ extension Quantity {
   var needsMask: Bool { needsMap && !isSlow || changesMaskedRegions }
 
   /// The irrelevant regions are known from the masks.
-  public var changesMaskedRegions: Bool {
+  package var changesMaskedRegions: Bool {
     self == .robustAccuracy || self == .accuracyRegionRemoved || self == .accuracyRegionAdded
   }
 
   private static let classNote =
     "for the second of two classes or, with more classes, the mean over all classes, each against the others"
 
-  public static let testAccuracy = Quantity("test_accuracy", title: "Test accuracy", definition: "test accuracy")
+  package static let testAccuracy = Quantity("test_accuracy", title: "Test accuracy", definition: "test accuracy")
 
-  public static let auroc = Quantity(
+  package static let auroc = Quantity(
     "auroc", title: "AUROC", axisTitle: "area under the curve",
     definition: "AUROC, the area under the receiver operating characteristic curve, \(classNote)")
 
-  public static let averagePrecision = Quantity(
+  package static let averagePrecision = Quantity(
     "average_precision", title: "Average precision", axisTitle: "average precision",
     definition: "average precision, the area under the precision-recall curve, \(classNote)")
 
-  public static let balancedAccuracy = Quantity(
+  package static let balancedAccuracy = Quantity(
     "balanced_accuracy", title: "Balanced accuracy", definition: "balanced accuracy, the mean accuracy over the classes"
   )
 
-  public static let sensitivity = Quantity(
+  package static let sensitivity = Quantity(
     "sensitivity", title: "Sensitivity", axisTitle: "sensitivity",
     definition: "sensitivity, the accuracy on the second class")
 
-  public static let specificity = Quantity(
+  package static let specificity = Quantity(
     "specificity", title: "Specificity", axisTitle: "specificity",
     definition: "specificity, the accuracy on the first class")
 
-  public static let calibrationError = Quantity(
+  package static let calibrationError = Quantity(
     "ece", title: "Calibration error", axisTitle: "calibration error",
     definition: "the expected calibration error, the mean difference between confidence and accuracy in 15 bins "
       + "(Guo et al., 2017)", higherIsBetter: false)
 
-  public static let brierScore = Quantity(
+  package static let brierScore = Quantity(
     "brier_score", title: "Brier score", axisTitle: "Brier score",
     definition: "the Brier score, the mean squared error of the predicted probabilities", range: 0...2,
     isPercentage: false, higherIsBetter: false)
 
-  public static let robustAccuracy = Quantity(
+  package static let robustAccuracy = Quantity(
     "robust_accuracy", title: "Accuracy with a misleading shortcut",
     definition: "accuracy after replacing the irrelevant region with that of an image from the most misleading class")
 
-  public static let accuracyRegionRemoved = Quantity(
+  package static let accuracyRegionRemoved = Quantity(
     "accuracy_region_removed", title: "Accuracy with the shortcut removed",
     definition: "accuracy after removing the irrelevant region from all test images")
 
-  public static let accuracyRegionAdded = Quantity(
+  package static let accuracyRegionAdded = Quantity(
     "accuracy_region_added", title: "Accuracy with the shortcut on all images",
     definition: "accuracy after adding an artifact to all test images without one")
 
-  public static let worstClassAccuracy = Quantity(
+  package static let worstClassAccuracy = Quantity(
     "worst_class_accuracy", title: "Worst-class accuracy", definition: "worst-class accuracy")
 
-  public static let worstGroupAccuracy = Quantity(
+  package static let worstGroupAccuracy = Quantity(
     "worst_group_accuracy", title: "Worst-group accuracy", definition: "worst-group accuracy")
 
-  public static let accuracyMarkerRemoved = Quantity(
+  package static let accuracyMarkerRemoved = Quantity(
     "accuracy_marker_removed", title: "Accuracy with the marker removed",
     definition: "accuracy after removing the marker from all test images")
 
-  public static let accuracyMarkerAdded = Quantity(
+  package static let accuracyMarkerAdded = Quantity(
     "accuracy_marker_added", title: "Accuracy with the marker on all images",
     definition: "accuracy after adding the marker to all test images")
 
-  public static let accuracyMarkerSwapped = Quantity(
+  package static let accuracyMarkerSwapped = Quantity(
     "accuracy_marker_swapped", title: "Accuracy with the marker swapped",
     definition: "accuracy after swapping the marker between images with and without it")
 
-  public static let flipRateMarkerSwapped = Quantity(
+  package static let flipRateMarkerSwapped = Quantity(
     "flip_rate_marker_swapped", title: "Flip rate with the marker swapped", axisTitle: "fraction of the predictions",
     definition: "the flip rate, the fraction of predictions that change when the marker is swapped",
     higherIsBetter: false)
@@ -106,7 +106,7 @@ extension Quantity {
 extension Quantity: RawRepresentable, Codable, CodingKeyRepresentable {
   private static let byName = Dictionary(uniqueKeysWithValues: all.map { ($0.rawValue, $0) })
 
-  public init?(rawValue: String) {
+  package init?(rawValue: String) {
     guard let quantity = Self.byName[rawValue] else { return nil }
     self = quantity
   }

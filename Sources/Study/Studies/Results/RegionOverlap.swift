@@ -2,14 +2,14 @@ import Images
 import Mitigations
 
 /// How well a model's locator has found the regions of the masks in some images.
-public struct RegionOverlap: Codable, Sendable, Equatable {
+package struct RegionOverlap: Codable, Sendable, Equatable {
   /// The mean Dice coefficient of the predicted region and the mask, from 0 to 1; `nil` if no image has a mask.
-  public var dice: Double?
+  package var dice: Double?
 
   /// The fraction of the images in which no region was found.
-  public var missingFraction: Double
+  package var missingFraction: Double
 
-  public init(dice: Double?, missingFraction: Double) {
+  package init(dice: Double?, missingFraction: Double) {
     self.dice = dice
     self.missingFraction = missingFraction
   }

@@ -1,5 +1,5 @@
 /// The part of a result that must be equal if a trial is trained on several hosts.
-public struct ResultSummary: Codable, Sendable, Equatable {
+package struct ResultSummary: Codable, Sendable, Equatable {
   /// With the same one, results are equal bit by bit, unless a GPU was used.
   var instructionSet: String?
 
@@ -14,7 +14,7 @@ public struct ResultSummary: Codable, Sendable, Equatable {
 
   /// `instructionSet` and `gpu` are those that the coordinator knows. The result may claim others, to be compared less
   /// strictly.
-  public init(_ record: TrialRecord, weightsDigest: String?, instructionSet: String?, gpu: String?) {
+  package init(_ record: TrialRecord, weightsDigest: String?, instructionSet: String?, gpu: String?) {
     columns = ResultsColumn.all(classes: record.trial.experiment.source.format.classes).compactMap { column in
       column.mayDiffer ? nil : column.text(record).map { [column.name, $0] }
     }
@@ -27,7 +27,7 @@ public struct ResultSummary: Codable, Sendable, Equatable {
   }
 
   /// How this result differs from another one of the trial: `test_accuracy is 0.5 instead of 0.9`; `nil` if both agree.
-  public func difference(from other: ResultSummary) -> String? {
+  package func difference(from other: ResultSummary) -> String? {
     let isReproducible = instructionSet == other.instructionSet && gpu == nil && other.gpu == nil
     if !isReproducible, hasSimilarAccuracy(as: other) { return nil }
     let otherFields = Dictionary(other.columns.map { ($0[0], $0[1]) }) { $1 }
@@ -57,7 +57,7 @@ extension ResultsColumn {
 extension Study {
   /// The trials that are trained on a second host: the fraction `verifiedFraction`, chosen at random. Workers know the
   /// seed, and could return wrong results of all other trials.
-  public func selectVerifiedTrials() -> Set<Int> {
+  package func selectVerifiedTrials() -> Set<Int> {
     let numbers = trials().map(\.number)
     let count = Int((verifiedFraction * Double(numbers.count)).rounded(.up))
     return Set(numbers.shuffled().prefix(count))

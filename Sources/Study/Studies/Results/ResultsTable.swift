@@ -3,14 +3,14 @@ import Documents
 import Statistics
 
 /// The contents of `results.csv`: one row per trial, ordered by number.
-public struct ResultsTable: Sendable {
-  public let header: [String]
+package struct ResultsTable: Sendable {
+  package let header: [String]
 
   /// The fields of each trial, one per column; empty for undefined values.
-  public let rows: [[String]]
+  package let rows: [[String]]
 
   /// - Parameter external: if there are several, each gets its own columns.
-  public init(_ records: some Sequence<TrialRecord>, external: [ExternalTest] = []) {
+  package init(_ records: some Sequence<TrialRecord>, external: [ExternalTest] = []) {
     let sorted = records.sorted { $0.trial.number < $1.trial.number }
     let methods = Set(sorted.flatMap(\.trial.experiment.evaluation.methods))
     var scoped = ResultsColumn.scoped(of: sorted) + (external.count > 1 ? ResultsColumn.columns(of: external) : [])
@@ -44,16 +44,16 @@ public struct ResultsTable: Sendable {
     Set(records.flatMap { $0.result?.predictionMetrics?.byGroup.keys.map(\.self) ?? [] }).sorted()
   }
 
-  public var csv: String { ([header] + rows).map(CSVWriter.line).joined() }
+  package var csv: String { ([header] + rows).map(CSVWriter.line).joined() }
 }
 
 /// A column of `results.csv`. Only `attempts` and columns whose names begin with `worker` or end with `_seconds` may
 /// differ between runs of the same study. Names are unique even if case is ignored.
-public struct ResultsColumn: Sendable {
-  public let name: String
+package struct ResultsColumn: Sendable {
+  package let name: String
 
   /// The field of a record, without quotation marks; `nil` if undefined.
-  public let text: @Sendable (TrialRecord) -> String?
+  package let text: @Sendable (TrialRecord) -> String?
 
   /// The method whose maps the column describes. The column is omitted if no experiment uses the method.
   package let method: AttributionMethodKind?
@@ -71,7 +71,7 @@ public struct ResultsColumn: Sendable {
 
 extension ResultsColumn {
   /// If names like `benign_accuracy` clash, classes and subgroups are numbered: `class1_benign_accuracy`.
-  public static func all(classes: [String], groups: [String] = [], scoped: [ResultsColumn] = []) -> [ResultsColumn] {
+  package static func all(classes: [String], groups: [String] = [], scoped: [ResultsColumn] = []) -> [ResultsColumn] {
     func columns(withPrefixes classPrefixes: [String], _ groupPrefixes: [String]) -> [ResultsColumn] {
       // Spreadsheet programs show at most 16,384 columns, of which each class takes about forty.
       let described = classes.count > 100 ? [] : classes

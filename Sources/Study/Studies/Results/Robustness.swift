@@ -1,9 +1,9 @@
 import Images
 
 /// Accuracies on the test images after their irrelevant regions were changed, and accuracies by subgroup.
-public struct Robustness: Codable, Sendable, Equatable {
+package struct Robustness: Codable, Sendable, Equatable {
   /// Why masks do not allow a reliable estimate. A code, since texts of workers must not become the study's finding.
-  public enum Doubt: String, Codable, Sendable {
+  package enum Doubt: String, Codable, Sendable {
     case fewMasks, missedArtefacts, hiddenObjects, missedShortcut, relatedObjects
 
     /// Too few masks to rule out `relatedObjects`.
@@ -18,12 +18,12 @@ public struct Robustness: Codable, Sendable, Equatable {
     /// Results of earlier versions contain a text.
     case other
 
-    public init(from decoder: any Decoder) throws {
+    package init(from decoder: any Decoder) throws {
       self = Doubt(rawValue: try decoder.singleValueContainer().decode(String.self)) ?? .other
     }
 
     /// A clause.
-    public var text: String {
+    package var text: String {
       switch self {
       case .fewMasks: "too few test images of a class have a mask"
       case .missedArtefacts:
@@ -47,31 +47,31 @@ public struct Robustness: Codable, Sendable, Equatable {
   }
 
   /// After each image got the irrelevant region of an image of another class; `nil` if there are no such regions.
-  public var robustAccuracy: Double?
+  package var robustAccuracy: Double?
 
   /// After all artefacts were removed; `nil` if the masks mark objects.
-  public var accuracyRegionRemoved: Double?
+  package var accuracyRegionRemoved: Double?
 
   /// After images without an artefact got one; `nil` if there are no such images.
-  public var accuracyRegionAdded: Double?
+  package var accuracyRegionAdded: Double?
 
   /// If it is not `nil`, the accuracies above are `nil`.
-  public var doubt: Doubt?
+  package var doubt: Doubt?
 
   /// The measured `robustAccuracy` if the doubt is only that a part of the shortcut has remained: the true one is at
   /// most as high.
-  public var maxRobustAccuracy: Double?
+  package var maxRobustAccuracy: Double?
 
   /// For each of the accuracies, whether each test image was classified correctly; `nil` for generated images.
-  public var outcomes: [Metric.Quantity: ImageOutcomes]?
+  package var outcomes: [Metric.Quantity: ImageOutcomes]?
 
   /// The number of masks that each class needs, so that a relation of objects and surroundings can be seen.
-  public static let minMasksPerClass = 100
+  package static let minMasksPerClass = 100
 
   /// By class and subgroup, such as `HCM with marker`; empty if there are no subgroups.
-  public var accuracyByGroup: [String: Double]
+  package var accuracyByGroup: [String: Double]
 
-  public init(
+  package init(
     robustAccuracy: Double?, accuracyRegionRemoved: Double? = nil, accuracyRegionAdded: Double? = nil,
     doubt: Doubt? = nil, accuracyByGroup: [String: Double] = [:]
   ) {
@@ -89,15 +89,15 @@ public struct Robustness: Codable, Sendable, Equatable {
 }
 
 /// Whether each test image was classified correctly, as one character per image: `1`, `0`, or `-` if it was not tested.
-public struct ImageOutcomes: RawRepresentable, Codable, Sendable, Equatable {
-  public let rawValue: String
+package struct ImageOutcomes: RawRepresentable, Codable, Sendable, Equatable {
+  package let rawValue: String
 
-  public init(rawValue: String) {
+  package init(rawValue: String) {
     self.rawValue = rawValue
   }
 
   /// - Parameter isCorrect: for each of `images`, which are indices below `imageCount`.
-  public init(_ isCorrect: [Bool], of images: [Int], imageCount: Int) {
+  package init(_ isCorrect: [Bool], of images: [Int], imageCount: Int) {
     var characters = [Character](repeating: "-", count: imageCount)
     for (image, isCorrect) in zip(images, isCorrect) {
       characters[image] = isCorrect ? "1" : "0"
@@ -117,22 +117,22 @@ public struct ImageOutcomes: RawRepresentable, Codable, Sendable, Equatable {
 }
 
 /// The causal effect on the predictions if the markers in the test images are removed, added or swapped.
-public struct MarkerInterventionResult: Codable, Sendable, Equatable {
-  public struct Outcome: Codable, Sendable, Equatable {
-    public var accuracy: Double
+package struct MarkerInterventionResult: Codable, Sendable, Equatable {
+  package struct Outcome: Codable, Sendable, Equatable {
+    package var accuracy: Double
 
     /// The fraction of the changed images whose predicted class changes too; `nil` if no image is changed.
-    public var flipRate: Double?
+    package var flipRate: Double?
 
-    public init(accuracy: Double, flipRate: Double?) {
+    package init(accuracy: Double, flipRate: Double?) {
       self.accuracy = accuracy
       self.flipRate = flipRate
     }
   }
 
-  public var outcomes: [MarkerIntervention: Outcome]
+  package var outcomes: [MarkerIntervention: Outcome]
 
-  public init(outcomes: [MarkerIntervention: Outcome]) {
+  package init(outcomes: [MarkerIntervention: Outcome]) {
     self.outcomes = outcomes
   }
 }

@@ -1,44 +1,44 @@
 import Statistics
 
 /// The images on which a study's models were tested. Joins their predictions with the patients that the images show.
-public struct TestSets: Sendable {
-  public let datasets: [DatasetRecord]
-  public private(set) var external: [ExternalTest]
+package struct TestSets: Sendable {
+  package let datasets: [DatasetRecord]
+  package private(set) var external: [ExternalTest]
 
-  public init(datasets: [DatasetRecord] = [], external: [ExternalTest] = []) {
+  package init(datasets: [DatasetRecord] = [], external: [ExternalTest] = []) {
     self.datasets = datasets
     self.external = external
   }
 
   /// A model's predictions for one test set.
-  public struct Tested: Sendable {
+  package struct Tested: Sendable {
     /// That of an external test set; `nil` for the study's own test images.
-    public let name: String?
+    package let name: String?
 
-    public let images: TestImages
+    package let images: TestImages
 
     /// Per image or, for `Metric.Scope.patients`, per patient.
-    public fileprivate(set) var predictions: ClassifierPredictions
+    package fileprivate(set) var predictions: ClassifierPredictions
 
     /// The patient of each prediction. Numbers are unique among all folds, or among all external test sets.
-    public fileprivate(set) var patients: [Int]
+    package fileprivate(set) var patients: [Int]
 
     /// For each image, the prediction of the patient classifier; `nil` without one.
     fileprivate var patientPredictions: ClassifierPredictions?
   }
 
   /// Returns the same sets with only one of the external ones.
-  public func only(_ test: ExternalTest) -> TestSets {
+  package func only(_ test: ExternalTest) -> TestSets {
     TestSets(datasets: datasets, external: [test])
   }
 
   /// Returns the external test sets on which the models of an experiment were tested.
-  public func externalTests(of experiment: String) -> [ExternalTest] {
+  package func externalTests(of experiment: String) -> [ExternalTest] {
     external.filter { $0.predictions?[experiment] != nil || $0.predictions == nil }
   }
 
   /// Returns a model's predictions for each test set of a scope; empty unless they are known for all.
-  public func tested(_ record: TrialRecord, scope: Metric.Scope) -> [Tested] {
+  package func tested(_ record: TrialRecord, scope: Metric.Scope) -> [Tested] {
     var sets: [Tested] = []
     if scope.contains(.external) {
       sets = externalSets(of: record)
@@ -93,7 +93,7 @@ public struct TestSets: Sendable {
 
   /// Returns the records with their `scopedMetrics`. Patient classifiers count only if all models of an experiment have
   /// one, since a comparison would otherwise include their effect.
-  public func completing(_ records: [TrialRecord]) -> [TrialRecord] {
+  package func completing(_ records: [TrialRecord]) -> [TrialRecord] {
     let withoutClassifier = records.filter { $0.result?.test != nil && $0.result?.patientProbabilities == nil }
     let withoutClassifiers = Set(withoutClassifier.map(\.trial.experiment.name))
     var completed = records.map { record in
@@ -137,7 +137,7 @@ public struct TestSets: Sendable {
 extension TestSets {
   /// Returns the values of some models of an experiment, with the influence of each patient if it is known.
   /// - Parameter records: results of `completing(_:)`.
-  public func scores(of records: [TrialRecord], by metric: Metric) -> ModelScores {
+  package func scores(of records: [TrialRecord], by metric: Metric) -> ModelScores {
     var scores = ModelScores(
       byReplicate: [:], foldCount: records.first?.trial.experiment.source.foldCount, patientCount: 0)
     var patients: Set<Int> = []

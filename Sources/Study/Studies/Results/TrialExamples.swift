@@ -5,11 +5,11 @@ import Mitigations
 
 /// A few test images with the HiResCAM heatmaps of one model for its predicted classes. The worker saves them beside
 /// the weights, so that a report needs neither the model nor the dataset.
-public struct TrialExamples: Sendable, Equatable {
-  public static let fileName = "examples.json"
+package struct TrialExamples: Sendable, Equatable {
+  package static let fileName = "examples.json"
 
   /// The reason why an image is shown.
-  public enum Role: String, Codable, Sendable {
+  package enum Role: String, Codable, Sendable {
     /// One of the first test images of its class, which all models of a fold have in common.
     case common
 
@@ -24,23 +24,23 @@ public struct TrialExamples: Sendable, Equatable {
     case region
   }
 
-  public struct Example: Sendable, Equatable {
-    public let role: Role
+  package struct Example: Sendable, Equatable {
+    package let role: Role
 
     /// The index among the test images.
-    public let image: Int
+    package let image: Int
 
     /// In 8 bits, height x width x channels.
-    public let pixels: [UInt8]
+    package let pixels: [UInt8]
 
     /// height x width.
-    public let mask: [UInt8]
+    package let mask: [UInt8]
 
     /// height x width, from 0 to 1.
-    public let heatmap: [Float]
+    package let heatmap: [Float]
   }
 
-  public private(set) var examples: [Example]
+  package private(set) var examples: [Example]
 
   /// Of at most this many classes, one image is common.
   private static let maxCommonCount = 8
@@ -48,7 +48,7 @@ public struct TrialExamples: Sendable, Equatable {
   /// With few classes, several images of each are common.
   private static let minCommonCount = 4
 
-  public static let maxErrorCount = 8
+  package static let maxErrorCount = 8
 
   private static let maxCount = maxCommonCount + 3 + maxErrorCount + minCommonCount
 
@@ -113,13 +113,13 @@ extension TrialExamples {
   }
 
   /// The size in bytes that a file cannot exceed. Compression may add a little, and Base64 adds a third.
-  public static func maxFileSize(for format: ImageFormat) -> Int {
+  package static func maxFileSize(for format: ImageFormat) -> Int {
     maxCount * ((format.valuesPerImage + 2 * format.pixelsPerImage) * 3 / 2 + 500)
   }
 
   /// Reads the examples of a trial, which may come from another machine.
   /// - Throws: `HeatsweepError` if the file is missing, damaged, or for other images.
-  public init(contentsOf url: URL, of trial: Trial) throws {
+  package init(contentsOf url: URL, of trial: Trial) throws {
     guard let data = try? Data(contentsOf: url) else { throw HeatsweepError("\(url.path): cannot read the file") }
     try self.init(
       encoded: data, name: url.path, format: trial.experiment.source.format, imageCount: trial.experiment.images.test)
@@ -128,7 +128,7 @@ extension TrialExamples {
   /// Decodes the result of `encoded(format:)`.
   /// - Parameter name: the file, for the error message.
   /// - Throws: `HeatsweepError` if the data are damaged, or for other images.
-  public init(encoded data: Data, name: String, format: ImageFormat, imageCount: Int) throws {
+  package init(encoded data: Data, name: String, format: ImageFormat, imageCount: Int) throws {
     let damaged = HeatsweepError("\(name): the file is damaged")
     guard let stored = try? JSONDecoder().decode([Stored].self, from: data), stored.count <= Self.maxCount else {
       throw damaged

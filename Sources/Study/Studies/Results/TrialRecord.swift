@@ -1,6 +1,6 @@
 /// A trial, its state and, once it has finished, its result.
-public struct TrialRecord: Codable, Sendable, Equatable {
-  public enum State: String, Codable, Sendable, CaseIterable {
+package struct TrialRecord: Codable, Sendable, Equatable {
+  package enum State: String, Codable, Sendable, CaseIterable {
     case done
 
     /// The loss or a weight became infinite or NaN; see `TrialResult.divergence`.
@@ -17,23 +17,23 @@ public struct TrialRecord: Codable, Sendable, Equatable {
     case unreadable
   }
 
-  public var trial: Trial
-  public var state: State
+  package var trial: Trial
+  package var state: State
 
   /// `nil` for pending, failed, cancelled and unreadable trials.
-  public var result: TrialResult?
+  package var result: TrialResult?
 
-  public var failure: String?
-  public var worker: String?
-  public var attempts: Int
+  package var failure: String?
+  package var worker: String?
+  package var attempts: Int
 
   /// How the results of several hosts differ; `nil` if they agree.
-  public var difference: String?
+  package var difference: String?
 
   /// The values of `Metric.scoped`, which `TestSets.completing(_:)` adds.
-  public var scopedMetrics: [Metric: Double] = [:]
+  package var scopedMetrics: [Metric: Double] = [:]
 
-  public init(
+  package init(
     trial: Trial, state: State, result: TrialResult?, failure: String?, worker: String?, attempts: Int,
     difference: String? = nil
   ) {
@@ -46,10 +46,10 @@ public struct TrialRecord: Codable, Sendable, Equatable {
     self.difference = difference
   }
 
-  public var hasKnownOutcome: Bool { state == .done || state == .diverged || state == .failed }
+  package var hasKnownOutcome: Bool { state == .done || state == .diverged || state == .failed }
 
   /// Whether the model is included in comparisons: it reaches the experiment's minimum accuracies.
-  public var isIncluded: Bool { state == .done && accuracyShortfall == nil }
+  package var isIncluded: Bool { state == .done && accuracyShortfall == nil }
 
   /// The first minimum accuracy that the model does not reach, as in `validation accuracy 0.5 is below 0.7`.
   private var accuracyShortfall: String? {
@@ -65,7 +65,7 @@ public struct TrialRecord: Codable, Sendable, Equatable {
   }
 
   /// The reason why the model is excluded from comparisons; `nil` for included and pending trials.
-  public var exclusionReason: String? {
+  package var exclusionReason: String? {
     switch state {
     case .pending: return nil
     case .diverged: return result?.divergence ?? "diverged"
@@ -79,34 +79,34 @@ public struct TrialRecord: Codable, Sendable, Equatable {
 
 extension Sequence where Element == TrialRecord {
   /// The records of one arm that are included in comparisons, ordered by trial number.
-  public func included(experiment: String, arm: String) -> [TrialRecord] {
+  package func included(experiment: String, arm: String) -> [TrialRecord] {
     filter { $0.isIncluded && $0.trial.experiment.name == experiment && $0.trial.arm.name == arm }
       .sorted { $0.trial.number < $1.trial.number }
   }
 
   /// The records of finished trials that are excluded from comparisons, ordered by trial number.
-  public func excluded() -> [TrialRecord] {
+  package func excluded() -> [TrialRecord] {
     filter { $0.state != .pending && !$0.isIncluded }.sorted { $0.trial.number < $1.trial.number }
   }
 }
 
 /// The number of trials in each state: `trials` in `summary.json`.
-public struct TrialCounts: Codable, Sendable, Equatable {
-  public var planned = 0
-  public var done = 0
-  public var diverged = 0
-  public var failed = 0
-  public var pending = 0
+package struct TrialCounts: Codable, Sendable, Equatable {
+  package var planned = 0
+  package var done = 0
+  package var diverged = 0
+  package var failed = 0
+  package var pending = 0
 
   /// `nil` if there are none.
-  public var unreadable: Int?
+  package var unreadable: Int?
 
   /// `nil` if there are none.
-  public var cancelled: Int?
+  package var cancelled: Int?
 
-  public var included = 0
+  package var included = 0
 
-  public init(_ records: some Sequence<TrialRecord>) {
+  package init(_ records: some Sequence<TrialRecord>) {
     for record in records {
       planned += 1
       switch record.state {

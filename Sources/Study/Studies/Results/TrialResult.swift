@@ -2,69 +2,69 @@ import Attribution
 import Kernels
 
 /// The result of a trial. Diverged training runs have a result too, but without an evaluation on the test images.
-public struct TrialResult: Codable, Sendable, Equatable {
-  public static let weightsFileName = "weights.safetensors"
+package struct TrialResult: Codable, Sendable, Equatable {
+  package static let weightsFileName = "weights.safetensors"
 
   /// The files of a tested model.
-  public static let fileNames = [weightsFileName, TrialExamples.fileName]
+  package static let fileNames = [weightsFileName, TrialExamples.fileName]
 
   /// The reason why the training diverged, such as `a weight is not finite after epoch 3`; `nil` if it did not.
-  public var divergence: String?
+  package var divergence: String?
 
-  public var epochs: [EpochResult]
+  package var epochs: [EpochResult]
 
   /// `nil` without an adaptive search.
-  public var hyperparameters: TrialHyperparameters?
+  package var hyperparameters: TrialHyperparameters?
 
   /// The number of the epoch whose weights were tested and saved, from 1.
-  public var testedEpoch: Int?
+  package var testedEpoch: Int?
 
   /// `nil` if the training diverged. Metrics of maps are averaged within each class, then over the classes.
-  public var test: Evaluation?
+  package var test: Evaluation?
 
-  public var testByClass: [String: Evaluation]
+  package var testByClass: [String: Evaluation]
 
   /// Fractions of each map's maximum for `Metric.Quantity.iou`: the best ones on the validation images.
-  public var iouThresholds: [AttributionMethodKind: Double] = [:]
+  package var iouThresholds: [AttributionMethodKind: Double] = [:]
 
-  public var imageMetrics: [AttributionMethodKind: ImageMetrics] = [:]
-  public var trueClasses: [Int] = []
-  public var predictions: [Int] = []
-  public var predictionMetrics: PredictionMetrics?
-  public var probabilities: ClassProbabilities?
+  package var imageMetrics: [AttributionMethodKind: ImageMetrics] = [:]
+  package var trueClasses: [Int] = []
+  package var predictions: [Int] = []
+  package var predictionMetrics: PredictionMetrics?
+  package var probabilities: ClassProbabilities?
 
   /// For each test image, the probabilities that the patient classifier gives its patient; `nil` without one.
-  public var patientProbabilities: ClassProbabilities?
+  package var patientProbabilities: ClassProbabilities?
 
   /// `nil` unless the model predicts regions.
-  public var regionOverlap: RegionOverlap?
+  package var regionOverlap: RegionOverlap?
 
   /// `nil` if the images have no marker that can be changed.
-  public var markerInterventions: MarkerInterventionResult?
+  package var markerInterventions: MarkerInterventionResult?
 
   /// `nil` if the images have neither masks nor subgroups.
-  public var robustness: Robustness?
+  package var robustness: Robustness?
 
   /// SHA-256 of the training, validation and test images and labels.
-  public var imageDigest: String
+  package var imageDigest: String
 
   /// Wall-clock seconds, summed over all attempts that contributed to the result.
-  public var trainingSeconds: Double
+  package var trainingSeconds: Double
 
-  public var evaluationSeconds: Double
+  package var evaluationSeconds: Double
 
   /// The part of `evaluationSeconds` for slow methods, `deletion` and `insertion`; `nil` if they are skipped.
-  public var slowMethodSeconds: Double?
+  package var slowMethodSeconds: Double?
 
   /// The time until the outputs of frozen layers were available in the last attempt; `nil` if all layers are trained.
-  public var featureSeconds: Double?
+  package var featureSeconds: Double?
 
   /// The time until the images were available in the last attempt.
-  public var imageSeconds: Double?
+  package var imageSeconds: Double?
 
-  public var machine: MachineInfo?
+  package var machine: MachineInfo?
 
-  public init(
+  package init(
     divergence: String? = nil, hyperparameters: TrialHyperparameters? = nil, epochs: [EpochResult] = [],
     test: Evaluation?, testByClass: [String: Evaluation], markerInterventions: MarkerInterventionResult? = nil,
     robustness: Robustness? = nil, imageDigest: String = "", trainingSeconds: Double = 0, evaluationSeconds: Double = 0,
@@ -84,13 +84,13 @@ public struct TrialResult: Codable, Sendable, Equatable {
   }
 
   /// The validation results of the tested epoch, or of the last one if the model was not tested.
-  public var selectedEpoch: EpochResult? {
+  package var selectedEpoch: EpochResult? {
     guard let testedEpoch, epochs.indices.contains(testedEpoch - 1) else { return epochs.last }
     return epochs[testedEpoch - 1]
   }
 
   /// The result without timings and machine: identical for every run of the trial with the same instruction set.
-  public var reproduciblePart: TrialResult {
+  package var reproduciblePart: TrialResult {
     var result = self
     result.trainingSeconds = 0
     result.evaluationSeconds = 0
@@ -103,28 +103,28 @@ public struct TrialResult: Codable, Sendable, Equatable {
 }
 
 /// The machine that ran a trial. Only the instruction set and the GPU affect the result.
-public struct MachineInfo: Codable, Sendable, Equatable {
-  public var cpu: String
+package struct MachineInfo: Codable, Sendable, Equatable {
+  package var cpu: String
 
   /// `avx2` or `avx512`; `neon` on ARM.
-  public var instructionSet: String
+  package var instructionSet: String
 
   /// Threads per kernel.
-  public var threads: Int
+  package var threads: Int
 
   /// `nil` if the trial was trained on the CPU.
-  public var gpu: String?
+  package var gpu: String?
 
   /// The first digits of the program's digest, as `heatsweep --version` prints them; `nil` in older results.
-  public var build: String?
+  package var build: String?
 
-  public init(cpu: String, instructionSet: String, threads: Int) {
+  package init(cpu: String, instructionSet: String, threads: Int) {
     self.cpu = cpu
     self.instructionSet = instructionSet
     self.threads = threads
   }
 
-  public static var current: MachineInfo {
+  package static var current: MachineInfo {
     MachineInfo(cpu: Processor.model, instructionSet: InstructionSet.current.name, threads: Threads.count)
   }
 }

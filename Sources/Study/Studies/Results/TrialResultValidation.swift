@@ -1,6 +1,6 @@
 extension TrialResult {
   /// The reason to reject this result from another machine: the first value that `trial` cannot produce.
-  public func rejectionReason(for trial: Trial, files: [String]) -> String? {
+  package func rejectionReason(for trial: Trial, files: [String]) -> String? {
     guard (hyperparameters != nil) == trial.arm.learningRate.isChosenBySearch else {
       return "hyperparameters: expected \(hyperparameters == nil ? "those chosen by the search" : "none")"
     }

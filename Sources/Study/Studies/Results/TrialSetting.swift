@@ -1,12 +1,12 @@
 import Mitigations
 
 /// A setting of trials as a column of tables. It is named after its field in study files, with `_` for `.`.
-public struct TrialSetting: Sendable {
-  public enum Value: Sendable, Hashable, CustomStringConvertible {
+package struct TrialSetting: Sendable {
+  package enum Value: Sendable, Hashable, CustomStringConvertible {
     case number(Double)
     case text(String)
 
-    public var description: String {
+    package var description: String {
       switch self {
       case .number(let number): Int(exactly: number).map(String.init) ?? "\(number)"
       case .text(let text): text
@@ -14,19 +14,19 @@ public struct TrialSetting: Sendable {
     }
   }
 
-  public let name: String
-  public let isNumeric: Bool
+  package let name: String
+  package let isNumeric: Bool
 
   /// `nil` if the setting does not apply to the trial.
-  public let value: @Sendable (Trial) -> Value?
+  package let value: @Sendable (Trial) -> Value?
 
   /// The settings that have several values among the trials to which they apply.
-  public static func varying(among trials: [Trial]) -> [TrialSetting] {
+  package static func varying(among trials: [Trial]) -> [TrialSetting] {
     all.filter { Set(trials.compactMap($0.value)).count > 1 }
   }
 
   /// - Parameter field: such as `mitigation.weight`.
-  public init?(field: String) {
+  package init?(field: String) {
     guard let setting = Self.all.first(where: { $0.name == field.replacing(".", with: "_") }) else { return nil }
     self = setting
   }

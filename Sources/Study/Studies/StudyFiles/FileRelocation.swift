@@ -3,7 +3,7 @@ import Foundation
 
 /// Finds the images and weights of a stored study that were moved. It only proposes paths: the files are compared with
 /// their digests when they are read.
-public struct FileRelocation: Sendable {
+package struct FileRelocation: Sendable {
   /// How far above the output directory files are looked for.
   private static let maxLevels = 3
 
@@ -13,20 +13,20 @@ public struct FileRelocation: Sendable {
   /// - Parameters:
   ///   - output: the output directory, which was usually moved together with the study file and its images.
   ///   - namedFolder: a folder that contains the files, or the new place of the folder of images itself.
-  public init(near output: URL, namedFolder: URL? = nil) {
+  package init(near output: URL, namedFolder: URL? = nil) {
     self.namedFolder = namedFolder?.absoluteURL.standardizedFileURL
     let parents = sequence(first: output.absoluteURL.standardizedFileURL) { $0.deletingLastPathComponent() }
     folders = self.namedFolder.map { [$0] } ?? Array(parents.dropFirst().prefix(Self.maxLevels))
   }
 
-  public func relocated(_ trial: Trial) -> Trial {
+  package func relocated(_ trial: Trial) -> Trial {
     var trial = trial
     trial.experiment = relocated(trial.experiment)
     trial.arm = trial.experiment.arms.first ?? trial.arm
     return trial
   }
 
-  public func relocated(_ study: Study) -> Study {
+  package func relocated(_ study: Study) -> Study {
     var study = study
     study.experiments = study.experiments.map(relocated)
     return study
@@ -44,7 +44,7 @@ public struct FileRelocation: Sendable {
   }
 
   /// The first path in a value that leads to no file; `nil` if there is none.
-  public static func missingPath(in value: some Encodable) -> String? {
+  package static func missingPath(in value: some Encodable) -> String? {
     missingPaths(in: json(value)).first?.path
   }
 

@@ -1,10 +1,10 @@
 /// The field `max_time`: the times after which unfinished trials are cancelled.
-public struct MaxTime: Codable, Sendable, Equatable {
+package struct MaxTime: Codable, Sendable, Equatable {
   /// In seconds; `nil` for no limit.
-  public var trial: Int?
+  package var trial: Int?
 
   /// In seconds; `nil` for no limit.
-  public var study: Int?
+  package var study: Int?
 }
 
 extension MaxTime {

@@ -2,14 +2,14 @@ import Files
 
 /// One of several parts of a study that are run independently and merged afterwards. A shard has whole replicates, so
 /// that the trials that are compared in pairs are trained at the same place.
-public struct Shard: Sendable, Equatable, CustomStringConvertible {
+package struct Shard: Sendable, Equatable, CustomStringConvertible {
   /// From 1.
   private let number: Int
 
   private let count: Int
 
   /// Parses a text such as `1/2`.
-  public init?(_ text: String) {
+  package init?(_ text: String) {
     guard let match = text.wholeMatch(of: /(\d{1,6})\/(\d{1,6})/), let number = Int(match.1), let count = Int(match.2),
       number >= 1, number <= count
     else { return nil }
@@ -17,10 +17,10 @@ public struct Shard: Sendable, Equatable, CustomStringConvertible {
     self.count = count
   }
 
-  public var description: String { "\(number)/\(count)" }
+  package var description: String { "\(number)/\(count)" }
 
   /// The numbers of the trials that belong to other shards. Throws `HeatsweepError` if the study cannot be divided.
-  public func otherTrials(among trials: [Trial]) throws -> Set<Int> {
+  package func otherTrials(among trials: [Trial]) throws -> Set<Int> {
     if let reason = Self.indivisibility(of: trials) { throw HeatsweepError("--shard \(self): \(reason)") }
     let others = trials.filter { $0.replicate % count != number - 1 }
     guard others.count < trials.count else {
@@ -32,7 +32,7 @@ public struct Shard: Sendable, Equatable, CustomStringConvertible {
   }
 
   /// The reason why the trials cannot be trained independently of each other; `nil` if they can.
-  public static func indivisibility(of trials: [Trial]) -> String? {
+  package static func indivisibility(of trials: [Trial]) -> String? {
     trials.first(where: \.arm.learningRate.isChosenBySearch).map {
       "arm `\($0.arm.name)` has a Bayesian search, whose trials depend on each other; use the sampler `sobol`"
     }

@@ -4,43 +4,43 @@ import Kernels
 import Networks
 
 /// The contents of a study file: experiments whose arms are compared.
-public struct Study: Codable, Sendable, Equatable {
-  public var name: String
+package struct Study: Codable, Sendable, Equatable {
+  package var name: String
 
   /// Determines all randomness.
-  public var seed: UInt64
+  package var seed: UInt64
 
   /// At least one, with unique names.
-  public var experiments: [Experiment]
+  package var experiments: [Experiment]
 
-  public var question: String?
+  package var question: String?
 
   /// Empty for the default ones (see `plannedComparisons`).
-  public var comparisons: [PlannedComparison] = []
+  package var comparisons: [PlannedComparison] = []
 
   /// Arms count as equivalent if their difference is shown to be smaller, in the unit of `results.csv`.
-  public var equivalenceMargin = 0.03
+  package var equivalenceMargin = 0.03
 
   /// The published results that the study replicates.
-  public var published: [PublishedComparison] = []
+  package var published: [PublishedComparison] = []
 
   /// Folders or tables of images on which all models are tested after the training.
-  public var external: [ExternalDataset] = []
+  package var external: [ExternalDataset] = []
 
-  public var subset: StudySubset?
+  package var subset: StudySubset?
 
   /// The one that all workers use, for identical results on different CPUs; `nil` for the widest that each CPU has.
-  public var instructionSet: InstructionSet?
+  package var instructionSet: InstructionSet?
 
-  public var device = StudyDevice.auto
+  package var device = StudyDevice.auto
 
   /// The fraction of the trials that are trained a second time on another host, to compare the results.
-  public var verifiedFraction = 0.0
+  package var verifiedFraction = 0.0
 
-  public var maxTime: MaxTime?
+  package var maxTime: MaxTime?
 
   /// Does not validate the values, unlike `StudyFile`. Neither do the initializers of its parts.
-  public init(name: String, seed: UInt64, experiments: [Experiment]) {
+  package init(name: String, seed: UInt64, experiments: [Experiment]) {
     self.name = name
     self.seed = seed
     self.experiments = experiments
@@ -48,7 +48,7 @@ public struct Study: Codable, Sendable, Equatable {
 }
 
 /// The devices that train a study: the value of the field `device`.
-public enum StudyDevice: String, Codable, Sendable, CaseIterable {
+package enum StudyDevice: String, Codable, Sendable, CaseIterable {
   /// Those of the workers, but the same kind for trials that are compared with each other.
   case auto
 
@@ -66,47 +66,47 @@ public enum StudyDevice: String, Codable, Sendable, CaseIterable {
 }
 
 /// A dataset, a model, and the arms that are compared on them.
-public struct Experiment: Codable, Sendable, Equatable {
-  public var name: String
-  public var source: ImageSource
+package struct Experiment: Codable, Sendable, Equatable {
+  package var name: String
+  package var source: ImageSource
 
   /// All trials of the experiment share the images.
-  public var images: ImageCounts
+  package var images: ImageCounts
 
-  public var augmentation: Augmentation?
-  public var model: ModelKind
+  package var augmentation: Augmentation?
+  package var model: ModelKind
 
   /// The layers whose activation maps are used; `nil` for the network's default.
-  public var targetLayers: [String]?
+  package var targetLayers: [String]?
 
   /// Pretrained weights; `nil` for random initialization. The head's are used only from the ONNX file of the model.
-  public var weights: WeightsFile?
+  package var weights: WeightsFile?
 
   /// The normalization of the images that the weights were trained with; `nil` if unknown: images range from -1 to 1.
-  public var inputNormalization: InputNormalization?
+  package var inputNormalization: InputNormalization?
 
   /// Replicate k has the same random initial weights and order of images in every arm.
-  public var trialsPerArm: Int
+  package var trialsPerArm: Int
 
   /// Models below the minimum accuracies are excluded from comparisons.
-  public var minValidationAccuracy: Double
+  package var minValidationAccuracy: Double
 
   /// The minimum robust accuracy, or validation accuracy if the robust one is unknown; `nil` for no minimum.
-  public var minSelectionAccuracy: Double?
+  package var minSelectionAccuracy: Double?
 
-  public var evaluation: EvaluationPlan
-  public var arms: [Arm]
+  package var evaluation: EvaluationPlan
+  package var arms: [Arm]
 
   /// The version of the definitions of heatmaps and masks with which the models are trained and evaluated; `nil` for
   /// the first, which stretched maps over the whole image. Results of different versions are not comparable.
-  public var heatmapVersion: Int? = Experiment.currentHeatmapVersion
+  package var heatmapVersion: Int? = Experiment.currentHeatmapVersion
 
   private static let currentHeatmapVersion = 2
 
   /// Whether the experiment is from an output directory whose results this program would not reproduce.
-  public var isOutdated: Bool { heatmapVersion != Self.currentHeatmapVersion }
+  package var isOutdated: Bool { heatmapVersion != Self.currentHeatmapVersion }
 
-  public init(
+  package init(
     name: String, source: ImageSource, images: ImageCounts, augmentation: Augmentation? = nil, model: ModelKind,
     weights: WeightsFile? = nil, trialsPerArm: Int, minValidationAccuracy: Double,
     evaluation: EvaluationPlan = .activationMaps, arms: [Arm]
@@ -124,7 +124,7 @@ public struct Experiment: Codable, Sendable, Equatable {
   }
 
   /// The pretrained weights of an arm; `nil` for random initialization.
-  public func weights(of arm: Arm) -> WeightsFile? {
+  package func weights(of arm: Arm) -> WeightsFile? {
     if let initialWeights = arm.initialWeights {
       initialWeights.file
     } else {
@@ -142,12 +142,12 @@ public struct Experiment: Codable, Sendable, Equatable {
   }
 }
 
-public struct ImageCounts: Codable, Sendable, Equatable {
-  public var training: Int
-  public var validation: Int
-  public var test: Int
+package struct ImageCounts: Codable, Sendable, Equatable {
+  package var training: Int
+  package var validation: Int
+  package var test: Int
 
-  public init(training: Int, validation: Int, test: Int) {
+  package init(training: Int, validation: Int, test: Int) {
     self.training = training
     self.validation = validation
     self.test = test
@@ -162,7 +162,7 @@ public struct ImageCounts: Codable, Sendable, Equatable {
   }
 
   /// The numbers in words, as in `70 training, 15 validation and 15 test images`.
-  public func title(in source: ImageSource) -> String {
+  package func title(in source: ImageSource) -> String {
     let title = "\(training) training, \(validation) validation and \(test) test images"
     return source.foldCounts.map { "\($0.count)-fold cross-validation: \(title) in the first fold" } ?? title
   }

@@ -7,24 +7,24 @@ import Mitigations
 import Networks
 
 /// A new study file for a folder of images. The study trains a few models within minutes.
-public struct StudyDraft: Sendable {
-  public struct Options: Sendable, Equatable {
+package struct StudyDraft: Sendable {
+  package struct Options: Sendable, Equatable {
     /// The name of an architecture, or one of `StudyDraft.namedChoices`; `nil` for `best`.
-    public var model: String?
+    package var model: String?
 
     /// `nil` for the default, which depends on the model and the number of images.
-    public var epochs: Int?
+    package var epochs: Int?
 
     /// A folder for the field `counterexamples`; `nil` for none.
-    public var counterexamples: String?
+    package var counterexamples: String?
 
     /// The field `files`; `nil` for none.
-    public var filePattern: PathPattern?
+    package var filePattern: PathPattern?
 
     /// The field `labels`; `nil` for none.
-    public var labelPattern: PathPattern?
+    package var labelPattern: PathPattern?
 
-    public init(model: String? = nil, epochs: Int? = nil, counterexamples: String? = nil) {
+    package init(model: String? = nil, epochs: Int? = nil, counterexamples: String? = nil) {
       self.model = model
       self.epochs = epochs
       self.counterexamples = counterexamples
@@ -42,27 +42,27 @@ public struct StudyDraft: Sendable {
   }
 
   /// The most accurate models on images of different kinds (`cluster/models.md`); `small` takes a third of the time.
-  public static let namedChoices = ["best": "dinov2_small", "small": "resnet18"]
+  package static let namedChoices = ["best": "dinov2_small", "small": "resnet18"]
 
-  public static func architecture(named model: String) -> Architecture? {
+  package static func architecture(named model: String) -> Architecture? {
     Architecture(named: namedChoices[model] ?? model)
   }
 
-  public let name: String
+  package let name: String
   private let survey: DatasetSurvey
   private let folder: URL
   private let directory: URL
   private let options: Options
   private let architecture: Architecture
 
-  public var notes: [String] { survey.notes }
+  package var notes: [String] { survey.notes }
 
   /// - Parameters:
   ///   - folder: contains a folder per class, or a table that lists images.
   ///   - name: the study's name; `nil` for that of the folder.
   ///   - directory: the directory for the study file.
   /// - Precondition: `architecture(named:)` returns an architecture for `options.model`.
-  public init(folder: URL, name: String? = nil, directory: URL, options: Options = Options()) throws {
+  package init(folder: URL, name: String? = nil, directory: URL, options: Options = Options()) throws {
     guard let architecture = Self.architecture(named: options.model ?? "best") else {
       preconditionFailure("unknown model \(options.model ?? "")")
     }
@@ -75,13 +75,13 @@ public struct StudyDraft: Sendable {
     self.architecture = architecture
   }
 
-  public static func name(of folder: URL) -> String {
+  package static func name(of folder: URL) -> String {
     let name = StudyField.validName(for: folder.standardizedFileURL.lastPathComponent)
     return name.isEmpty ? "images" : name
   }
 
   /// The beginning of the study file, by which a later run of the command recognizes the file.
-  public static func heading(of folder: URL, _ directory: URL, _ options: Options = Options()) -> String {
+  package static func heading(of folder: URL, _ directory: URL, _ options: Options = Options()) -> String {
     "# " + origin(of: folder, directory, options)
   }
 
@@ -109,7 +109,7 @@ extension StudyDraft {
   /// Of more images, only a part is tested.
   private static let maxFoldedImages = 5_000
 
-  public var text: String {
+  package var text: String {
     let images = "\(survey.imageCount) images of \(survey.classes.count) classes"
     let heading = [
       "\(Self.origin(of: folder, directory, options)) for \(images).",

@@ -8,20 +8,20 @@ import Kernels
 ///
 /// This is the first of a study's four steps. Parsing reads no other file. `resolved(with:)` reads the images and
 /// weights, and returns the `Study` that can be run.
-public struct StudyFile {
+package struct StudyFile {
   /// Ten times the size of a study with a hundred arms.
   package static let maxBytes = 65_536
 
   /// The file's name in error messages.
-  public let name: String
+  package let name: String
 
-  public let text: String
+  package let text: String
 
   /// The base of relative paths.
-  public let directory: URL
+  package let directory: URL
 
   /// The settings without what other files contain: datasets have no classes, and digests are empty.
-  public let unresolved: Study
+  package let unresolved: Study
 
   package let root: StudyField
 
@@ -34,7 +34,7 @@ public struct StudyFile {
 
   /// Parses and validates the text of a study file.
   /// - Throws: `StudyFileError` with the line and the field.
-  public init(text: String, name: String, directory: URL = URL(filePath: ".")) throws {
+  package init(text: String, name: String, directory: URL = URL(filePath: ".")) throws {
     guard text.utf8.count <= Self.maxBytes else {
       throw StudyFileError(
         file: name, "the file is too large (\(text.utf8.count) bytes); the limit is \(Self.maxBytes)")
@@ -47,7 +47,7 @@ public struct StudyFile {
   }
 
   /// Reads and parses a study file.
-  public init(path: String) throws {
+  package init(path: String) throws {
     try self.init(
       text: DocumentFile.text(path: path, expected: "a study file", maxBytes: Self.maxBytes), name: path,
       directory: URL(fileURLWithPath: path).deletingLastPathComponent())
@@ -57,7 +57,7 @@ public struct StudyFile {
   /// them. Reading images can take minutes.
   /// - Parameter skipsDamagedFiles: whether image files that cannot be read are left out.
   /// - Throws: `StudyFileError` if a setting does not fit the files; `DatasetError`.
-  public func resolved(with datasets: DatasetStore, skippingDamagedFiles skipsDamagedFiles: Bool = false) throws
+  package func resolved(with datasets: DatasetStore, skippingDamagedFiles skipsDamagedFiles: Bool = false) throws
     -> Study
   {
     try Study(root, files: Context(directory: directory, datasets: datasets, skipsDamagedFiles: skipsDamagedFiles))
@@ -65,7 +65,7 @@ public struct StudyFile {
 }
 
 /// In the form `FILE:LINE: FIELD: PROBLEM`.
-public typealias StudyFileError = DocumentError
+package typealias StudyFileError = DocumentError
 
 package typealias StudyField = DocumentField
 package typealias StudyFields = DocumentFields

@@ -1,19 +1,19 @@
 import Documents
 
 /// A subset of a study: the first trials of each arm, on the first images.
-public struct StudySubset: Codable, Sendable, Equatable {
-  public var trialsPerArm: Int?
-  public var imagesPerSplit: Int?
-  public var fullExperiments: [Experiment]
+package struct StudySubset: Codable, Sendable, Equatable {
+  package var trialsPerArm: Int?
+  package var imagesPerSplit: Int?
+  package var fullExperiments: [Experiment]
 
-  public init(trialsPerArm: Int?, imagesPerSplit: Int?, fullExperiments: [Experiment]) {
+  package init(trialsPerArm: Int?, imagesPerSplit: Int?, fullExperiments: [Experiment]) {
     self.trialsPerArm = trialsPerArm
     self.imagesPerSplit = imagesPerSplit
     self.fullExperiments = fullExperiments
   }
 
   /// A phrase such as `the first 2 trials of each arm, at most 400 images per split`.
-  public var description: String {
+  package var description: String {
     [
       trialsPerArm.map { $0 == 1 ? "the first trial of each arm" : "the first \($0) trials of each arm" },
       imagesPerSplit.map { "at most \($0) images per split" },
@@ -25,7 +25,7 @@ extension Study {
   /// The experiments of the full study, of which a subset may be run.
   var fullExperiments: [Experiment] { subset?.fullExperiments ?? experiments }
 
-  public var fullTrialCount: Int { fullExperiments.reduce(0) { $0 + $1.trialsPerArm * $1.arms.count } }
+  package var fullTrialCount: Int { fullExperiments.reduce(0) { $0 + $1.trialsPerArm * $1.arms.count } }
 
   /// The condition that a subset with `count` images per split violates; `nil` for a valid subset.
   fileprivate func violatedCondition(imagesPerSplit count: Int) -> String? {
@@ -58,7 +58,7 @@ extension StudyFile {
   /// - Parameters:
   ///   - trials: the maximum number of trials per arm.
   ///   - images: the maximum number of images per split.
-  public func subset(trials: Int?, images: Int?) throws -> StudyFile {
+  package func subset(trials: Int?, images: Int?) throws -> StudyFile {
     guard trials != nil || images != nil else { return self }
     guard unresolved.subset == nil else {
       throw StudyFileError(

@@ -5,8 +5,8 @@ import Search
 import Synchronization
 
 /// Chooses the hyperparameters of trials by an adaptive search. Answers are saved, and do not change afterwards.
-public final class HyperparameterSearchService: Sendable {
-  public static let fileName = "search.json"
+package final class HyperparameterSearchService: Sendable {
+  package static let fileName = "search.json"
 
   private struct Answers: Codable {
     var hyperparameters: [String: TrialHyperparameters] = [:]
@@ -20,7 +20,7 @@ public final class HyperparameterSearchService: Sendable {
 
   /// The service for a study; `nil` if the study uses no adaptive search.
   /// - Parameter directory: the study's output directory, from which earlier answers are read.
-  public init?(_ study: Study, directory: URL, records: @escaping @Sendable () throws -> [TrialRecord]) throws {
+  package init?(_ study: Study, directory: URL, records: @escaping @Sendable () throws -> [TrialRecord]) throws {
     guard study.experiments.contains(where: { $0.arms.contains { $0.learningRate.isChosenBySearch } }) else {
       return nil
     }
@@ -36,18 +36,18 @@ public final class HyperparameterSearchService: Sendable {
   }
 
   /// A worker's query for the hyperparameters of a trial. Equal queries get equal answers, so that it can be resumed.
-  public static func query(trialID: String) -> String {
+  package static func query(trialID: String) -> String {
     "search hyperparameters \(trialID)"
   }
 
   /// The encoded answer to a query of the worker that runs a trial; `nil` if it is not a valid query about this trial.
-  public func answer(to query: String, for trialID: String) throws -> Data? {
+  package func answer(to query: String, for trialID: String) throws -> Data? {
     guard query == Self.query(trialID: trialID) else { return nil }
     return try chooseHyperparameters(trialID).map { try JSONEncoder().encode($0) }
   }
 
   /// Removes the answers for some trials after a study file was edited. Results contain those of finished trials.
-  public static func removeAnswers(trialIDs: Set<String>, in directory: URL) throws {
+  package static func removeAnswers(trialIDs: Set<String>, in directory: URL) throws {
     let file = directory.appendingPathComponent(fileName)
     guard let data = FileManager.default.contents(atPath: file.path) else { return }
     var answers = try JSONDecoder().decode(Answers.self, from: data)
@@ -56,7 +56,7 @@ public final class HyperparameterSearchService: Sendable {
   }
 
   /// The hyperparameters that the search chose for a trial; `nil` if no worker has requested them yet.
-  public func hyperparameters(for trialID: String) -> TrialHyperparameters? {
+  package func hyperparameters(for trialID: String) -> TrialHyperparameters? {
     answers.withLock { $0.hyperparameters[trialID] }
   }
 

@@ -6,7 +6,7 @@ import Networks
 extension Trial {
   /// The network of the experiment with the head that the arm's mitigations need.
   /// - Precondition: the trial has no `rejectionReason`.
-  public var network: Network {
+  package var network: Network {
     arm.network(from: experiment.network, for: experiment.source.format)
   }
 

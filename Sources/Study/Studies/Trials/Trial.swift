@@ -2,41 +2,41 @@ import Kernels
 import Randomness
 
 /// The training of one model, with everything that a worker needs to know.
-public struct Trial: Codable, Sendable, Equatable {
-  public var number: Int
+package struct Trial: Codable, Sendable, Equatable {
+  package var number: Int
 
   /// Unique, and also a directory name, such as `size-heatmap-07`.
-  public var id: String
+  package var id: String
 
   /// The index in the arm. Initial weights and the order of images depend only on it.
-  public var replicate: Int
+  package var replicate: Int
 
   /// For an adaptive search, a placeholder until the worker applies the hyperparameters that the search chose.
-  public var learningRate: Double
+  package var learningRate: Double
 
-  public var seed: UInt64
+  package var seed: UInt64
 
   /// The same for all trials of an experiment.
-  public var imageSeed: UInt64
+  package var imageSeed: UInt64
 
   /// Reduced to the arm of this trial.
-  public var experiment: Experiment
+  package var experiment: Experiment
 
-  public var arm: Arm
-  public var instructionSet: InstructionSet?
+  package var arm: Arm
+  package var instructionSet: InstructionSet?
 
   /// `nil` for both CPUs and GPUs.
-  public var usesGPU: Bool?
+  package var usesGPU: Bool?
 
-  public var weights: WeightsFile? { experiment.weights(of: arm) }
+  package var weights: WeightsFile? { experiment.weights(of: arm) }
 
   /// The fold of a cross-validation on which the model is tested; `nil` without folds.
-  public var fold: Int? { experiment.source.foldCounts.map { replicate % $0.count } }
+  package var fold: Int? { experiment.source.foldCounts.map { replicate % $0.count } }
 
   /// Over all epochs. The last batch of an epoch may be smaller than the others.
-  public var stepCount: Int { arm.epochs * ((experiment.images.training + arm.batchSize - 1) / arm.batchSize) }
+  package var stepCount: Int { arm.epochs * ((experiment.images.training + arm.batchSize - 1) / arm.batchSize) }
 
-  public init(
+  package init(
     number: Int, id: String, replicate: Int, learningRate: Double, seed: UInt64, imageSeed: UInt64,
     experiment: Experiment, arm: Arm, instructionSet: InstructionSet? = nil, usesGPU: Bool? = nil
   ) {
@@ -56,7 +56,7 @@ public struct Trial: Codable, Sendable, Equatable {
 extension Study {
   /// All trials, ordered by number. Seeds are derived from the study's seed, the experiment's name and the replicate,
   /// so that additional experiments, arms or trials do not change the existing ones.
-  public func trials() -> [Trial] {
+  package func trials() -> [Trial] {
     var trials: [Trial] = []
     for (index, experiment) in experiments.enumerated() {
       let imageSeed = RandomGenerator.derive(seed, "experiment", experiment.name, "images")
@@ -87,7 +87,7 @@ extension Study {
   }
 
   /// Returns the study in which `recommended` means what it meant in an earlier run, perhaps of another version.
-  public func keepingRecommendations(of earlier: Study) -> Study {
+  package func keepingRecommendations(of earlier: Study) -> Study {
     func kept(_ experiment: Experiment) -> Experiment {
       let earlierArms = earlier.experiments.first { $0.name == experiment.name }?.arms ?? []
       var experiment = experiment
@@ -106,7 +106,7 @@ extension Study {
 
   /// Completes a study whose file was parsed without reading the files that it names.
   /// - Parameter trials: those from when the study began, which contain the formats and digests of these files.
-  public func resolvingFiles(from trials: [Trial]) -> Study {
+  package func resolvingFiles(from trials: [Trial]) -> Study {
     func resolved(_ experiment: Experiment, isFull: Bool) -> Experiment {
       let trials = trials.filter { $0.experiment.name == experiment.name }
       guard let stored = trials.first?.experiment else { return experiment }

@@ -1,16 +1,16 @@
 import Search
 
 /// The hyperparameters that a search chose for one trial.
-public struct TrialHyperparameters: Codable, Sendable, Equatable {
-  public var learningRate: Double
+package struct TrialHyperparameters: Codable, Sendable, Equatable {
+  package var learningRate: Double
 
   /// `nil` if the study does not search it.
-  public var mitigationWeight: Double?
+  package var mitigationWeight: Double?
 
   /// The values of the arm's Bayesian ranges, by setting; `nil` if it has none.
-  public var settings: [String: Double]?
+  package var settings: [String: Double]?
 
-  public init(learningRate: Double, mitigationWeight: Double?) {
+  package init(learningRate: Double, mitigationWeight: Double?) {
     self.learningRate = learningRate
     self.mitigationWeight = mitigationWeight
   }
@@ -89,7 +89,7 @@ extension Trial {
     return trial
   }
 
-  public func applying(_ hyperparameters: TrialHyperparameters) -> Trial {
+  package func applying(_ hyperparameters: TrialHyperparameters) -> Trial {
     var trial = applying(hyperparameters.settings ?? [:])
     trial.learningRate = hyperparameters.learningRate
     if let weight = hyperparameters.mitigationWeight,

@@ -5,7 +5,7 @@ import Foundation
 
 extension Trial {
   /// Equal for trials whose training gives the same model. The evaluation may differ, since it can be repeated.
-  public var identity: String {
+  package var identity: String {
     let encoder = JSONEncoder()
     encoder.outputFormatting = .sortedKeys
     // The values of a valid trial can be encoded.
@@ -52,7 +52,7 @@ extension Trial {
   }
 
   /// The fields of the study file that lead to different models in two trials, with short values: `epochs (3, now 5)`.
-  public func trainingChanges(since old: Trial) -> [String] {
+  package func trainingChanges(since old: Trial) -> [String] {
     // All random numbers and sampled values depend on the seed.
     guard seed == old.seed else { return ["seed"] }
     let settings = training.settings

@@ -3,7 +3,7 @@ import Images
 
 extension Trial {
   /// The first invalid field. The trial may come from another machine, and its numbers become buffer sizes.
-  public var rejectionReason: String? {
+  package var rejectionReason: String? {
     func check<Number>(_ field: String, _ value: Number, _ range: ClosedRange<Number>) -> String? {
       guard !range.contains(value) else { return nil }
       return "\(field): expected a number from \(range.lowerBound) to \(range.upperBound), found \(value)"

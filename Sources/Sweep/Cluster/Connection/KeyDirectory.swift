@@ -11,15 +11,15 @@ import ZeroMQ
 ///     workers/NAME.key     a key file for the workers of a machine, which contains all keys that they need to connect
 ///
 /// A running coordinator reloads `allowed` when it changes.
-public struct KeyDirectory: Sendable {
-  public let url: URL
+package struct KeyDirectory: Sendable {
+  package let url: URL
 
-  public init(_ url: URL) {
+  package init(_ url: URL) {
     self.url = url
   }
 
   /// `~/.config/heatsweep/keys`, or `$XDG_CONFIG_HOME/heatsweep/keys`.
-  public static var standard: KeyDirectory { KeyDirectory(UserDirectory.configuration.appending(path: "keys")) }
+  package static var standard: KeyDirectory { KeyDirectory(UserDirectory.configuration.appending(path: "keys")) }
 
   static let nameRequirement = "1 to 64 letters, digits, '.', '_' and '-', not starting with '.'"
 
@@ -28,7 +28,7 @@ public struct KeyDirectory: Sendable {
   }
 
   /// Throws `HeatsweepError` for invalid names, which could escape the directory.
-  public static func validateName(_ name: String) throws {
+  package static func validateName(_ name: String) throws {
     guard isValidName(name) else {
       throw HeatsweepError("key name '\(name.sanitized(maxLength: 64))': expected \(nameRequirement)")
     }
@@ -41,7 +41,7 @@ public struct KeyDirectory: Sendable {
   }
 
   /// Adds a key to the allow-list, or replaces the key with this name. Returns the key file.
-  public func makeWorkerKey(name: String) throws -> URL {
+  package func makeWorkerKey(name: String) throws -> URL {
     try Self.validateName(name)
     _ = try updateAllowList { try makeWorkerKey(name: name, &$0) }
     return workerKeyFile(name: name)
@@ -74,14 +74,14 @@ public struct KeyDirectory: Sendable {
   }
 
   /// In order of creation.
-  public func list() throws -> [AllowedKey] {
+  package func list() throws -> [AllowedKey] {
     guard FileManager.default.fileExists(atPath: url.path) else { return [] }
     try SecretFile.requirePrivateDirectory(url.path)
     return try allowList()?.keys ?? []
   }
 
   /// Only `makeWorkerKey` replaces a revoked key; `heatsweep launch` does not.
-  public func revoke(name: String) throws {
+  package func revoke(name: String) throws {
     try Self.validateName(name)
     guard try list().contains(where: { $0.name == name }) else {
       throw HeatsweepError("\(url.path): unknown key '\(name)'")
@@ -165,11 +165,11 @@ package struct AllowList: Equatable {
   }
 }
 
-public struct AllowedKey: Encodable, Sendable, Equatable {
-  public let name: String
+package struct AllowedKey: Encodable, Sendable, Equatable {
+  package let name: String
 
   /// 40 characters in Z85 encoding.
-  public let publicKey: String
+  package let publicKey: String
 }
 
 /// A version of a file, identified by inode, size and modification time. Detects changes without reading the file.

@@ -3,12 +3,12 @@ import Foundation
 import ZeroMQ
 
 /// The key file that a worker needs to connect over a network.
-public struct WorkerKey: Sendable {
-  public let name: String
+package struct WorkerKey: Sendable {
+  package let name: String
   package let keyPair: CurveKeyPair
 
   /// In Z85 encoding. The worker connects to no other coordinator.
-  public let coordinatorKey: String
+  package let coordinatorKey: String
 
   package var security: SocketSecurity { .client(keyPair, serverKey: coordinatorKey) }
 
@@ -27,7 +27,7 @@ public struct WorkerKey: Sendable {
 }
 
 extension WorkerKey {
-  public init(contentsOf url: URL) throws {
+  package init(contentsOf url: URL) throws {
     guard let text = try SecretFile.read(url.path) else {
       throw HeatsweepError("\(url.path): no such file; create a key with 'heatsweep keys make NAME' on the coordinator")
     }

@@ -4,54 +4,54 @@ import Foundation
 import Processes
 import ZeroMQ
 
-public struct CoordinatorOptions: Sendable {
+package struct CoordinatorOptions: Sendable {
   /// `nil` for a private socket that only local workers can use.
-  public var endpoint: Endpoint?
+  package var endpoint: Endpoint?
 
-  public var subset: String?
+  package var subset: String?
 
   /// Required for network endpoints.
-  public var keyDirectory: KeyDirectory?
+  package var keyDirectory: KeyDirectory?
 
-  public var localWorkers: Int
+  package var localWorkers: Int
 
   /// Path and first arguments of the worker executable. `--connect ENDPOINT` and other options are appended.
-  public var workerCommand: [String]
+  package var workerCommand: [String]
 
-  public var build: String
+  package var build: String
 
   /// Data that workers on other machines request by name (`RemoteData`). `path`: a file with these bytes, if any.
   /// Called once per known name. Errors stop the coordinator.
-  public var loadData: @Sendable (_ name: String) throws -> (bytes: Data, path: String?)? = { _ in nil }
+  package var loadData: @Sendable (_ name: String) throws -> (bytes: Data, path: String?)? = { _ in nil }
 
   /// The same query must always get the same answer. Errors stop the coordinator.
-  public var answerQuery: @Sendable (_ query: String, _ trialID: String) throws -> Data? = { _, _ in nil }
+  package var answerQuery: @Sendable (_ query: String, _ trialID: String) throws -> Data? = { _, _ in nil }
 
   /// `files` is the directory of the result's artifacts, if they are stored. Called on several threads.
-  public var rejectionReason: @Sendable (PlannedTrial, ResultReport, _ files: URL?) -> String? = { _, _, _ in nil }
+  package var rejectionReason: @Sendable (PlannedTrial, ResultReport, _ files: URL?) -> String? = { _, _, _ in nil }
 
-  public var maxFileSize: @Sendable (_ trial: PlannedTrial, _ kind: FileOffer.Kind) -> Int = { _, _ in .max }
-  public var verification: ResultVerification?
-  public var deviceMatching = DeviceMatching()
-  public var timing = Timing()
-  public var timeLimits = TimeLimits()
+  package var maxFileSize: @Sendable (_ trial: PlannedTrial, _ kind: FileOffer.Kind) -> Int = { _, _ in .max }
+  package var verification: ResultVerification?
+  package var deviceMatching = DeviceMatching()
+  package var timing = Timing()
+  package var timeLimits = TimeLimits()
 
   /// Has no effect unless workers can connect through a network.
-  public var fileSharing: FileSharing?
+  package var fileSharing: FileSharing?
 
   /// The numbers of all trials, in the order in which they are assigned; `nil` for ascending numbers.
-  public var order: [Int]?
+  package var order: [Int]?
 
   /// The numbers of the trials that are trained elsewhere; `nil` for the same ones as in the previous run.
-  public var otherShards: Set<Int>?
+  package var otherShards: Set<Int>?
 
   /// The part of this machine that each local worker occupies; `nil` to disregard other studies.
-  public var machineShare: MachineShare?
+  package var machineShare: MachineShare?
 
   /// For tests of full disks.
-  public var maxStorePages: Int?
+  package var maxStorePages: Int?
 
-  public init(localWorkers: Int, workerCommand: [String], build: String) {
+  package init(localWorkers: Int, workerCommand: [String], build: String) {
     self.localWorkers = localWorkers
     self.workerCommand = workerCommand
     self.build = build
@@ -59,7 +59,7 @@ public struct CoordinatorOptions: Sendable {
 }
 
 /// A coordinator process: connects the state machine to sockets, clock, store and launchers. One instance per process.
-public final class Coordinator {
+package final class Coordinator {
   /// Per iteration of the event loop, so that heartbeats are not delayed.
   private static let maxBytesPerRound = 4 << 20
 
@@ -105,7 +105,7 @@ public final class Coordinator {
   private var nextRefresh: Duration = .zero
   private var nextStatus: Duration = .zero
 
-  public var endpoint: String { socket.lastEndpoint }
+  package var endpoint: String { socket.lastEndpoint }
 
   /// Whether the study is complete, and all of it is stored.
   private var isComplete: Bool { stateMachine.isComplete && pendingActions.changes.isEmpty }
@@ -116,7 +116,7 @@ public final class Coordinator {
   private var time: Double { (startTime + now / .seconds(1)).rounded(places: 3) }
 
   /// Throws `HeatsweepError` or `ZeroMQError`. `launchers` are for other machines.
-  public init(
+  package init(
     sweep: Sweep, directory: URL, options: CoordinatorOptions, observers: [any StudyObserver],
     launchers: [any Launcher] = []
   ) throws {
@@ -197,7 +197,7 @@ public final class Coordinator {
   }
 
   /// Returns the trials without their results, or `nil` if the study was stopped. Throws `HeatsweepError`.
-  public func run() throws -> [StoredTrial]? {
+  package func run() throws -> [StoredTrial]? {
     let signals = try SignalPipe([SIGINT, SIGTERM, SIGCHLD])
     // A closed pipe on standard error must not end the study.
     signal(SIGPIPE, SIG_IGN)

@@ -3,7 +3,7 @@ import Foundation
 import Processes
 
 /// A command for a running coordinator.
-public enum ControlRequest: Codable, Sendable, Equatable {
+package enum ControlRequest: Codable, Sendable, Equatable {
   /// Workers save checkpoints and exit.
   case stop
 
@@ -15,7 +15,7 @@ public enum ControlRequest: Codable, Sendable, Equatable {
 
 /// Passes requests to a coordinator as files in its output directory, so that they need no connection and no key. Only
 /// files of the directory's owner count.
-public struct StudyControl {
+package struct StudyControl {
   private struct Envelope: Codable {
     /// The ID of the coordinator's process. Later coordinators ignore the request.
     var process: pid_t
@@ -28,12 +28,12 @@ public struct StudyControl {
 
   private let directory: URL
 
-  public init(directory: URL) {
+  package init(directory: URL) {
     self.directory = directory
   }
 
   /// Throws `HeatsweepError` unless the directory belongs to the user of this process.
-  public func requireOwner() throws {
+  package func requireOwner() throws {
     guard let owner, owner != geteuid() else { return }
     // The entry is copied before the next call could overwrite it.
     let name = getpwuid(owner).map { String(cString: $0.pointee.pw_name) } ?? "user \(owner)"
@@ -42,7 +42,7 @@ public struct StudyControl {
 
   /// Waits until the coordinator has stored the effects of the request. Returns `false` if no coordinator is running,
   /// or if it has ended before.
-  public func send(_ request: ControlRequest) throws -> Bool {
+  package func send(_ request: ControlRequest) throws -> Bool {
     try requireOwner()
     guard let process = StudyStore.lockHolder(directory) else { return false }
     let path = directory.appending(path: Self.prefix + UUID().uuidString).path

@@ -10,7 +10,7 @@ import ZeroMQ
 /// Reads its configuration and commands as lines from standard input, and writes reports as lines to standard output.
 /// If the connection is lost, the agent exits, but its workers keep running, and the next agent finds them by their
 /// records.
-public final class HostAgent {
+package final class HostAgent {
   private let configuration: AgentConfiguration
   private let directory: URL
   private let start = ContinuousClock.now
@@ -27,7 +27,7 @@ public final class HostAgent {
 
   /// `nil` if standard input ends without a configuration. `base`: this program's directory on the host, which contains
   /// a directory per study.
-  public init?(directory base: URL) throws {
+  package init?(directory base: URL) throws {
     var line: Data?
     while line == nil {
       guard try input.fill(from: STDIN_FILENO) else { return nil }
@@ -43,7 +43,7 @@ public final class HostAgent {
     directory = base.appending(path: "sweeps/\(configuration.studyDirectoryName)/\(configuration.host)")
   }
 
-  public func run() throws {
+  package func run() throws {
     signal(SIGPIPE, SIG_IGN)
     let signals = try SignalPipe([SIGTERM, SIGHUP, SIGCHLD])
     try directory.makeDirectory(mode: 0o700)

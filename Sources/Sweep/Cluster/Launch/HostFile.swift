@@ -4,9 +4,9 @@ import Files
 import Foundation
 
 /// A YAML file with a list `hosts` and default settings for all hosts. It is read again when it changes during a study.
-public struct HostFile: Sendable {
+package struct HostFile: Sendable {
   /// Of the last valid version.
-  public private(set) var hosts: [LaunchHost]
+  package private(set) var hosts: [LaunchHost]
 
   private let path: String
 
@@ -16,7 +16,7 @@ public struct HostFile: Sendable {
   /// The version at the last check.
   private var checkedVersion: FileVersion?
 
-  public init(path: String) throws {
+  package init(path: String) throws {
     self.path = path
     // Determined first, so that a change in the meantime is noticed later.
     parsedVersion = FileVersion(path: path)
@@ -36,11 +36,11 @@ public struct HostFile: Sendable {
     return new != hosts
   }
 
-  public static func load(path: String) throws -> [LaunchHost] {
+  package static func load(path: String) throws -> [LaunchHost] {
     try parse(text: DocumentFile.text(path: path, expected: "a host file", maxBytes: 262_144), name: path)
   }
 
-  public static func parse(text: String, name: String) throws -> [LaunchHost] {
+  package static func parse(text: String, name: String) throws -> [LaunchHost] {
     let root = try DocumentField(document: text, file: name, expected: "hosts")
     let fields = try root.fields(known: LaunchHost.fieldNames + ["hosts"])
     var defaults = LaunchHost(name: "", address: "")
@@ -104,53 +104,53 @@ public struct HostFile: Sendable {
 }
 
 /// A machine on which workers are started, with its settings from the host file.
-public struct LaunchHost: Sendable, Equatable {
+package struct LaunchHost: Sendable, Equatable {
   /// Unique, and also used in the names of workers and logs.
-  public var name: String
+  package var name: String
 
   /// For `ssh`, or an alias from the user's ssh configuration; `local` for this machine, which needs no ssh.
-  public var address: String
+  package var address: String
 
-  public var user: String?
-  public var port: Int?
+  package var user: String?
+  package var port: Int?
 
   /// The jump host, `[USER@]HOST[:PORT]`, or several separated by commas.
-  public var jump: String?
+  package var jump: String?
 
-  public var identity: String?
+  package var identity: String?
 
   /// Whether workers connect to the coordinator through the ssh connection.
-  public var tunnel = false
+  package var tunnel = false
 
   /// The number of worker processes; `nil` for the default, see `HostFacts.defaultWorkers`.
-  public var workers: Int?
+  package var workers: Int?
 
-  public var device = DeviceSetting.auto
+  package var device = DeviceSetting.auto
 
   /// The host's interpreter that can import PyTorch, which GPUs need.
-  public var python = LaunchHost.defaultPython
+  package var python = LaunchHost.defaultPython
 
-  public var workersPerGPU = 1
-  public var threads = 1
+  package var workersPerGPU = 1
+  package var threads = 1
 
   /// For the program and checkpoints, absolute or relative to the user's home directory.
-  public var directory = LaunchHost.defaultDirectory
+  package var directory = LaunchHost.defaultDirectory
 
-  public var environment: [String: String] = [:]
+  package var environment: [String: String] = [:]
 
   /// The times of the day at which workers run, in the host's time zone; `nil` for always.
-  public var hours: WorkingHours?
+  package var hours: WorkingHours?
 
   /// Whether workers run only while nobody is using the host; see `UserActivity`.
-  public var isIdleOnly = false
+  package var isIdleOnly = false
 
   /// 0...19.
-  public var nice = 0
+  package var nice = 0
 
-  public static let defaultDirectory = ".local/share/heatsweep"
+  package static let defaultDirectory = ".local/share/heatsweep"
   static let defaultPython = "python3"
 
-  public init(name: String, address: String) {
+  package init(name: String, address: String) {
     self.name = name
     self.address = address
   }

@@ -3,7 +3,7 @@ import Foundation
 import Processes
 
 /// Times of the day at which a host runs workers, such as `20:00-7:00`.
-public struct WorkingHours: Codable, Sendable, Equatable, CustomStringConvertible {
+package struct WorkingHours: Codable, Sendable, Equatable, CustomStringConvertible {
   /// Minutes since midnight. If the end is before the start, it is on the next day.
   private struct Interval: Codable, Equatable {
     var start: Int
@@ -65,7 +65,7 @@ public struct WorkingHours: Codable, Sendable, Equatable, CustomStringConvertibl
     return Int(parts.tm_hour) * 60 + Int(parts.tm_min)
   }
 
-  public var description: String {
+  package var description: String {
     func text(_ minutes: Int) -> String {
       "\(minutes / 60):\(minutes % 60 < 10 ? "0" : "")\(minutes % 60)"
     }

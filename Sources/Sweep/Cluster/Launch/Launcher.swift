@@ -6,7 +6,7 @@ import Processes
 import ZeroMQ
 
 /// Starts and restarts workers for a coordinator. Used only on the coordinator's thread, so no method may block.
-public protocol Launcher: AnyObject {
+package protocol Launcher: AnyObject {
   /// - Parameter endpoint: the coordinator's endpoint with its actual port.
   func start(endpoint: String) throws
 
@@ -31,7 +31,7 @@ public protocol Launcher: AnyObject {
   var hasWorkers: Bool { get }
 }
 
-public enum LauncherEvent {
+package enum LauncherEvent {
   /// `crash` describes a crash that the worker's trial caused; `nil` if the process was killed or exited by itself.
   case workerExited(PeerIdentity, description: String, crash: String?)
 
@@ -138,7 +138,7 @@ final class WorkerSlot {
 }
 
 /// Starts workers on this machine. They exit when the coordinator's process exits.
-public final class LocalLauncher: Launcher {
+package final class LocalLauncher: Launcher {
   /// Workers are named `worker-1` and so on, so no host may be named `worker`.
   static let namePrefix = "worker"
 
@@ -162,7 +162,7 @@ public final class LocalLauncher: Launcher {
 
   /// - Parameter command: the worker's program and arguments; `--connect`, `--name`, `--identity` and `--supervised`
   ///   are appended.
-  public init(command: [String], count: Int, logs: URL, share: MachineShare? = nil) throws {
+  package init(command: [String], count: Int, logs: URL, share: MachineShare? = nil) throws {
     self.command = command
     self.share = share
     logDirectory = logs
@@ -176,11 +176,11 @@ public final class LocalLauncher: Launcher {
     close(lifeline.writeEnd)
   }
 
-  public func start(endpoint: String) throws {
+  package func start(endpoint: String) throws {
     self.endpoint = try Endpoint(endpoint).advertised(host: "127.0.0.1").description
   }
 
-  public func poll(at now: Duration) throws -> [LauncherEvent] {
+  package func poll(at now: Duration) throws -> [LauncherEvent] {
     var events = updateShares(at: now)
     for slot in slots {
       if let process = slot.processID, let status = ChildProcess.exitStatus(of: process) {
@@ -218,35 +218,35 @@ public final class LocalLauncher: Launcher {
     return [.notification(.hostChanged(Event.Host(name: name, state: state, isRunning: false, secondsUntilRetry: nil)))]
   }
 
-  public func stop(isComplete: Bool, at now: Duration) {
+  package func stop(isComplete: Bool, at now: Duration) {
     mayStart = false
     for slot in slots {
       slot.releaseShare()
     }
   }
 
-  public func kill() {
+  package func kill() {
     for process in slots.compactMap(\.processID) {
       Glibc.kill(process, SIGKILL)
       waitpid(process, nil, 0)
     }
   }
 
-  public func handle(_ event: Event) {
+  package func handle(_ event: Event) {
     guard case .assigned(_, let worker, _) = event else { return }
     slots.first { $0.name == worker.name }?.resetFailures()
   }
 
-  public var isRunning: Bool { slots.contains { $0.processID != nil } }
+  package var isRunning: Bool { slots.contains { $0.processID != nil } }
 
-  public var hasWorkers: Bool { !slots.isEmpty }
+  package var hasWorkers: Bool { !slots.isEmpty }
 
-  public var failure: String? {
+  package var failure: String? {
     guard mayStart, hasWorkers, slots.allSatisfy({ $0.processID == nil && $0.nextStart == nil }) else { return nil }
     return "local workers keep exiting before they get a trial: \(lastExit); see their logs in \(logDirectory.path)"
   }
 
-  public func owns(_ identity: PeerIdentity) -> Bool {
+  package func owns(_ identity: PeerIdentity) -> Bool {
     slots.contains { $0.identity == identity }
   }
 }

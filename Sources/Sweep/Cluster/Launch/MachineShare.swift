@@ -5,8 +5,8 @@ import Processes
 /// The part of a machine's cores or GPUs that a worker occupies, so that the studies of a user share them.
 ///
 /// Each core, or place on a GPU, is a file. The process that starts a worker holds the locks of its files.
-public struct MachineShare: Codable, Sendable, Equatable {
-  public enum Resource: String, Codable, Sendable {
+package struct MachineShare: Codable, Sendable, Equatable {
+  package enum Resource: String, Codable, Sendable {
     case cores
     case gpus = "GPUs"
   }
@@ -21,7 +21,7 @@ public struct MachineShare: Codable, Sendable, Equatable {
   /// Whether a worker starts only when its part is free. `false` if the user has chosen the number of workers.
   let isRequired: Bool
 
-  public init(of resource: Resource, capacity: Int, unitsPerWorker: Int, isRequired: Bool) {
+  package init(of resource: Resource, capacity: Int, unitsPerWorker: Int, isRequired: Bool) {
     self.resource = resource
     self.capacity = capacity
     self.unitsPerWorker = min(unitsPerWorker, capacity)

@@ -4,19 +4,19 @@ import Processes
 
 /// The program as `heatsweep`, and its shared libraries in `lib/`. Hosts store them in a directory with the digest as
 /// its name.
-public struct ProgramBundle: Sendable {
-  public let digest: String
+package struct ProgramBundle: Sendable {
+  package let digest: String
 
   /// In bytes.
-  public let size: Int
+  package let size: Int
 
-  public let requiredGlibcVersion: String
+  package let requiredGlibcVersion: String
 
   /// The CPU architecture as printed by `uname -m`.
-  public let architecture: String
+  package let architecture: String
 
   /// On this machine, by their path in the bundle.
-  public let files: [String: URL]
+  package let files: [String: URL]
 
   package let fileDigests: [String: String]
 
@@ -28,7 +28,7 @@ public struct ProgramBundle: Sendable {
 
   /// The running program, even if its file has been replaced, and others in the same directory, which workers do not
   /// need.
-  public static func current(with siblings: [String] = []) throws -> ProgramBundle {
+  package static func current(with siblings: [String] = []) throws -> ProgramBundle {
     // `/proc/self/exe` would not work: `ldd`, which also gets this path, would find itself there.
     let program = "/proc/\(getpid())/exe"
     var files = [programName: URL(filePath: program)]

@@ -6,7 +6,7 @@ import Processes
 import ZeroMQ
 
 /// Starts workers on the hosts of a host file through ssh: carries out the actions of a `HostStateMachine` per host.
-public final class SSHLauncher: Launcher {
+package final class SSHLauncher: Launcher {
   private final class ManagedHost {
     var state: HostStateMachine
     var process: PipedProcess?
@@ -62,7 +62,7 @@ public final class SSHLauncher: Launcher {
   private var nextFileCheck: Duration = .zero
   private var isStopping = false
 
-  public init(hostFile: HostFile, device: DeviceSetting, directory: URL, keys: KeyDirectory) throws {
+  package init(hostFile: HostFile, device: DeviceSetting, directory: URL, keys: KeyDirectory) throws {
     self.hostFile = hostFile
     self.device = device
     self.directory = directory
@@ -70,21 +70,21 @@ public final class SSHLauncher: Launcher {
     bundle = try ProgramBundle.current()
   }
 
-  public var isRunning: Bool { managedHosts.contains { $0.process != nil } }
+  package var isRunning: Bool { managedHosts.contains { $0.process != nil } }
 
-  public var hasWorkers: Bool { true }
+  package var hasWorkers: Bool { true }
 
-  public var failure: String? {
+  package var failure: String? {
     let hosts = managedHosts.filter { $0.state.goal != .leave }
     guard !hosts.isEmpty, !isStopping, hosts.allSatisfy({ $0.state.phase == .failed }) else { return nil }
     return "no host can run workers; see the messages above"
   }
 
-  public var summary: [String] {
+  package var summary: [String] {
     managedHosts.map { "\($0.settings.name): finished \($0.finishedTrials.counted("trial"))" }
   }
 
-  public func start(endpoint: String) throws {
+  package func start(endpoint: String) throws {
     guard case .tcp(let address, let port) = try Endpoint(endpoint).transport else {
       throw HeatsweepError("\(endpoint): expected tcp://HOST:PORT, so that hosts can connect")
     }
@@ -118,7 +118,7 @@ public final class SSHLauncher: Launcher {
         mayHaveWorkers: isResumed))
   }
 
-  public func handle(_ event: Event) {
+  package func handle(_ event: Event) {
     switch event {
     case .finished(_, let worker, _, _):
       host(of: worker.name)?.finishedTrials += 1
@@ -136,7 +136,7 @@ public final class SSHLauncher: Launcher {
     return managedHosts.first { $0.settings.name == worker[..<dash] }
   }
 
-  public func stop(isComplete: Bool, at now: Duration) {
+  package func stop(isComplete: Bool, at now: Duration) {
     guard !isStopping else { return }
     isStopping = true
     for host in managedHosts {
@@ -144,14 +144,14 @@ public final class SSHLauncher: Launcher {
     }
   }
 
-  public func kill() {
+  package func kill() {
     // Releasing a `PipedProcess` kills it.
     for host in managedHosts {
       host.process = nil
     }
   }
 
-  public func poll(at now: Duration) -> [LauncherEvent] {
+  package func poll(at now: Duration) -> [LauncherEvent] {
     guard now >= nextPoll else { return [] }
     nextPoll = now + .milliseconds(50)
     for host in managedHosts {

@@ -3,7 +3,7 @@ import Documents
 import Foundation
 
 /// Observes the events of a study. Called on the coordinator's thread, so methods must return quickly.
-public protocol StudyObserver: AnyObject {
+package protocol StudyObserver: AnyObject {
   /// - Parameter status: includes the event.
   func handle(_ event: Event, status: StudyStatus)
 
@@ -15,15 +15,15 @@ public protocol StudyObserver: AnyObject {
 }
 
 extension StudyObserver {
-  public func refresh(_ status: StudyStatus) {}
+  package func refresh(_ status: StudyStatus) {}
 
-  public func dequeueNotices() -> [String] {
+  package func dequeueNotices() -> [String] {
     []
   }
 }
 
 /// For standard error: live lines on a terminal, plain lines otherwise.
-public func makeDisplay() -> any StudyObserver {
+package func makeDisplay() -> any StudyObserver {
   guard isTerminal(STDERR_FILENO) else { return PlainDisplay() }
   return TerminalDisplay(hasColor: ProcessInfo.processInfo.environment["NO_COLOR", default: ""].isEmpty)
 }
@@ -92,26 +92,26 @@ extension StudyStatus {
 
 /// A line per important event, for logs and pipes. Until a worker trains, which may take minutes, also a line every ten
 /// seconds about the images or features that it prepares.
-public final class PlainDisplay: StudyObserver {
+package final class PlainDisplay: StudyObserver {
   private let write: (String) -> Void
   private var latestOutput = 0.0
 
-  public init(write: @escaping (String) -> Void) {
+  package init(write: @escaping (String) -> Void) {
     self.write = write
   }
 
   /// Writes to standard error.
-  public convenience init() {
+  package convenience init() {
     self.init { writeToStandardError($0 + "\n") }
   }
 
-  public func handle(_ event: Event, status: StudyStatus) {
+  package func handle(_ event: Event, status: StudyStatus) {
     guard let line = status.line(for: event) else { return }
     write(line)
     latestOutput = status.time
   }
 
-  public func refresh(_ status: StudyStatus) {
+  package func refresh(_ status: StudyStatus) {
     let workers = status.workers.filter { $0.trial != nil }
     // The minimum is not `waiting for ...` if another worker is preparing the same.
     guard status.time - latestOutput >= 10, workers.allSatisfy({ ($0.fraction ?? 0) == 0 }),
@@ -123,7 +123,7 @@ public final class PlainDisplay: StudyObserver {
 }
 
 /// A live line per worker and a line for the study. Events scroll by above them.
-public final class TerminalDisplay: StudyObserver {
+package final class TerminalDisplay: StudyObserver {
   private var screen: Screen
 
   package init(
@@ -133,7 +133,7 @@ public final class TerminalDisplay: StudyObserver {
     screen = Screen(size: size, write: write, hasColor: hasColor)
   }
 
-  public func handle(_ event: Event, status: StudyStatus) {
+  package func handle(_ event: Event, status: StudyStatus) {
     guard let line = status.line(for: event) else { return }
     if case .ended = event {
       screen.draw([], above: [line])
@@ -142,7 +142,7 @@ public final class TerminalDisplay: StudyObserver {
     }
   }
 
-  public func refresh(_ status: StudyStatus) {
+  package func refresh(_ status: StudyStatus) {
     screen.draw(lines(status))
   }
 

@@ -3,7 +3,7 @@ import Synchronization
 
 /// The progress of a long step before a study: a live line on a terminal, otherwise a line after 2 s, then every 10 s,
 /// also if there is no update.
-public final class ProgressLine: Sendable {
+package final class ProgressLine: Sendable {
   private struct State {
     var screen: Screen
 
@@ -25,7 +25,7 @@ public final class ProgressLine: Sendable {
     state = Mutex(State(screen: Screen(size: { terminalSize(of: STDERR_FILENO) }, write: write)))
   }
 
-  public convenience init() {
+  package convenience init() {
     let start = ContinuousClock.now
     self.init(isLive: isTerminal(STDERR_FILENO), write: writeToStandardError, now: { ContinuousClock.now - start })
     Thread.detachNewThread { [weak self] in
@@ -37,7 +37,7 @@ public final class ProgressLine: Sendable {
   }
 
   /// - Parameter line: `nil` at the end of the step.
-  public func update(_ line: String?) {
+  package func update(_ line: String?) {
     state.withLock { state in
       if state.line == nil { state.nextOutput = now() + (isLive ? .milliseconds(200) : .seconds(2)) }
       state.line = line
@@ -61,7 +61,7 @@ public final class ProgressLine: Sendable {
   }
 
   /// Writes a line that stays, above the progress.
-  public func print(_ line: String) {
+  package func print(_ line: String) {
     state.withLock { state in
       if isLive {
         state.screen.draw([], above: [line])

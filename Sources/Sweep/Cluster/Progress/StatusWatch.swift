@@ -1,9 +1,9 @@
 import Foundation
 
 /// Shows the status of a study until it ends. The cursor stays on its own line, so that Ctrl-C needs no cleanup.
-public struct StatusWatch {
+package struct StatusWatch {
   /// The whole status, updated in place; or a summary line per change; or a JSON object per second.
-  public enum Mode: Sendable {
+  package enum Mode: Sendable {
     case screen, lines, json
   }
 
@@ -21,7 +21,7 @@ public struct StatusWatch {
   }
 
   /// Shows the status every second until the coordinator has stopped. Rethrows errors of `next`.
-  public mutating func run(from first: StudyStatus, _ next: () throws -> StudyStatus) throws {
+  package mutating func run(from first: StudyStatus, _ next: () throws -> StudyStatus) throws {
     var status = first
     while true {
       try show(status)

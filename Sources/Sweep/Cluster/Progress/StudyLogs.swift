@@ -4,25 +4,25 @@ import Files
 import Foundation
 
 /// The logs of a study and of its trials, in the folder `logs` of the output directory, beside those of the workers.
-public struct StudyLogs: Sendable {
+package struct StudyLogs: Sendable {
   /// Longer logs of trials are not continued, since workers must not fill the coordinator's disk.
   private static let maxTrialBytes: UInt64 = 4 << 20
 
   private let directory: URL
 
-  public init(of outputDirectory: URL) {
+  package init(of outputDirectory: URL) {
     directory = outputDirectory.appending(path: "logs")
   }
 
   /// Contains the lines that a terminal shows.
-  public var studyPath: String { directory.appending(path: "study.log").path }
+  package var studyPath: String { directory.appending(path: "study.log").path }
 
-  public func path(ofTrial id: String) -> String {
+  package func path(ofTrial id: String) -> String {
     directory.appending(path: "trials/\(id).log").path
   }
 
   /// The last lines of a trial's log; `nil` if it has none.
-  public func tail(ofTrial id: String, maxBytes: Int) -> String? {
+  package func tail(ofTrial id: String, maxBytes: Int) -> String? {
     guard id.isSafeFileName, let file = FileHandle(forReadingAtPath: path(ofTrial: id)),
       let size = try? file.seekToEnd()
     else { return nil }
@@ -33,7 +33,7 @@ public struct StudyLogs: Sendable {
     return String(decoding: wholeLines, as: UTF8.self)
   }
 
-  public func appendToStudy(_ line: String) {
+  package func appendToStudy(_ line: String) {
     Self.append(line, to: studyPath, maxBytes: 256 << 20)
   }
 
@@ -66,7 +66,7 @@ public struct StudyLogs: Sendable {
 }
 
 /// Writes a log per trial, with all its attempts on all hosts.
-public final class TrialLogWriter: StudyObserver {
+package final class TrialLogWriter: StudyObserver {
   /// In seconds, between two lines about the progress of an attempt.
   private static let progressInterval = 5.0
 
@@ -75,11 +75,11 @@ public final class TrialLogWriter: StudyObserver {
   /// By the name of the worker.
   private var nextProgress: [String: Double] = [:]
 
-  public init(directory: URL) {
+  package init(directory: URL) {
     logs = StudyLogs(of: directory)
   }
 
-  public func handle(_ event: Event, status: StudyStatus) {
+  package func handle(_ event: Event, status: StudyStatus) {
     switch event {
     case .assigned(_, let worker, _), .verifying(_, let worker): nextProgress[worker.name] = nil
     case .progressed(_, let worker, _, _):

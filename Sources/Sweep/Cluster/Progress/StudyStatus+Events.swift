@@ -4,7 +4,7 @@ import Foundation
 extension StudyStatus {
   /// A running coordinator's status before its first event.
   /// - Parameter trials: sorted by number.
-  public init(
+  package init(
     study: String, subset: String? = nil, generation: Int, trials: [StoredTrial],
     incidents: IncidentCounts = IncidentCounts(), time: Double
   ) {
@@ -25,7 +25,7 @@ extension StudyStatus {
   }
 
   /// Updates all values that depend on the time.
-  public mutating func advance(to newTime: Double) {
+  package mutating func advance(to newTime: Double) {
     time = max(time, newTime.rounded(places: 3))
     elapsedSeconds = max(0, time - startTime).rounded(places: 1)
     for index in workers.indices {
@@ -49,7 +49,7 @@ extension StudyStatus {
   }
 
   /// - Parameter time: the time of the event, in seconds since 1970.
-  public mutating func apply(_ event: Event, at time: Double) {
+  package mutating func apply(_ event: Event, at time: Double) {
     if let incident = event.incident { incidents[incident.kind] += 1 }
     switch event {
     case .joined(let worker):

@@ -5,27 +5,27 @@ import Foundation
 
 /// The status of a study. A coordinator updates it with its events, and all displays draw it. Other programs receive it
 /// as JSON with snake-case names. Long lists are truncated, and the omitted entries counted.
-public struct StudyStatus: JSONRepresentable, Sendable, Equatable {
+package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
   /// The number of trials per state.
-  public struct TrialCounts: Codable, Sendable, Equatable {
-    public var planned = 0
-    public var done = 0
-    public var diverged = 0
-    public var failed = 0
-    public var running = 0
+  package struct TrialCounts: Codable, Sendable, Equatable {
+    package var planned = 0
+    package var done = 0
+    package var diverged = 0
+    package var failed = 0
+    package var running = 0
 
     /// Not assigned. Includes `retrying`.
-    public var pending = 0
+    package var pending = 0
 
-    public var retrying = 0
+    package var retrying = 0
 
     /// `nil` if there are none.
-    public var cancelled: Int?
+    package var cancelled: Int?
 
     /// Not included in `planned`; `nil` if there are none.
-    public var otherShards: Int?
+    package var otherShards: Int?
 
-    public var finished: Int { done + diverged + failed + (cancelled ?? 0) }
+    package var finished: Int { done + diverged + failed + (cancelled ?? 0) }
 
     mutating func adjustCount(of trial: StoredTrial, by change: Int) {
       switch trial.state {
@@ -49,31 +49,31 @@ public struct StudyStatus: JSONRepresentable, Sendable, Equatable {
     }
   }
 
-  public struct Worker: Codable, Sendable, Equatable {
-    public var name: String
-    public var host: String
-    public var pid: Int
-    public var threads: Int
-    public var gpu: String?
+  package struct Worker: Codable, Sendable, Equatable {
+    package var name: String
+    package var host: String
+    package var pid: Int
+    package var threads: Int
+    package var gpu: String?
 
     /// `nil` if the worker is waiting for a trial.
-    public var trial: String?
+    package var trial: String?
 
     /// 0...1; `nil` before the first report.
-    public var fraction: Double?
+    package var fraction: Double?
 
-    public var description: String?
+    package var description: String?
 
     /// Since the worker registered or the coordinator started.
-    public var finished = 0
+    package var finished = 0
 
-    public var trialsPerHour: Double?
+    package var trialsPerHour: Double?
 
     /// 0 while heartbeats arrive on time.
-    public var secondsSinceLastSeen = 0.0
+    package var secondsSinceLastSeen = 0.0
 
     /// Whether the worker was silent for too long to get a new trial.
-    public var isSilent = false
+    package var isSilent = false
 
     /// Valid only while the worker is silent. Like all times in seconds since 1970.
     var lastSeen = 0.0
@@ -99,74 +99,74 @@ public struct StudyStatus: JSONRepresentable, Sendable, Equatable {
     }
   }
 
-  public struct Failure: Codable, Sendable, Equatable {
-    public var trial: String
-    public var isFinal: Bool
-    public var attempts: Int
-    public var reason: String
+  package struct Failure: Codable, Sendable, Equatable {
+    package var trial: String
+    package var isFinal: Bool
+    package var attempts: Int
+    package var reason: String
   }
 
   /// A trial whose results from several hosts differ.
-  public struct Difference: Codable, Sendable, Equatable {
-    public var trial: String
-    public var reason: String
+  package struct Difference: Codable, Sendable, Equatable {
+    package var trial: String
+    package var reason: String
   }
 
   /// A host on which workers are launched.
-  public struct Host: Codable, Sendable, Equatable {
-    public var name: String
+  package struct Host: Codable, Sendable, Equatable {
+    package var name: String
 
     /// For example `running 4 workers`.
-    public var state: String
+    package var state: String
 
-    public var isRunning: Bool
+    package var isRunning: Bool
 
     /// The next attempt to start its workers, in seconds since 1970.
-    public var nextRetry: Double?
+    package var nextRetry: Double?
 
-    public func line(at time: Double) -> String {
+    package func line(at time: Double) -> String {
       "\(name): \(state)" + (nextRetry.map { "; retrying in \(max(0, $0 - time).formattedDuration)" } ?? "")
     }
   }
 
-  public static let maxWorkers = 1000
-  public static let maxFailures = 100
+  package static let maxWorkers = 1000
+  package static let maxFailures = 100
 
-  public var study: String
+  package var study: String
 
   /// A description, if only a subset of a study is run.
-  public var subset: String?
+  package var subset: String?
 
-  public var isRunning = true
+  package var isRunning = true
 
   /// The number of coordinators that were started for this study.
-  public var generation: Int
+  package var generation: Int
 
   /// In seconds since 1970.
-  public var time: Double
+  package var time: Double
 
   /// The run time of the coordinator, if it is known.
-  public var elapsedSeconds: Double?
+  package var elapsedSeconds: Double?
 
   /// `nil` if the coordinator is not running, and until it can be estimated.
-  public var trialsPerHour: Double?
+  package var trialsPerHour: Double?
 
   /// `nil` if `trialsPerHour` is.
-  public var secondsLeft: Double?
+  package var secondsLeft: Double?
 
-  public var trials = TrialCounts()
+  package var trials = TrialCounts()
 
   /// In the order in which they joined.
-  public var workers: [Worker] = []
+  package var workers: [Worker] = []
 
-  public var omittedWorkers = 0
-  public var incidents: IncidentCounts
-  public var failures: [Failure] = []
-  public var omittedFailures = 0
-  public var differences: [Difference]?
+  package var omittedWorkers = 0
+  package var incidents: IncidentCounts
+  package var failures: [Failure] = []
+  package var omittedFailures = 0
+  package var differences: [Difference]?
 
   /// `nil` if the coordinator launches no workers on hosts.
-  public var hosts: [Host]?
+  package var hosts: [Host]?
 
   /// When the coordinator started.
   var startTime = 0.0
@@ -184,22 +184,22 @@ public struct StudyStatus: JSONRepresentable, Sendable, Equatable {
     case omittedWorkers, incidents, failures, omittedFailures, differences, hosts
   }
 
-  public var isComplete: Bool { trials.finished == trials.planned }
+  package var isComplete: Bool { trials.finished == trials.planned }
 }
 
 /// Across restarts of the coordinator.
-public struct IncidentCounts: Codable, Sendable, Equatable {
-  public var workersLost = 0
-  public var trialsRequeued = 0
-  public var failuresRetried = 0
-  public var trialsFailed = 0
-  public var duplicateResults = 0
-  public var fencedResults = 0
-  public var resultMismatches = 0
+package struct IncidentCounts: Codable, Sendable, Equatable {
+  package var workersLost = 0
+  package var trialsRequeued = 0
+  package var failuresRetried = 0
+  package var trialsFailed = 0
+  package var duplicateResults = 0
+  package var fencedResults = 0
+  package var resultMismatches = 0
 
-  public init() {}
+  package init() {}
 
-  public subscript(incident: Incident) -> Int {
+  package subscript(incident: Incident) -> Int {
     get { self[keyPath: Self.path(incident)] }
     set { self[keyPath: Self.path(incident)] = newValue }
   }
@@ -218,7 +218,7 @@ public struct IncidentCounts: Codable, Sendable, Equatable {
 }
 
 extension StudyStatus {
-  public var lines: [String] {
+  package var lines: [String] {
     var lines = [headline, "  \(trialCounts)"]
     if let subset { lines.append("  subset: \(subset)") }
     if let count = trials.otherShards { lines.append("  in other shards: \(count.counted("trial"))") }
@@ -244,14 +244,14 @@ extension StudyStatus {
     return lines.map { $0.sanitized(maxLength: 1000) }
   }
 
-  public var summaryLine: String {
+  package var summaryLine: String {
     var line = "\(headline): \(trialCounts)"
     if isRunning { line += "; \((workers.count + omittedWorkers).counted("worker"))" }
     return line.sanitized(maxLength: 1000)
   }
 
   /// `running`, `complete` or `not running`.
-  public var state: String {
+  package var state: String {
     if isRunning { return "running" }
     return isComplete ? "complete" : "not running"
   }
@@ -311,12 +311,12 @@ extension Double {
 }
 
 /// Published as a JSON object, with snake-case names and sorted keys. Infinity and NaN are encoded as strings.
-public protocol JSONRepresentable: Codable {}
+package protocol JSONRepresentable: Codable {}
 
 extension Array: JSONRepresentable where Element: JSONRepresentable {}
 
 extension JSONRepresentable {
-  public func json(isPretty: Bool = false) throws -> Data {
+  package func json(isPretty: Bool = false) throws -> Data {
     let encoder: JSONEncoder = isPretty ? .pretty : .stable
     encoder.keyEncodingStrategy = .convertToSnakeCase
     encoder.nonConformingFloatEncodingStrategy = .convertToString(
@@ -325,7 +325,7 @@ extension JSONRepresentable {
   }
 
   /// Throws `DecodingError`, for example for the output of another version.
-  public init(json: Data) throws {
+  package init(json: Data) throws {
     let decoder = JSONDecoder()
     decoder.keyDecodingStrategy = .convertFromSnakeCase
     decoder.nonConformingFloatDecodingStrategy = .convertFromString(

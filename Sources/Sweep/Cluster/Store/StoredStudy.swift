@@ -4,24 +4,24 @@ import Foundation
 import SQLite
 
 /// A read-only snapshot of a study's output directory. It can be taken while a coordinator is running.
-public struct StoredStudy: Sendable {
-  public let sweep: Sweep
-  public let generation: Int
+package struct StoredStudy: Sendable {
+  package let sweep: Sweep
+  package let generation: Int
 
   /// The trials of `sweep`, with their states and results.
-  public let trials: [StoredTrial]
+  package let trials: [StoredTrial]
 
   /// Includes the trials that were left out when the study was edited, after the others.
-  public let allTrials: [StoredTrial]
+  package let allTrials: [StoredTrial]
 
   fileprivate let incidents: IncidentCounts
   fileprivate let lastStatus: Data?
 
   /// Whether a coordinator is using the directory.
-  public let isRunning: Bool
+  package let isRunning: Bool
 
   /// Throws `HeatsweepError` if the directory contains no study, or the study is damaged.
-  public init(directory: URL) throws {
+  package init(directory: URL) throws {
     let path = directory.appending(path: StudyStore.fileName).path
     var isDirectory: ObjCBool = false
     guard FileManager.default.fileExists(atPath: directory.path, isDirectory: &isDirectory) else {
@@ -113,18 +113,18 @@ extension StoredTrial {
 }
 
 /// Reads changes of a study's trials, even while a coordinator is running.
-public final class StudyReader {
+package final class StudyReader {
   private let path: String
   private let database: Database
   private var lastChecksums: [Int: String] = [:]
 
-  public init(directory: URL) throws {
+  package init(directory: URL) throws {
     path = directory.appending(path: StudyStore.fileName).path
     database = try withReadableErrors(path: path) { [path] in try Database(path: path, isReadOnly: true) }
   }
 
   /// Sorted by number. Throws `HeatsweepError` if the store cannot be read.
-  public func changedTrials() throws -> [StoredTrial] {
+  package func changedTrials() throws -> [StoredTrial] {
     try withReadableErrors(path: path) {
       try database.transaction {
         var checksums = lastChecksums
@@ -146,7 +146,7 @@ public final class StudyReader {
 
 extension StudyStatus {
   /// `subset` returns the description of the subset from the text of a study file. Throws `HeatsweepError`.
-  public init(directory: URL, subset: (String) -> String?) throws {
+  package init(directory: URL, subset: (String) -> String?) throws {
     let study = try StoredStudy(directory: directory)
     self.init(
       study: study.sweep.name, subset: subset(study.sweep.studyText), generation: study.generation,

@@ -6,14 +6,14 @@ import Processes
 import SQLite
 
 /// Persistent state of a study in `study.sqlite`. Changes are durable once the method that made them returns.
-public final class StudyStore {
-  public static let fileName = "study.sqlite"
+package final class StudyStore {
+  package static let fileName = "study.sqlite"
 
   let database: Database
   let path: String
 
   /// Throws `HeatsweepError` if the store is damaged or belongs to another study. `maxPages` is for tests.
-  public init(directory: URL, sweep: Sweep, maxPages: Int? = nil) throws {
+  package init(directory: URL, sweep: Sweep, maxPages: Int? = nil) throws {
     path = directory.appending(path: Self.fileName).path
     if !FileManager.default.fileExists(atPath: path) { try Self.create(sweep, at: path) }
     // Checked without write access first, because opening a damaged file for writing may change it.
@@ -63,7 +63,7 @@ public final class StudyStore {
   }
 
   /// Throws `HeatsweepError` with the process ID of another coordinator that is using the directory.
-  public static func lock(_ directory: URL) throws -> FileLock {
+  package static func lock(_ directory: URL) throws -> FileLock {
     let path = lockFile(directory)
     // A killed process keeps its lock until its last thread has ended.
     for _ in 0..<50 {
@@ -75,7 +75,7 @@ public final class StudyStore {
         + "wait until it has finished, or stop it")
   }
 
-  public static func isLocked(_ directory: URL) -> Bool {
+  package static func isLocked(_ directory: URL) -> Bool {
     lockHolder(directory) != nil
   }
 
@@ -85,7 +85,7 @@ public final class StudyStore {
   }
 
   /// Returns the number of coordinators that were started for this study.
-  public func beginGeneration() throws -> Int {
+  package func beginGeneration() throws -> Int {
     try writeTransaction {
       try database.writeRows(of: "study", "UPDATE study SET generation = generation + 1")
       return try database.value("SELECT generation FROM study") ?? 1
@@ -102,7 +102,7 @@ public final class StudyStore {
   }
 
   /// If all other trials are finished: running a finished study again retries its failed trials.
-  public func requeueFailedTrials() throws {
+  package func requeueFailedTrials() throws {
     try writeTransaction {
       try database.requeueTrials(
         where: """
@@ -157,7 +157,7 @@ public final class StudyStore {
   }
 
   /// With their files and compared results. The coordinator does not need their results, which may be large.
-  public func trials() throws -> [StoredTrial] {
+  package func trials() throws -> [StoredTrial] {
     try withReadableErrors(path: path) {
       let checkpoints = try files(.checkpoint)
       let artifacts = try files(.artifact)
@@ -193,7 +193,7 @@ public final class StudyStore {
   /// In one transaction. Returns the events, except duplicate results that were recorded before.
   /// - Parameter time: the time of the events, in seconds since 1970.
   @discardableResult
-  public func apply(_ changes: [DurableChange], events: [Event] = [], at time: Double = Date().timeIntervalSince1970)
+  package func apply(_ changes: [DurableChange], events: [Event] = [], at time: Double = Date().timeIntervalSince1970)
     throws -> [Event]
   {
     guard !changes.isEmpty || events.contains(where: { $0.incident != nil }) else { return events }
@@ -205,12 +205,12 @@ public final class StudyStore {
     }
   }
 
-  public func incidents() throws -> IncidentCounts {
+  package func incidents() throws -> IncidentCounts {
     try withReadableErrors(path: path) { try database.incidents() }
   }
 
   /// A `StudyStatus` as JSON, for programs that read the directory.
-  public func save(status: Data) throws {
+  package func save(status: Data) throws {
     try writeTransaction { try database.execute("INSERT OR REPLACE INTO status VALUES (1, ?)", [status]) }
   }
 

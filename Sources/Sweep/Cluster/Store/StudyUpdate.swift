@@ -4,25 +4,25 @@ import Foundation
 import SQLite
 
 /// Matches the trials of an edited study with stored trials of the same identity, whose IDs may differ.
-public struct TrialMatching: Sendable {
+package struct TrialMatching: Sendable {
   /// The edited study has a different trial with the ID of a stored one.
-  public struct Conflict: Sendable {
-    public let stored: StoredTrial
-    public let edited: PlannedTrial
+  package struct Conflict: Sendable {
+    package let stored: StoredTrial
+    package let edited: PlannedTrial
   }
 
   /// By trial of the edited study; `nil` for new trials.
-  public let storedNumbers: [Int?]
+  package let storedNumbers: [Int?]
 
-  public let omittedNumbers: [Int]
+  package let omittedNumbers: [Int]
 
   /// The stored trial has no result, and is deleted.
-  public let replacements: [Conflict]
+  package let replacements: [Conflict]
 
   /// The stored trial has a result, which prevents the update.
-  public let conflicts: [Conflict]
+  package let conflicts: [Conflict]
 
-  public init(of sweep: Sweep, in stored: StoredStudy) {
+  package init(of sweep: Sweep, in stored: StoredStudy) {
     let all = stored.allTrials
     let allByID = Dictionary(uniqueKeysWithValues: all.map { ($0.id, $0) })
     var storedNumbers = sweep.trials.map { trial in
@@ -56,7 +56,7 @@ extension StudyStore {
   private var modelsDirectory: URL { URL(filePath: path).deletingLastPathComponent().appending(path: "models") }
 
   /// Matching trials keep their results, and trials that are left out are kept. No coordinator may be running.
-  public func update(to sweep: Sweep, _ matching: TrialMatching) throws {
+  package func update(to sweep: Sweep, _ matching: TrialMatching) throws {
     precondition(matching.conflicts.isEmpty, "conflicts have to be resolved by the user")
     // If this process is killed here, the next update still finds these trials and removes their rows.
     for conflict in matching.replacements {
@@ -89,7 +89,7 @@ extension StudyStore {
   }
 
   /// Finished trials keep their results until they have new ones, and resume from `checkpoints`.
-  public func retry(_ numbers: [Int], checkpoints: [Int: TrialFile] = [:]) throws {
+  package func retry(_ numbers: [Int], checkpoints: [Int: TrialFile] = [:]) throws {
     try writeTransaction {
       try invalidateAttempts()
       for number in numbers {
@@ -104,13 +104,13 @@ extension StudyStore {
   }
 
   /// Cancels trials that are not finished. No coordinator may be running.
-  public func cancel(_ numbers: [Int]) throws {
+  package func cancel(_ numbers: [Int]) throws {
     let unfinished = try trials().filter { numbers.contains($0.number) && !$0.state.isFinal }
     try apply(unfinished.map { .cancelled(trial: $0.number, reason: CancellationCause.request.description) })
   }
 
   /// Stores the outcomes of finished trials from other output directories of the same study.
-  public func adopt(_ trials: [StoredTrial]) throws {
+  package func adopt(_ trials: [StoredTrial]) throws {
     try apply(trials.flatMap(\.outcomeChanges))
   }
 

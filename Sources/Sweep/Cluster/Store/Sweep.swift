@@ -3,20 +3,20 @@ import Files
 import Foundation
 
 /// A study as the cluster runs it: a list of trials, whose payloads only the `TrialRunner` of a worker decodes.
-public struct Sweep: Sendable {
-  public let name: String
-  public let studyText: String
+package struct Sweep: Sendable {
+  package let name: String
+  package let studyText: String
 
   /// The comparisons that were planned before results were known.
-  public let analysisPlan: Data
+  package let analysisPlan: Data
 
-  public let trials: [PlannedTrial]
+  package let trials: [PlannedTrial]
 
   /// SHA-256 digest of all IDs and payloads.
-  public let fingerprint: String
+  package let fingerprint: String
 
   /// Numbers the trials. Throws `HeatsweepError` for duplicate and invalid IDs.
-  public init(name: String, studyText: String, analysisPlan: Data = Data(), trials: [PlannedTrial]) throws {
+  package init(name: String, studyText: String, analysisPlan: Data = Data(), trials: [PlannedTrial]) throws {
     var ids = Set<String>()
     var hash = SHA256()
     for trial in trials {

@@ -7,7 +7,7 @@ import Synchronization
 
 /// The connection between a `TrialRunner` and the cluster during a trial. The runner has its own thread, so that
 /// heartbeats continue during training.
-public final class TrialSession: Sendable {
+package final class TrialSession: Sendable {
   /// A call of the worker's state machine with the current time, posted to the worker's thread.
   typealias StateMachineCall = @Sendable (inout WorkerStateMachine, Duration) -> [WorkerAction]
 
@@ -25,10 +25,10 @@ public final class TrialSession: Sendable {
   }
 
   /// Exists, and contains the checkpoints.
-  public let directory: URL
+  package let directory: URL
 
   /// Exists, and contains the files of the result. Unique per attempt.
-  public let artifactDirectory: URL
+  package let artifactDirectory: URL
 
   private let assignment: Assignment
   private let fingerprint: String
@@ -67,28 +67,28 @@ public final class TrialSession: Sendable {
     artifactDirectory = URL(filePath: DurableFile.temporaryPath(for: directory.appending(path: "artifacts").path))
   }
 
-  public var trialNumber: Int { assignment.attempt.trialNumber }
+  package var trialNumber: Int { assignment.attempt.trialNumber }
 
-  public var trialID: String { assignment.trialID }
+  package var trialID: String { assignment.trialID }
 
-  public var payload: Data { assignment.payload }
+  package var payload: Data { assignment.payload }
 
   /// From 1. Results must not depend on this number.
-  public var attemptNumber: Int { assignment.attempt.number }
+  package var attemptNumber: Int { assignment.attempt.number }
 
   // MARK: API for trial runners
 
   /// Must be checked at least once per second. If `true`, the runner saves a checkpoint and throws `CancellationError`.
-  public var isCancelled: Bool { state.withLock { $0.isCancelled } }
+  package var isCancelled: Bool { state.withLock { $0.isCancelled } }
 
-  public func report(fraction: Double, description: String) {
+  package func report(fraction: Double, description: String) {
     stateMachineCalls.post { [attempt = assignment.attempt] stateMachine, now in
       stateMachine.didProgress(attempt, fraction: fraction, description: description, at: now)
     }
   }
 
   /// Adds a line to the trial's log, which the coordinator keeps, and to the worker's own one.
-  public func log(_ line: String) {
+  package func log(_ line: String) {
     logger.info("\(line)")
     stateMachineCalls.post { [attempt = assignment.attempt] stateMachine, _ in
       stateMachine.didLog(attempt, text: line)
@@ -96,17 +96,17 @@ public final class TrialSession: Sendable {
   }
 
   /// `nil` if this host computes all files for itself.
-  public var fileExchange: (any FileExchange)? { assignment.sharesFiles ? self : nil }
+  package var fileExchange: (any FileExchange)? { assignment.sharesFiles ? self : nil }
 
   /// The file must not change afterwards. The last two must be kept, because other machines may resume from them.
-  public func didSaveCheckpoint(_ name: String) throws {
+  package func didSaveCheckpoint(_ name: String) throws {
     state.withLock { _ = $0.checkpoints.insert(name) }
     let offer = offer(try file(name, in: directory), .checkpoint)
     stateMachineCalls.post { $0.didSaveCheckpoint(offer, at: $1) }
   }
 
   /// Waits for the answer of `CoordinatorOptions.answerQuery`. Throws `WorkerFault` for unknown queries.
-  public func query(_ query: String) throws -> Data {
+  package func query(_ query: String) throws -> Data {
     stateMachineCalls.post { $0.request(.query(Query(text: query)), at: $1) }
     guard case .queryResult(let result) = try nextResponse(), !result.payload.isEmpty else {
       throw WorkerFault(
@@ -117,7 +117,7 @@ public final class TrialSession: Sendable {
 
   /// The coordinator's data with this name, such as images or pretrained weights; `nil` if the worker shares the
   /// coordinator's directory, and therefore reads the same files.
-  public func remoteData(_ name: String) throws -> RemoteData? {
+  package func remoteData(_ name: String) throws -> RemoteData? {
     guard !usesSharedDirectory else { return nil }
     stateMachineCalls.post { $0.request(.dataQuery(DataQuery(name: name)), at: $1) }
     guard case .dataInfo(let info) = try nextResponse(), let digest = info.digest, let size = info.size else {
@@ -290,7 +290,7 @@ public final class TrialSession: Sendable {
 }
 
 extension TrialSession: FileExchange {
-  public func nextStep(toGet keys: [String]) throws -> FileExchangeStep {
+  package func nextStep(toGet keys: [String]) throws -> FileExchangeStep {
     let query = SharedFileQuery(keys: Array(keys.prefix(SharedFileQuery.maxKeys)))
     stateMachineCalls.post { $0.request(.sharedFileQuery(query), at: $1) }
     guard case .sharedFileAdvice(let advice) = try nextResponse() else { return .computeAlone }
@@ -302,7 +302,7 @@ extension TrialSession: FileExchange {
     }
   }
 
-  public func publish(fileAt path: String, key: String) throws {
+  package func publish(fileAt path: String, key: String) throws {
     // If the file was removed from its cache, another worker computes it.
     guard let bytes = try? Data(contentsOf: URL(filePath: path), options: .mappedIfSafe) else { return }
     state.withLock { $0.sharedFilePath = path }
@@ -312,7 +312,7 @@ extension TrialSession: FileExchange {
     _ = try nextResponse()
   }
 
-  public func download(digest: String, size: Int, _ receive: (Data) throws -> Void) throws -> Bool {
+  package func download(digest: String, size: Int, _ receive: (Data) throws -> Void) throws -> Bool {
     var hash = BLAKE2b()
     try fetch(digest, size: size, from: 0) { chunk in
       hash.update(chunk)

@@ -5,34 +5,34 @@ import Logging
 import Processes
 import ZeroMQ
 
-public struct WorkerOptions: Sendable {
+package struct WorkerOptions: Sendable {
   /// The coordinator's endpoint, or the study's directory on a shared file system.
-  public var endpoint: String
+  package var endpoint: String
 
-  public var keyFile: URL?
+  package var keyFile: URL?
 
   /// By default, host name and process ID.
-  public var name: String?
+  package var name: String?
 
   /// Set by a launcher to recognize the workers that it started; random by default.
-  public var identity: String?
+  package var identity: String?
 
   /// For checkpoints. By default, the coordinator's directory if it is shared, otherwise `stateDirectory`.
-  public var directory: URL?
+  package var directory: URL?
 
-  public var threads = 1
-  public var gpu: String?
-  public var instructionSet: String?
+  package var threads = 1
+  package var gpu: String?
+  package var instructionSet: String?
 
   /// Whether a coordinator on this machine started the worker, which then exits when its standard input is closed.
-  public var isSupervised = false
+  package var isSupervised = false
 
   /// Identifies the executable, which must be the same as the coordinator's.
-  public var build: String
+  package var build: String
 
-  public var timing = Timing()
+  package var timing = Timing()
 
-  public init(endpoint: String, build: String) {
+  package init(endpoint: String, build: String) {
     self.endpoint = endpoint
     self.build = build
   }
@@ -41,7 +41,7 @@ public struct WorkerOptions: Sendable {
 }
 
 /// A worker process: owns the connection to the coordinator, and runs trials. One instance per process.
-public final class Worker {
+package final class Worker {
   private let options: WorkerOptions
   private let runner: any TrialRunner
   private let log: Logger
@@ -77,7 +77,7 @@ public final class Worker {
 
   private var now: Duration { .now - start }
 
-  public init(options: WorkerOptions, runner: any TrialRunner, log: Logger) throws {
+  package init(options: WorkerOptions, runner: any TrialRunner, log: Logger) throws {
     self.options = options
     self.runner = runner
     self.log = log
@@ -113,7 +113,7 @@ public final class Worker {
     if let endpoint { try connect(to: endpoint) }
   }
 
-  public func run() throws -> WorkerExit {
+  package func run() throws -> WorkerExit {
     defer { crashLog?.remove() }
     let signals = try SignalPipe([SIGINT, SIGTERM])
     var poller = makePoller(signals)

@@ -4,7 +4,7 @@ import Files
 import Networks
 
 /// A locator's prediction for one image: the probability that each place shows any of the regions.
-public struct RegionMap: Sendable {
+package struct RegionMap: Sendable {
   /// rows x columns.
   private let cells: [Float]
 
@@ -39,13 +39,13 @@ public struct RegionMap: Sendable {
   var width: Int { upsampling.geometry.columns.pixelCount }
 
   /// height x width, from 0 to 1.
-  public var probabilities: [Float] { upsampling.upsample(cells) }
+  package var probabilities: [Float] { upsampling.upsample(cells) }
 
   /// Whether each pixel more probably shows a region than the background: height x width.
-  public var region: [Bool] { probabilities.map { $0 >= Self.threshold } }
+  package var region: [Bool] { probabilities.map { $0 >= Self.threshold } }
 
   /// The fraction of the image that `region` covers; 0 if no region was found.
-  public var area: Double {
+  package var area: Double {
     let region = region
     return Double(region.count { $0 }) / Double(region.count)
   }

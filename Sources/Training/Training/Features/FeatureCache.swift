@@ -11,8 +11,8 @@ import Synchronization
 /// Features of shared (pretrained) convolutions are stored in files, which other processes and later runs use too.
 /// Those of randomly initialized convolutions are different in every trial, and only kept in memory until the next
 /// trial.
-public final class FeatureCache: Sendable {
-  public static let defaultMaxBytes = 8_000_000_000
+package final class FeatureCache: Sendable {
+  package static let defaultMaxBytes = 8_000_000_000
 
   /// Larger features of a split without a file are computed whenever they are needed.
   private static let maxBytesInMemory = 1_000_000_000
@@ -57,7 +57,8 @@ public final class FeatureCache: Sendable {
   /// - Parameters:
   ///   - directory: the directory for files, created when needed; `nil` to store none.
   ///   - warn: receives a line for the first file that cannot be used, and no further ones.
-  public init(directory: URL?, maxBytes: Int = defaultMaxBytes, warn: @escaping @Sendable (String) -> Void = { _ in }) {
+  package init(directory: URL?, maxBytes: Int = defaultMaxBytes, warn: @escaping @Sendable (String) -> Void = { _ in })
+  {
     self.directory = directory.map { CacheDirectory(url: $0, fileExtension: "features") }
     self.maxBytes = maxBytes
     self.warn = warn

@@ -7,7 +7,7 @@ import Studies
 import Synchronization
 
 /// A cache of the images of the latest trials, which a worker's next trials often need again.
-public final class ImageCache: Sendable {
+package final class ImageCache: Sendable {
   /// For the generated images of earlier trials. Images from files have a cache of their own.
   package static let maxBytes = 256_000_000
 
@@ -18,14 +18,14 @@ public final class ImageCache: Sendable {
 
   private let datasets: DatasetStore
 
-  public init(datasets: DatasetStore = DatasetStore()) {
+  package init(datasets: DatasetStore = DatasetStore()) {
     self.datasets = datasets
   }
 
   /// - Parameters:
   ///   - remoteData: returns the coordinator's images with this name; `nil` if this machine has the study's files.
   ///   - progress: receives a line from time to time. If it throws an error, reading stops.
-  public func images(
+  package func images(
     for trial: Trial, remoteData: (_ name: String) throws -> RemoteData? = { _ in nil },
     progress: (String) throws -> Void = { _ in }
   ) throws -> TrialImages {

@@ -6,20 +6,20 @@ import Studies
 
 /// The images of an experiment. Counterexamples are only among the test images.
 @dynamicMemberLookup
-public struct TrialImages: Sendable {
+package struct TrialImages: Sendable {
   let sets: ImageSets
 
   /// With as many other images of each class; `nil` without counterexamples.
   let counterexamples: ImageSets?
 
   /// SHA-256 over the digests of the three splits.
-  public let digest: String
+  package let digest: String
 
   let maskCache = MitigationMasks.Cache()
   private let residentImages = ResidentImages.Cache()
 
   /// - Parameter separates: whether counterexamples are left out of the training and validation images.
-  public init(_ sets: ImageSets, separatingCounterexamples separates: Bool = true) {
+  package init(_ sets: ImageSets, separatingCounterexamples separates: Bool = true) {
     let separated = separates ? sets.separatingCounterexamples : nil
     self.sets = separated?.others ?? sets
     counterexamples = separated?.balanced
@@ -37,7 +37,7 @@ public struct TrialImages: Sendable {
     TrialImages(sets.selected(from: other), counterexamples: counterexamples?.selected(from: other))
   }
 
-  public subscript<Value>(dynamicMember path: KeyPath<ImageSets, Value>) -> Value { sets[keyPath: path] }
+  package subscript<Value>(dynamicMember path: KeyPath<ImageSets, Value>) -> Value { sets[keyPath: path] }
 
   /// - Parameter features: the features of the same images; `nil` if the convolutions are trained.
   func input(_ split: DatasetSplit, features: FeatureSet? = nil) -> ModelInput {

@@ -10,17 +10,17 @@ import Networks
 import Studies
 
 /// A trained model that classifies image files, from a study or from an exported ONNX file.
-public struct Classifier: Sendable {
-  public static let preprocessingKey = "heatsweep_preprocessing"
-  public static let temperatureKey = "temperature"
+package struct Classifier: Sendable {
+  package static let preprocessingKey = "heatsweep_preprocessing"
+  package static let temperatureKey = "temperature"
 
-  public let classes: [String]
-  public let network: Network
+  package let classes: [String]
+  package let network: Network
   private let weights: [(name: String, value: Value)]
-  public let preprocessing: Preprocessing
+  package let preprocessing: Preprocessing
 
   /// A line about an assumption that may be wrong; `nil` if the model states all that is needed.
-  public private(set) var warning: String?
+  package private(set) var warning: String?
 
   /// See `calibrationTemperature`.
   private let temperature: Double
@@ -30,61 +30,61 @@ public struct Classifier: Sendable {
 
   private var patientClassifier: PatientClassifier?
 
-  public struct Prediction: Sendable {
+  package struct Prediction: Sendable {
     /// The image as the network has seen it. Its name is the path of the file, with the index or slice if the file
     /// contains several images; a generated image has none.
-    public let image: ImageDataset
+    package let image: ImageDataset
 
-    public let classIndex: Int
+    package let classIndex: Int
 
     /// Calibrated, if the model has a temperature.
-    public let probabilities: [Double]
+    package let probabilities: [Double]
 
     /// One per requested method.
-    public let heatmaps: [Heatmap]
+    package let heatmaps: [Heatmap]
 
     /// `nil` unless the model predicts regions.
-    public let region: RegionMap?
+    package let region: RegionMap?
 
     /// Empty unless the model has a classifier of patients.
     package let headInput: [Float]
   }
 
   /// An attribution map that explains the logit of a class for one image.
-  public struct Heatmap: Sendable {
-    public let method: AttributionMethodKind
-    public let classIndex: Int
+  package struct Heatmap: Sendable {
+    package let method: AttributionMethodKind
+    package let classIndex: Int
 
     /// height x width, from 0 to 1; `nil` if it has no positive value.
-    public let values: [Float]?
+    package let values: [Float]?
 
     /// Those that the image's mask allows.
-    public let metrics: [Metric.Quantity: Double]
+    package let metrics: [Metric.Quantity: Double]
   }
 
   /// The heatmaps to compute for each image.
-  public struct HeatmapRequest: Sendable {
-    public var methods: [AttributionMethodKind]
+  package struct HeatmapRequest: Sendable {
+    package var methods: [AttributionMethodKind]
 
     /// The class to explain; `nil` for the one that the evaluation of a study explains.
-    public var classIndex: Int?
+    package var classIndex: Int?
 
     /// Whether the classes of the images are known.
-    public var hasLabels = false
+    package var hasLabels = false
 
-    public init(methods: [AttributionMethodKind] = [], classIndex: Int? = nil) {
+    package init(methods: [AttributionMethodKind] = [], classIndex: Int? = nil) {
       self.methods = methods
       self.classIndex = classIndex
     }
   }
 
-  public init(_ model: TrainedModel, temperature: Double) {
+  package init(_ model: TrainedModel, temperature: Double) {
     self.init(model.network, model.parameters, source: model.trial.experiment.source, temperature: temperature)
     firstPass = model.firstPass
     patientClassifier = model.patientClassifier
   }
 
-  public init(_ network: Network, _ parameters: Parameters, source: ImageSource, temperature: Double) {
+  package init(_ network: Network, _ parameters: Parameters, source: ImageSource, temperature: Double) {
     self.init(
       network, parameters, classes: source.format.classes, preprocessing: source.preprocessing, temperature: temperature
     )
@@ -102,7 +102,7 @@ public struct Classifier: Sendable {
 
   /// Reads a network that `heatsweep model export` or another program wrote.
   /// - Parameter classes: in the order of the outputs, if the file does not state them; `nil` to number them.
-  public init(onnx file: URL, classes: @autoclosure () throws -> [String]? = nil) throws {
+  package init(onnx file: URL, classes: @autoclosure () throws -> [String]? = nil) throws {
     let data = try ImportedNetwork.contents(of: file)
     let properties = ONNXMetadata(data).properties
 
@@ -148,7 +148,7 @@ public struct Classifier: Sendable {
   }
 
   /// The metrics, `nil` if a probability is NaN, and the number of images of each class.
-  public func metrics(
+  package func metrics(
     on dataset: ExternalDataset, warn: (String) -> Void
   ) throws -> (metrics: PredictionMetrics?, imageCounts: [Int]) {
     let images = try preprocessing.labeledImages(of: dataset, warn: warn)
@@ -168,7 +168,7 @@ public struct Classifier: Sendable {
   }
 
   /// Returns the predictions for all images of some datasets, which have the format of `preprocessing`.
-  public func predictions(for datasets: [ImageDataset], heatmaps: HeatmapRequest = HeatmapRequest()) -> [Prediction] {
+  package func predictions(for datasets: [ImageDataset], heatmaps: HeatmapRequest = HeatmapRequest()) -> [Prediction] {
     let parameters = Parameters(weights.map { ($0.name, Tensor($0.value.shape, $0.value.buffer)) })
     let images = datasets.flatMap { dataset in (0..<dataset.count).map { dataset.subset([$0]) } }
     return Evaluator.batchRanges(images.count).flatMap { range in

@@ -5,8 +5,8 @@ import Networks
 import Studies
 
 /// The model of a finished trial: everything that is needed to classify new images and patients.
-public struct TrainedModel {
-  public let trial: Trial
+package struct TrainedModel {
+  package let trial: Trial
   package let network: Network
   package var parameters: Parameters
 
@@ -28,7 +28,7 @@ public struct TrainedModel {
 
   /// Reads the weights file of a trial.
   /// - Throws: `WeightsError` if it is damaged, or if the pretrained weights are missing.
-  public init(_ trial: Trial, weights url: URL) throws {
+  package init(_ trial: Trial, weights url: URL) throws {
     let file = try Safetensors(contentsOf: url)
     self.init(
       trial, try trial.parameters(from: file, name: url.path),

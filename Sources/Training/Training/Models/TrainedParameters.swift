@@ -41,7 +41,7 @@ extension Trial {
   private static let tensorHeaderSize = 200
 
   /// In bytes.
-  public var maxWeightsFileSize: Int {
+  package var maxWeightsFileSize: Int {
     let network = network
     let hasPatients = experiment.source.customDataset != nil
     let patientValues =
@@ -52,7 +52,7 @@ extension Trial {
   }
 
   /// In bytes: the weights, and two numbers per weight for the optimizer.
-  public var maxCheckpointSize: Int { maxFileSize(copies: 3) + arm.epochs * 2000 }
+  package var maxCheckpointSize: Int { maxFileSize(copies: 3) + arm.epochs * 2000 }
 
   private func maxFileSize(copies: Int) -> Int {
     // The metadata of a checkpoint contains the trial, whose quotation marks are escaped.
@@ -64,7 +64,7 @@ extension Trial {
   }
 
   /// The reason to reject a weights file: a missing tensor, a wrong shape, or a weight that is not finite.
-  public func rejectionReason(ofWeightsAt url: URL) -> String? {
+  package func rejectionReason(ofWeightsAt url: URL) -> String? {
     do {
       let parameters = try TrainedModel(self, weights: url).parameters
       return parameters.areFinite ? nil : "\(url.lastPathComponent): a weight is not finite"

@@ -4,7 +4,7 @@ import Networks
 import Studies
 import Synchronization
 
-public final class WeightsCache: Sendable {
+package final class WeightsCache: Sendable {
   private struct Key: Equatable {
     let file: WeightsFile
     let model: ModelKind
@@ -15,11 +15,11 @@ public final class WeightsCache: Sendable {
 
   private let latest = Mutex<(key: Key, weights: PretrainedWeights)?>(nil)
 
-  public init() {}
+  package init() {}
 
   /// - Parameter remoteData: returns the coordinator's file, for use if this machine's file is missing or differs.
   /// - Throws: `WeightsError` for a file that is missing, has changed, or does not fit the network.
-  public func weights(
+  package func weights(
     for trial: Trial, remoteData: (_ name: String) throws -> RemoteData? = { _ in nil }
   ) throws -> PretrainedWeights? {
     guard let file = trial.weights else { return nil }

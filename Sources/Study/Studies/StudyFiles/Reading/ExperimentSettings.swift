@@ -21,7 +21,7 @@ extension Experiment {
   static let fieldNames: [String] = settings.map { $0.name } + Arm.fieldNames
   static let sourceFieldNames = ["scenario", "shortcut_strength", "dataset", "data"]
 
-  public static let defaultTrialsPerArm = 3
+  package static let defaultTrialsPerArm = 3
 
   /// The default settings, with placeholders for the images.
   private static let defaults = Experiment(
