@@ -1,30 +1,39 @@
 import Attribution
+import Registry
 
 /// A type of mitigation: everything that study files and reports say about it, and how it is created.
-public struct MitigationKind: Sendable, Hashable, CaseIterable {
+package struct MitigationKind: Sendable, Hashable, CaseIterable {
+  /// The types that the program adds.
+  package static let registry = Registry<MitigationKind>()
+
   /// All types, in the order in which they are listed.
-  public static let allCases =
+  package static let allCases = builtIn + registry.elements
+
+  private static let builtIn: [MitigationKind] =
     namedLosses.map(MitigationKind.init) + [.regionPooling, .secondPass, .backgroundExchange, .lastLayerRetraining]
 
   /// In study files, such as `right_reasons`.
-  public let name: String
+  package let name: String
 
   /// In reports, such as `right-reasons loss`.
-  public let title: String
+  package let title: String
 
   /// The method in words, for a methods section.
-  public let definition: String
+  package let definition: String
 
   /// The publication: authors (year). Title. Journal. `nil` if there is none.
-  public let reference: String?
+  package let reference: String?
 
   package let make: @Sendable (MitigationSettings) -> any Mitigation
 
   /// The name in earlier versions. Study files may use it, and stored trials do, so that studies can be resumed.
   package var formerName: String?
 
-  /// The loss that the mitigation adds; `nil` if it adds none.
+  /// The built-in loss that the mitigation adds; `nil` if it adds none.
   package var loss: (any NamedLoss.Type)?
+
+  /// The loss that the mitigation adds, if it is defined outside heatsweep; otherwise `nil`.
+  package var function: (any MapFunction)?
 
   package var weightMeaning = WeightMeaning.factor
 
@@ -59,36 +68,51 @@ public struct MitigationKind: Sendable, Hashable, CaseIterable {
     self.make = make
   }
 
-  public var addsLossTerm: Bool { loss != nil }
+  package var addsLossTerm: Bool { loss != nil || function != nil }
 
-  public var usesActivationMaps: Bool { loss is any HeatmapLoss.Type }
+  package var usesActivationMaps: Bool { function?.usesActivationMaps ?? (loss is any HeatmapLoss.Type) }
 
-  public var explainsContrast: Bool { (loss as? any HeatmapLoss.Type)?.explainsContrast ?? false }
+  package var explainsContrast: Bool {
+    if let function { return function.maps.contains(.contrast) && !function.maps.contains(.classMap) }
+    return (loss as? any HeatmapLoss.Type)?.explainsContrast ?? false
+  }
 
-  public var penalizesInputGradients: Bool { (loss?.weightScaleExponent ?? 0) > 0 }
+  package var penalizesInputGradients: Bool { (loss?.weightScaleExponent ?? 0) > 0 }
 
-  public var defaultMethod: AttributionMethodKind { loss?.usesGradCAM == true ? .gradcam : .hirescam }
+  package var defaultMethod: AttributionMethodKind { loss?.usesGradCAM == true ? .gradcam : .hirescam }
 
-  public var defaultWeight: Double { loss?.defaultWeight ?? 1 }
+  package var defaultWeight: Double { loss?.defaultWeight ?? 1 }
 
-  /// See `NamedLoss.needsUniformLastLayer`.
-  public var needsUniformLastLayer: Bool { loss?.needsUniformLastLayer ?? false }
+  /// See `NamedLoss.needsUniformLastLayer`. Nothing is known about a function, so it gets the safer start.
+  package var needsUniformLastLayer: Bool { loss?.needsUniformLastLayer ?? (function != nil) }
 }
 
 extension MitigationKind: RawRepresentable {
   /// Returns `nil` for unknown names.
-  public init?(rawValue: String) {
+  package init?(rawValue: String) {
     guard let kind = Self.allCases.first(where: { $0.name == rawValue || $0.formerName == rawValue }) else {
       return nil
     }
     self = kind
   }
 
-  public var rawValue: String { name }
+  package var rawValue: String { name }
 }
 
 extension MitigationKind: Codable {
-  public func encode(to encoder: any Encoder) throws {
+  package init(from decoder: any Decoder) throws {
+    let name = try String(from: decoder)
+    if let kind = MitigationKind(rawValue: name) {
+      self = kind
+    } else if let formula = try? Formula(name) {
+      self = MitigationKind(formula: formula)
+    } else {
+      throw DecodingError.dataCorrupted(
+        DecodingError.Context(codingPath: decoder.codingPath, debugDescription: "unknown mitigation \(name)"))
+    }
+  }
+
+  package func encode(to encoder: any Encoder) throws {
     try (formerName ?? name).encode(to: encoder)
   }
 }
