@@ -298,6 +298,11 @@ package final class FeatureSet: Sendable {
 
   /// The features of the images at `indices`: batch x rows x columns x channels.
   package func tensor(_ indices: some Collection<Int>) throws -> Tensor {
+    Tensor(Shape([indices.count] + shape.sizes), try buffer(indices))
+  }
+
+  /// Returns the same in main memory, whereas a tensor may be on a device.
+  private func buffer(_ indices: some Collection<Int>) throws -> Buffer {
     let size = shape.count
     let target = Buffer(uninitialized: indices.count * size)
 
@@ -328,12 +333,12 @@ package final class FeatureSet: Sendable {
       }
     case .selection(let sets, let origins):
       for (set, rows) in Dictionary(grouping: indices.enumerated(), by: { origins[$0.element].set }) {
-        let features = try sets[set].tensor(rows.map { origins[$0.element].index }).buffer
+        let features = try sets[set].buffer(rows.map { origins[$0.element].index })
         for (position, row) in rows.enumerated() {
           copy(features, position, to: row.offset)
         }
       }
     }
-    return Tensor(Shape([indices.count] + shape.sizes), target)
+    return target
   }
 }
