@@ -1,5 +1,6 @@
 import Attribution
 import Autodiff
+import Files
 import Foundation
 import Images
 import Kernels
@@ -152,6 +153,12 @@ import Training
       let result = try TrialDirectory().train(Self.trial([.regionPooling], layers), pretrained: Self.weights())
       #expect((result.epochs[0].gradientNorms != nil) == (layers == .all))
     }
+  }
+
+  @Test func `locator without a mask is an error`() {
+    var trial = Self.trial([.secondPass], .head)
+    trial.arm.mitigations[0].maskFraction = 0
+    #expect(throws: HeatsweepError.self) { try TrialDirectory().train(trial, pretrained: Self.weights()) }
   }
 
   @Test func `pooling needs no further features, and a second pass one set`() throws {

@@ -142,9 +142,11 @@ extension EndToEndTests {
       #expect(dice.compactMap(Double.init).filter { $0 < 0.2 }.count == 2, "\(dice)")
     }
 
-    @Test func `patient classifiers are not used unless all arms have one`() throws {
+    /// The arm `none` has the same classifier of patients as `plain`, and `energy` has none.
+    @Test(arguments: ["energy", "none"])
+    func `patient classifiers are used only if they can show how all arms differ`(other: String) throws {
       try writePatients(0..<32, to: "scans")
-      try runStudy(arms: ["region_pooling", "energy"])
+      try runStudy(arms: ["region_pooling", other])
       let accuracies = try sandbox.results().values.filter { $0["arm"] == "region_pooling" }
         .compactMap { $0["patient_accuracy"].flatMap(Double.init) }
       #expect(accuracies.count == 4 && accuracies.reduce(0, +) / 4 < 0.85, "\(accuracies)")

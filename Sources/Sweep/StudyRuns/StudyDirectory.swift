@@ -213,7 +213,9 @@ package struct StudyDirectory: Sendable {
         && (arm == nil || record.trial.arm.name == arm)
     }
     // If the masks do not allow a reliable estimate of the robust accuracy, models are compared by their accuracy.
-    let hasDoubt = models.contains { $0.result?.robustness?.doubt != nil }
+    let hasDoubt = models.contains { record in
+      record.result?.robustness?.doubt != nil || record.result?.selectedEpoch?.robustAccuracy == nil
+    }
     let candidates = models.compactMap { record -> (record: TrialRecord, epoch: EpochResult)? in
       guard var epoch = record.result?.selectedEpoch else { return nil }
       if hasDoubt { epoch.robustAccuracy = nil }
@@ -310,7 +312,18 @@ package struct StudyDirectory: Sendable {
       guard let first = models.first else { continue }
       let images = try first.trial.experiment.source.preprocessing.labeledImages(of: dataset, warn: warn)
       let trained = try models.map { try TrainedModel($0.trial, weights: weightsFile(of: $0.trial)) }
-      try test.add(ModelPredictions.all(of: trained, for: images), of: models.map(\.trial), to: experiment, on: images)
+      let predictions = ModelPredictions.all(of: trained, for: images)
+      let lacksViews = zip(trained, predictions).contains {
+        $0.patientClassifier != nil && $1.patientProbabilities == nil
+      }
+      if lacksViews {
+        warn(
+          """
+          \(test.name): some patients have none of the views of the training images, so that patients are classified by \
+          the mean probabilities of their images; name the views in a column `view`
+          """)
+      }
+      try test.add(predictions, of: models.map(\.trial), to: experiment, on: images)
     }
     guard !test.metrics.isEmpty else {
       throw HeatsweepError("\(url.path): no trained model is included in the comparisons")

@@ -111,6 +111,7 @@ package struct StudyMerge {
         }
         test.metrics.merge(other.metrics) { own, _ in own }
         test.regionOverlaps?.merge(other.regionOverlaps ?? [:]) { own, _ in own }
+        test.regionExamples?.merge(other.regionExamples ?? [:]) { own, _ in own }
         test.predictions?.merge(other.predictions ?? [:]) { own, others in
           var all = own
           // Probabilities are stored in the order of the images.

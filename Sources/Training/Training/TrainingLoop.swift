@@ -188,7 +188,9 @@ struct TrainingLoop {
 
   /// Whether the best model of an arm is chosen by its robust accuracy, which takes long to measure.
   private var comparesModelsByRobustness: Bool {
-    trial.experiment.evaluation.skipsRobustness != true && RelatedObjects.doubt(about: originalImages) == nil
+    // These must not depend on `evaluation`, which is no part of a trial's identity.
+    if trial.experiment.minSelectionAccuracy != nil || trial.arm.learningRate.isChosenBySearch { return true }
+    return trial.experiment.evaluation.skipsRobustness != true && RelatedObjects.doubt(about: originalImages) == nil
   }
 
   /// The images that the model as a whole takes.

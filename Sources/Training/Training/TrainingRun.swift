@@ -24,7 +24,7 @@ struct TrainingRun {
     let patientLoop = loop.with(loop.trial, images: loop.images.sets.trainingWithValidation)
     let input = try patientLoop.input(.training, &state, needsHeatmaps: false)
     let rows = try loop.evaluator.headInputs(input, state.bestParameters ?? state.evaluatedParameters)
-    return PatientClassifier(trainedOn: input.images, headInputs: rows)
+    return PatientClassifier(trainedOn: input.images, headInputs: rows, classWeights: loop.trial.arm.classWeights)
   }
 
   /// Trains a head from its initial weights. That takes seconds, so an interrupted trial begins it again.

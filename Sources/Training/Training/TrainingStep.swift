@@ -251,7 +251,8 @@ extension TrainingStep {
     // The settings of a valid trial can be encoded.
     let settings = String(decoding: (try? JSONEncoder.stable.encode(trial.arm.mitigations)) ?? Data(), as: UTF8.self)
     let source = FeatureSource(
-      name: "changed \(sources.digest) \(trial.imageSeed) \(settings)", imageCount: versions * training.count
+      name: "changed \(sources.digest) \(trial.imageSeed) \(settings) \(versions)",
+      imageCount: versions * training.count
     ) { indices in
       let pixels = indices.flatMap { index -> [Float] in
         let (version, image) = index.quotientAndRemainder(dividingBy: training.count)

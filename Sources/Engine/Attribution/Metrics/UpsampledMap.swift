@@ -14,6 +14,18 @@ package struct UpsampledMap: Sendable {
     width = upsampling.geometry.columns.pixelCount
   }
 
+  /// Returns the map after a change of its pixels, divided by its new maximum; `nil` if no value is positive.
+  package func changing(_ change: ([Float]) -> [Float]) -> UpsampledMap? {
+    let changed = change(pixels)
+    guard let maximum = changed.max(), maximum > 0 else { return nil }
+    return UpsampledMap(pixels: changed.map { $0 / maximum }, width: width)
+  }
+
+  private init(pixels: [Float], width: Int) {
+    self.pixels = pixels
+    self.width = width
+  }
+
   /// Creates the mean of several layers' maps of the same image, divided by its maximum. Returns `nil` if none of them
   /// has a positive value.
   package init?(meanOf maps: [UpsampledMap?]) {

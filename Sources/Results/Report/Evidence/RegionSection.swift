@@ -48,7 +48,9 @@ extension ExperimentAnalysis {
     format.hasSoftMasks = nil
     format.segments = [Segment(value: 255, name: "mask", region: .inside)]
     let panels = try examples.map(\.arm).uniqued().map { arm in
-      let items = try examples.filter { $0.arm == arm }.map(\.example).map { example in
+      // Each shard of a study has saved those of one model.
+      let trialID = examples.first { $0.arm == arm }?.trialID
+      let items = try examples.filter { $0.trialID == trialID }.map(\.example).map { example in
         try PictureGrid.Item(
           example.pixels, format, mask: example.mask, map: example.heatmap, label: "image \(example.image)",
           description: "the predicted region of image \(example.image)")

@@ -91,11 +91,10 @@ package struct TestSets: Sendable {
     return sets
   }
 
-  /// Returns the records with their `scopedMetrics`. Patient classifiers count only if all models of an experiment have
-  /// one, since a comparison would otherwise include their effect.
+  /// Returns the records with their `scopedMetrics`.
   package func completing(_ records: [TrialRecord]) -> [TrialRecord] {
-    let withoutClassifier = records.filter { $0.result?.test != nil && $0.result?.patientProbabilities == nil }
-    let withoutClassifiers = Set(withoutClassifier.map(\.trial.experiment.name))
+    let byExperiment = Dictionary(grouping: records.filter { $0.result?.test != nil }, by: \.trial.experiment.name)
+    let withoutClassifiers = Set(byExperiment.filter { !Self.canComparePatientClassifiers(of: $0.value) }.keys)
     var completed = records.map { record in
       var record = record
       if withoutClassifiers.contains(record.trial.experiment.name) { record.result?.patientProbabilities = nil }
@@ -111,6 +110,15 @@ package struct TestSets: Sendable {
       completed[index].scopedMetrics = completed[index].scopedMetrics.filter { $0.key.scope != .patients }
     }
     return completed
+  }
+
+  /// Whether all tested models of an experiment have a classifier of patients, and those of its arms differ. They are
+  /// equal if the arms differ only in how their heads are trained.
+  private static func canComparePatientClassifiers(of records: [TrialRecord]) -> Bool {
+    Dictionary(grouping: records, by: \.trial.replicate).values.allSatisfy { models in
+      let probabilities = models.compactMap { $0.result?.patientProbabilities?.values }
+      return Set(probabilities).count == models.count
+    }
   }
 
   private func scopedMetrics(of record: TrialRecord) -> [Metric: Double] {

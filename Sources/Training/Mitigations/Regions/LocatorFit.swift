@@ -1,5 +1,6 @@
 import Attribution
 import Autodiff
+import Files
 import Images
 import Kernels
 import Networks
@@ -26,9 +27,15 @@ struct LocatorFit {
   let network: Network
   let regions: MaskRegions
 
-  /// Returns the locator's kernel and bias by their names; empty without samples.
+  /// Returns the locator's kernel and bias by their names.
+  /// - Throws: `HeatsweepError` if there are no samples.
   func weights(for samples: [Sample], of model: some UntrainedModel) throws -> [String: Tensor] {
-    guard !samples.isEmpty, let geometry = network.mapGeometry(ofLayer: Network.locatorLayer) else { return [:] }
+    guard !samples.isEmpty else {
+      throw HeatsweepError("no training image has a mask to learn the region from; add masks, or use more images")
+    }
+    guard let geometry = network.mapGeometry(ofLayer: Network.locatorLayer) else {
+      preconditionFailure("\(network.name) has no locator")
+    }
     var random = RandomGenerator(seed: RandomGenerator.derive(model.imageSeed, "locator"))
     let chosen = random.permutation(of: samples.count).prefix(Self.maxImageCount).map { samples[$0] }
     let cellsPerImage = min(geometry.cellCount, Self.maxCellCount / chosen.count)

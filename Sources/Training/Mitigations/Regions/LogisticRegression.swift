@@ -26,7 +26,7 @@ package struct LogisticRegression {
   /// Minimizes the mean cross-entropy plus `penalty` / 2 times the sum of the squared weights.
   /// - Parameters:
   ///   - inputs: samples x inputs.
-  ///   - targets: samples x classes, the probability of each class.
+  ///   - targets: samples x classes, the probability of each class, times the weight of the sample.
   ///   - penalty: 1 / (C x samples) in scikit-learn.
   package init(inputs: Tensor, targets: Tensor, scaling: Scaling, penalty: Float) {
     let kernelShape: Shape = [inputs.shape[1], targets.shape[1]]

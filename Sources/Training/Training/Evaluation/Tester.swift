@@ -28,7 +28,7 @@ package struct Tester {
 
   /// - Parameter validation: the validation images, on which thresholds are tuned.
   package func run(_ input: ModelInput, validation: ModelInput, seed: UInt64) throws -> TrialResult {
-    let images = input.images
+    let images = input.originalImages
     let classes = input.images.format.classes
     var slowMethodTime = Stopwatch()
     let (thresholds, meanMapValues) = try tuneThresholds(validation, &slowMethodTime)
@@ -42,7 +42,7 @@ package struct Tester {
       logits += outputs.logits.array
       probabilities += softmax(outputs.logits).array
       let losses = self.losses(outputs.logits, images.classIndices(batch))
-      let mapsByMethod = maps(images, batch, outputs, predicted, &slowMethodTime)
+      let mapsByMethod = maps(input, batch, outputs, predicted, &slowMethodTime)
       for (row, image) in batch.enumerated() {
         let trueClass = images.classIndices[image]
         let masks = ImageMasks(images, image: image)
@@ -53,7 +53,7 @@ package struct Tester {
           if row < heatmaps.count {
             let heatmap = MaskedHeatmap(
               heatmaps[row], masks, iouThreshold: thresholds[method], meanValue: meanMapValues[method])
-            metrics = self.metrics(of: heatmap, images, image, predictedClass: predicted[row], &slowMethodTime)
+            metrics = self.metrics(of: heatmap, input, image, predictedClass: predicted[row], &slowMethodTime)
           }
           if let metrics { evaluation[method] = MapMetrics(metrics, isEmpty: heatmaps[row] == nil) }
           if image < ImageMetrics.maxImages { imageMetrics[method, default: ImageMetrics()].append(metrics) }
@@ -66,7 +66,7 @@ package struct Tester {
     result.imageMetrics = imageMetrics
     result.trueClasses = images.classIndices
     result.predictions = predictions
-    let groups = input.originalImages.groupNames
+    let groups = images.groupNames
     result.predictionMetrics = PredictionMetrics(
       trueClasses: images.classIndices, predictedClasses: predictions, probabilities: probabilities, classes: classes,
       groups: groups)
@@ -84,11 +84,8 @@ package struct Tester {
     return try TrialExamples(of: result, on: input.originalImages) { indices in
       let outputs = try input.outputs(of: network, parameters, indices)
       let classes = indices.map { result.predictions[$0] }
-      let heatmaps = generator.maps(input.images, indices, outputs: outputs, classes: classes).map { $0?.pixels }
-      guard let uncropped = input.uncropped else { return heatmaps }
-      return zip(indices, heatmaps).map { image, heatmap in
-        heatmap.map(RegionCrop(uncropped.maps[image]).placingInImage)
-      }
+      let heatmaps = generator.maps(input.images, indices, outputs: outputs, classes: classes)
+      return zip(heatmaps, indices).map { input.placingInOriginal($0, of: $1)?.pixels }
     }
   }
 
@@ -99,27 +96,30 @@ package struct Tester {
 
   /// For each method, the maps of the batch, or of its first images if the method is slow.
   private func maps(
-    _ images: ImageDataset, _ batch: Range<Int>, _ outputs: Network.Outputs, _ predicted: [Int],
+    _ input: ModelInput, _ batch: Range<Int>, _ outputs: Network.Outputs, _ predicted: [Int],
     _ slowMethodTime: inout Stopwatch
   ) -> [(method: AttributionMethodKind, maps: [UpsampledMap?])] {
-    generators.map { generator in
+    let images = input.images
+    return generators.map { generator in
       let isSlow = generator.kind.isSlow
       let mappedImages = batch.filter { !isSlow || isSlowMethodImage($0) }
       let classes = generator.kind.type.explainsTrueClass ? images.classIndices(batch) : predicted
       let maps = slowMethodTime.measure(if: isSlow) {
         generator.maps(images, mappedImages, outputs: outputs, classes: classes)
       }
-      return (generator.kind, maps)
+      return (generator.kind, zip(maps, mappedImages).map(input.placingInOriginal))
     }
   }
 
   /// The metrics that are defined for the image.
   private func metrics(
-    of heatmap: MaskedHeatmap, _ images: ImageDataset, _ image: Int, predictedClass: Int,
+    of heatmap: MaskedHeatmap, _ input: ModelInput, _ image: Int, predictedClass: Int,
     _ slowMethodTime: inout Stopwatch
   ) -> [Metric.Quantity: Double] {
     let metrics = heatmap.metrics()
-    guard isSlowMethodImage(image) else { return metrics }
+    // Deleting pixels would change the crop, which the network alone cannot show.
+    guard isSlowMethodImage(image), input.uncropped == nil else { return metrics }
+    let images = input.images
     let explainer = Explainer(network, parameters)
     let channels = network.imageChannels
     let pixels = images.tensor([image], channels: channels)
@@ -138,8 +138,8 @@ package struct Tester {
     var means: [AttributionMethodKind: Mean] = [:]
     let maxImages = Self.thresholdImagesPerClass * network.classCount
     try evaluator.forEachBatch(input, parameters, maxImages: maxImages) { batch, outputs, predicted in
-      let masks = batch.map { ImageMasks(input.images, image: $0).inside }
-      for (method, heatmaps) in maps(input.images, batch, outputs, predicted, &slowMethodTime) {
+      let masks = batch.map { ImageMasks(input.originalImages, image: $0).inside }
+      for (method, heatmaps) in maps(input, batch, outputs, predicted, &slowMethodTime) {
         for (map, mask) in zip(heatmaps, masks) {
           if let mask { tuners[method, default: ThresholdTuner()].add(map, region: mask) }
           if let map { means[method, default: Mean()].add(Double(map.pixels.reduce(0, +)) / Double(map.pixels.count)) }

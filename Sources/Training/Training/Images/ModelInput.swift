@@ -1,3 +1,4 @@
+import Attribution
 import Autodiff
 import Images
 import Mitigations
@@ -51,6 +52,12 @@ package struct ModelInput {
     let pixels = resident?.tensor(indices, channels: channels) ?? images.tensor(indices, channels: channels)
     return network(
       transform(pixels), parameters, layers: layers, needsInputGradients: needsInputGradients, training: training)
+  }
+
+  /// Returns the heatmap of one of `images` at its place in the original image.
+  func placingInOriginal(_ map: UpsampledMap?, of image: Int) -> UpsampledMap? {
+    guard let uncropped else { return map }
+    return map?.changing(RegionCrop(uncropped.maps[image]).placingInImage)
   }
 
   /// The inputs of the network's head for the images at `indices`, a row per image.

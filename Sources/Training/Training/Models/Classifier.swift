@@ -205,11 +205,12 @@ package struct Classifier: Sendable {
       let defaultClasses = explainsTrueClass ? batch.map { $0.classIndices[0] } : predicted
       let explained = defaultClasses.map { request.classIndex ?? $0 }
       let generator = HeatmapGenerator(method, network: network, parameters: parameters)
-      return generator.maps(outputs: outputs, classes: explained) { pixels }.enumerated().map { row, map in
-        Heatmap(
-          method: method, classIndex: explained[row],
-          values: map.map { crops?[row].placingInImage($0.pixels) ?? $0.pixels },
-          metrics: map.map { MaskedHeatmap($0, ImageMasks(seen[row], image: 0)).metrics() } ?? [:])
+      return generator.maps(outputs: outputs, classes: explained) { pixels }.enumerated().map { row, seenMap in
+        var map = seenMap
+        if let crops { map = seenMap?.changing(crops[row].placingInImage) }
+        return Heatmap(
+          method: method, classIndex: explained[row], values: map?.pixels,
+          metrics: map.map { MaskedHeatmap($0, ImageMasks(batch[row], image: 0)).metrics() } ?? [:])
       }
     }
     return batch.enumerated().map { row, image in

@@ -52,17 +52,22 @@ package struct PatientClassifier: Sendable {
 
   /// Returns `nil` if an input is not finite.
   /// - Parameter headInputs: a row per image, for one or more versions of all images.
-  init?(trainedOn images: ImageDataset, headInputs: [[Float]]) {
+  init?(trainedOn images: ImageDataset, headInputs: [[Float]], classWeights: ClassWeights?) {
     guard Self.isNeeded(for: images), headInputs.joined().allSatisfy(\.isFinite) else { return nil }
     let names = Set(images.viewNames).subtracting([""]).sorted()
     let views = (2...Self.maxViewCount).contains(names.count) ? names : [""]
+    let classCount = images.format.classes.count
+    let classes = images.imagesByPatient.map { images.classIndices[$0[0]] }
+    let weights =
+      classWeights?.values(classIndices: classes, classCount: classCount) ?? Array(repeating: 1, count: classCount)
+    let meanWeight = classes.reduce(0) { $0 + weights[$1] } / Double(classes.count)
     var inputs: [[[Float]?]] = []
     var targets: [Float] = []
     for start in stride(from: 0, to: headInputs.count, by: images.count) {
-      for members in images.imagesByPatient {
+      for (members, trueClass) in zip(images.imagesByPatient, classes) {
         let observations = members.map { Observation(view: images.view(of: $0), headInput: headInputs[start + $0]) }
         inputs.append(Self.means(of: observations, views: views))
-        targets += images.format.classes.indices.map { $0 == images.classIndices[members[0]] ? 1 : 0 }
+        targets += (0..<classCount).map { $0 == trueClass ? Float(weights[trueClass] / meanWeight) : 0 }
       }
     }
     // Each view is that of some image.
@@ -70,8 +75,8 @@ package struct PatientClassifier: Sendable {
     let completed = inputs.flatMap { patient in zip(patient, viewMeans).flatMap { $0 ?? $1 } }
     let regression = LogisticRegression(
       inputs: Tensor([inputs.count, completed.count / inputs.count], completed),
-      targets: Tensor([inputs.count, images.format.classes.count], targets), scaling: .allInputs,
-      penalty: Self.penalty / Float(images.imagesByPatient.count))
+      targets: Tensor([inputs.count, classCount], targets), scaling: .allInputs,
+      penalty: Self.penalty / Float(classes.count))
     self.views = views
     kernel = regression.kernel.value
     bias = regression.bias.value
