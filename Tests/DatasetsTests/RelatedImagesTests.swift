@@ -146,6 +146,22 @@ import Testing
     }
   }
 
+  @Test(arguments: [false, true])
+  func `copies are said to be in one split only if they are`(namesPatients: Bool) throws {
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, [])
+      var table = namesPatients ? "image,label,patient\n" : "image,label\n"
+      for number in 0..<60 {
+        try write(texture(number % 40), to: "\(number).png", in: folder)
+        table += "\(number).png,\(["a", "b"][number % 2])\(namesPatients ? ",\(number)" : "")\n"
+      }
+      try folder.write(table, to: "images.csv")
+      let summary = try folder.prepare("table: images.csv").summary
+      #expect((summary.duplicateCount > 0) == namesPatients)
+      #expect((summary.grouping == nil) == namesPatients)
+    }
+  }
+
   @Test func `numbers of independent images are no patients`() throws {
     for path in ["cat.%d.jpg", "10300235%d_a%d.jpg", "IMG_%d.jpg", "1_%d.jpg"] {
       try inTemporaryDirectory { url in

@@ -94,6 +94,11 @@ struct RelatedImages {
     guard let naming, samples.contains(where: \.patient.isNamed) else {
       let copyCount = originals.count { $0 != nil }
       guard isRandom, Double(copyCount) > Self.minCopies * Double(samples.count) else { return }
+      // Patients that the dataset names decide the splits, even if they divide copies. Another check reports those.
+      let areGrouped = zip(samples, originals).allSatisfy { sample, original in
+        original.map { samples[$0].patient == sample.patient } ?? true
+      }
+      guard areGrouped else { return }
       grouping =
         "\(copyCount) images are copies of others or show nearly the same. They are in the same split as these."
       return
