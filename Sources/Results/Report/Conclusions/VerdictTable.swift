@@ -71,8 +71,10 @@ struct VerdictTable {
     let margin = unit == .fraction ? "\(NumberText.short(verdict.margin * 100))\u{A0}points" : "\(verdict.margin)"
     let familySize = (compared.first { $0.role != .unplanned } ?? first).familySize
     let correction = familySize > 1 ? ", corrected for \(familySize) comparisons" : ""
+    // Otherwise, a reader would expect the difference of the two medians.
+    let estimator = isPooled ? "" : " Differences are Hodges–Lehmann estimates."
     return """
-      \(start) (\(sizes)).\(matching) Intervals cover the uncertainty from \(sources). Better, worse: \
+      \(start) (\(sizes)).\(matching)\(estimator) Intervals cover the uncertainty from \(sources). Better, worse: \
       significant\(correction). Equivalent: the interval is within ±\(margin).
       """
   }
