@@ -141,6 +141,54 @@ extension EndToEndTests {
       #expect(loaded.study == "tiny")
     }
 
+    /// Runs a script that has imported the module, with the real program on the `PATH`. Returns its output.
+    private func runWithProgram(_ script: String) throws -> String {
+      let path = ProgramRun.program.deletingLastPathComponent().path
+      let environment = [
+        "PYTHONPATH": repositoryRoot.appending(path: "scripts/python").path, "PYTHONDONTWRITEBYTECODE": "1",
+        "PATH": "\(path):\(ProcessInfo.processInfo.environment["PATH"] ?? "")",
+      ]
+      let run = try ProgramRun(
+        ["-c", "import heatsweep\n" + script], in: sandbox.root, program: URL(filePath: try #require(python).path),
+        environment: environment)
+      #expect(try run.waitForExit() == 0, "\(run.errors)")
+      return run.output
+    }
+
+    @Test func `study is started, stopped, resumed and waited for`() throws {
+      let long = TinyStudy.text.replacing("trials_per_arm: 2", with: "trials_per_arm: 200")
+      try sandbox.write(long, to: "long.yaml")
+      let output = try runWithProgram(
+        """
+        running = heatsweep.start("long.yaml", "new", workers=2, tensorboard=False)
+        while "done in" not in running.messages:
+            try:
+                running.wait(timeout=0.05)
+            except TimeoutError:
+                pass
+        running.stop()
+        try:
+            running.wait()
+        except heatsweep.Error as error:
+            print(error.exit_code, running.is_running)
+        study = heatsweep.run("long.yaml", "new", workers=2, trials=1, tensorboard=True)
+        print(len(study.results), (study.directory / "tensorboard").exists())
+        """)
+      #expect(output == "130 False\n4 True\n")
+    }
+
+    @Test func `error of the program is raised with its message`() throws {
+      try sandbox.write(TinyStudy.text.replacing("epochs: 3", with: "epochs: many"), to: "wrong.yaml")
+      let output = try runWithProgram(
+        """
+        try:
+            heatsweep.run("wrong.yaml", "new")
+        except heatsweep.Error as error:
+            print(error.exit_code, error)
+        """)
+      #expect(output.hasPrefix("1 wrong.yaml:4: epochs: "), "\(output)")
+    }
+
     @Test func `names of arms and groups remain text`() throws {
       let folder = sandbox.root.appending(path: "results")
       try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)

@@ -33,8 +33,8 @@ Provides-Extra: pandas
 Requires-Dist: pandas; extra == "pandas"
 Description-Content-Type: text/markdown
 
-`heatsweep run study.yaml` runs a study, and `heatsweep --help` lists all commands. In Python, `heatsweep.load("output")` returns the
-results of a study as pandas data frames.
+`heatsweep run study.yaml` runs a study, and `heatsweep --help` lists all commands. In Python, `heatsweep.run("study.yaml", "output")`
+runs one, and `heatsweep.load("output")` returns its results as pandas data frames.
 """
 
 

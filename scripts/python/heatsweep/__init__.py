@@ -1,52 +1,12 @@
-"""Reads the results of heatsweep studies as pandas data frames.
+"""Runs heatsweep studies, and reads their results as pandas data frames.
 
     import heatsweep
-    study = heatsweep.load("heatsweep-output-lesions")
-    study.results.groupby("arm")["test_accuracy"].median()
+    study = heatsweep.run("lesions.yaml", "results")    # or heatsweep.load("results")
+    print(study.verdict)
+    study.results.groupby("arm")["test_accuracy"].mean()
 """
 
-import functools
-import json
-import pathlib
+from ._run import Error, Run, run, start
+from ._study import Study, load
 
-
-def load(directory):
-    """Opens the output directory of a study. Its files are read when they are first used."""
-    return Study(directory)
-
-
-class Study:
-    """The results of a study.
-
-    directory  the output directory
-    summary    summary.json as a dictionary: the finding, the medians of all arms, and the comparisons with their statistics
-    results    results.csv as a data frame: a row per model
-    images     images.csv as a data frame: a row per model and test image
-    """
-
-    def __init__(self, directory):
-        self.directory = pathlib.Path(directory)
-        if not (self.directory / "results.csv").exists():
-            raise FileNotFoundError(f"{directory}: no results.csv; to write it, run: heatsweep report {directory}")
-
-    @functools.cached_property
-    def summary(self):
-        return json.loads((self.directory / "summary.json").read_text(encoding="utf-8"))
-
-    @functools.cached_property
-    def results(self):
-        return self._table("results.csv")
-
-    @functools.cached_property
-    def images(self):
-        return self._table("images.csv")
-
-    def _table(self, name):
-        try:
-            import pandas
-        except ImportError:
-            raise ImportError("heatsweep needs pandas to read tables; install it with: pip install pandas") from None
-        # By default, pandas would read the classes "01" and "NA" as a number and as a missing value.
-        names = ["trial_id", "experiment", "arm", "match_id", "file", "group", "class", "predicted"]
-        return pandas.read_csv(
-            self.directory / name, dtype=dict.fromkeys(names, str), keep_default_na=False, na_values=["", "nan", "-nan"])
+__all__ = ["Error", "Run", "Study", "load", "run", "start"]

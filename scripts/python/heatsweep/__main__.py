@@ -1,12 +1,13 @@
 """Starts the program in place of this process, so that signals reach it and its exit code is returned."""
 
 import os
-import pathlib
 import signal
 import sys
 
-PROGRAM = str(pathlib.Path(__file__).resolve().parent / "program" / "heatsweep")
-SCRIPTS = pathlib.Path(PROGRAM).parent / "scripts"
+from ._run import BUNDLED_PROGRAM
+
+PROGRAM = str(BUNDLED_PROGRAM)
+SCRIPTS = BUNDLED_PROGRAM.parent / "scripts"
 
 
 def main():

@@ -1,0 +1,52 @@
+"""The results in an output directory."""
+
+import functools
+import json
+import pathlib
+
+
+def load(directory):
+    """Opens the output directory of a study. Its files are read when they are first used."""
+    return Study(directory)
+
+
+class Study:
+    """The results of a study.
+
+    directory  the output directory
+    summary    summary.json as a dictionary: the verdicts, and the comparisons with their statistics
+    results    results.csv as a data frame: a row per model
+    images     images.csv as a data frame: a row per model and test image
+    """
+
+    def __init__(self, directory):
+        self.directory = pathlib.Path(directory)
+        if not (self.directory / "results.csv").exists():
+            raise FileNotFoundError(f"{directory}: no results.csv; to write it, run: heatsweep report {directory}")
+
+    @functools.cached_property
+    def summary(self):
+        return json.loads((self.directory / "summary.json").read_text(encoding="utf-8"))
+
+    @property
+    def verdict(self):
+        """The first sentence of the report."""
+        return self.summary["finding"]
+
+    @functools.cached_property
+    def results(self):
+        return self._table("results.csv")
+
+    @functools.cached_property
+    def images(self):
+        return self._table("images.csv")
+
+    def _table(self, name):
+        try:
+            import pandas
+        except ImportError:
+            raise ImportError("heatsweep needs pandas to read tables; install it with: pip install pandas") from None
+        # By default, pandas would read the classes "01" and "NA" as a number and as a missing value.
+        names = ["trial_id", "experiment", "arm", "match_id", "test_set", "file", "patient", "group", "class", "predicted"]
+        return pandas.read_csv(
+            self.directory / name, dtype=dict.fromkeys(names, str), keep_default_na=False, na_values=["", "nan", "-nan"])
