@@ -22,16 +22,22 @@ from PIL import Image
 from folders import clone
 
 FROZEN = "trainable_layers: head"
-MITIGATIONS = ["paper", "energy", "contrastive", "region_pooling", "second_pass", "background_exchange"]
+LOSSES = ["paper", "energy", "contrastive"]
+MITIGATIONS = [*LOSSES, "region_pooling", "second_pass", "both", "background_exchange"]
+COMBINATIONS = {"both": "[second_pass, region_pooling]"}
 
 # The fields of the study, the side of the images, and the mitigations that are compared with none.
 NETWORKS = {
     "dinov2": (["model: dinov2_small", "weights: facebook/dinov2-small", FROZEN], 224, MITIGATIONS),
     "resnet18": (["model: resnet18", "weights: timm/resnet18.a1_in1k", FROZEN], 224, MITIGATIONS),
     "fine-tuned": (
-        ["model: resnet18", "weights: timm/resnet18.a1_in1k", "trainable_layers: layer3", "target_layers: layer3", "epochs: 5"],
+        [
+            "model: resnet18", "weights: timm/resnet18.a1_in1k", "trainable_layers: layer3", "target_layers: layer3", "epochs: 5",
+            # The best of 3e-4, 1e-3 and 3e-3 by the validation accuracy of the first model of BUSI without a mitigation.
+            "learning_rate: 1e-3", "optimizer: adamw", "lr_schedule: {warmup_ratio: 0.1, decay: linear}",
+        ],
         128,
-        ["contrastive", "region_pooling", "second_pass"],
+        ["contrastive", "region_pooling", "background_exchange"],
     ),
 }
 
@@ -149,13 +155,16 @@ def prepare(name, directory):
         table.writerows(rows)
 
 
-def run_study(program, directory, name, network, data, external, metric):
+def run_study(program, directory, name, network, data, external, metric, without=()):
     settings, side, mitigations = NETWORKS[network]
+    mitigations = [mitigation for mitigation in mitigations if mitigation not in without]
+    if not mitigations:
+        return
     lines = [f"name: {name}", *settings, "trials_per_arm: 5", "evaluation: {methods: [hirescam], robustness: false}"]
     if external:
         lines.append(f"external: {external}")
     lines += ["experiments:", f"  - name: {name}", f"    data: {{{data}, size: [{side}, {side}], split: {{folds: 5}}}}", "    arms:", "      - {name: none}"]
-    lines += [f"      - {{name: {mitigation}, mitigation: {mitigation}}}" for mitigation in mitigations]
+    lines += [f"      - {{name: {mitigation}, mitigation: {COMBINATIONS.get(mitigation, mitigation)}}}" for mitigation in mitigations]
     lines.append(f"comparisons: [{{reference: none, arms: [{', '.join(mitigations)}], metrics: [{metric}]}}]")
     (directory / f"{name}.yaml").write_text("\n".join(lines) + "\n")
     subprocess.run([program, "run", f"{name}.yaml"], cwd=directory, check=True)
@@ -165,8 +174,14 @@ def run_patients(program, directory, task, network):
     training, external = PATIENTS[task]
     for name in filter(None, [training, external]):
         prepare(name, directory)
-    metric = "external_auroc" if external else "patient_accuracy"
-    run_study(program, directory, f"{task}-{network}", network, f"table: {training}/images.csv", external, metric)
+    name, data = f"{task}-{network}", f"table: {training}/images.csv"
+    if external:
+        run_study(program, directory, name, network, data, external, "external_auroc")
+        return
+    # With a loss on a frozen network in the study, all arms classify patients by the mean probabilities of their images.
+    run_study(program, directory, name, network, data, None, "patient_accuracy", without=LOSSES)
+    if any(loss in NETWORKS[network][2] for loss in LOSSES):
+        run_study(program, directory, f"{name}-means", network, data, None, "patient_accuracy", without=["both", "background_exchange"])
 
 
 def run_photographs(program, directory, task, network):
