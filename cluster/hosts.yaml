@@ -1,6 +1,6 @@
 # Example of a host file, for: heatsweep launch STUDY --hosts cluster/hosts.yaml
 #
-# Only `hosts` is required. The fields above it are defaults for all hosts. README.md describes each field.
+# Only `hosts` is required. The fields above it are defaults for all hosts. `heatsweep reference hosts` describes each.
 
 # user: alice               # user name, as for ssh
 # port: 22                  # ssh port

@@ -1,16 +1,10 @@
-import Foundation
 import TestKit
 import Testing
 
-/// The code in `cluster/models.md` that loads an exported model with PyTorch.
+/// The code in the manual that loads an exported model with PyTorch.
 enum DocumentedLoader {
-  /// Extracts the Python code from the document.
   static func code() throws -> String {
-    let text = try String(contentsOf: repositoryRoot.appending(path: "cluster/models.md"), encoding: .utf8)
-    let section = try #require(text.components(separatedBy: "\n## Exporting models\n").dropFirst().first)
-    let blocks = section.components(separatedBy: "```python\n").dropFirst().compactMap {
-      $0.components(separatedBy: "```").first
-    }
+    let blocks = try DocumentationPage(named: "exporting").code(in: "python").map(\.text)
     return try #require(blocks.first { $0.contains("load_state_dict") })
   }
 }

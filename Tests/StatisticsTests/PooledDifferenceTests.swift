@@ -3,7 +3,7 @@ import Randomness
 import Statistics
 import Testing
 
-/// Simulated studies whose truth is known. The tests print the rates that `cluster/studies/README.md` lists.
+/// Simulated studies whose truth is known. The tests print the rates that the manual's `statistics.md` lists.
 @Suite struct PooledDifferenceTests {
   struct Design: Sendable, CustomTestStringConvertible {
     var testDescription: String

@@ -5,13 +5,6 @@ import TestKit
 import Testing
 
 @Suite struct AttributionMethodTests {
-  @Test func `README has the definition of every attribution method`() throws {
-    let readme = try String(contentsOf: repositoryRoot.appending(path: "cluster/studies/README.md"), encoding: .utf8)
-    for method in AttributionMethodKind.allCases {
-      #expect(readme.contains("| `\(method.rawValue)` | \(method.definition) ("), "\(method.rawValue)")
-    }
-  }
-
   @Test func `names are stored`() throws {
     let names = [
       "hirescam", "gradcam", "gradcam_plus_plus", "contrastive_cam", "input_gradient", "gradient_times_input",

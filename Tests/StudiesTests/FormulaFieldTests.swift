@@ -105,9 +105,8 @@ import Testing
     #expect(abs(norm / expectedNorm - 1) < 1e-2)
   }
 
-  @Test func `README has all names, and its formulas are valid`() throws {
-    let readme = try String(contentsOf: repositoryRoot.appending(path: "cluster/studies/README.md"), encoding: .utf8)
-    let section = try #require(readme.components(separatedBy: "### ").first { $0.hasPrefix("Your own loss") })
+  @Test func `manual has all names, and its formulas are valid`() throws {
+    let section = try DocumentationPage(named: "your-own-loss").text
     for name in Formula.names {
       #expect(section.contains("`\(name)`") || section.contains("`\(name)("), "\(name)")
     }

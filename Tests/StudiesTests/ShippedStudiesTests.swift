@@ -3,6 +3,7 @@ import Foundation
 import Mitigations
 import Studies
 import StudyTestKit
+import TestKit
 import Testing
 
 /// The study files of the repository.
@@ -153,44 +154,22 @@ import Testing
     #expect(trials.allSatisfy { $0.rejectionReason == nil })
   }
 
-  /// The tables have the texts that stand beside the code, and all fields that the parser knows.
-  @Test func `README describes all mitigations and settings of arms`() throws {
-    let readme = try String(contentsOf: root.appendingPathComponent("cluster/studies/README.md"), encoding: .utf8)
-    for kind in MitigationKind.allCases {
-      let start = "| `\(kind.rawValue)` | \(kind.definition)"
-      let row = try #require(readme.split(separator: "\n").first { $0.hasPrefix(start) }, "\(kind.rawValue)")
-      guard kind.addsLossTerm else { continue }
-      #expect(Double(row.components(separatedBy: " | ")[2]) == kind.defaultWeight, "\(kind.rawValue)")
+  @Test func `losses have their default weights`() throws {
+    for kind in MitigationKind.allCases where kind.addsLossTerm {
       let text = StudySamples.valid(replacing: "type: energy, weight: 0.5", by: "type: \(kind.rawValue)")
       let arm = try StudyFile.parse(text: text, name: "study.yaml").experiments[0].arms[1]
       #expect(arm.mitigation?.weight == kind.defaultWeight)
     }
-    let study = StudySamples.valid(replacing: "- name: b", by: "- name: b\n        trials_per_arm: 2")
-    let names = try #require(StudySamples.failure(study)?.components(separatedBy: "; known are ").last)
-      .components(separatedBy: ", ")
-    #expect(names.count > 15)
-    for name in names {
-      #expect(readme.contains("`\(name)`"), "\(name)")
-    }
   }
 
-  @Test func `README has the definition of every metric`() throws {
-    let readme = try String(contentsOf: root.appending(path: "cluster/studies/README.md"), encoding: .utf8)
-    for quantity in Set(Metric.all.map(\.quantity)) {
-      #expect(readme.contains("| `\(quantity.rawValue)` | \(quantity.definition)"), "\(quantity.rawValue)")
+  @Test func `examples in the documentation are valid studies`() throws {
+    var count = 0
+    for page in try DocumentationPage.all() {
+      for block in page.code(in: "yaml") where block.lines.contains("experiments:") {
+        #expect(try !StudyFile.parse(text: block.text, name: page.path).trials().isEmpty)
+        count += 1
+      }
     }
-  }
-
-  @Test(arguments: ["README.md", "cluster/studies/README.md"]) func `examples in the READMEs are valid studies`(
-    path: String
-  )
-    throws
-  {
-    let readme = try String(contentsOf: root.appendingPathComponent(path), encoding: .utf8)
-    let blocks = readme.components(separatedBy: "```yaml\n").dropFirst().map { $0.components(separatedBy: "```")[0] }
-    #expect(blocks.count == 1)
-    for block in blocks {
-      #expect(try StudyFile.parse(text: block, name: path).trials().count == 20)
-    }
+    #expect(count >= 3)
   }
 }

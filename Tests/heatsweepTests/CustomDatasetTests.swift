@@ -89,7 +89,7 @@ extension EndToEndTests {
       // The intervals over the patients contain chance level.
       let summary = run.output + run.errors
       #expect(summary.contains("The models are not clearly better than guessing: external AUROC"), "\(summary)")
-      #expect(summary.contains("on new, for 6 independent cases"), "\(summary)")
+      #expect(summary.contains("“new”, for 6 independent cases"), "\(summary)")
       let images = try CSVTable(path: sandbox.file("images.csv").path)
       let bySet = try Dictionary(grouping: images.rows) { $0.cells[try images.index(ofColumn: "test_set")] }
       let files = try bySet["internal", default: []].map { $0.cells[try images.index(ofColumn: "file")] }
@@ -180,11 +180,9 @@ extension EndToEndTests {
       #expect(Set(twins.rows.compactMap(\.heatmaps[0].map)).count == 2)
     }
 
-    @Test func `example study in the README runs`() throws {
+    @Test func `example study in the manual runs`() throws {
       try sandbox.writeFolder()
-      let root = repositoryRoot.appending(path: "README.md")
-      let readme = try String(contentsOf: root, encoding: .utf8)
-      let blocks = readme.components(separatedBy: "```yaml\n").dropFirst().map { $0.components(separatedBy: "```")[0] }
+      let blocks = try DocumentationPage(named: "your-images").code(in: "yaml").map(\.text)
       let study = try #require(blocks.first { $0.contains("table: lesions.csv") })
       try sandbox.write(study.replacing("lesions.csv", with: "images.csv"), to: "folder/study.yaml")
       let check = try sandbox.start(["check", "folder/study.yaml", "--output", "data"])
@@ -254,7 +252,7 @@ extension EndToEndTests {
     @Test(arguments: [
       ("1.png,1-mask.png,right,p1", "1.png,2-mask.png,right,p1", "mask"),
       ("3.png,3-mask.png,right,p3", "../3.png,3-mask.png,right,p3", "3.png"),
-      ("3.png,3-mask.png,right,p3", "missing.png,3-mask.png,right,p3", "missing.png"),
+      ("3.png,3-mask.png,right,p3", "3.png,missing.png,right,p3", "missing.png"),
       ("image,mask,label", "picture,mask,label", "image"),
     ])
     func `invalid table entry is a one-line error`(old: String, new: String, named: String) throws {

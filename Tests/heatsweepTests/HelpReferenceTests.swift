@@ -19,12 +19,14 @@ extension EndToEndTests {
     }
 
     private func content(of file: Substring) throws -> String {
-      try String(contentsOf: repositoryRoot.appending(path: String(file)), encoding: .utf8)
+      let isInManual = !file.contains("/") && file != "README.md"
+      let folder = isInManual ? DocumentationPage.manual : repositoryRoot
+      return try String(contentsOf: folder.appending(path: String(file)), encoding: .utf8)
     }
 
     @Test func `files named in help texts exist`() throws {
       let files = try helpTexts().matches(of: /(?:[\w-]+\/)*[\w-]+\.md|scripts\/[\w-]+/).map(\.output)
-      #expect(files.contains("cluster/models.md"))
+      #expect(files.contains("exporting.md"))
       // Studies write `report.md`.
       for file in files where file != "report.md" {
         #expect(throws: Never.self) { try content(of: file) }

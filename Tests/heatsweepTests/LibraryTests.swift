@@ -66,7 +66,7 @@ extension EndToEndTests {
 
     @Test func `page of the library has the example`() throws {
       let example = try text(of: repositoryRoot.appending(path: "cluster/example/Sources/main.swift"))
-      #expect(try text(of: repositoryRoot.appending(path: "cluster/library.md")).contains(example))
+      #expect(try DocumentationPage(named: "library").text.contains(example))
     }
 
     @Test func `launch brings a loss, a mitigation, a metric and an architecture to a host`() throws {

@@ -74,16 +74,9 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
 
   package var name: String { source.name }
 
-  private static let fieldNames =
-    DatasetSource.fieldNames + [
-      "files", "labels", "slices", "frames", "classes", "positive", "masks", "soft_masks", "counterexamples",
-      "annotations", "ignore", "relevant", "irrelevant", "regions", "spacing", "crop", "size", "resolution",
-      "intensities", "color", "patients", "split", "balance",
-    ]
-
   /// - Parameter directory: the base of relative paths; `nil` to keep paths as written, without looking for files.
   package init(_ field: DocumentField, directory: URL?) throws {
-    let fields = try field.fields(known: Self.fieldNames)
+    let fields = try field.fields(known: Self.fields.names)
     self.init(source: try DatasetSource(fields, directory: directory))
     try rejectInapplicableFields(fields)
     slices = try fields["slices"]?.choice(SliceSelection.self) ?? .masked

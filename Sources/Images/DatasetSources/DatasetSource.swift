@@ -32,21 +32,49 @@ package enum DatasetSource: Codable, Sendable, Equatable {
   }
 
   /// Exactly one of these fields is required.
-  private static let sourceNames = ["folder", "table", "npz", "npy", "acdc"]
+  private static let sourceFields = [
+    FieldDefinition(
+      "folder",
+      """
+      A [folder](datasets.md#folders) with a folder per class. Set one of `folder`, `table`, `npz`, `npy` and `acdc`.
+      """),
+    FieldDefinition(
+      "table",
+      """
+      A [table](datasets.md#tables) with the columns `image` and `label`, and optionally others such as `mask` and \
+      `patient`.
+      """),
+    FieldDefinition(
+      "npz",
+      """
+      A file of NumPy with the arrays `images` (n x rows x columns, x 3 for color) and `labels`, and optionally \
+      `masks`, `patients`, `split` and `groups`. Files of MedMNIST are read as they are.
+      """),
+    FieldDefinition("npy", "The same as separate files: `{images: a.npy, labels: b.npy, masks: c.npy}`."),
+    FieldDefinition(
+      "acdc",
+      """
+      A folder in the layout of the ACDC challenge: `patientNNN/Info.cfg`, `patientNNN_frameFF.nii.gz` and \
+      `patientNNN_frameFF_gt.nii.gz`. If there are folders `training` and `testing`, the latter is the test set. The \
+      views are `ED` and `ES`.
+      """),
+  ]
 
-  static let fieldNames = sourceNames + ["arrays"] + TableFormat.fieldNames
+  static let fields =
+    sourceFields + [FieldDefinition("arrays", "Other names of the arrays in `npz`: `{images: x, labels: y}`.")]
+    + TableFormat.fields
 
   package init(_ fields: DocumentFields, directory: URL?) throws {
-    let sources = Self.sourceNames.filter { fields[$0] != nil }
+    let sources = Self.sourceFields.names.filter { fields[$0] != nil }
     guard sources.count == 1, let name = sources.first else {
       throw fields.mapping.error(
-        expected: "one of \(Self.sourceNames.map { "`\($0)`" }.list("and"))",
+        expected: "one of \(Self.sourceFields.names.map { "`\($0)`" }.list("and"))",
         found: sources.isEmpty ? "none" : sources.map { "`\($0)`" }.joined(separator: " and "))
     }
     let field = try fields.required(name)
     if name != "npz" { try fields["arrays"]?.reject("only `npz` has array names") }
     if name != "table" {
-      for tableField in TableFormat.fieldNames {
+      for tableField in TableFormat.fields.names {
         try fields[tableField]?.reject("it describes a `table`")
       }
     }

@@ -217,7 +217,32 @@ package struct TableFormat: Codable, Sendable, Equatable {
 
   package init() {}
 
-  package static let fieldNames = ["columns", "root", "label_threshold", "single_label"]
+  package static let fields = [
+    FieldDefinition(
+      "columns",
+      """
+      The names of a table's columns, if they differ from the usual ones: `{image: img_filename, label: y, group: \
+      place}`. Columns without a header have numbers: `{image: 1, label: 2}`.
+      """),
+    FieldDefinition(
+      "root",
+      """
+      The folder where a table's paths begin. They may then be absolute, and links may lead to other folders. Nothing \
+      is written there.
+      """),
+    FieldDefinition(
+      "label_threshold",
+      """
+      Divides labels that are numbers, such as probabilities, into two classes: `0.5` gives `below 0.5` and `from \
+      0.5`.
+      """),
+    FieldDefinition(
+      "single_label",
+      """
+      For tables with several labels per image, in one cell or in several rows: `Effusion` gives the classes `no \
+      Effusion` and `Effusion`. An empty cell means that the image has none of the labels.
+      """),
+  ]
 
   /// - Parameter directory: the base of relative paths; `nil` to keep them as written.
   package init(_ fields: DocumentFields, directory: URL?) throws {

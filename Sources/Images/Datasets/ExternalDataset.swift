@@ -32,7 +32,7 @@ package struct ExternalDataset: Sendable, Equatable {
       self.init(path: try field.path(directory, expected: "a folder of images", isDirectory: nil))
       return
     }
-    let fields = try field.fields(known: ["folder", "table", "files", "labels", "masks"] + TableFormat.fieldNames)
+    let fields = try field.fields(known: ["folder", "table", "files", "labels", "masks"] + TableFormat.fields.names)
     guard fields["folder"] != nil || fields["table"] != nil else {
       throw field.error("missing field `folder` or `table`")
     }

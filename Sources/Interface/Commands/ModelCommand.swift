@@ -30,7 +30,7 @@ struct ModelExportCommand: ParsableCommand {
 
       The ONNX model returns the logits and the activations of the target layer.
 
-      cluster/models.md has PyTorch code to load the safetensors file. A study can use it as initial weights \
+      The manual's exporting.md has PyTorch code to load the safetensors file. A study can use it as initial weights \
       ('weights').
 
       Examples: heatsweep model export results --best

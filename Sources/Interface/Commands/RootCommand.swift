@@ -35,7 +35,7 @@ struct RootCommand: ParsableCommand {
       CommandGroup(
         name: "Cluster",
         subcommands: [LaunchCommand.self, CoordinatorCommand.self, WorkerCommand.self, KeysCommand.self]),
-      CommandGroup(name: "Diagnostic", subcommands: [DoctorCommand.self, BenchCommand.self]),
+      CommandGroup(name: "Diagnostic", subcommands: [DoctorCommand.self, BenchCommand.self, ReferenceCommand.self]),
     ])
 
   @Flag(name: .customLong("version"), help: "Print version and build ID.") var showsVersion = false

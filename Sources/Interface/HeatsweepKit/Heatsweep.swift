@@ -4,7 +4,7 @@ import Foundation
 /// The entry point of a program that is a complete heatsweep, with extensions of its own.
 ///
 /// Workers are copies of the running program, on this machine and on the hosts of `launch`. The program must therefore
-/// call `main` with the same extensions whenever it starts, and before it does anything else. `cluster/library.md` is
+/// call `main` with the same extensions whenever it starts, and before it does anything else. <doc:library> is
 /// an introduction.
 public struct Heatsweep {
   /// Only `main` creates one, so that no study runs in a program that cannot be its worker.
@@ -49,8 +49,12 @@ public struct Heatsweep {
   }
 
   /// Copies this program to the hosts of a host file, and runs or resumes a study there, like `heatsweep launch`.
-  /// - Parameter hosts: the path of the host file (`cluster/README.md`). The other parameters, the result and the
-  ///   errors are those of `run(_:output:options:)`.
+  /// - Parameters:
+  ///   - study: the path of a study file, or of a folder of images.
+  ///   - hosts: the path of the host file (<doc:reference-hosts>).
+  ///   - output: the path of the output directory.
+  ///   - options: further options of the command.
+  /// - Throws: the same as ``run(_:output:options:)``.
   public func launch(_ study: String, hosts: String, output: String, options: [String] = []) throws -> StudyResults {
     try CommandLineInterface.runStudy(["launch", "--hosts=\(hosts)", "--output=\(output)"] + options + ["--", study])
     return try StudyResults(directory: output)

@@ -3,7 +3,7 @@
     compare.py LOADER DIRECTORY...
 
 Each directory contains model.onnx, model.safetensors and expected.safetensors: images (N x rows x columns x channels), logits
-(N x classes) and activations (N x rows x columns x channels). LOADER is the code in cluster/models.md that creates `model`.
+(N x classes) and activations (N x rows x columns x channels). LOADER is the code in the manual's exporting.md that creates `model`.
 """
 
 import json

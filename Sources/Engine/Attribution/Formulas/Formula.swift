@@ -3,7 +3,7 @@ import Kernels
 
 /// A loss that is written as text, such as `ratio(sum(abs(contrast) * outside), sum(abs(contrast)))`.
 ///
-/// A formula turns the maps and the mask of one image into a number. `cluster/studies/README.md` describes the
+/// A formula turns the maps and the mask of one image into a number. The manual's `your-own-loss.md` describes the
 /// language. Formulas come from other people's study files, so they have a bounded size, no loops, and no access to
 /// anything except their maps.
 package struct Formula: MapFunction {

@@ -10,7 +10,7 @@ package protocol AttributionMethod: Sendable {
   /// In reports, such as `input gradient`.
   static var title: String { get }
 
-  /// The formula in words, for `cluster/studies/README.md`.
+  /// The formula in words, for the manual.
   static var definition: String { get }
 
   /// The publication: authors (year). Title. Journal.

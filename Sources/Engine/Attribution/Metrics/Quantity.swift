@@ -12,7 +12,7 @@ package struct Quantity: Sendable, Hashable {
 
   package let axisTitle: String
 
-  /// The formula in words, for a methods section and `cluster/studies/README.md`.
+  /// The formula in words, for a methods section and the manual.
   package let definition: String
 
   /// The publication, as in `NamedLoss`.

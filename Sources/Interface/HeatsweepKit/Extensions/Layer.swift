@@ -14,6 +14,7 @@ public struct Layer: Sendable {
 
   /// Returns a convolution with a bias and He's initialization (He et al., 2015), padded with `size / 2` zeros.
   /// - Parameters:
+  ///   - name: the name by which later layers and study files refer to the layer.
   ///   - filters: the number of output channels.
   ///   - size: the side of the square window, in pixels.
   ///   - stride: the distance between windows, in pixels.

@@ -6,7 +6,7 @@ import Mitigations
 /// A loss on the maps and masks of a batch, which study files select with `mitigation: {type: NAME}`.
 ///
 /// Its mean over the images and target layers is multiplied by `weight`, 1 by default, and added to the classification
-/// loss. Images without a mask count as 0. The fields of formulas in `cluster/studies/README.md` apply.
+/// loss. Images without a mask count as 0. The fields of formulas in <doc:your-own-loss> apply.
 public struct Loss: Sendable {
   let kind: MitigationKind
 

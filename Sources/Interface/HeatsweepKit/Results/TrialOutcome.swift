@@ -19,7 +19,7 @@ public struct TrialOutcome: Sendable {
   /// Why comparisons leave the trial out, such as a divergence or a failure; `nil` if they include it.
   public let exclusionReason: String?
 
-  /// The values on the test images by the names in `cluster/studies/README.md`, such as `test_accuracy`; accuracies
+  /// The values on the test images by the names in <doc:reference-metrics>, such as `test_accuracy`; accuracies
   /// and fractions are from 0 to 1. Undefined metrics are missing, and all are if there is no model.
   public let metrics: [String: Double]
 

@@ -14,7 +14,9 @@ public struct Tensor {
   }
 
   /// Creates a constant.
-  /// - Parameter elements: as many as the product of the shape; the last axis is contiguous.
+  /// - Parameters:
+  ///   - shape: the length of each axis.
+  ///   - elements: as many as the product of the shape; the last axis is contiguous.
   public init(shape: [Int], elements: [Float]) {
     base = Autodiff.Tensor(Shape(shape), elements)
   }

@@ -26,7 +26,7 @@ package struct Reference: Sendable {
   ).sorted().map { Reference($0) }
 
   /// In parentheses, after a space; empty without a reference.
-  static func citation(_ text: String?) -> String {
+  package static func citation(_ text: String?) -> String {
     text.map { " (\(Reference($0).citation))" } ?? ""
   }
 

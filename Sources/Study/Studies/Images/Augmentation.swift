@@ -1,3 +1,4 @@
+import Documents
 import Foundation
 import Images
 import Randomness
@@ -28,16 +29,26 @@ package struct Augmentation: Codable, Sendable, Equatable {
     self.noise = noise
   }
 
-  private static let settings: SettingTable<Augmentation> = [
-    ("flip", { try $0.readFlips($1) }),
-    ("shift", { $0.shift = try $1.number(in: StudyLimits.shift) }),
-    ("rotation", { $0.rotation = try $1.number(in: StudyLimits.rotation) }),
-    ("noise", { $0.noise = try $1.number(in: StudyLimits.fraction) }),
+  private static let settings: [Setting<Augmentation>] = [
+    Setting("flip", "`horizontal`, `vertical`, or a list of both.") { try $0.readFlips($1) },
+    Setting(
+      "shift",
+      """
+      The maximum fraction of a side, 0 to 0.5. An image whose masked region is shifted out has no heatmap loss in \
+      that step.
+      """
+    ) { $0.shift = try $1.number(in: StudyLimits.shift) },
+    Setting("rotation", "The maximum angle in degrees.") { $0.rotation = try $1.number(in: StudyLimits.rotation) },
+    Setting("noise", "The standard deviation, as a fraction of the range from black to white.") {
+      $0.noise = try $1.number(in: StudyLimits.fraction)
+    },
   ]
+
+  package static let fields = settings.map(\.definition)
 
   init(_ field: StudyField) throws {
     self.init()
-    try field.fields(known: Self.settings.map { $0.name }).read(Self.settings, into: &self)
+    try field.fields(known: Self.fields.names).read(Self.settings, into: &self)
   }
 
   private mutating func readFlips(_ field: StudyField) throws {

@@ -22,7 +22,7 @@ extension Quantity {
   package var needsMap: Bool { value != nil }
 
   /// The name after a prefix such as `external_`, which says what is tested.
-  var nameAfterPrefix: String { self == .testAccuracy ? "accuracy" : rawValue }
+  package var nameAfterPrefix: String { self == .testAccuracy ? "accuracy" : rawValue }
 
   var needsMask: Bool { needsMap && !isSlow || changesMaskedRegions }
 
@@ -79,10 +79,12 @@ extension Quantity {
     definition: "accuracy after adding an artifact to all test images without one")
 
   package static let worstClassAccuracy = Quantity(
-    "worst_class_accuracy", title: "Worst-class accuracy", definition: "worst-class accuracy")
+    "worst_class_accuracy", title: "Worst-class accuracy",
+    definition: "worst-class accuracy, the lowest of the accuracies on each class")
 
   package static let worstGroupAccuracy = Quantity(
-    "worst_group_accuracy", title: "Worst-group accuracy", definition: "worst-group accuracy")
+    "worst_group_accuracy", title: "Worst-group accuracy",
+    definition: "worst-group accuracy, the lowest accuracy on a subgroup of a class")
 
   package static let accuracyMarkerRemoved = Quantity(
     "accuracy_marker_removed", title: "Accuracy with the marker removed",

@@ -41,7 +41,8 @@ package struct StudyDraft: Sendable {
     }
   }
 
-  /// The most accurate models on images of different kinds (`cluster/models.md`); `small` takes a third of the time.
+  /// The most accurate models on images of different kinds (`pretrained.md` in the manual); `small` takes a third of
+  /// the time.
   package static let namedChoices = ["best": "dinov2_small", "small": "resnet18"]
 
   package static func architecture(named model: String) -> Architecture? {
@@ -114,7 +115,7 @@ extension StudyDraft {
     let heading = [
       "\(Self.origin(of: folder, directory, options)) for \(images).",
       "For the next study, change the name and other settings, and run the command again.",
-      "cluster/studies/README.md describes all fields.",
+      "`heatsweep reference fields` and `heatsweep reference data` describe all fields.",
     ]
     var document = StudyDocument(heading: heading, experiment: name)
     document.settings = settings

@@ -70,28 +70,61 @@ package typealias StudyFileError = DocumentError
 package typealias StudyField = DocumentField
 package typealias StudyFields = DocumentFields
 
-/// The names of fields, and how each is read into a setting.
-typealias SettingTable<Settings> = [(name: String, read: @Sendable (inout Settings, StudyField) throws -> Void)]
-
-extension StudyFields {
-  /// Reads the fields that are set.
-  func read<Settings>(_ table: SettingTable<Settings>, into settings: inout Settings) throws {
-    for (name, read) in table {
-      if let field = self[name] { try read(&settings, field) }
-    }
-  }
-}
-
 extension Study {
   static let maxTrials = 100_000
 
+  /// The fields that only the top level of a study file has.
+  package static let fields = [
+    FieldDefinition("name", "The name of the study. The output directory is `heatsweep-output-NAME` by default."),
+    FieldDefinition("question", "The research question, in one line. The report shows it at the top."),
+    FieldDefinition("seed", "Determines all randomness; 1 by default."),
+    FieldDefinition("experiments", "A list of experiments, each with a `name`, and with `data` or a `scenario`."),
+    FieldDefinition(
+      "comparisons",
+      """
+      The planned comparisons, a list of `{reference: ARM, arms: [...], metrics: [...], experiment: NAME}`. Without \
+      `experiment`, one applies to every experiment that has the arms. p-values are corrected over all of them. By \
+      default, the first arm is compared with all others by `test_accuracy` and, with masks, `robust_accuracy` and \
+      `hirescam_inside`.
+      """),
+    FieldDefinition(
+      "equivalence_margin",
+      "Arms are equivalent if their difference is shown to be smaller; 0.03, three percentage points, by default."),
+    FieldDefinition(
+      "published",
+      """
+      Published results that the report [shows beside the study's own](study-files.md#replicating-published-results).
+      """),
+    FieldDefinition(
+      "external",
+      """
+      A folder or table of images from another source, or a list of them. All models are [tested on \
+      them](testing.md#external-test-sets) after the training.
+      """),
+    FieldDefinition("subset", "The same as `--trials` and `--images`: `{trials_per_arm: 2, images_per_split: 400}`."),
+    FieldDefinition(
+      "instruction_set",
+      "`native` (default), `avx2` or `avx512`. With one of the latter two, different CPUs give identical results."),
+    FieldDefinition(
+      "device",
+      """
+      `auto` (default) is a GPU or the CPU, but the same for models that are compared in pairs. Or `cpu`, `gpu` or \
+      `any`.
+      """),
+    FieldDefinition(
+      "verify",
+      """
+      The fraction of the trials, 0 (default) to 1, that are trained again on another host, to find hosts with faulty \
+      memory or drivers.
+      """),
+    FieldDefinition(
+      "max_time",
+      "`{trial: 30 min, study: 8 h}` or one of them, in `s`, `min`, `h` or `d`. Unfinished trials are cancelled then."),
+  ]
+
   init(_ field: StudyField, files: StudyFile.Context?) throws {
-    let fields = try field.fields(
-      known: [
-        "name", "question", "seed", "experiments", "comparisons", "equivalence_margin", "published", "external",
-        "subset", "instruction_set", "device", "verify", "max_time",
-      ] + Experiment.fieldNames + Experiment.sourceFieldNames)
-    for name in Experiment.sourceFieldNames {
+    let fields = try field.fields(known: Self.fields.names + Experiment.fieldNames + Experiment.sourceFields.names)
+    for name in Experiment.sourceFields.names {
       guard let field = fields[name] else { continue }
       throw field.error("this is a field of experiments: `experiments: [{name: NAME, \(name): ...}]`")
     }

@@ -42,7 +42,7 @@ package struct HostFile: Sendable {
 
   package static func parse(text: String, name: String) throws -> [LaunchHost] {
     let root = try DocumentField(document: text, file: name, expected: "hosts")
-    let fields = try root.fields(known: LaunchHost.fieldNames + ["hosts"])
+    let fields = try root.fields(known: LaunchHost.fields.names + ["hosts"])
     var defaults = LaunchHost(name: "", address: "")
     try defaults.apply(fields)
     let list = try fields.required("hosts")
@@ -68,7 +68,8 @@ package struct HostFile: Sendable {
   private static let maxNameLength = 48
 
   private static func host(_ item: DocumentField, _ defaults: LaunchHost) throws -> LaunchHost {
-    let fields = item.node.text == nil ? try item.fields(known: ["host", "name"] + LaunchHost.fieldNames) : nil
+    let known = (LaunchHost.identifyingFields + LaunchHost.fields).names
+    let fields = item.node.text == nil ? try item.fields(known: known) : nil
     let addressField = try fields?.required("host") ?? item
     var host = defaults
     host.address = try addressField.text(expected: "the name or address of a host") {
@@ -181,9 +182,50 @@ package struct LaunchHost: Sendable, Equatable {
 /// Settings that a host file can contain for all hosts or for a single host. The file may be from an untrusted source:
 /// neither ssh nor a shell can interpret the allowed characters as options or commands.
 extension LaunchHost {
-  fileprivate static let fieldNames = [
-    "user", "port", "jump", "identity", "tunnel", "workers", "threads", "device", "python",
-    "workers_per_gpu", "directory", "environment", "hours", "idle_only", "nice",
+  /// The fields that only an item of `hosts` has.
+  package static let identifyingFields = [
+    FieldDefinition("host", "The host name or address, as for `ssh`; `local` for the machine on which `launch` runs."),
+    FieldDefinition(
+      "name",
+      "The name in displays and logs, of the host's key, and the prefix of its workers' names; `host` by default."),
+  ]
+
+  package static let fields = [
+    FieldDefinition("user", "As for `ssh`; by default that of the ssh configuration."),
+    FieldDefinition("port", "As for `ssh`; by default that of the ssh configuration."),
+    FieldDefinition("jump", "Jump hosts, `[USER@]HOST[:PORT]`, separated by commas."),
+    FieldDefinition("identity", "The private ssh key file; by default that of the ssh configuration."),
+    FieldDefinition(
+      "tunnel", "Whether workers connect through the ssh connection; `false` by default, and `true` with `jump`."),
+    FieldDefinition(
+      "workers",
+      """
+      The number of worker processes. By default, `workers_per_gpu` per GPU, or without GPUs the available cores \
+      divided by `threads`. Affinity masks and CPU limits of containers and batch jobs count.
+      """),
+    FieldDefinition("threads", "Threads per worker; 1 by default."),
+    FieldDefinition("device", "`auto` (default), `cpu` or `gpu`."),
+    FieldDefinition(
+      "python",
+      """
+      The Python interpreter on the host that can import PyTorch, which GPUs need; `python3` by default. Not for \
+      `local`.
+      """),
+    FieldDefinition("workers_per_gpu", "Worker processes that share a GPU; 1 by default."),
+    FieldDefinition(
+      "directory",
+      """
+      For the program and checkpoints, absolute or relative to the home directory; `.local/share/heatsweep` by \
+      default.
+      """),
+    FieldDefinition(
+      "environment", "Environment variables of the workers. Those of `local` have the variables of `launch` instead."),
+    FieldDefinition(
+      "hours",
+      "Times of the day at which workers run, in the host's time zone: `20:00-7:00`, or a list; always by default."),
+    FieldDefinition("idle_only", "Whether workers run only while nobody uses the host; `false` by default."),
+    FieldDefinition(
+      "nice", "The `nice` value of the workers, 0 (default) to 19. Other programs have priority over high values."),
   ]
 
   fileprivate mutating func apply(_ fields: DocumentFields) throws {

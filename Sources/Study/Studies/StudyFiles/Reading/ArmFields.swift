@@ -8,7 +8,7 @@ struct ArmFields {
   static let modelNames = ["model", "target_layers", "weights", "preprocessing", "augmentation"]
 
   /// In the order in which their values appear in the names of arms.
-  static let sweepableNames = modelNames + Arm.fieldNames
+  static let sweepableNames = modelNames + Arm.fields.names
 
   /// Trial IDs add the name of the experiment and a number, and have at most 128 bytes.
   private static let maxNameLength = 80

@@ -1,40 +1,133 @@
 import DatasetSources
-import Images
+import Documents
 import Mitigations
 import Networks
 
 extension Arm {
   /// The fields that a study file may set for the study, an experiment or an arm. 0 and `none` switch a setting off, so
   /// that an arm can override an outer value.
-  static let settings: SettingTable<Arm> = [
-    ("classification_loss", { $0.classificationLoss = try $1.choice(ClassificationLossKind.self) }),
-    ("class_weights", { $0.classWeights = try ClassWeights($1) }),
-    ("label_smoothing", { $0.labelSmoothing = try $1.positiveNumber(in: StudyLimits.fraction) }),
-    ("mitigation", { try $0.readMitigations($1) }),
-    ("trainable_layers", { $0.trainableLayers = try TrainableLayers($1) }),
-    ("last_layer_init", { $0.lastLayerInit = try $1.choice(LastLayerInit.self) }),
-    ("batch_norm", { $0.batchNorm = try $1.choice(BatchNormMode.self) }),
-    ("optimizer", { $0.optimizer = try $1.choice(OptimizerKind.self) }),
-    ("weight_decay", { $0.weightDecay = try $1.positiveNumber(in: StudyLimits.weightDecay) }),
-    ("learning_rate", { $0.learningRate = try LearningRateSampler($1) }),
-    ("lr_multipliers", { $0.learningRateMultipliers = try LearningRateMultiplier.list($1) }),
-    ("lr_schedule", { $0.learningRateSchedule = try LearningRateSchedule($1) }),
-    ("max_grad_norm", { $0.maxGradientNorm = try $1.positiveNumber(in: StudyLimits.gradientNorm) }),
-    ("ema", { $0.averageDecay = try $1.positiveNumber(in: StudyLimits.fraction) }),
-    ("epochs", { $0.epochs = try $1.integer(in: StudyLimits.epochs) }),
-    ("patience", { $0.patience = try $1.node.text == "none" ? nil : $1.integer(in: StudyLimits.epochs) }),
-    ("keep", { $0.keep = try $1.choice(KeptEpoch.self) }),
-    ("batch_size", { $0.batchSize = try $1.integer(in: StudyLimits.batchSize) }),
+  static let settings: [Setting<Arm>] = [
+    Setting("classification_loss", "`cross_entropy` (default), `sigmoid_cross_entropy` or `mse`.") {
+      $0.classificationLoss = try $1.choice(ClassificationLossKind.self)
+    },
+    Setting(
+      "class_weights",
+      """
+      The weights of the classes in the classification loss: `none` (default), `balanced` (inversely proportional to \
+      the number of training images), or a number per class, such as `[1, 3]`. As in PyTorch, the loss is the weighted \
+      mean over each batch. Validation and test losses are not weighted.
+      """
+    ) { $0.classWeights = try ClassWeights($1) },
+    Setting(
+      "label_smoothing",
+      "For `cross_entropy`, the fraction of each label that is distributed over all classes; 0 by default."
+    ) { $0.labelSmoothing = try $1.positiveNumber(in: StudyLimits.fraction) },
+    Setting(
+      "mitigation",
+      """
+      The method against shortcuts: `none` (default), [`recommended`](mitigations.md), the name of a \
+      [type](reference-mitigations.md), the fields below, or a list of these, which applies all.
+      """
+    ) { try $0.readMitigations($1) },
+    Setting(
+      "trainable_layers",
+      """
+      `all` (default), `head` (the dense layers at the end), or a layer such as `layer4`, which is trained with all \
+      later ones. Other layers are frozen.
+      """
+    ) { $0.trainableLayers = try TrainableLayers($1) },
+    Setting(
+      "last_layer_init",
+      """
+      The initial weights of the layer that computes the logits: `near_zero`, or `uniform` as in PyTorch. The default \
+      is `uniform` with formulas and the losses `contrastive`, `energy`, `l1` and `dice`, and otherwise `near_zero`. \
+      Set it for the whole study, so that arms differ only in their losses.
+      """
+    ) { $0.lastLayerInit = try $1.choice(LastLayerInit.self) },
+    Setting(
+      "batch_norm",
+      """
+      The statistics that batch normalization uses in training: `batch` (default), or `frozen`, the running statistics \
+      of the weights file, which is better for small batches.
+      """
+    ) { $0.batchNorm = try $1.choice(BatchNormMode.self) },
+    Setting(
+      "optimizer",
+      """
+      `adam`, `adamw` or `sgd` (with momentum 0.9). The default is `adam` if `learning_rate` is set, and otherwise \
+      `adamw`.
+      """
+    ) { $0.optimizer = try $1.choice(OptimizerKind.self) },
+    Setting(
+      "weight_decay",
+      """
+      For `adamw` and `sgd`, as in PyTorch. The default is 0 for `sgd` and 0.01 for `adamw`, or 0.1 for the head of a \
+      pretrained network with the default learning rate.
+      """
+    ) { $0.weightDecay = try $1.positiveNumber(in: StudyLimits.weightDecay) },
+    Setting(
+      "learning_rate",
+      """
+      A number, or a search: `{sampler: random, low: 1e-4, high: 1e-2}` (log-uniform), `sobol` (evenly spaced) or \
+      `bayesian` (learns from finished trials) with the same fields, or `{sampler: grid, values: [...]}`. The default \
+      is 1e-3 for random weights, 3e-4 for fine-tuning, and 2e-2 for the head of a pretrained network.
+      """
+    ) { $0.learningRate = try LearningRateSampler($1) },
+    Setting(
+      "lr_multipliers",
+      """
+      Factors of the learning rate, such as `{all: 0.1, layer4: 0.3, head: 1}`. Each applies from its layer to the \
+      next one that is listed.
+      """
+    ) { $0.learningRateMultipliers = try LearningRateMultiplier.list($1) },
+    Setting(
+      "lr_schedule",
+      """
+      `constant`, or `{warmup_ratio: 0.1, decay: linear}`, which is the default unless `learning_rate` is set. \
+      `warmup_ratio` is the fraction of the steps in which the rate rises linearly. `decay` is `none`, `linear` or \
+      `cosine`, to zero.
+      """
+    ) { $0.learningRateSchedule = try LearningRateSchedule($1) },
+    Setting("max_grad_norm", "Larger gradients are scaled to this norm; 0 (default) for no limit.") {
+      $0.maxGradientNorm = try $1.positiveNumber(in: StudyLimits.gradientNorm)
+    },
+    Setting(
+      "ema",
+      """
+      The decay of an exponential moving average of the weights, such as `0.999`; 0 (default) for none. The averaged \
+      weights are evaluated and saved.
+      """
+    ) { $0.averageDecay = try $1.positiveNumber(in: StudyLimits.fraction) },
+    Setting("epochs", "The number of epochs. The default depends on the weights and on the number of images.") {
+      $0.epochs = try $1.integer(in: StudyLimits.epochs)
+    },
+    Setting(
+      "patience",
+      """
+      Ends the training after this number of epochs without a higher accuracy, as for `keep`; `none` by default. \
+      `lr_schedule` still refers to all `epochs`.
+      """
+    ) { $0.patience = try $1.node.text == "none" ? nil : $1.integer(in: StudyLimits.epochs) },
+    Setting(
+      "keep",
+      """
+      The epoch whose weights are tested and saved: `last` (default), or `best`, the one with the highest accuracy on \
+      validation images. With masks, this is the robust accuracy.
+      """
+    ) { $0.keep = try $1.choice(KeptEpoch.self) },
+    Setting("batch_size", "Images per step. The default depends on the weights and on the number of images.") {
+      $0.batchSize = try $1.integer(in: StudyLimits.batchSize)
+    },
   ]
 
-  static let fieldNames: [String] = settings.map { $0.name }
+  package static let fields = settings.map(\.definition)
 
   /// The own fields of each arm in the field `arms`. Finds errors even if no experiment uses an arm.
   static func list(_ field: StudyField) throws -> [StudyFields] {
     // Unique even if case is ignored, as some file systems do.
     var names: Set<String> = []
     return try field.items(expected: "arms").map { item in
-      let fields = try item.fields(known: ["name"] + fieldNames + ArmFields.modelNames)
+      let fields = try item.fields(known: ["name"] + Self.fields.names + ArmFields.modelNames)
       let name = try fields.required("name").name()
       guard names.insert(name.lowercased()).inserted else {
         throw try fields.required("name").error("duplicate arm \(StudyField.quoted(name))")
@@ -54,7 +147,7 @@ extension Arm {
     self.init(name: armFields.name)
     sweep = armFields.sweep
     try fields.read(Self.settings, into: &self)
-    try resolveRecommendation(for: experiment.source.format, isPretrained: isPretrained, at: field)
+    try resolveRecommendation(for: experiment.source, isPretrained: isPretrained, at: field)
     setDefaults(except: fields, isPretrained: isPretrained, imageCount: experiment.images.training)
     try armFields.readRanges(into: &self)
     guard batchSize <= experiment.images.training else {
@@ -94,15 +187,15 @@ extension Arm {
   }
 
   /// Replaces `recommended` by the best mitigation for the kind of masks and of network. No image takes part in this.
-  private mutating func resolveRecommendation(for format: ImageFormat, isPretrained: Bool, at field: StudyField) throws
+  private mutating func resolveRecommendation(for source: ImageSource, isPretrained: Bool, at field: StudyField) throws
   {
     guard let recommendedIndex else { return }
-    let type = Recommendation.candidates(
-      masksMarkObjects: !format.masksMarkIrrelevantRegion, isBackboneFrozen: isPretrained && trainableLayers == .head)[
-        0]
+    let marksObjects = source.mayHaveMasks && !source.format.masksMarkIrrelevantRegion
+    let isFrozen = isPretrained && trainableLayers == .head
+    let type = Recommendation.candidates(masksMarkObjects: marksObjects, isBackboneFrozen: isFrozen)[0]
     mitigations[recommendedIndex] = MitigationSettings(type)
-    // Without segments, the masks have not been read.
-    guard mitigations.count(where: { $0.type == type }) == 1 || format.segments.isEmpty else {
+    // Without classes, the images have not been read.
+    guard mitigations.count(where: { $0.type == type }) == 1 || source.format.classes.isEmpty else {
       throw field.error("mitigation: `recommended` is `\(type.name)` here, which the list has already; remove one")
     }
   }
@@ -122,7 +215,7 @@ extension Arm {
     let trainsPretrainedHead = isPretrained && trainableLayers == .head
     let defaults: (learningRate: Double, epochs: Int, batchSize: Int) =
       if trainsPretrainedHead {
-        // Chosen, like the weight decay below, on the features of eight datasets, which `cluster/models.md` lists.
+        // Chosen, like the weight decay below, on the features of eight datasets, listed in `pretrained.md`.
         (2e-2, epochCount(20_000, in: 20...60), 32)
       } else if isPretrained {
         (3e-4, epochCount(6_000, in: 3...10), 16)

@@ -1,25 +1,115 @@
+import Documents
 import Foundation
 import Networks
 
 extension Experiment {
   /// The fields that a study file may set for the study or an experiment. Some are only checked here, and read when the
   /// settings that they depend on are known.
-  static let settings: SettingTable<Experiment> = [
-    ("model", { _ = try ModelSetting($1) }),
-    ("target_layers", { $0.targetLayers = try $1.itemOrItems(expected: "layer names").map { try $0.name() } }),
-    ("weights", { _ = try $1.weightsName() }),
-    ("preprocessing", { $0.inputNormalization = try InputNormalization($1) }),
-    ("images", { $0.images = try ImageCounts($1) }),
-    ("augmentation", { $0.augmentation = try $1.node.text == "none" ? nil : Augmentation($1) }),
-    ("trials_per_arm", { $0.trialsPerArm = try $1.integer(in: 1...Study.maxTrials) }),
-    ("min_selection_accuracy", { $0.minSelectionAccuracy = try $1.number(in: StudyLimits.fraction) }),
-    ("min_validation_accuracy", { $0.minValidationAccuracy = try $1.number(in: StudyLimits.fraction) }),
-    ("evaluation", { $0.evaluation = try EvaluationPlan($1) }),
-    ("arms", { _ = try Arm.list($1) }),
+  static let settings: [Setting<Experiment>] = [
+    Setting(
+      "model",
+      """
+      A [network](networks.md): `compact` (default), `resnet18` and others by name, `{onnx: network.onnx}`, or \
+      `{layers: [...]}`.
+      """
+    ) { _ = try ModelSetting($1) },
+    Setting(
+      "target_layers",
+      """
+      The [layer](networks.md#target-layers) or list of layers whose class activation maps are used for losses and \
+      evaluation; several maps are averaged. By default, the last layer of at least 5 x 5 pixels.
+      """
+    ) { $0.targetLayers = try $1.itemOrItems(expected: "layer names").map { try $0.name() } },
+    Setting(
+      "weights",
+      """
+      [Pretrained weights](pretrained.md) from the Hugging Face Hub, such as `timm/resnet18.a1_in1k`, a safetensors \
+      file, or a folder with `model.safetensors`. `none` (default) means random weights, or those of the model's ONNX \
+      file; `random` always means random weights. The dense layers at the end are initialized randomly.
+      """
+    ) { _ = try $1.weightsName() },
+    Setting(
+      "preprocessing",
+      """
+      The normalization that the weights were trained with: `imagenet` (torchvision and most of timm), `inception` \
+      (from -1 to 1), `none` (from 0 to 255), or `{mean: [0.5, 0.4, 0.3], std: [0.2, 0.2, 0.2]}` for images from 0 to \
+      1. By default, what the weights state or their first layers show, otherwise from -1 to 1.
+      """
+    ) { $0.inputNormalization = try InputNormalization($1) },
+    Setting(
+      "images",
+      """
+      For a `scenario`, the number of images in each split, a multiple of the number of classes: `{training: 1200, \
+      validation: 100, test: 300}`.
+      """
+    ) { $0.images = try ImageCounts($1) },
+    Setting(
+      "augmentation",
+      "Random changes of the training images and their masks in each epoch: the fields below, or `none` (default)."
+    ) { $0.augmentation = try $1.node.text == "none" ? nil : Augmentation($1) },
+    Setting("trials_per_arm", "The number of models per arm; 3 by default.") {
+      $0.trialsPerArm = try $1.integer(in: 1...Study.maxTrials)
+    },
+    Setting(
+      "min_selection_accuracy",
+      """
+      Models with a lower accuracy on validation images are excluded from comparisons; none by default. With masks, \
+      this is the robust accuracy.
+      """
+    ) { $0.minSelectionAccuracy = try $1.number(in: StudyLimits.fraction) },
+    Setting(
+      "min_validation_accuracy",
+      """
+      The same for plain validation accuracy, as in the paper. Validation images have the shortcuts of the training \
+      images, so that this may favor the models that use them.
+      """
+    ) { $0.minValidationAccuracy = try $1.number(in: StudyLimits.fraction) },
+    Setting(
+      "evaluation",
+      """
+      `methods` is a list of [attribution methods](reference-metrics.md#attribution-methods), or `all`; `hirescam` and \
+      `gradcam` by default. `slow_method_images` is the number of test images per class for `integrated_gradients`, \
+      `occlusion`, deletion and insertion. `robustness: false` skips the tests with changed regions, which take most \
+      of the time if only the head is trained.
+      """
+    ) { $0.evaluation = try EvaluationPlan($1) },
+    Setting("arms", "The groups of models to compare: a list, each with a `name` and its own settings.") {
+      _ = try Arm.list($1)
+    },
   ]
 
-  static let fieldNames: [String] = settings.map { $0.name } + Arm.fieldNames
-  static let sourceFieldNames = ["scenario", "shortcut_strength", "dataset", "data"]
+  package static let fields = settings.map(\.definition)
+  static let fieldNames = fields.names + Arm.fields.names
+
+  /// The fields that name the images. Only an experiment has them.
+  package static let sourceFields = [
+    FieldDefinition(
+      "scenario",
+      """
+      Synthetic cardiac images: `size`, `marker`, or a white box whose position encodes the class: `corner`, `edge`, \
+      or `near` the heart. Or images of a `dataset`: `decoy` (a patch whose gray level encodes the class only in the \
+      training set), `stamp` and `moving_stamp` (a timestamp in one corner or anywhere), and `clean` (no shortcut).
+      """),
+    FieldDefinition(
+      "shortcut_strength",
+      """
+      The probability, 0 to 1, that the shortcut of a `scenario` encodes the class. By default, `marker` encodes the \
+      sex instead, `decoy` has 1, and timestamps have 0.9, which puts them on 95 % of the defective and 5 % of the \
+      functional cells.
+      """),
+    FieldDefinition(
+      "dataset",
+      """
+      With `decoy` and `clean`: `fashion-mnist` (default), `mnist`, or a folder with the four files of another such \
+      dataset. With `stamp`, `moving_stamp` and `clean`: `solar-cells`. `heatsweep data fetch` downloads them.
+      """),
+    FieldDefinition(
+      "data",
+      "[Your own images](your-images.md), instead of a `scenario`; see the [fields of `data`](reference-data.md)."),
+  ]
+
+  /// The names of the `fields` that an arm may have as well.
+  package static var modelFieldNames: [String] { ArmFields.modelNames }
 
   package static let defaultTrialsPerArm = 3
 
@@ -39,7 +129,7 @@ extension Experiment {
   ///   - study: the fields of the study, which the experiment inherits.
   ///   - files: `nil` to read no other files.
   init(_ field: StudyField, in study: StudyFields, seed: UInt64, files: StudyFile.Context?) throws {
-    let ownFields = try field.fields(known: ["name"] + Self.sourceFieldNames + Self.fieldNames)
+    let ownFields = try field.fields(known: ["name"] + Self.sourceFields.names + Self.fieldNames)
     self = .defaults
     name = try ownFields.required("name").name()
     try Self.check(ownFields)

@@ -114,14 +114,14 @@ extension StudyField {
 extension StudyFields {
   /// Finds the errors in all values of the fields that are set.
   /// - Parameter settings: a value to read them into.
-  func check<Settings>(_ table: SettingTable<Settings>, with settings: Settings) throws {
-    for (name, read) in table {
-      guard let field = self[name] else { continue }
-      let isSweepable = ArmFields.sweepableNames.contains(name)
-      let variants = isSweepable ? try FieldVariant.all(of: field, setting: name) : [FieldVariant(field: field)]
+  func check<Value>(_ settings: [Setting<Value>], with value: Value) throws {
+    for setting in settings {
+      guard let field = self[setting.name] else { continue }
+      let isSweepable = ArmFields.sweepableNames.contains(setting.name)
+      let variants = isSweepable ? try FieldVariant.all(of: field, setting: setting.name) : [FieldVariant(field: field)]
       for variant in variants {
-        var variantSettings = settings
-        try read(&variantSettings, variant.field)
+        var variantValue = value
+        try setting.read(&variantValue, variant.field)
       }
     }
   }

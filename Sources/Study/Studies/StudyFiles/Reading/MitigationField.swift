@@ -33,7 +33,7 @@ extension MitigationSettings {
     }
     // First, since the rest of a formula without quotes looks like an unknown field.
     let formula = try MitigationKind.formula(in: field)
-    let fields = try field.fields(known: ["type", "formula"] + Self.settings.map { $0.name })
+    let fields = try field.fields(known: Self.fields.names)
     let type = try formula ?? MitigationKind(typeField: fields.required("type"))
     try type.rejectInapplicable(fields)
     self.init(type)
@@ -58,16 +58,58 @@ extension MitigationSettings {
       suggestion: SpellingSuggestion.text(for: text, among: names))
   }
 
-  private static let settings: SettingTable<MitigationSettings> = [
-    ("method", { $0.method = try $1.lossMethod() }),
-    ("target_layers", { $0.targetLayers = try $1.items(expected: "layer names").map { try $0.name() } }),
-    ("target_class", { $0.targetClass = try $1.choice(TargetClass.self) }),
-    ("mask", { $0.mask = try $1.choice(MaskKind.self) }),
-    ("weight", { try $0.readWeight($1) }),
-    ("scale", { $0.scalesWeight = try $1.choice(among: ["automatic", "none"]) == "automatic" }),
-    ("fill", { $0.fill = try $1.choice(RegionFill.self) }),
-    ("mask_fraction", { $0.maskFraction = try $1.number(in: StudyLimits.fraction) }),
-    ("start_epoch", { $0.startEpoch = try $1.integer(in: StudyLimits.epochs) }),
+  package static let fields =
+    [
+      FieldDefinition("type", "The name of a [mitigation](reference-mitigations.md)."),
+      FieldDefinition("formula", "Instead of `type`: [your own loss](your-own-loss.md)."),
+    ] + settings.map(\.definition)
+
+  private static let settings: [Setting<MitigationSettings>] = [
+    Setting("method", "`hirescam` or `gradcam`: the class activation map that the loss is computed from.") {
+      $0.method = try $1.lossMethod()
+    },
+    Setting("target_layers", "A list of layers, whose losses are averaged; by default those of the experiment.") {
+      $0.targetLayers = try $1.items(expected: "layer names").map { try $0.name() }
+    },
+    Setting(
+      "target_class", "`true` (default) or `predicted`: the class whose logit the map explains. Not for `contrastive`."
+    ) { $0.targetClass = try $1.choice(TargetClass.self) },
+    Setting(
+      "mask",
+      """
+      `inside` (default) is the image's own mask, and `object` the same without the background, for masks that mark an \
+      artefact. Controls are `random` (the mask's cells in random order), `shuffled` (another image's mask), `whole` \
+      (the whole image), `shifted` (by half the image) and `half` (covers half of the irrelevant region).
+      """
+    ) { $0.mask = try $1.choice(MaskKind.self) },
+    Setting(
+      "weight",
+      """
+      The factor of the loss or, for `background_exchange`, the fraction of the images. `{low: 1, high: 10}` or \
+      `{values: [...]}` searches it together with the learning rate.
+      """
+    ) { try $0.readWeight($1) },
+    Setting(
+      "scale",
+      """
+      `automatic` (default) or `none`, for `right_reasons` and `better_reasons`. Multiplies the weight by how much the \
+      irrelevant regions differ between images, so that 1 suits small patches and large backgrounds.
+      """
+    ) { $0.scalesWeight = try $1.choice(among: ["automatic", "none"]) == "automatic" },
+    Setting(
+      "fill",
+      """
+      For `background_exchange`, the new content of the irrelevant region. `exchange_all` (default) takes the region \
+      of a random other image and, if masks mark objects, gives the object another color, contrast and sharpness. \
+      `exchange` takes only the region, and `noise` fills it with noise.
+      """
+    ) { $0.fill = try $1.choice(RegionFill.self) },
+    Setting("mask_fraction", "The fraction of the training images whose masks are used, 0 to 1; all by default.") {
+      $0.maskFraction = try $1.number(in: StudyLimits.fraction)
+    },
+    Setting("start_epoch", "Epochs to train before the mitigation is enabled; 0 by default.") {
+      $0.startEpoch = try $1.integer(in: StudyLimits.epochs)
+    },
   ]
 
   /// Reads a number, or a range to search.

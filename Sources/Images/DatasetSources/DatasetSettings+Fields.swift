@@ -1,0 +1,116 @@
+import Documents
+
+extension DatasetSettings {
+  /// The fields of `data` in a study file.
+  package static let fields = DatasetSource.fields + ownFields
+
+  private static let ownFields = [
+    FieldDefinition(
+      "files",
+      """
+      A regular expression such as `CHNCXR`: only images whose paths match it are read. Paths begin in the dataset's \
+      folder.
+      """),
+    FieldDefinition(
+      "labels",
+      """
+      For a `folder`, a regular expression whose first group is the class in the path of an image, such as \
+      `'_(\\d)\\.png'` for `X_0001_0.png`. Images without a match are left out and counted.
+      """),
+    FieldDefinition(
+      "slices", "For volumes, also those in DICOM and TIFF files: `masked` (default), `all` or `middle`."),
+    FieldDefinition("frames", "For `acdc`, the phases to read; `[ED, ES]` by default."),
+    FieldDefinition("classes", "The names of the classes in the desired order. Images of other classes are excluded."),
+    FieldDefinition(
+      "positive",
+      """
+      The class of two that sensitivity and AUROC refer to. By default, the one whose name means a finding, such as \
+      `abnormal`, `ill` or `defective`, otherwise the second.
+      """),
+    FieldDefinition(
+      "masks",
+      """
+      `auto` for the masks that are [recognized](masks.md#how-masks-are-found) in the dataset's folder, `none` for no \
+      masks, or a folder with a mask per image.
+      """),
+    FieldDefinition(
+      "soft_masks",
+      """
+      `true` if mask values are [weights](masks.md#soft-masks), `false` if they are labels. By default, heatsweep \
+      tells by the masks.
+      """),
+    FieldDefinition(
+      "counterexamples",
+      """
+      A folder with at least 3 further images per class in which a shortcut is absent or misleads, for \
+      [`last_layer_retraining`](counterexamples.md). They are in the group `counterexamples` and all others in \
+      `ordinary`, so that the dataset can have no other groups.
+      """),
+    FieldDefinition(
+      "annotations", "A file or a folder of [annotated objects](masks.md#annotations), from which masks are drawn."),
+    FieldDefinition(
+      "ignore",
+      """
+      `{box: [left, top, right, bottom]}` in pixels of the files, or a list of boxes: irrelevant in every image, such \
+      as a timestamp. If no image has a mask, the rest of each image is relevant. If some have masks of objects, the \
+      others remain without a mask.
+      """),
+    FieldDefinition(
+      "relevant",
+      """
+      The mask values of the relevant region, such as `[1, 2, 3]`, or colors, such as `["#ff0000"]`; all except 0 by \
+      default. Masks of 0 and 255 with JPEG noise are thresholded at 128, unless other values are listed.
+      """),
+    FieldDefinition(
+      "irrelevant",
+      """
+      The mask values of what models should ignore, such as a ruler: `[1]`, or categories of `annotations`: `[ruler]`. \
+      Everything else is relevant, including images without a mask.
+      """),
+    FieldDefinition("regions", "The mask values of other regions: `{fat: [15], marker: [16]}`."),
+    FieldDefinition("spacing", "Millimeters per pixel, to which NIfTI volumes are resampled before they are resized."),
+    FieldDefinition(
+      "crop",
+      """
+      `{size: [rows, columns], center: image}`, or `center: mask` for a window around the mask, which also applies to \
+      test images.
+      """),
+    FieldDefinition(
+      "size",
+      """
+      `[rows, columns]`, 28 to 512 each, to which images are resized with antialiasing. By default, they keep their \
+      size. Heatmaps are coarse for images smaller than about 96 pixels.
+      """),
+    FieldDefinition(
+      "resolution",
+      """
+      Pixels, such as `64`, to which the longer side of all images is reduced before they get their `size`, also for \
+      predictions. Use it if the images of one class have less detail, which would reveal the class. `heatsweep run \
+      FOLDER` sets it if the files of one class are smaller.
+      """),
+    FieldDefinition(
+      "intensities",
+      """
+      `full` (the range of the file's type), `{percentiles: [0.5, 99.5]}` of each image or volume, or `{range: [low, \
+      high]}`. The default is `full` for 8 bits, the display window of a DICOM file that states one, and otherwise \
+      these percentiles.
+      """),
+    FieldDefinition("color", "`gray` or `rgb`; by default that of the images."),
+    FieldDefinition(
+      "patients",
+      """
+      How [images of the same patient](testing.md#what-is-checked) are recognized if the dataset does not name them: \
+      `none`, or a regular expression that finds the patient in the path of an image, such as `'p\\d+'`.
+      """),
+    FieldDefinition(
+      "split",
+      """
+      `{training: 0.7, validation: 0.15, test: 0.15}` by default: a random split by patient, stratified by class. If \
+      the dataset defines splits, missing validation images are taken from the training images, and missing test \
+      images from the validation images. Or `{folds: 10}` for a [cross-validation](testing.md#cross-validation).
+      """),
+    FieldDefinition(
+      "balance",
+      "`none` (default), `oversample` or `undersample`: repeats or omits training images to balance the classes."),
+  ]
+}

@@ -1,0 +1,15 @@
+import ArgumentParser
+
+struct ReferenceCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "reference", abstract: "Print a page of the manual's reference, in Markdown.",
+    discussion: "Example: heatsweep reference fields | less")
+
+  @Argument(help: "The page.") var page: ReferencePage
+
+  func run() {
+    print(page.markdown)
+  }
+}
+
+extension ReferencePage: ExpressibleByArgument {}

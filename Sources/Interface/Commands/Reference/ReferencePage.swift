@@ -1,0 +1,140 @@
+import ArgumentParser
+import Attribution
+import Cluster
+import DatasetSources
+import Documents
+import Foundation
+import Mitigations
+import Report
+import Studies
+import StudyRuns
+
+/// A page of the manual that is made from the tables of the program, including those of its extensions.
+enum ReferencePage: String, CaseIterable {
+  case fields, data, mitigations, metrics, hosts, files, commands
+
+  var markdown: String {
+    var page = MarkdownPage(title: title)
+    page.addParagraph("Printed by `heatsweep reference \(rawValue)`.")
+    page.addHeading("Overview")
+    switch self {
+    case .fields: addFields(to: &page)
+    case .data: addData(to: &page)
+    case .mitigations: addMitigations(to: &page)
+    case .metrics: addMetrics(to: &page)
+    case .hosts: addHosts(to: &page)
+    case .files: addFiles(to: &page)
+    case .commands: addCommands(to: &page)
+    }
+    return page.text
+  }
+
+  private var title: String {
+    switch self {
+    case .fields: "Fields of a study file"
+    case .data: "Fields of a dataset"
+    case .mitigations: "Types of mitigations"
+    case .metrics: "Metrics and attribution methods"
+    case .hosts: "Fields of a host file"
+    case .files: "Files of an output directory"
+    case .commands: "Commands"
+    }
+  }
+
+  private func addFields(to page: inout MarkdownPage) {
+    page.addParagraph(
+      """
+      A [study file](study-files.md) has experiments, and an experiment has arms. A setting applies to everything \
+      below the level at which it is written, unless it is overridden there. Paths are relative to the study file.
+      """)
+    page.addHeading("Study")
+    page.addList(Study.fields)
+    page.addHeading("Images of an experiment")
+    page.addList(Experiment.sourceFields)
+    page.addHeading("Settings of experiments")
+    let modelFields = Experiment.modelFieldNames.map { "`\($0)`" }.joined(separator: ", ")
+    page.addParagraph("An arm can also have its own \(modelFields).")
+    page.addList(Experiment.fields)
+    page.addHeading("Settings of arms")
+    page.addList(Arm.fields)
+    page.addHeading("Fields of mitigation")
+    page.addList(MitigationSettings.fields)
+    page.addHeading("Fields of augmentation")
+    page.addList(Augmentation.fields)
+  }
+
+  private func addData(to page: inout MarkdownPage) {
+    page.addParagraph("The field `data` of an experiment describes [your images](your-images.md) with these fields.")
+    page.addList(DatasetSettings.fields)
+  }
+
+  private func addMitigations(to page: inout MarkdownPage) {
+    func definition(of kind: MitigationKind) -> FieldDefinition {
+      let weight = kind.addsLossTerm ? " The default `weight` is \(String(format: "%g", kind.defaultWeight))." : ""
+      return FieldDefinition(kind.name, "\(kind.definition)\(Reference.citation(kind.reference)).\(weight)")
+    }
+
+    page.addParagraph(
+      """
+      The values of `mitigation`; a guide says [which to choose](mitigations.md). A loss is averaged over the batch, \
+      multiplied by its `weight`, and added to the classification loss.
+      """)
+    page.addHeading("Losses")
+    page.addList(MitigationKind.allCases.filter(\.addsLossTerm).map(definition))
+    page.addHeading("Other mitigations")
+    page.addList(MitigationKind.allCases.filter { !$0.addsLossTerm }.map(definition))
+  }
+
+  private func addMetrics(to page: inout MarkdownPage) {
+    func definition(of quantity: Quantity) -> FieldDefinition {
+      FieldDefinition(quantity.rawValue, "\(quantity.definition)\(Reference.citation(quantity.reference)).")
+    }
+
+    page.addParagraph(
+      "Metrics are the columns of [`results.csv`](results.md), and the values of `metrics` in `comparisons`.")
+    page.addHeading("Predictions")
+    page.addList(Quantity.all.filter { !$0.needsMap }.map(definition))
+    let scoped = Quantity.predictionQuantities.map { "`\($0.nameAfterPrefix)`" }.joined(separator: ", ")
+    page.addParagraph("These also exist with the prefixes `patient_`, `external_` and `external_patient_`: \(scoped).")
+    page.addHeading("Heatmaps")
+    page.addParagraph("The name of an attribution method comes first: `hirescam_inside`, `occlusion_iou`.")
+    page.addList(Quantity.mapQuantities.map(definition))
+    page.addHeading("Attribution methods")
+    page.addList(
+      AttributionMethodKind.allCases.map { method in
+        let requirement = method.type.requirement.map { " Needs \($0)." } ?? ""
+        return FieldDefinition(
+          method.rawValue, "\(method.definition)\(Reference.citation(method.reference)).\(requirement)")
+      })
+  }
+
+  private func addHosts(to page: inout MarkdownPage) {
+    page.addParagraph(
+      """
+      The host file of [`heatsweep launch`](lab-machines.md) has a list `hosts`. An item is the name of a host, or \
+      has these fields.
+      """)
+    page.addList(LaunchHost.identifyingFields)
+    page.addHeading("Settings")
+    page.addParagraph("At the top level of the file, these are the defaults for all hosts.")
+    page.addList(LaunchHost.fields)
+  }
+
+  private func addFiles(to page: inout MarkdownPage) {
+    page.addParagraph("A study writes these files and folders. A guide explains [the tables](results.md).")
+    page.addList(StudyDirectory.contents)
+  }
+
+  private func addCommands(to page: inout MarkdownPage) {
+    func add(_ command: any ParsableCommand.Type, path: String) {
+      page.addCode(RootCommand.helpMessage(for: command, columns: 110).trimmingCharacters(in: .newlines))
+      for subcommand in command.configuration.subcommands where subcommand.configuration.shouldDisplay {
+        let subpath = "\(path) \(subcommand._commandName)"
+        page.addHeading(subpath)
+        add(subcommand, path: subpath)
+      }
+    }
+
+    add(RootCommand.self, path: "heatsweep")
+  }
+}

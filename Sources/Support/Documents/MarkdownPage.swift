@@ -1,0 +1,48 @@
+/// A page of Markdown whose lines have at most 120 columns.
+package struct MarkdownPage {
+  private static let width = 120
+
+  private var blocks: [String]
+
+  package init(title: String) {
+    blocks = ["# \(title)"]
+  }
+
+  package var text: String { blocks.joined(separator: "\n\n") }
+
+  package mutating func addHeading(_ title: String) {
+    blocks.append("## \(title)")
+  }
+
+  package mutating func addParagraph(_ text: String) {
+    blocks.append(Self.wrapped(text, indentation: ""))
+  }
+
+  /// Adds a list with an item per name. A table would need lines as long as its texts.
+  package mutating func addList(_ definitions: [FieldDefinition]) {
+    let items = definitions.map { Self.wrapped("- `\($0.name)`: \($0.text)", indentation: "  ") }
+    blocks.append(items.joined(separator: "\n"))
+  }
+
+  /// Adds text that is shown as it is, except that long lines are wrapped.
+  package mutating func addCode(_ text: String) {
+    let lines = text.split(separator: "\n", omittingEmptySubsequences: false).map { line in
+      line.count <= Self.width ? String(line) : Self.wrapped(String(line), indentation: "  ")
+    }
+    blocks.append((["```text"] + lines + ["```"]).joined(separator: "\n"))
+  }
+
+  /// - Parameter indentation: of all lines except the first.
+  private static func wrapped(_ text: String, indentation: String) -> String {
+    var lines: [String] = []
+    // Links and code in backticks stay in one line.
+    for word in text.matches(of: /(?:`[^`]*`|\[[^\]]*\]\(|\S)+/).map(\.output) {
+      if let last = lines.last, last.count + 1 + word.count <= width {
+        lines[lines.count - 1] += " \(word)"
+      } else {
+        lines.append((lines.isEmpty ? "" : indentation) + word)
+      }
+    }
+    return lines.joined(separator: "\n")
+  }
+}

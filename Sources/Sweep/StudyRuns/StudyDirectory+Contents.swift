@@ -1,0 +1,36 @@
+import Cluster
+import Documents
+
+extension StudyDirectory {
+  /// The files and folders of an output directory, for the manual. A test compares them with those of a study.
+  package static let contents = [
+    FieldDefinition("report.html", "The verdict, figures and statistics, in a single file that works offline."),
+    FieldDefinition("results.csv", "A row per model, with its settings and metrics."),
+    FieldDefinition(
+      "images.csv",
+      "A row per model and test image, internal or external, with its prediction and the metrics of its heatmaps."),
+    FieldDefinition("summary.json", "The verdicts and all statistics."),
+    FieldDefinition("figures", "The figures of the report as SVG, each with its data as CSV."),
+    FieldDefinition(
+      "models",
+      """
+      A folder per trial, with its weights (safetensors, without frozen layers), its example heatmaps and, until it \
+      has finished, its checkpoints.
+      """),
+    FieldDefinition(
+      "logs", "The messages of the study, of each worker and of each trial. `heatsweep logs` prints them."),
+    FieldDefinition("tensorboard", "Learning curves, hyperparameters and heatmaps, with `--tensorboard`."),
+    FieldDefinition(
+      datasetsFileName, "The names, patients and classes of your own test images, and the warnings about them."),
+    FieldDefinition(externalFileName, "The predictions for external test sets."),
+    FieldDefinition(
+      StudyStore.fileName,
+      """
+      The study file, and the state and result of each trial. Only programs on the coordinator's machine may open it.
+      """),
+    FieldDefinition("study.lock", "Locked while a coordinator uses the directory."),
+    FieldDefinition("endpoint", "The address of the coordinator, for workers that share the directory."),
+    FieldDefinition("launch.json", "Identifies the workers of `heatsweep launch`, so that they are found again."),
+    FieldDefinition("web-token", "The token of the dashboard, if other machines may open it."),
+  ]
+}

@@ -1,0 +1,127 @@
+import Foundation
+import Images
+import TestKit
+import Testing
+
+extension EndToEndTests {
+  /// Runs the commands of the README and the tutorial in a shell, as they are written, on small data.
+  @Suite struct DocumentedCommandTests {
+    private let sandbox: StudySandbox
+
+    init() throws {
+      sandbox = try StudySandbox()
+      try install(#"exec "\#(ProgramRun.program.path)" "$@""#, as: "heatsweep")
+    }
+
+    /// Puts a shell script on the `PATH` of the commands.
+    private func install(_ script: String, as name: String) throws {
+      let file = sandbox.root.appending(path: "programs/\(name)")
+      try FileManager.default.createDirectory(at: file.deletingLastPathComponent(), withIntermediateDirectories: true)
+      try Data("#!/bin/sh\n\(script)\n".utf8).write(to: file)
+      try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: file.path)
+    }
+
+    /// Runs a line, expects success, and returns its messages and its output.
+    @discardableResult private func run(_ line: String) throws -> String {
+      let path = "\(sandbox.root.path)/programs:\(ProcessInfo.processInfo.environment["PATH"] ?? "")"
+      let run = try ProgramRun(
+        ["-c", line], in: sandbox.root, program: URL(filePath: "/bin/bash"), environment: ["PATH": path])
+      try #require(try run.waitForExit() == 0, "\(line): \(run.errors)")
+      return run.errors + run.output
+    }
+
+    private func exists(_ path: String) -> Bool {
+      FileManager.default.fileExists(atPath: sandbox.root.appending(path: path).path)
+    }
+
+    private func readmeCommands(containing text: String) throws -> [String] {
+      try #require(try DocumentationPage.readme().code(in: "sh").first { $0.text.contains(text) }).lines
+    }
+
+    /// A new block would need a test. The scripts cannot have one here, since they build the program.
+    @Test func `README has only the commands that are tested`() throws {
+      let blocks = try DocumentationPage.readme().code(in: "sh").filter { !$0.text.hasPrefix("scripts/") }
+      #expect(blocks.count == 2)
+    }
+
+    @Test func `tutorial ends with a report`() throws {
+      var messages = ""
+      for block in try DocumentationPage(named: "tutorial").codeBlocks {
+        if block.language == "yaml" {
+          let small = block.text.replacing(/images: \{.*\}/, with: "images: {training: 16, validation: 8, test: 8}")
+          try sandbox.write(small.replacing(/trials_per_arm: \d+/, with: "trials_per_arm: 2"), to: "tutorial.yaml")
+        } else if block.language == "sh" {
+          for line in block.lines where line.hasPrefix("heatsweep ") {
+            messages += try run(line)
+          }
+        }
+      }
+      #expect(messages.contains("heatsweep-output-tutorial/report.html"))
+      try FileManager.default.moveItem(
+        at: sandbox.root.appending(path: "heatsweep-output-tutorial"), to: sandbox.output)
+      #expect(try Set(sandbox.results().values.map { $0["arm"] }) == ["baseline", "contrastive", "squared"])
+      #expect(exists("maps") && exists("model.onnx"))
+    }
+
+    @Test(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
+    func `README trains on own images`() throws {
+      for number in 0..<14 {
+        let isDark = number.isMultiple(of: 2)
+        let folder = sandbox.root.appending(path: number < 12 ? "scans/\(isDark ? "ill" : "healthy")" : "new")
+        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+        let pixels = (0..<32 * 32).map { UInt8((isDark ? 20 : 180) + $0 * (number + 3) % 37) }
+        try PNGWriter.encode(pixels, width: 32, height: 32, as: .gray).write(
+          to: folder.appending(path: "\(number).png"))
+      }
+      let outputs = try readmeCommands(containing: "scans/").map { try run($0) }
+      #expect(exists("heatsweep-output-scans/report.html") && exists("maps"))
+      #expect(outputs.last?.contains("12.png") == true, "\(outputs)")
+    }
+
+    @Test func `README resumes a study on three hosts after a worker was killed`() throws {
+      // Each host is a home directory on this machine.
+      try install(
+        """
+        for word; do shift; case $word in lab?) break ;; esac; done
+        export HOME="$TMPDIR/$word" SSH_CONNECTION="127.0.0.1 50000 127.0.0.1 22"
+        mkdir -p "$HOME" && cd && exec /bin/sh -c "$*"
+        """, as: "ssh")
+      // Spares the processes of other hosts and other tests.
+      try install(
+        """
+        files=$(grep -lzFx "HOME=$HOME" /proc/[0-9]*/environ 2>/dev/null | sed s/environ/comm/)
+        kill "$1" $(grep -lx "$2" $files 2>/dev/null | cut -d / -f 3)
+        """, as: "pkill")
+      // Compressing the program would take most of the time.
+      try install("exec cat", as: "gzip")
+      let studies = sandbox.root.appending(path: "cluster/studies")
+      try FileManager.default.createDirectory(at: studies, withIntermediateDirectories: true)
+      // Too many trials to be finished before the study is stopped.
+      let long = TinyStudy.text.replacing("trials_per_arm: 2", with: "trials_per_arm: 200")
+      try sandbox.write(long, to: "cluster/studies/default.yaml")
+      defer { _ = try? sandbox.run("stop", "results") }
+
+      let lines = try readmeCommands(containing: "hosts.yaml")
+      try #require(lines.count == 5)
+      try run(lines[0])
+      // By default, each of the hosts would use all cores of this machine.
+      try run("echo 'workers: 1' >> hosts.yaml")
+      try run(lines[1])
+      try eventually("lab2 trains") {
+        let log = try? String(contentsOf: sandbox.root.appending(path: "results/logs/lab2-1.log"), encoding: .utf8)
+        return log?.contains("starting ") == true
+      }
+      try run(lines[2])
+      try run(lines[3])
+      try sandbox.write(TinyStudy.text, to: "cluster/studies/default.yaml")
+      try run(lines[4])
+      try FileManager.default.moveItem(at: sandbox.root.appending(path: "results"), to: sandbox.output)
+      let results = try sandbox.results()
+      #expect(Set(results.keys) == Set(TinyStudy.keys) && results.values.allSatisfy { $0["state"] == "done" })
+      for key in TinyStudy.keys {
+        let path = "models/\(key)/weights.safetensors"
+        #expect(try Data(contentsOf: sandbox.file(path)) == FinishedStudy.reference.get().files[path], "\(key)")
+      }
+    }
+  }
+}
