@@ -14,8 +14,9 @@ package struct StudyReport: Sendable {
     case json
   }
 
-  /// Pictures that would exceed this size of the page are left out, with a note.
-  package static let maxPageBytes = 5_000_000
+  /// Pictures that would exceed this size of the page are left out, with a note. The heatmaps of eight arms for
+  /// photographs fit, and the page can still be sent by mail.
+  package static let maxPageBytes = 15_000_000
 
   /// Style sheet of `report.html`, for content security policies.
   package static let style = StyleSheet.page

@@ -123,6 +123,7 @@ enum StyleSheet {
     #verdict table { font-size: 1rem; }
     #verdict th, #verdict td { padding: 6px 22px 6px 0; }
     #verdict caption { caption-side: bottom; padding: 8px 0 0; }
+    .outcome { white-space: nowrap; }
     .outcome.better, .outcome.worse { padding: 1px 8px; border-radius: 4px; color: #ffffff; background: #1a6b3c; }
     .outcome.worse { background: #b3261e; }
     .outcome.undecided { font-weight: 500; font-style: italic; }
