@@ -24,11 +24,12 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: scripts/test
-      - run: scripts/manual manual
+      # As an archive, since names of artifacts' files cannot contain colons.
+      - run: scripts/manual manual && tar --create --gzip --file manual.tar.gz manual
       - uses: actions/upload-artifact@v4
         with:
           name: manual
-          path: manual
+          path: manual.tar.gz
 
   package:
     runs-on: ubuntu-latest

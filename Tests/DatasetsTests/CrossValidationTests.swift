@@ -44,7 +44,8 @@ import Testing
   }
 
   @Test func `a class with few patients has fewer folds`() throws {
-    #expect(try prepare(patients: 8, "split: {folds: 10}").foldCount == 4)
+    let prepared = try prepare(patients: 8, "split: {folds: 10}")
+    #expect(prepared.foldCount == 4 && prepared.hasWarning("There are 4 folds instead of 10, since "))
     #expect(message { _ = try prepare(patients: 4, "split: {folds: 5}") }?.contains("At least 3 are needed") == true)
   }
 

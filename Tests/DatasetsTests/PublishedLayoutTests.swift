@@ -194,6 +194,31 @@ private func expectLesions(
     }
   }
 
+  @Test func `numbers match names with zeros in front`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "00N.png")
+      try set.writeTable(header: "image,label", row: "N,D", to: "images.csv")
+      let labels = try set.folder.prepare("table: images.csv").labels
+      #expect(labels.count == 12 && labels["00103.png"] == "1")
+    }
+  }
+
+  @Test func `error for a single class counts the absent images`() throws {
+    try LesionFolder.with { set in
+      try set.writeImage(0, to: "100.png")
+      try set.writeTable(header: "image,label", row: "N.png,D", to: "images.csv")
+      #expect(set.folder.message("table: images.csv")?.contains("found 1: `0`. Left out 11 of 12 rows") == true)
+    }
+  }
+
+  @Test func `unused table beside folders of classes is named`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "C/N.png")
+      try set.writeTable(header: "id,grade", row: "N,D", to: "grades.csv")
+      #expect(try set.folder.prepare("folder: .").hasWarning("The table `grades.csv` is not used."))
+    }
+  }
+
   @Test func `table without any existing image is rejected`() throws {
     try LesionFolder.with { set in
       try set.writeTable(header: "image,label", row: "N.png,C", to: "images.csv")

@@ -45,6 +45,13 @@ import Testing
     #expect(report.caveats.first?.hasPrefix("On hospital1 alone, “arm1” is ") == true, "\(report.caveats)")
   }
 
+  @Test(arguments: [(0.8, true), (3, false)])
+  func `loss on the external test set is a caveat`(externalSkill: Double, isLost: Bool) {
+    let report = PatientStudy(.init(skills: [3, 3], externalSkills: [[externalSkill, externalSkill]])).report()
+    let hasCaveat = report.caveats.contains { $0.hasPrefix("On the external images, models of “arm0” are far worse") }
+    #expect(hasCaveat == isLost, "\(report.caveats)")
+  }
+
   @Test func `models at chance are called so`() {
     let report = PatientStudy(.init(skills: [0, 0], seed: 3)).report()
     #expect(report.title.hasPrefix("No arm is clearly better than guessing"), "\(report.title)")
@@ -134,7 +141,7 @@ import Testing
     }
     #expect(title.contains(/(is [\d.]+ points?|is|are) worse/) == !worse.isEmpty, "\(title)")
     if worse.count > 1 { #expect(title.contains("\(worse.count) arms are worse"), "\(title)") }
-    if let match = title.firstMatch(of: /“(\w+)” (?:is|may be|by|leads “arm0” by) ([\d.]+) point/) {
+    if let match = title.firstMatch(of: /“(\w+)” (?:is|by|leads “arm0” by) ([\d.]+) point/) {
       let difference = try #require(verdict.arms.first { $0.arm == match.1 }?.difference)
       #expect(abs(abs(difference) * 100 - (Double(match.2) ?? 0)) <= 0.5, "\(title)")
     }

@@ -155,7 +155,8 @@ extension EndToEndTests {
         "right",
         "--heatmaps", "maps")
       let row = try #require(own.rows.first)
-      #expect(own.errors == "" && row.predicted == "right" && row.file == "folder/1.png")
+      #expect(own.errors.wholeMatch(of: /using the arm (plain|guided), .*\n/) != nil, "\(own.errors)")
+      #expect(row.predicted == "right" && row.file == "folder/1.png")
       #expect(abs(row.probabilities.values.reduce(0, +) - 1) < 1e-5)
       #expect(try predict("folder/1.png").rows.map(\.probabilities) == [row.probabilities])
       #expect(row.heatmaps.map(\.method) == ["hirescam", "occlusion"] && row.heatmaps.contains { $0.overlay != nil })

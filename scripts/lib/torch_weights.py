@@ -19,8 +19,8 @@ def load(path):
         return torch.load(path, map_location="cpu", weights_only=True)
     except pickle.UnpicklingError as error:
         raise ValueError(
-            "the file contains Python objects, which are not loaded, since they could run any program. heatsweep can read it directly: set "
-            f"`weights: {path}` in the study"
+            "the file contains Python objects, which are not loaded, since they could run any program. Load it in the program that wrote it, "
+            "and save only the model's state_dict()"
         ) from error
     except (OSError, RuntimeError, EOFError) as error:
         raise ValueError(str(error).splitlines()[0]) from error

@@ -24,8 +24,8 @@ extension DatasetSettings {
     FieldDefinition(
       "positive",
       """
-      The class of two that sensitivity and AUROC refer to. By default, the one whose name means a finding, such as \
-      `abnormal`, `ill` or `defective`, otherwise the second.
+      The class of two that sensitivity and AUROC refer to. By default the second or, unless `classes` \
+      is set, the one whose name means a finding, such as `abnormal`, `ill` or `defective`.
       """),
     FieldDefinition(
       "masks",

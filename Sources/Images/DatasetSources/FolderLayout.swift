@@ -116,6 +116,9 @@ struct FolderLayout {
     if !outerFolders.isEmpty, settings.labelPattern == nil {
       notes.append("The classes are the folders in \(quoted(outerFolders.joined(separator: "/"))).")
     }
+    if let table = others.first(where: { $0.lowercased().hasSuffix(".csv") }) {
+      notes.append("The table \(quoted(table)) is not used. If it has the classes, set `table` instead of `folder`.")
+    }
     note(ignored: others, "files that are not images")
     note(ignored: tree.emptyFolders, "empty folders")
   }

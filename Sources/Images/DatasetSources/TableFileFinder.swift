@@ -1,7 +1,7 @@
 import Foundation
 
 /// Finds the image files that a table names: at their path or, in the folder and its subfolders, at a path that ends
-/// with it, also without the extension or in another case or Unicode form.
+/// with it, also without the extension or in another case or Unicode form. A number may lack the zeros in front.
 struct TableFileFinder {
   /// What a column lists. It decides between an image and a mask with the same name.
   enum Role {
@@ -13,6 +13,9 @@ struct TableFileFinder {
   private struct Index {
     /// By name without extension, in any Unicode form.
     let filesByName: [Substring: [String]]
+
+    /// Those whose names are numbers. Spreadsheet programs turn `001` into `1`.
+    let filesByNumber: [UInt?: [String]]
 
     let masks: FoundMasks
   }
@@ -50,7 +53,7 @@ struct TableFileFinder {
       throw DatasetError(
         location,
         "\(matches.count) files match \(quoted(path)), such as \(quoted(match)) and \(quoted(matches[1])). "
-          + "Set `root` to the folder with the right files")
+          + "Set `root` to the folder with the right files, beside `table` in `data` or `external` of a study file")
     }
     return (url, match)
   }
@@ -88,6 +91,7 @@ struct TableFileFinder {
     let paths = try FileTree(below: folder.url, skipsUnreadable: true).files.filter(ImageFileName.isVisibleImage)
     let index = Index(
       filesByName: Dictionary(grouping: paths) { Self.name(of: $0).stem },
+      filesByNumber: Dictionary(grouping: paths) { UInt(Self.name(of: $0).stem) },
       masks: MaskFinder.masks(among: MaskFinder.files(paths, in: folder.url)))
     cachedIndex = index
     return index
@@ -96,7 +100,9 @@ struct TableFileFinder {
   private mutating func matches(_ components: [String], isAbsolute: Bool) throws -> [String] {
     guard let last = components.last else { return [] }
     let name = ImageFileName(last)
-    let candidates = (try index().filesByName[name.stem] ?? []).filter { candidate in
+    let index = try index()
+    let namesakes = index.filesByName[name.stem] ?? UInt(name.stem).flatMap { index.filesByNumber[$0] } ?? []
+    let candidates = namesakes.filter { candidate in
       name.fileExtension == nil || Self.name(of: candidate).fileExtension == name.fileExtension
     }
 

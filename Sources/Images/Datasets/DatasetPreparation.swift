@@ -68,9 +68,9 @@ extension DatasetSettings {
           + availableClasses.prefix(20).map(quoted).joined(separator: ", "))
     }
     guard ClassName.allowedCount.contains(classes.count) else {
-      throw DatasetError(
-        source.path, expected: "2 to 1000 classes",
-        found: "\(classes.count): " + classes.prefix(5).map(quoted).joined(separator: ", "))
+      let names = classes.prefix(5).map(quoted).joined(separator: ", ")
+      let absence = manifest.absenceNote.map { ". \($0.dropLast())" } ?? ""
+      throw DatasetError(source.path, expected: "2 to 1000 classes", found: "\(classes.count): \(names)\(absence)")
     }
     return try withPositiveClassLast(classes)
   }

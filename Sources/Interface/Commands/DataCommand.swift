@@ -165,7 +165,7 @@ struct CheckCommand: ParsableCommand {
       }
     }
     print(study.planLines(cores: AvailableCores.count).joined(separator: "\n") + "\n")
-    for warning in study.modelWarnings + study.untrainedValueWarnings {
+    for warning in [study.powerWarning].compactMap(\.self) + study.modelWarnings + study.untrainedValueWarnings {
       print("warning: \(warning)\n")
     }
     print("report: \(page.path)")

@@ -136,6 +136,10 @@ struct PredictCommand: ParsableCommand {
     var model = try choice.load(from: results).model
     // The mean of a cross-validation's models was trained on the test images of each.
     if images.isEmpty { model = try results.model(of: model.record) }
+    if choice.trial == nil, choice.arm == nil, results.study.experiments.flatMap(\.arms).count > 1 {
+      let arm = model.record.trial.arm.name
+      Logger.console.info("using the arm \(arm), the best by validation images; --arm selects another")
+    }
     return (Classifier(model.trained, temperature: model.temperature), model.record.trial)
   }
 

@@ -319,8 +319,8 @@ package struct StudyDirectory: Sendable {
       if lacksViews {
         warn(
           """
-          \(test.name): some patients have none of the views of the training images, so that patients are classified by \
-          the mean probabilities of their images; name the views in a column `view`
+          \(test.name): some patients have none of the views of the training images, so that patients are classified \
+          by the mean probabilities of their images; name the views in a column `view`
           """)
       }
       try test.add(predictions, of: models.map(\.trial), to: experiment, on: images)

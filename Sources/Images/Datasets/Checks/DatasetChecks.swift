@@ -33,7 +33,7 @@ final class DatasetChecks {
     let checks = [
       checkClassSizes, checkDuplicates, checkMaskCoverage, checkMissingMasks, checkVolumes, checkIntensities, checkCrop,
       checkPatients, checkProperties, checkMaskValues, checkMaskChanges, checkMaskEncoding, checkIgnoredBoxes,
-      checkLabels,
+      checkLabels, checkFoldCount,
     ]
     for check in checks {
       check()

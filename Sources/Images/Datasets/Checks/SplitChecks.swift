@@ -18,6 +18,20 @@ extension DatasetChecks {
         + "\(className(minCount, in: counts)). Consider setting `balance`.")
   }
 
+  func checkFoldCount() {
+    guard let requested = settings.folds, let count = summary.foldCount, count < requested else { return }
+    let patientCounts = summary.classes.indices.map { index in
+      Set(samples.filter { $0.classIndex == index }.map(\.patient)).count
+    }
+    // Otherwise, the counterexamples of a class are the limit.
+    guard let minCount = patientCounts.min(), minCount <= count else { return }
+    warn(
+      """
+      There are \(count) folds instead of \(requested), since \(className(minCount, in: patientCounts)) has only \
+      \(minCount) independent images or patients. To leave it out, list the others in `classes`.
+      """)
+  }
+
   func checkDuplicates() {
     guard let first = summary.duplicates.first else { return }
     warn(

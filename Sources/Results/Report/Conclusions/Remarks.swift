@@ -44,7 +44,7 @@ extension StudyReport {
 
     let lists: [[Remark]] = [
       list(.caveat, [harmCaveat, untestedModelCaveat, missingRecordCaveat]),
-      list(.caveat, [hostCaveat, exploratoryCaveat, neglectedClassCaveat, unknownPatientCaveat]),
+      list(.caveat, [hostCaveat, exploratoryCaveat, neglectedClassCaveat, externalLossCaveat, unknownPatientCaveat]),
       dataWarnings.flatMap(remarks),
       list(.caveat, [shortcutCaveat]),
       list(verdict?.metric.method == nil ? .note : .caveat, [emptyMapCaveat]),
@@ -121,6 +121,24 @@ extension StudyReport {
     guard let arm = verdict?.chosenArm else { return nil }
     let classes = arm.neglectedClasses.map { "\(NumberText.percent($0.sensitivity)) of the class \($0.name)" }
     return classes.enumeration.map { "Models of \(arm.quotedName) recognize only \($0)." }
+  }
+
+  /// A smaller difference between internal and external results is usual, and may be chance.
+  private static let maxExternalLoss = 0.1
+
+  /// A verdict compares arms, which may all be of little use elsewhere.
+  private var externalLossCaveat: String? {
+    guard let verdict, isVerdictExternal, verdict.metric.quantity.higherIsBetter else { return nil }
+    let arm = verdict.chosenArm
+    let metric = Metric(verdict.metric.quantity, scope: verdict.metric.scope.subtracting(.external))
+    guard let own = arm.mean(of: metric)?.value, let external = arm.mean(of: verdict.metric)?.value,
+      own - external > Self.maxExternalLoss
+    else { return nil }
+    let (before, after) = metric.quantity.unit.texts(own, external)
+    return """
+      On the external images, models of \(arm.quotedName) are far worse: \
+      \(metric.phrase(in: verdict.experiment.source)) falls from \(before) to \(after).
+      """
   }
 
   private var unknownPatientCaveat: String? {

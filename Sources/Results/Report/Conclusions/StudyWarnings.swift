@@ -90,8 +90,9 @@ extension Study {
     guard !isEnough(\.trialsPerArm) else { return nil }
     // 50 trials are always enough.
     let needed = (1...50).first { count in isEnough { _ in count } } ?? 50
-    let needs = planned.count == 1 ? "a comparison needs" : "\(planned.count) planned comparisons need"
-    let alternative = planned.count == 1 ? "" : " or plan fewer comparisons"
+    let kind = comparisons.isEmpty ? "default" : "planned"
+    let needs = planned.count == 1 ? "a comparison needs" : "\(planned.count) \(kind) comparisons need"
+    let alternative = planned.count == 1 ? "" : " or list fewer in `comparisons`"
     let trials = (experiments.map(\.trialsPerArm).max() ?? 0).counted("trial")
     return "\(trials) per arm cannot reach significance: \(needs) at least \(needed). "
       + "Set `trials_per_arm: \(needed)`\(alternative)."

@@ -57,7 +57,8 @@ extension Verdict {
         switch (isCertain, rows.count == 1) {
         case (true, true): rows[0].outcome == .equivalent ? "is equivalent" : "is \(rows[0].comparison.amount) worse"
         case (true, false): "is better"
-        case (false, true): possibleHarm.map { "may be \($0.amount) worse" } ?? "is not shown to be better"
+        case (false, true):
+          possibleHarm.map { "is \($0.amount) behind, perhaps by chance," } ?? "is not shown to be better"
         case (false, false): "is shown to be better"
         }
       let start = "Keep \(reference): \(subject) \(verb) in \(name(metric))"
@@ -86,7 +87,8 @@ extension Verdict {
     let worse = comparisons(.worse)
     guard let worst = worse.last else {
       guard let harm = possibleHarm else { return ["."] }
-      return ["; \(harm.arm.quotedName) may be \(harm.amount) worse.", "."]
+      let lag = "; \(harm.arm.quotedName) is \(harm.amount) behind"
+      return ["\(lag), perhaps by chance.", "\(lag).", "."]
     }
     let count = "; \(worse.count.counted("arm")) \(worse.count == 1 ? "is" : "are") worse."
     guard worse.count > 1 else { return ["; \(worst.arm.quotedName) is \(worst.amount) worse.", count] }

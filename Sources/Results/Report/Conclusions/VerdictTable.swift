@@ -72,7 +72,7 @@ struct VerdictTable {
     let familySize = (compared.first { $0.role != .unplanned } ?? first).familySize
     let correction = familySize > 1 ? ", corrected for \(familySize) comparisons" : ""
     // Otherwise, a reader would expect the difference of the two medians.
-    let estimator = isPooled ? "" : " Differences are Hodges–Lehmann estimates."
+    let estimator = isPooled ? "" : " Differences are Hodges–Lehmann estimates, not those of the medians."
     return """
       \(start) (\(sizes)).\(matching)\(estimator) Intervals cover the uncertainty from \(sources). Better, worse: \
       significant\(correction). Equivalent: the interval is within ±\(margin).

@@ -84,7 +84,8 @@ extension Study {
       """
       The planned comparisons, a list of `{reference: ARM, arms: [...], metrics: [...], experiment: NAME}`. Without \
       `experiment`, one applies to every experiment that has the arms. p-values are corrected over all of them. By \
-      default, the first arm is compared with all others by `test_accuracy` and, with masks, `robust_accuracy` and \
+      default, the first arm is compared with all others by `test_accuracy`, \
+      or `balanced_accuracy` if a class is rare, and with masks by `robust_accuracy` and \
       `hirescam_inside`.
       """),
     FieldDefinition(

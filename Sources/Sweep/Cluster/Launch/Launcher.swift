@@ -206,7 +206,7 @@ package final class LocalLauncher: Launcher {
     var state: String?
     if !slots.allSatisfy(\.hasShare), let use = share.otherUse {
       if waitingCount > 0 {
-        state = "\(use); waiting to start \(waitingCount.counted("worker")) (--workers N starts them at once)"
+        state = "\(use); waiting to start \(waitingCount.counted("worker")) (a run with --workers N does not wait)"
       } else {
         state = "\(use), so that both are slower"
       }
