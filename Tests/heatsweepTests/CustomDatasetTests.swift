@@ -149,14 +149,15 @@ extension EndToEndTests {
         return (try JSONDecoder().decode([Predicted].self, from: data), run.errors)
       }
 
+      let best = try sandbox.run("predict", "output", "folder/1.png")
+      #expect(best.errors.wholeMatch(of: /using the arm (plain|guided), .*\n/) != nil, "\(best.errors)")
       #expect(try predict("--count", "2", "--heatmaps", "maps").rows.map(\.heatmaps.count) == [1, 1])
       let own = try predict(
         "folder/1.png", "--mask", "folder/1-mask.png", "--method", "hirescam", "--method", "occlusion", "--class",
         "right",
         "--heatmaps", "maps")
       let row = try #require(own.rows.first)
-      #expect(own.errors.wholeMatch(of: /using the arm (plain|guided), .*\n/) != nil, "\(own.errors)")
-      #expect(row.predicted == "right" && row.file == "folder/1.png")
+      #expect(own.errors == "" && row.predicted == "right" && row.file == "folder/1.png")
       #expect(abs(row.probabilities.values.reduce(0, +) - 1) < 1e-5)
       #expect(try predict("folder/1.png").rows.map(\.probabilities) == [row.probabilities])
       #expect(row.heatmaps.map(\.method) == ["hirescam", "occlusion"] && row.heatmaps.contains { $0.overlay != nil })

@@ -97,7 +97,7 @@ extension EndToEndTests {
       let studies = sandbox.root.appending(path: "cluster/studies")
       try FileManager.default.createDirectory(at: studies, withIntermediateDirectories: true)
       // Too many trials to be finished before the study is stopped.
-      let long = TinyStudy.text.replacing("trials_per_arm: 2", with: "trials_per_arm: 200")
+      let long = TinyStudy.text.replacing("trials_per_arm: 2", with: "trials_per_arm: 90")
       try sandbox.write(long, to: "cluster/studies/default.yaml")
       defer { _ = try? sandbox.run("stop", "results") }
 
