@@ -251,7 +251,9 @@ import Testing
         }
       }
 
-      let advice = " needs masks, and no image has one. Add `masks`, `annotations` or `ignore` to `data`, or remove "
+      let advice =
+        " needs masks, and no image has one. Add `masks` (`auto` or a folder), `annotations` or `ignore` to "
+        + "`data`, or remove "
       #expect(message("") == nil)
       #expect(
         message("mitigation: {type: energy}") == "s:10: experiments[0].arms[0]: `mitigation`\(advice)`mitigation`")

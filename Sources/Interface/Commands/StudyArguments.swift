@@ -52,11 +52,6 @@ struct StudyArgument: ParsableArguments {
     let url = URL(filePath: study)
     guard FileManager.default.fileExists(atPath: study) else { return study }
     guard isFolder else {
-      guard options == StudyDraft.Options() else {
-        throw HeatsweepError(
-          "--files, --labels, --model, --epochs and --counterexamples are for folders of images; set these fields in "
-            + study)
-      }
       let folder = study.lastIndex(of: "/").map { study[..<$0] } ?? "."
       let advice = "run its folder: heatsweep run \(String(folder).shellWord)"
       switch url.pathExtension.lowercased() {
@@ -70,7 +65,13 @@ struct StudyArgument: ParsableArguments {
         throw HeatsweepError("\(study): this is an archive; unpack it, and run its folder")
       case let name where ImageDecoder.fileExtensions.contains(name):
         throw HeatsweepError("\(study): this is an image; \(advice)")
-      default: return study
+      default:
+        guard options == StudyDraft.Options() else {
+          throw HeatsweepError(
+            "--files, --labels, --model, --epochs and --counterexamples are for folders of images; set these fields in "
+              + study)
+        }
+        return study
       }
     }
     guard !StudyDirectory.containsStudy(url) else {

@@ -220,7 +220,7 @@ extension DatasetChecks {
         isSerious: images.masks.counts[255] > 0,
         """
         \(values), and all except 0 count as relevant. If they are weights, as in eye-gaze maps, set \
-        `soft_masks: true`; if they are labels, `soft_masks: false`.
+        `soft_masks: true`; if they are labels, `soft_masks: false`, or list those that count in `relevant`.
         """)
     case .labels: break
     }

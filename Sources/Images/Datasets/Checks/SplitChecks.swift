@@ -27,8 +27,8 @@ extension DatasetChecks {
     guard let minCount = patientCounts.min(), minCount <= count else { return }
     warn(
       """
-      There are \(count) folds instead of \(requested), since \(className(minCount, in: patientCounts)) has only \
-      \(minCount) independent images or patients. To leave it out, list the others in `classes`.
+      There are \(count) folds instead of \(requested), since the class \(className(minCount, in: patientCounts)) \
+      has only \(minCount) independent images or patients. To leave it out, list the others in `classes`.
       """)
   }
 
