@@ -159,11 +159,13 @@ extension EndToEndTests {
       try sandbox.pausing(["lab1-1"]) {
         try sandbox.write(lab.hostFile(base: sandbox.root), to: "hosts.yaml")
         try eventually("lab2 trains: \(second.errors)") { sandbox.log("lab2-1").contains("starting ") }
+        // Nor before the first host leaves: the host file is read more slowly than these trials are trained.
+        try sandbox.pausing(["lab2-1"]) {
+          let names = try String(contentsOf: sandbox.root.appending(path: "hosts.yaml"), encoding: .utf8)
+          try sandbox.write(names.replacing(/(?m)^.*name: lab1,.*\n/, with: ""), to: "hosts.yaml")
+          try eventually("lab1 is removed: \(second.errors)") { second.errors.contains("host file: removed lab1") }
+        }
       }
-      // The first host leaves.
-      let names = try String(contentsOf: sandbox.root.appending(path: "hosts.yaml"), encoding: .utf8)
-      try sandbox.write(names.replacing(/(?m)^.*name: lab1,.*\n/, with: ""), to: "hosts.yaml")
-      try eventually("lab1 is removed: \(second.errors)") { second.errors.contains("host file: removed lab1") }
       #expect(try second.waitForExit() == 0, "\(second.errors)")
       #expect(finishedTrials(second).count == 8)
       #expect(Set(finishedTrials(first) + finishedTrials(second)).count == 12)
