@@ -92,7 +92,9 @@ let training = group(
   [
     .target(
       name: "Mitigations",
-      dependencies: ["Attribution", "Autodiff", "Files", "Images", "Kernels", "Networks", "Randomness", "Registry"]),
+      dependencies: [
+        "Attribution", "Autodiff", "Files", "Images", "Kernels", "Networks", "Randomness", "Registry", "Statistics",
+      ]),
     .target(
       name: "Training",
       dependencies: [

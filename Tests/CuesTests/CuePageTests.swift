@@ -8,7 +8,7 @@ import Testing
     let planted = try PlantedCue(moves: false)
     let file = CueFile(
       study: "a", models: ["m"], classes: ["</script>", "b"], learnedFraction: 1,
-      cues: try CueSearch(planted.sets, planted.ensemble, planted.groups, seed: 1).run(), groups: planted.groups)
+      cues: try CueSearch(planted.sets, planted.models, planted.groups, seed: 1).run(), groups: planted.groups)
     let json = try embeddableJSON(
       CuePageData(file, planted.sets, command: "heatsweep shortcuts '</script>'", isServed: false))
     #expect(!json.contains("<"))

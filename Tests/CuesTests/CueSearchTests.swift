@@ -4,7 +4,7 @@ import Testing
 
 @Suite struct CueSearchTests {
   private static func search(_ planted: PlantedCue, seed: UInt64 = 1) throws -> [Cue] {
-    try CueSearch(planted.sets, planted.ensemble, planted.groups, seed: seed).run()
+    try CueSearch(planted.sets, planted.models, planted.groups, seed: seed).run()
   }
 
   /// The mean intersection over union of a cue and the planted artefact, in the test images that have it.
@@ -50,7 +50,7 @@ import Testing
     let sets = ImageSets(
       training: plain(planted.sets.training), validation: plain(planted.sets.validation), test: plain(planted.sets.test)
     )
-    let search = CueSearch(sets, planted.ensemble, planted.groups, seed: 1)
+    let search = try CueSearch(sets, planted.models, planted.groups, seed: 1)
     #expect(try search.run() == [])
   }
 

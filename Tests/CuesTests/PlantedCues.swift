@@ -12,7 +12,7 @@ struct PlantedCue {
   static let side = 32
 
   let sets: ImageSets
-  let ensemble: ModelEnsemble
+  let models: [TrainedModel]
   let groups: PatchGroups
 
   /// - Parameter moves: whether the square of 6 x 6 pixels is at a random position. Otherwise, it has 8 x 8 pixels and
@@ -44,7 +44,7 @@ struct PlantedCue {
       set("dense1/kernel", isCorner.flatMap { [0, $0 ? 1 / 64 : 0] })
       set("dense1/bias", [1, 0])
     }
-    ensemble = ModelEnsemble(network: network, models: [parameters])
+    models = [TrainedModel(network, parameters)]
     groups = PatchGroups(Self.features(of: sets), seed: 1)
   }
 

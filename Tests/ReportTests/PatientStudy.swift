@@ -122,7 +122,9 @@ struct PatientStudy {
     }
     guard !byTrial.isEmpty else { return }
     var test = ExternalTest(name: name)
-    test.add(byTrial, of: study.experiments[0], on: images, trueClasses: Self.trueClasses(images))
+    var stored = ExternalTest.Predictions(images: images, trueClasses: Self.trueClasses(images))
+    stored.probabilities = byTrial.mapValues { ClassProbabilities($0, classCount: 2) }
+    test.add(stored, of: study.experiments[0], records: records)
     external.append(test)
   }
 

@@ -1,23 +1,84 @@
 import Foundation
+import Randomness
 import Statistics
 import Testing
 
-/// The temperatures are those that SciPy's `minimize_scalar` finds for the same likelihood.
 @Suite struct CalibrationTests {
-  private static let logits: [Float] = [2, -1, 0, 0.5, 1.5, -1, 3, 0, 1, -1, 0, 2.5, 1, 1.2, 0]
-
-  @Test(arguments: [
-    (logits, [0, 1, 0, 2, 0], 1.006_805_353), (logits.map { 4 * $0 }, [0, 1, 0, 2, 0], 4.027_221_439),
-    // Without errors, the smoothed labels prevent certainty.
-    ([0, 9, 9, 0, 0, 7], [1, 0, 1], 6.059_327_496),
-  ])
-  func `temperature has the highest likelihood`(logits: [Float], classes: [Int], expected: Double) {
-    #expect(abs(calibrationTemperature(logits: logits, classes: classes) - expected) < 1e-4 * expected)
+  /// From `_sigmoid_calibration` of scikit-learn 1.9.
+  @Test func `two classes are calibrated by Platt scaling`() {
+    let classes = (0..<40).map { $0.isMultiple(of: 4) ? 1 : 0 }
+    let logits = (0..<40).map { index -> [Float] in [0, 3 * sin(Float(index) * 1.7) + Float(4 * classes[index] + 5)] }
+    let found = logits.map(Calibration(logits: logits, classes: classes).probabilities).map { $0[1] }
+    let expected: [Float] = [0.567_136, 0.391_068, 0.045_412, 0.011_610, 0.786_053]
+    #expect(zip(found, expected).allSatisfy { abs($0 - $1) < 1e-3 }, "\(found.prefix(5))")
   }
 
-  @Test func `temperature is 1 without usable logits`() {
-    #expect(calibrationTemperature(logits: [], classes: []) == 1)
-    #expect(calibrationTemperature(logits: [.nan, 0], classes: [0]) == 1)
-    #expect(calibrationTemperature(logits: [3], classes: [0]) == 1)
+  /// From SciPy's `minimize` for the same likelihood.
+  @Test func `three classes get the slope and the intercepts of the highest likelihood`() {
+    let classes = (0..<40).map { $0 % 3 }
+    let logits = (0..<40).map { index in
+      (0..<3).map { column -> Float in
+        let noise = 4 * sin(Float(index) * (Float(column) + 1.3))
+        return noise + Float(2 * column) + (classes[index] == column ? 5 : 0)
+      }
+    }
+    let found = logits.flatMap(Calibration(logits: logits, classes: classes).probabilities)
+    let expected: [Float] = [0.838_356, 0.078_668, 0.082_976, 0.158_794, 0.821_502, 0.019_704]
+    #expect(zip(found, expected).allSatisfy { abs($0 - $1) < 1e-3 }, "\(found.prefix(6))")
+  }
+
+  @Test func `logits that say nothing keep their order, and give the prevalence`() {
+    let classes = (0..<40).map { $0 < 10 ? 1 : 0 }
+    for logits in [(0..<40).map { [0, Float($0)] }, [[Float]](repeating: [1, 3], count: 40)] {
+      let calibration = Calibration(logits: logits, classes: classes)
+      #expect(calibration.slope > 0)
+      #expect(logits.allSatisfy { abs(calibration.probabilities($0)[1] - 0.25) < 0.03 })
+    }
+  }
+
+  /// Returns overconfident logits, which are as after oversampling: the first class is ten times as frequent as each
+  /// other one, but has no larger logit.
+  private static func sample(count: Int, classCount: Int, seed: UInt64) -> (logits: [[Float]], classes: [Int]) {
+    var random = RandomGenerator(seed: seed)
+    let classes = (0..<count).map { max($0 % (9 + classCount) - 9, 0) }
+    let logits = classes.map { own in (0..<classCount).map { Float(5 * (random.normal() + ($0 == own ? 2 : 0))) } }
+    return (logits, classes)
+  }
+
+  private static func recalls(_ rule: DecisionRule, classCount: Int) -> [Double] {
+    let (logits, classes) = sample(count: 20000, classCount: classCount, seed: 99)
+    return (0..<classCount).map { own in
+      let members = classes.indices.filter { classes[$0] == own }
+      return Double(members.count { rule(logits[$0]).classIndex == own }) / Double(members.count)
+    }
+  }
+
+  @Test(arguments: [2, 4]) func `rare classes are found as often as the frequent one`(classCount: Int) {
+    let (logits, classes) = Self.sample(count: 1300, classCount: classCount, seed: 1)
+    let rule = DecisionRule(logits: logits, classes: classes)
+    let recalls = Self.recalls(rule, classCount: classCount)
+    #expect(recalls.allSatisfy { abs($0 - recalls[0]) < 0.08 && $0 > 0.75 }, "\(recalls)")
+    let meanProbability = logits.reduce(0) { $0 + rule($1).probabilities[1] } / 1300
+    #expect(abs(meanProbability - 1 / Float(9 + classCount)) < 0.01)
+  }
+
+  @Test func `threshold for a sensitivity keeps it on new positives`() throws {
+    let sensitivities = try (1...30).map { seed in
+      let (logits, classes) = Self.sample(count: 440, classCount: 2, seed: UInt64(seed))
+      return Self.recalls(
+        try #require(DecisionRule(logits: logits, classes: classes).withSensitivity(0.95)), classCount: 2)[1]
+    }
+    #expect((0.935...0.975).contains(sensitivities.reduce(0, +) / 30), "\(sensitivities)")
+    #expect(DecisionRule(classCount: 2).withSensitivity(0.95) == nil)
+  }
+
+  @Test func `models decide together by the mean of their logits and thresholds`() throws {
+    let decisions = [(0.9, 0.5), (0.5, 0.1)].map { probability, threshold in
+      Decision(
+        probabilities: [Float(1 - probability), Float(probability)], operatingPoint: .init(threshold: threshold))
+    }
+    let mean = Decision(meanOf: decisions)
+    #expect(abs(mean.probabilities[1] - 0.75) < 1e-6 && mean.classIndex == 1)
+    #expect(abs(try #require(mean.operatingPoint.threshold) - 0.25) < 1e-9)
   }
 }

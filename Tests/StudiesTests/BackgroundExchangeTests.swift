@@ -72,7 +72,7 @@ import Training
       let evaluator = Evaluator(network: network, classificationLoss: CrossEntropy())
       let plain = try evaluator.validate(parameters, ModelInput(Self.images))
       #expect(column != 0 || plain.accuracy == 1)
-      return try RobustnessTest(evaluator, parameters, on: Self.images, logits: plain.logits, seed: 1)?
+      return try RobustnessTest(of: network, parameters, on: Self.images, seed: 1)?
         .withMisleadingRegions().accuracy
     }
 
@@ -82,7 +82,6 @@ import Training
 
   @Test func `images without an irrelevant region have no robustness test`() throws {
     let network = Network.compact
-    let evaluator = Evaluator(network: network, classificationLoss: CrossEntropy())
     var format = ImageFormat.cardiac
     format.segments = [Segment(value: 0, name: "all", region: .inside)]
     let pixels = format.pixelsPerImage
@@ -90,8 +89,7 @@ import Training
       format: format, intensities: .uint8([UInt8](repeating: 9, count: 4 * pixels)),
       masks: [UInt8](repeating: 0, count: 4 * pixels), classIndices: [0, 1, 2, 3])
     let parameters = network.initialParameters(seed: 1)
-    let logits = try evaluator.validate(parameters, ModelInput(images)).logits
-    #expect(RobustnessTest(evaluator, parameters, on: images, logits: logits, seed: 1) == nil)
+    #expect(try RobustnessTest(of: network, parameters, on: images, seed: 1) == nil)
   }
 
   /// Gray images of 28 x 28 pixels; the first has an artefact of 4 x 4 white pixels in its upper left corner, the

@@ -13,9 +13,9 @@ import Training
 
   private func test() throws -> TrialResult {
     let tester = Tester(
-      Evaluator(network: .compact, classificationLoss: CrossEntropy()), Network.compact.initialParameters(seed: 3),
+      TrainedModel(.compact, Network.compact.initialParameters(seed: 3)), classificationLoss: CrossEntropy(),
       evaluation: .activationMaps)
-    return try tester.run(ModelInput(Self.images.test), validation: ModelInput(Self.images.validation), seed: 1)
+    return try tester.run(BatchedImages(Self.images.test), validation: BatchedImages(Self.images.validation), seed: 1)
   }
 
   @Test func `tested model has metrics by class and subgroup`() throws {

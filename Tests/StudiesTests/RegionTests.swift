@@ -22,7 +22,7 @@ import Training
     }
     let targets = (0..<30).flatMap { sample in (0..<3).map { Float($0 == sample % 3 ? 1 : 0) } }
     let regression = LogisticRegression(
-      inputs: Tensor([30, 3], inputs), targets: Tensor([30, 3], targets), scaling: .eachInput, penalty: 0.1)
+      inputs: Tensor([30, 3], inputs), targets: Tensor([30, 3], targets), penalty: 0.1, maxIterations: 100)
     let probabilities = softmax(matrixProduct(Tensor([30, 3], inputs), regression.kernel, bias: regression.bias)).array
     let expected: [Float] = [0.6172, 0.2799, 0.1029, 0.1659, 0.4309, 0.4032, 0.0346, 0.1921, 0.7733]
     #expect(zip(probabilities, expected).allSatisfy { abs($0 - $1) < 2e-3 }, "\(probabilities.prefix(9))")
@@ -75,8 +75,10 @@ import Training
     let images = TrainingSamples.images.test.tensor(0..<2, channels: network.imageChannels)
     let logits = imported.network(images, importedParameters).logits.array
     #expect(zip(logits, network(images, parameters).logits.array).allSatisfy { abs($0 - $1) < 1e-4 })
-    let original = try #require(RegionLocator(in: network, parameters)).maps(from: images)[1].probabilities
-    let copy = try #require(RegionLocator(in: imported.network, importedParameters)).maps(from: images)[1].probabilities
+    let batch = ImageBatch(TrainingSamples.images.test, 0..<2)
+    let original = try #require(RegionLocator(in: FittedNetwork(network, parameters))).maps(in: batch)[1].probabilities
+    let locator = try #require(RegionLocator(in: FittedNetwork(imported.network, importedParameters)))
+    let copy = try locator.maps(in: batch)[1].probabilities
     #expect(zip(original, copy).allSatisfy { abs($0 - $1) < 1e-4 })
   }
 
@@ -99,10 +101,14 @@ import Training
     let crop = RegionCrop(Self.map([(20..<60, 10..<30), (20..<60, 60..<80), (90..<93, 90..<93)]))
     #expect(crop.rows == 18..<62 && crop.columns == 8..<82)
     // Each pixel has the number of its column.
-    let image = Tensor([1, 100, 100, 1], (0..<100 * 100).map { Float($0 % 100) })
-    let row = Array(RegionCrop.apply([crop], to: image).array[5000..<5100])
-    #expect(row[0] == 8 && row[99] == 81 && row[50] == 0)
-    #expect(abs(row[20] - (8 + 20.5 * 0.74 - 0.5)) < 1e-3)
+    let image = ImageDataset(
+      format: ImageFormat(height: 100, width: 100, classes: ["a", "b"], segments: []),
+      intensities: .uint8((0..<100 * 100).map { UInt8($0 % 100) }), masks: Array(repeating: 0, count: 100 * 100),
+      classIndices: [0])
+    let row = crop.apply(to: image).pixels(of: 0, channels: 1)[5000..<5100].map { ($0 + 1) * 127.5 }
+    // Between the parts, the image is medium gray.
+    let expected: [Int: Float] = [0: 8, 99: 81, 50: 127.5, 20: 8 + 20.5 * 0.74 - 0.5]
+    #expect(expected.allSatisfy { abs(row[$0] - $1) < 0.51 }, "\(row)")
     let placed = crop.placingInImage([Float](repeating: 1, count: 100 * 100))
     #expect(placed.count { $0 == 1 } == 44 * 74 && placed[18 * 100 + 8] == 1 && placed[17 * 100 + 8] == 0)
   }
@@ -129,7 +135,7 @@ import Training
   }
 
   @Test(
-    arguments: [[MitigationKind.regionPooling], [.secondPass], [.secondPass, .regionPooling]],
+    arguments: [[MitigationKind.regionPooling], [.secondPass], [.secondPass, .regionPooling], [.regionEnsemble]],
     [TrainableLayers.head, .from("conv4"), .all])
   func `resumed trial equals an undisturbed one, and finds the heart`(
     types: [MitigationKind], layers: TrainableLayers
@@ -192,7 +198,7 @@ import Training
     }
 
     let frozen = try study("model: resnet18\nweights: timm/resnet18.a1_in1k\ntrainable_layers: head\n")
-    #expect(type(in: frozen) == .regionPooling)
+    #expect(type(in: frozen) == .regionEnsemble)
     #expect(try type(in: study("")) == .backgroundExchange)
     var begun = frozen
     begun.experiments[0].arms[1].mitigations = [MitigationSettings(.backgroundExchange)]

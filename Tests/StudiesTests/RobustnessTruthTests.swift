@@ -114,10 +114,10 @@ import Training
     for mitigation in scenario.isCured || isThorough ? [nil, MitigationSettings(.backgroundExchange)] : [nil] {
       let name = mitigation == nil ? "plain" : "recommended"
       let model = try Self.model(of: scenario, sets, mitigation)
-      let actual = try model.evaluator.validate(model.parameters, ModelInput(truth)).balancedAccuracy
-      let logits = try model.evaluator.validate(model.parameters, ModelInput(sets.test)).logits
+      let evaluator = Evaluator(network: model.network, classificationLoss: CrossEntropy())
+      let actual = try evaluator.validate(model.parameters, ModelInput(truth)).balancedAccuracy
       let robustness = try #require(
-        try RobustnessTest(model.evaluator, model.parameters, on: sets.test, logits: logits, seed: 7)?.run())
+        try RobustnessTest(of: model.network, model.parameters, on: sets.test, seed: 7)?.run())
       if let doubt = robustness.doubt {
         #expect(robustness.robustAccuracy == nil)
         #expect(
@@ -136,7 +136,7 @@ import Training
   }
 
   private struct Model {
-    let evaluator: Evaluator
+    let network: Network
     let parameters: Parameters
   }
 
@@ -176,8 +176,7 @@ import Training
     _ = try TrialTrainer(trial: trial, images: TrialImages(sets), directory: directory.url).run()
     let parameters = try network.parameters(contentsOf: directory.url.appending(path: TrialResult.weightsFileName))
     return Model(
-      evaluator: Evaluator(network: network, classificationLoss: CrossEntropy()),
-      parameters: parameters.requiringGradients(for: []))
+      network: network, parameters: parameters.requiringGradients(for: []))
   }
 }
 
@@ -370,5 +369,13 @@ private struct Painted {
       }
       if !hides { return place }
     }
+  }
+}
+
+extension RobustnessTest {
+  init?(of network: Network, _ parameters: Parameters, on images: ImageDataset, seed: UInt64) throws {
+    let model = TrainedModel(network, parameters)
+    let decisions = try Predictions.all(of: [model], for: BatchedImages(images))[0].images
+    self.init(model, on: images, decisions: decisions, seed: seed)
   }
 }

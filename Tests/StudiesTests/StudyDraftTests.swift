@@ -144,7 +144,8 @@ import Testing
       let study = try StudyFile.parse(text: text, name: "photos.yaml", directory: directory)
       let source = study.experiments[0].source
       #expect(source.format.classes == ["c", "d"])
-      #expect(try source.preprocessing.labeledImages(of: study.external[0]).names == ["cat/10.png", "dog/11.png"])
+      let list = try ImageList(study.external[0], for: source.preprocessing)
+      #expect(try source.preprocessing.read(list).images.names == ["cat/10.png", "dog/11.png"])
     }
   }
 

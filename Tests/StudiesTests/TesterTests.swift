@@ -71,16 +71,15 @@ import Training
   }
 
   private static func tester(
-    _ evaluation: EvaluationPlan = .activationMaps, isCancelled: @escaping () -> Bool = { false }
+    _ evaluation: EvaluationPlan = .activationMaps
   ) -> Tester {
     Tester(
-      Evaluator(network: network, classificationLoss: CrossEntropy(), isCancelled: isCancelled), parameters,
-      evaluation: evaluation)
+      TrainedModel(network, parameters), classificationLoss: CrossEntropy(), evaluation: evaluation)
   }
 
   private func test(_ evaluation: EvaluationPlan = .activationMaps) throws -> TrialResult {
     try Self.tester(evaluation).run(
-      ModelInput(Self.images.test), validation: ModelInput(Self.images.validation), seed: 1)
+      BatchedImages(Self.images.test), validation: BatchedImages(Self.images.validation), seed: 1)
   }
 
   @Test func `evaluation agrees with the definitions`() throws {
@@ -127,14 +126,15 @@ import Training
       try evaluator.validate(Self.parameters, ModelInput(Self.images.validation))
     }
     #expect(throws: TrialTrainer.Cancelled.self) {
-      try Self.tester(isCancelled: { true })
-        .run(ModelInput(Self.images.test), validation: ModelInput(Self.images.validation), seed: 1)
+      let images = BatchedImages(Self.images.test) { true }
+      _ = try Self.tester().run(images, validation: BatchedImages(Self.images.validation), seed: 1)
     }
   }
 
   @Test func `images without markers have no marker metrics`() throws {
     let images = TrainingSamples.images
-    let result = try Self.tester().run(ModelInput(images.test), validation: ModelInput(images.validation), seed: 1)
+    let result = try Self.tester().run(
+      BatchedImages(images.test), validation: BatchedImages(images.validation), seed: 1)
     #expect(
       result.test?[.hirescam]?.value(of: .onMarker) == nil && result.test?[.gradcam]?.value(of: .onMarker) == nil)
     #expect(result.testByClass.values.allSatisfy { $0[.hirescam]?.value(of: .onMarker) == nil })

@@ -182,7 +182,7 @@ extension EndToEndTests {
       let sweep = try StoredStudy(directory: sandbox.output).sweep
       let trials = try sweep.trials.map { stored in
         var trial = try JSONDecoder().decode(Trial.self, from: stored.payload)
-        trial.experiment.heatmapVersion = nil
+        trial.experiment.version = nil
         return PlannedTrial(id: trial.id, payload: try JSONEncoder().encode(trial), identity: trial.identity)
       }
       let outdated = try Sweep(

@@ -70,11 +70,6 @@ extension EndToEndTests {
       #expect(try run.waitForExit() == 0, "\(run.errors)")
     }
 
-    private func rows(_ file: String) throws -> [[String: String]] {
-      let table = try CSVTable(path: sandbox.root.appending(path: file).path)
-      return table.rows.map { Dictionary(uniqueKeysWithValues: zip(table.columns, $0.cells)) }
-    }
-
     @Test func `models find regions in new images, and classify patients by both views`() throws {
       try writePatients(0..<32, to: "scans")
       try writePatients(100..<110, to: "new")
@@ -100,7 +95,7 @@ extension EndToEndTests {
         .write(to: sandbox.root.appending(path: "empty.png"))
       for arm in ["region_pooling", "second_pass"] {
         _ = try sandbox.run("predict", "output", "new/images.csv", "--arm", arm, "--heatmaps", arm, "--output", "p.csv")
-        for row in try rows("p.csv") {
+        for row in try sandbox.rows("p.csv") {
           let patient = try #require(row["patient"].flatMap { Int($0) })
           #expect(row["patient_predicted"] == (patient.isMultiple(of: 2) ? "rising" : "falling"))
           // The disc covers a sixth of the image.
@@ -110,10 +105,10 @@ extension EndToEndTests {
         #expect(try sandbox.run("predict", "output", "empty.png", "--arm", arm).output.contains("none found"))
       }
 
-      _ = try sandbox.run("model", "export", "output", "--best", "--arm", "region_pooling", "--output", "pooled.onnx")
+      _ = try sandbox.run("model", "export", "output", "--arm", "region_pooling", "--output", "pooled.onnx")
       #expect(try sandbox.run("predict", "pooled.onnx", "empty.png").output.contains("none found"))
-      let refused = try sandbox.run("model", "export", "output", "--best", "--arm", "second_pass")
-      #expect(refused.errors.contains("a model with a second pass cannot be exported"), "\(refused.errors)")
+      let refused = try sandbox.run("model", "export", "output", "--arm", "second_pass", "--format", "onnx")
+      #expect(refused.errors.contains("onnx cannot hold a model with a second pass"), "\(refused.errors)")
     }
 
     @Test func `locators do not see the masks of the images that they are tested on`() throws {
@@ -125,7 +120,7 @@ extension EndToEndTests {
       }
 
       func tested(by trial: String, in output: String) throws -> Set<Int> {
-        let images = try rows("\(output)/images.csv").filter { $0["trial_id"] == trial }
+        let images = try sandbox.rows("\(output)/images.csv").filter { $0["trial_id"] == trial }
         return Set(images.compactMap { $0["patient"].flatMap { Int($0) } })
       }
 
@@ -138,7 +133,9 @@ extension EndToEndTests {
       try runStudy(arms: ["region_pooling", "second_pass"], output: "changed")
       #expect(try tested(by: "discs-plain-01", in: "changed") == patients)
       #expect(try locators(in: "changed") == original)
-      let dice = try rows("changed/results.csv").filter { $0["replicate"] == "1" }.compactMap { $0["region_dice"] }
+      let dice = try sandbox.rows("changed/results.csv").filter { $0["replicate"] == "1" }.compactMap {
+        $0["region_dice"]
+      }
       #expect(dice.compactMap(Double.init).filter { $0 < 0.2 }.count == 2, "\(dice)")
     }
 

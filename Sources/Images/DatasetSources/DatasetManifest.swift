@@ -21,6 +21,11 @@ package struct DatasetManifest {
   /// The one of `notes` that counts the rows of a table whose images are absent; `nil` if there are none.
   package var absenceNote: String?
 
+  /// The `notes` that count images that were not listed.
+  package var omissionNotes: [String] {
+    notes.filter { $0.hasPrefix("Left out ") || $0.hasPrefix("Ignored images ") }
+  }
+
   /// CelebA, a common dataset with shortcuts, has 202,599 images.
   package static let maxImages = 300_000
 }

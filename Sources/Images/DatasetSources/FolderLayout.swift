@@ -63,6 +63,23 @@ struct FolderLayout {
     return try layout.manifest()
   }
 
+  fileprivate static func unlabeledManifest(path: String) throws -> DatasetManifest {
+    var settings = DatasetSettings(source: .folder(path: path))
+    settings.maskSearch = .automatic
+    var layout = try FolderLayout(path: path, settings)
+    layout.note(ignored: layout.unsupportedImages.map(\.path), "images of formats that cannot be read")
+    var manifest = DatasetManifest(entries: try layout.unlabeledEntries(), randomSplits: [], notes: layout.notes)
+    layout.addRecognizedMasks(to: &manifest)
+    let listed = Set(manifest.entries.map(\.name))
+    let masks = try FileTree(below: layout.folder.url).files.filter {
+      ImageFileName.isVisibleImage($0) && !listed.contains($0)
+    }
+    if let example = masks.first {
+      manifest.notes.append("Left out \(masks.count.counted("mask")), such as \(quoted(example)).")
+    }
+    return manifest
+  }
+
   private init(path: String, _ settings: DatasetSettings) throws {
     self.path = path
     self.settings = settings
@@ -463,5 +480,12 @@ struct FolderLayout {
       found = "no images"
     }
     throw DatasetError(path, expected: expected, found: found).adding(details: outline)
+  }
+}
+
+extension DatasetManifest {
+  /// Lists all images below a folder, whatever their classes, with the masks that are recognized among its files.
+  package init(unlabeledImagesIn path: String) throws {
+    self = try FolderLayout.unlabeledManifest(path: path)
   }
 }

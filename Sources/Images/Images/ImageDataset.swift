@@ -1,3 +1,4 @@
+import Files
 import Foundation
 
 /// The properties that all images of a dataset share.
@@ -22,6 +23,9 @@ package struct ImageFormat: Codable, Sendable, Equatable {
   /// `true` if mask values are weights, from 0 for irrelevant to 255 for relevant pixels, as in eye-gaze maps;
   /// otherwise `nil`. The region `inside` then consists of the pixels with at least `minSoftMaskValue`.
   package var hasSoftMasks: Bool?
+
+  /// `true` if the images are slices of volumes, all of which are tested; otherwise `nil`.
+  package var hasVolumes: Bool?
 
   /// Half of the maximum weight.
   package static let minSoftMaskValue: UInt8 = 128
@@ -143,6 +147,27 @@ package struct ImageDataset: Sendable {
 
   /// The view or phase of each image, such as `ED`, or an empty text if it is unknown; empty if the dataset has none.
   package var viewNames: [String] { metadata.viewNames ?? [] }
+
+  /// The indices of each patient's images, in the order of the patients' numbers.
+  package var imagesByPatient: [[Int]] {
+    guard !patientIndices.isEmpty else { return (0..<count).map { [$0] } }
+    return Dictionary(grouping: 0..<count) { patientIndices[$0] }.sorted { $0.key < $1.key }.map(\.value)
+  }
+
+  /// Whether patients have names and several images, so that they get predictions of their own.
+  package var hasPatients: Bool { !patientNames.isEmpty && !patientIndices.isEmpty }
+
+  /// Returns whether an image takes part if its fold is used for a split.
+  package func isUsed(_ index: Int, for split: DatasetSplit) -> Bool {
+    metadata.uses?[index].contains(ImageUses(split)) ?? true
+  }
+
+  /// Returns a hash of an image's pixels, by which the same image is recognized in another dataset.
+  package func fingerprint(of index: Int) -> UInt64 {
+    let hash = BLAKE2b()
+    intensities.slice(valueRange(of: index)).withUnsafeBytes { hash.update($0) }
+    return hash.digest.prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
+  }
 
   /// Sets the views of the images.
   /// - Parameter names: for each image; `nil` for an unknown view.

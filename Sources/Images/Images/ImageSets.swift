@@ -53,23 +53,57 @@ package struct ImageSets: Sendable {
     }
   }
 
-  /// The sets for another fold of a cross-validation: its images are tested, and those of the next fold are the
-  /// validation set.
-  /// - Precondition: these are the sets of the first fold.
+  /// The sets for a fold of a cross-validation: its images are tested, and those of the next fold are the validation
+  /// set. A dataset with a single split has only fold 0. Each set has only the images that are used for its split.
+  /// - Precondition: these are the sets of a dataset's file.
   package func fold(_ number: Int, of count: Int) -> ImageSets {
-    guard number > 0 else { return self }
-    let all = training.appending(validation).appending(test)
-    let positions = Dictionary(grouping: all.foldIndices.indices) { index in
-      DatasetSplit(fold: (all.foldIndices[index] - number + count) % count)
+    guard number > 0 || training.metadata.uses != nil else { return self }
+    let stored = DatasetSplit.allCases.flatMap { repeatElement($0, count: self[$0].count) }
+    let rotated = all.foldIndices.map { DatasetSplit(fold: ($0 - number + count) % count) }
+    return assigning(number == 0 ? stored : rotated, fold: number)
+  }
+
+  /// Returns the sets of a cross-validation within the folds that are not tested. Each has the same test images.
+  /// - Parameter maxCount: folds are joined until there are at most this many.
+  /// - Precondition: these are the sets of a fold.
+  package func innerFolds(maxCount: Int) -> [ImageSets] {
+    let folds = original.all.foldIndices
+    let testFold = test.fold(of: 0)
+    let others = Set(folds).subtracting([testFold]).sorted()
+    let count = min(others.count, maxCount)
+    let groups = Dictionary(uniqueKeysWithValues: others.enumerated().map { ($1, $0 % count) })
+    return (0..<count).map { group in
+      let splits = folds.map { fold -> DatasetSplit in
+        guard fold != testFold else { return .test }
+        return groups[fold] == group ? .validation : .training
+      }
+      return original.assigning(splits, fold: origin?.fold ?? 0)
     }
+  }
+
+  /// The training, validation and test images, in this order.
+  /// - Precondition: the three sets are parts of one file.
+  package var all: ImageDataset { training.appending(validation).appending(test) }
+
+  /// - Parameter splits: one for each image of `all`.
+  private func assigning(_ splits: [DatasetSplit], fold: Int) -> ImageSets {
+    let all = all
+    let positions = Dictionary(grouping: splits.indices.filter { all.isUsed($0, for: splits[$0]) }) { splits[$0] }
 
     func images(_ split: DatasetSplit) -> ImageDataset {
       all.subset(positions[split] ?? [])
     }
 
     var sets = ImageSets(training: images(.training), validation: images(.validation), test: images(.test))
-    sets.origin = Origin(self, fold: number, positions)
+    sets.origin = Origin(self, fold: fold, positions)
     return sets
+  }
+
+  /// These sets with only the validation images that are like training images: without the slices that show nothing.
+  package var withoutUnselectedSlices: ImageSets {
+    let selected = (0..<validation.count).filter { validation.isUsed($0, for: .training) }
+    guard selected.count < validation.count else { return self }
+    return selecting(Array(0..<training.count), validation: selected.map { training.count + $0 })
   }
 
   /// These sets with the validation images also in the training set.
@@ -104,7 +138,7 @@ package struct ImageSets: Sendable {
 
   /// Other training and validation images, given by their indices in the list of all.
   private func selecting(_ first: [Int], validation second: [Int]) -> ImageSets {
-    let images = training.appending(validation).appending(test)
+    let images = all
     let end = training.count + validation.count
     let origin =
       origin ?? Origin(self, fold: 0, [.training: Array(0..<end), .test: Array(end..<images.count)])
@@ -148,10 +182,26 @@ extension ImageSets {
     return Array(first..<first + self[split].count)
   }
 
+  /// Returns the split of `original` that has the image at a position, and the index of the image in it.
+  package func location(of position: Int) -> (split: DatasetSplit, index: Int) {
+    var index = position
+    for split in [DatasetSplit.training, .validation] {
+      guard index >= original[split].count else { return (split, index) }
+      index -= original[split].count
+    }
+    return (.test, index)
+  }
+
+  /// Returns the image at a position, as a dataset of its own.
+  package func image(at position: Int) -> ImageDataset {
+    let (split, index) = location(of: position)
+    return original[split].subset([index])
+  }
+
   /// Returns the same selection of the images of other sets, whose splits are parts of one file.
   package func selected(from other: ImageSets) -> ImageSets {
     guard let origin else { return other }
-    let all = other.training.appending(other.validation).appending(other.test)
+    let all = other.all
     var sets = ImageSets(
       training: all.subset(positions(of: .training)), validation: all.subset(positions(of: .validation)),
       test: all.subset(positions(of: .test)))
@@ -162,10 +212,10 @@ extension ImageSets {
   /// Returns the original sets with other pixels and masks, in main memory.
   /// - Parameters:
   ///   - change: a text that identifies the change, from which the new digests are derived.
-  ///   - image: returns the image at a position with its new pixels and mask, given the old one.
+  ///   - image: returns the image at a position with its new pixels and mask. Called for each position in order.
   package func changingImages(
-    _ change: String, _ image: (_ position: Int, _ old: ImageDataset) -> ImageDataset
-  ) -> ImageSets {
+    _ change: String, _ image: (_ position: Int) throws -> ImageDataset
+  ) rethrows -> ImageSets {
     var file = Data()
     var splits: [SplitMetadata] = []
     for split in DatasetSplit.allCases {
@@ -173,7 +223,7 @@ extension ImageSets {
       var metadata = images.metadata
       metadata.digest = sha256([Array("\(images.digest) \(change)".utf8)])
       for (index, position) in original.positions(of: split).enumerated() {
-        let changed = image(position, images.subset([index]))
+        let changed = try image(position)
         metadata.intensityPositions[index] = file.count
         changed.intensities.slice(changed.valueRange(of: 0)).withUnsafeBytes { file.append(contentsOf: $0) }
         metadata.maskPositions[index] = file.count

@@ -22,13 +22,16 @@ package struct SplitMetadata: Codable, Sendable {
   /// `nil` if the dataset has no views. Empty texts stand for unknown views.
   package var viewNames: [String]?
 
+  /// `nil` if all images are used for every split.
+  package var uses: [ImageUses]?
+
   /// `nil` until it is computed.
   package var digest: String?
 
   package init(
     intensityPositions: [Int], maskPositions: [Int], classIndices: [Int], hasMask: [Bool], names: [String],
     groupIndices: [Int], foldIndices: [Int] = [], patientIndices: [Int] = [], patientNames: [String]? = nil,
-    viewNames: [String]? = nil
+    viewNames: [String]? = nil, uses: [ImageUses]? = nil
   ) {
     self.intensityPositions = intensityPositions
     self.maskPositions = maskPositions
@@ -40,6 +43,7 @@ package struct SplitMetadata: Codable, Sendable {
     self.patientIndices = patientIndices
     self.patientNames = patientNames
     self.viewNames = viewNames
+    self.uses = uses
   }
 
   func subset(_ indices: some Collection<Int>) -> SplitMetadata {
@@ -52,7 +56,7 @@ package struct SplitMetadata: Codable, Sendable {
       classIndices: selected(classIndices), hasMask: selected(hasMask), names: selected(names),
       groupIndices: selected(groupIndices), foldIndices: selected(foldIndices),
       patientIndices: selected(patientIndices), patientNames: patientNames.map(selected),
-      viewNames: viewNames.map(selected))
+      viewNames: viewNames.map(selected), uses: uses.map(selected))
   }
 
   func appending(_ other: SplitMetadata) -> SplitMetadata {
@@ -62,7 +66,7 @@ package struct SplitMetadata: Codable, Sendable {
       hasMask: hasMask + other.hasMask, names: names + other.names, groupIndices: groupIndices + other.groupIndices,
       foldIndices: foldIndices + other.foldIndices, patientIndices: patientIndices + other.patientIndices,
       patientNames: patientNames.map { $0 + (other.patientNames ?? []) },
-      viewNames: viewNames.map { $0 + (other.viewNames ?? []) })
+      viewNames: viewNames.map { $0 + (other.viewNames ?? []) }, uses: uses.map { $0 + (other.uses ?? []) })
   }
 
   /// - Parameter pixelsEnd: the position in the file before which all pixels must be.
@@ -75,7 +79,7 @@ package struct SplitMetadata: Codable, Sendable {
       areValid(maskPositions, size: format.pixelsPerImage)
     else { return false }
     let count = classIndices.count
-    guard hasMask.count == count, names.count == count,
+    guard hasMask.count == count, names.count == count, (uses?.count ?? count) == count,
       [patientNames, viewNames].allSatisfy({ ($0?.count ?? count) == count }),
       groupIndices.count == (format.groups == nil ? 0 : count),
       [foldIndices, patientIndices].allSatisfy({ $0.isEmpty || $0.count == count })
@@ -85,4 +89,27 @@ package struct SplitMetadata: Codable, Sendable {
       && groupIndices.allSatisfy { (0..<groupCount).contains($0) }
       && (foldIndices + patientIndices).allSatisfy { $0 >= 0 }
   }
+}
+
+/// The splits in which an image takes part. In a cross-validation, the fold of each image serves every split once.
+package struct ImageUses: OptionSet, Codable, Sendable {
+  package let rawValue: UInt8
+
+  package init(rawValue: UInt8) {
+    self.rawValue = rawValue
+  }
+
+  package init(_ split: DatasetSplit) {
+    self =
+      switch split {
+      case .training: .training
+      case .validation: .validation
+      case .test: .test
+      }
+  }
+
+  package static let training = ImageUses(rawValue: 1)
+  package static let validation = ImageUses(rawValue: 2)
+  package static let test = ImageUses(rawValue: 4)
+  package static let all: ImageUses = [.training, .validation, .test]
 }

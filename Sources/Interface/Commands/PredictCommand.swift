@@ -19,32 +19,30 @@ struct PredictCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "predict", abstract: "Classify images with a trained model, and show its heatmaps.",
     discussion: """
-      Uses the best model of a study, as 'heatsweep model export --best' does, or an ONNX file of any program. Prints \
-      a table, or writes it to a CSV or JSON file. Without images, uses the first test images of the study.
-
-      The probabilities of a study's model are calibrated on its validation images: of the images with a probability \
-      of 0.9, about nine of ten should be right if they are like those images.
-
-      If patients are known, from a table's column `patient` or from --patients, each is also classified by all \
-      of their images. Give the table a column `view` or `phase` if that of the training images had one.
-
-      Models with region pooling or a second pass also print the area of the region that they have found, and \
-      --heatmaps draws it.
-
+      Uses the mean of an arm's models: by default, of the arm that the report advises. Also reads a file that \
+      'heatsweep model export' wrote, or an ONNX file of any program. Prints a table, or writes it to a CSV or JSON \
+      file. Without images, uses the first test images of one of the study's models.
+      Probabilities are calibrated: of the images with a probability of 0.9, about nine of ten should be of that class \
+      if they are like the study's. The predicted class is the one above its threshold, which for a rare class is far \
+      below 0.5. 'disagreement' is the standard deviation of the probability among the models.
+      The slices of a volume are classified together, and so are the images of a patient who is known from a table's \
+      column `patient` or from --patients. Give the table a column `view` or `phase` if that of the training images \
+      had one. Models that look for a region also print its area, and --heatmaps draws it.
       Examples: heatsweep predict photos new/ --output predictions.csv
                 heatsweep predict results a.png --mask a-mask.png --heatmaps maps --method gradcam
-                heatsweep predict results slices.csv --arm baseline
-                heatsweep predict model.onnx new/ --classes benign,malignant
+                heatsweep predict results slices.csv --arm baseline --sensitivity 0.95
+                heatsweep predict model.onnx new/ --classes benign,malignant --preprocessing unit
       """)
 
   @Argument(
     help: .value(
-      "model", "The folder of images or the study file that was run, its output directory, or an ONNX file."),
+      "model", "The folder of images or the study file that was run, its output directory, or a model's file."),
     completion: .file())
   var model: String
 
   @Argument(
-    help: .value("images", "Image files, folders, and CSV tables with the columns image and, optionally, patient."),
+    help: .value(
+      "images", "Image files, folders, and CSV tables with the columns image, patient, view, slice and mask."),
     completion: .file())
   var images: [String] = []
 
@@ -69,31 +67,34 @@ struct PredictCommand: ParsableCommand {
   // Shells replace `*.png` by a list of files.
   @Option(
     parsing: .upToNextOption,
-    help: .value("file", "Masks of the images, in the same order, to measure how much of each heatmap is inside."),
+    help: .value(
+      "file", "Masks of the images, in the same order: to measure how much of each heatmap is inside, or to crop by."),
     completion: .file())
   var mask: [String] = []
 
   @Option(help: .value("regex", "Finds the patient in the path of an image (default: the study's field `patients`)."))
   var patients: String?
 
-  @Option(help: .value("names", "For an ONNX file that does not state its classes: their names, separated by commas."))
-  var classes: String?
+  @Option(help: .value("fraction", "For two classes: use the threshold for this sensitivity, such as 0.95."))
+  var sensitivity: Double?
 
   @Option(help: .value("n", "Number of test images, if no images are given.")) var count = 8
-
   @OptionGroup var choice: ModelChoice
+  @OptionGroup var file: ModelFileOptions
 
-  private var isONNX: Bool { model.lowercased().hasSuffix(".onnx") }
+  /// The number of files that are in memory at a time.
+  private static let chunkSize = 200
 
   func validate() throws {
     try requireOption("--count", count, in: 1...10_000)
-    if isONNX, images.isEmpty { throw ValidationError("expected image files or folders") }
-    if !isONNX, classes != nil { throw ValidationError("--classes: applies only to ONNX files") }
+    if let sensitivity, !(0.01...1).contains(sensitivity) {
+      throw ValidationError("--sensitivity: expected a number from 0.01 to 1, found \(sensitivity)")
+    }
     if let patients, (try? Regex(patients)) == nil {
       throw ValidationError("--patients: expected a regular expression, found '\(patients)'")
     }
-    if heatmaps == nil, !method.isEmpty || explainedClass != nil || !mask.isEmpty {
-      throw ValidationError("--method, --class and --mask apply to heatmaps; add --heatmaps FOLDER")
+    if heatmaps == nil, !method.isEmpty || explainedClass != nil {
+      throw ValidationError("--method and --class apply to heatmaps; add --heatmaps FOLDER")
     }
     guard let output, !["csv", "json"].contains(URL(filePath: output).pathExtension.lowercased()) else { return }
     throw ValidationError("--output: expected a file name that ends with .csv or .json, found '\(output)'")
@@ -101,199 +102,112 @@ struct PredictCommand: ParsableCommand {
 
   func run() throws {
     Threads.setCount(AvailableCores.count)
-    let (classifier, trial) = try loadClassifier()
-    var request = try heatmapRequest(for: classifier)
-    if let warning = classifier.warning { Logger.console.warning("\(warning)") }
-    guard images.isEmpty, mask.isEmpty, let trial else {
-      try classifyFiles(with: classifier, request)
+    if let pipeline = try file.pipeline(at: model) {
+      guard !images.isEmpty else { throw ValidationError("expected image files or folders") }
+      guard choice.isEmpty else { throw ValidationError("--trial, --arm and --experiment apply only to studies") }
+      try classifyFiles(with: try predictor(for: pipeline))
       return
     }
-    let test = try ImageSets(ImageSets.Source(of: trial), from: .standard()).test
-    request.hasLabels = true
-    let predictions = classifier.predictions(for: [test.subset(0..<min(count, test.count))], heatmaps: request)
-    let rows = try predictions.enumerated().map { index, prediction in
-      var row = try row(prediction, name: prediction.image.names.first ?? "test-\(index)", classifier.classes)
-      row.trueClass = prediction.image.className(of: 0)
-      row.patient = prediction.image.patientNames.first { !$0.isEmpty }
-      row.observation = PatientClassifier.Observation(
-        view: prediction.image.viewNames.first ?? "", headInput: prediction.headInput)
-      return row
-    }
-    try write(PredictionTable(rows, of: classifier), imageCount: rows.count)
-  }
-
-  /// Returns the model and, unless it is from an ONNX file, its trial.
-  private func loadClassifier() throws -> (Classifier, Trial?) {
-    guard !isONNX else {
-      do {
-        let names = classes?.split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces) }
-        return (try Classifier(onnx: URL(filePath: model), classes: names), nil)
-      } catch let error as NetworkError {
-        throw HeatsweepError("\(error)")
-      }
-    }
     let results = try StudyDirectory(ofStudy: model)
-    var model = try choice.load(from: results).model
-    // The mean of a cross-validation's models was trained on the test images of each.
-    if images.isEmpty { model = try results.model(of: model.record) }
-    if choice.trial == nil, choice.arm == nil, results.study.experiments.flatMap(\.arms).count > 1 {
-      let arm = model.record.trial.arm.name
-      Logger.console.info("using the arm \(arm), the best by validation images; --arm selects another")
+    let members = try choice.members(in: results)
+    guard images.isEmpty, mask.isEmpty else {
+      try classifyFiles(with: try predictor(for: results.pipeline(of: members)))
+      return
     }
-    return (Classifier(model.trained, temperature: model.temperature), model.record.trial)
+    // In a cross-validation, the other models have learned from the test images of each.
+    let trial = members[0].trial
+    let predictor = try predictor(for: results.pipeline(of: trial.fold == nil ? members : [members[0]]))
+    let test = try ImageSets(ImageSets.Source(of: trial), from: .standard()).test
+    // Whole patients, so that they are classified as in the study.
+    let first = 0..<min(count, test.count)
+    let shown =
+      test.hasPatients ? test.imagesByPatient.filter { first.contains($0[0]) }.joined().sorted() : Array(first)
+    let rows = try predictor.rows(for: test.subset(shown), hasLabels: true)
+    try write(PredictionTable(rows, classes: predictor.pipeline.classes))
   }
 
-  private func heatmapRequest(for classifier: Classifier) throws -> Classifier.HeatmapRequest {
-    guard heatmaps != nil else { return Classifier.HeatmapRequest() }
+  private func predictor(for trained: Pipeline) throws -> Predictor {
+    var pipeline = trained
+    if let sensitivity {
+      guard let adjusted = trained.withSensitivity(sensitivity) else {
+        throw HeatsweepError("--sensitivity: needs two classes, and a study or a .\(Pipeline.fileExtension) file")
+      }
+      pipeline = adjusted
+    }
+    guard mask.isEmpty || heatmaps != nil || pipeline.preprocessing.needsMasks else {
+      throw ValidationError("--mask applies to heatmaps; add --heatmaps FOLDER")
+    }
+    for warning in pipeline.warnings {
+      Logger.console.warning("\(warning)")
+    }
+    if let threshold = pipeline.operatingPoint.threshold, threshold != 0.5 {
+      Logger.console.info(
+        "\(pipeline.classes[1]) is predicted above a probability of \(String(format: "%.3g", threshold))")
+    }
+    var predictor = Predictor(pipeline: pipeline)
+    guard let heatmaps else { return predictor }
     let methods = method.isEmpty ? [.hirescam] : method.uniqued()
-    if let error = EvaluationPlan(methods: methods, slowMethodImages: 0).unsupportedMethod(of: classifier.network) {
+    let plan = EvaluationPlan(methods: methods, slowMethodImages: 0)
+    if let error = pipeline.models[0].branches.lazy.compactMap({ plan.unsupportedMethod(of: $0.network.network) }).first
+    {
       throw HeatsweepError("--method: \(error)")
     }
     let classIndex = try explainedClass.map { name in
-      guard let index = classifier.classes.firstIndex(of: name) else {
-        throw HeatsweepError("--class \(name): expected one of \(classifier.classes.joined(separator: ", "))")
+      guard let index = pipeline.classes.firstIndex(of: name) else {
+        throw HeatsweepError("--class \(name): expected one of \(pipeline.classes.joined(separator: ", "))")
       }
       return index
     }
-    return Classifier.HeatmapRequest(methods: methods, classIndex: classIndex)
-  }
-
-  private struct Input: Sendable {
-    let file: URL
-    var mask: URL?
-    var patient: String?
-
-    /// Empty if it is unknown.
-    var view = ""
-  }
-
-  private func inputs(_ preprocessing: Preprocessing) throws -> [Input] {
-    var inputs = try images.flatMap { path in
-      try path.lowercased().hasSuffix(".csv")
-        ? Self.inputs(inTable: path, preprocessing) : Preprocessing.imageFiles(at: [path]).map { Input(file: $0) }
-    }
-    guard mask.isEmpty || mask.count == inputs.count else {
-      throw HeatsweepError("--mask: expected one per image, found \(mask.count) for \(inputs.count)")
-    }
-    guard !inputs.isEmpty else { throw HeatsweepError("\(images.joined(separator: ", ")): contains no images") }
-    let rule = patients.map(PatientRule.pattern) ?? preprocessing.patientRule ?? .none
-    for (index, patient) in rule.patients(inPaths: inputs.map(\.file.relativePath)).enumerated() {
-      // A table's column takes precedence over the study's rule, but not over the option.
-      if let patient, patients != nil || inputs[index].patient == nil { inputs[index].patient = patient }
-      if !mask.isEmpty { inputs[index].mask = URL(filePath: mask[index]) }
-    }
-    return inputs
-  }
-
-  /// The table needs no labels. Its columns have their default names, or those in the table of the training images.
-  private static func inputs(inTable path: String, _ preprocessing: Preprocessing) throws -> [Input] {
-    let table = try CSVTable(path: path)
-
-    func index(of column: TableFormat.Column) -> Int? {
-      table.columns.firstIndex(of: preprocessing.name(of: column)) ?? table.columns.firstIndex(of: column.rawValue)
-    }
-
-    let imageColumn = try index(of: .image) ?? table.index(ofColumn: "image")
-    let patientColumn = index(of: .patient)
-    let viewColumn = index(of: .view) ?? table.columns.firstIndex(of: "phase")
-    let folder = path.lastIndex(of: "/").map { String(path[...$0]) } ?? ""
-    return table.rows.map { row in
-      let image = row.cells[imageColumn]
-      let patient = patientColumn.map { row.cells[$0] }
-      return Input(
-        file: URL(filePath: image.hasPrefix("/") ? image : folder + image), patient: patient == "" ? nil : patient,
-        view: viewColumn.map { row.cells[$0] } ?? "")
-    }
+    predictor.pictures = Predictor.Pictures(
+      writer: HeatmapWriter(directory: URL(filePath: heatmaps)), methods: methods, classIndex: classIndex)
+    return predictor
   }
 
   /// Classifies all files that can be read, and throws `ExitCode.failure` at the end if some cannot.
-  private func classifyFiles(with classifier: Classifier, _ request: Classifier.HeatmapRequest) throws {
-    let inputs = try inputs(classifier.preprocessing)
+  private func classifyFiles(with predictor: Predictor) throws {
+    let preprocessing = predictor.pipeline.preprocessing
+    var list = try ImageList(
+      paths: images, masks: mask, patients: patients.map(PatientRule.pattern), for: preprocessing)
+    guard list.count > 0 else { throw HeatsweepError("\(images.joined(separator: ", ")): contains no images") }
+    if heatmaps == nil, !preprocessing.needsMasks { list.removeMasks() }
     var rows: [PredictionTable.Row] = []
     var warnings: [String] = []
-    var failureCount = 0
+    var errors: [DatasetError] = []
+    var doneCount = 0
     let progress = ProgressLine()
-    // Few enough for frequent progress, and enough to read files in parallel.
-    let chunkSize = 40
-    for start in stride(from: 0, to: inputs.count, by: chunkSize) {
-      progress.update("image \(start)/\(inputs.count)")
-      let chunk = Array(inputs[start..<min(start + chunkSize, inputs.count)])
-      let results = Threads.map(chunk.count) { Self.read(chunk[$0], classifier.preprocessing) }
-      var datasets: [ImageDataset] = []
-      var sources: [Input] = []
-      for (input, result) in zip(chunk, results) {
-        do {
-          let (images, fileWarnings) = try result.get()
-          datasets.append(images)
-          sources += repeatElement(input, count: images.count)
-          warnings += fileWarnings
-        } catch {
-          failureCount += 1
-          progress.print("warning: \(error)")
-        }
+    for chunk in list.chunks(ofSize: Self.chunkSize) {
+      progress.update("image \(doneCount)/\(list.count)")
+      let new = try preprocessing.read(chunk)
+      errors += new.errors
+      warnings += [predictor.pipeline.models.viewWarning(for: new.images)].compactMap(\.self) + new.warnings
+      rows += try predictor.rows(for: new.images, hasLabels: false) { fraction in
+        progress.update("image \(doneCount + Int(fraction * Double(chunk.count)))/\(list.count)")
       }
-      for (prediction, input) in zip(classifier.predictions(for: datasets, heatmaps: request), sources) {
-        var row = try row(prediction, name: prediction.image.names[0], classifier.classes)
-        row.patient = input.patient
-        row.observation = PatientClassifier.Observation(view: input.view, headInput: prediction.headInput)
-        rows.append(row)
-      }
+      doneCount += chunk.count
     }
     progress.update(nil)
+    // One line is enough if the model cannot use any file for want of masks.
+    if rows.isEmpty, preprocessing.needsMasks, let error = errors.first { throw error }
+    for line in errors.map({ "\($0)" }) + list.omissions {
+      Logger.console.warning("\(line)")
+    }
     if let first = warnings.first {
       let others = warnings.count > 1 ? " (and \((warnings.count - 1).counted("more such warning")))" : ""
       Logger.console.warning("\(first)\(others)")
     }
-    try write(PredictionTable(rows, of: classifier), imageCount: rows.count)
-    guard failureCount > 0 else { return }
-    Logger.console.info("\(failureCount.counted("file")) of \(inputs.count) could not be read")
+    try write(PredictionTable(rows, classes: predictor.pipeline.classes))
+    guard !errors.isEmpty else { return }
+    Logger.console.info("\(errors.count.counted("file")) of \(list.count) could not be read")
     throw ExitCode.failure
   }
 
-  private static func read(
-    _ input: Input, _ preprocessing: Preprocessing
-  ) -> Result<(images: ImageDataset, warnings: [String]), any Error> {
-    Result {
-      var warnings: [String] = []
-      let images = try preprocessing.images(files: [input.file], masks: input.mask.map { [$0] } ?? []) {
-        warnings.append($0)
-      }
-      return (images, warnings)
-    }
-  }
-
-  /// Also writes the prediction's heatmaps.
-  private func row(_ prediction: Classifier.Prediction, name: String, _ classes: [String]) throws -> PredictionTable.Row
-  {
-    var row = PredictionTable.Row(
-      file: name, predicted: classes[prediction.classIndex],
-      probability: prediction.probabilities[prediction.classIndex],
-      probabilities: Dictionary(zip(classes, prediction.probabilities)) { first, _ in first })
-    row.regionArea = prediction.region?.area
-    guard let heatmaps else { return row }
-    let writer = HeatmapWriter(directory: URL(filePath: heatmaps))
-    row.regionPicture = try prediction.region.map { region in
-      try writer.write(region.probabilities, of: prediction.image, name: name, suffix: "region").overlay
-    }
-    row.heatmaps = try prediction.heatmaps.map { heatmap in
-      let files = try heatmap.values.map { values in
-        try writer.write(values, of: prediction.image, name: name, suffix: heatmap.method.rawValue)
-      }
-      return PredictionTable.Heatmap(
-        method: heatmap.method.rawValue, explained: classes[heatmap.classIndex], overlay: files?.overlay,
-        map: files?.array,
-        metrics: Dictionary(uniqueKeysWithValues: heatmap.metrics.map { ($0.key.rawValue, $0.value) }))
-    }
-    return row
-  }
-
-  private func write(_ table: PredictionTable, imageCount: Int) throws {
+  private func write(_ table: PredictionTable) throws {
     guard let output else {
       print(table.text)
       return
     }
     try DurableFile.write(output.lowercased().hasSuffix(".json") ? table.json() : Data(table.csv.utf8), to: output)
-    print("\(output): \(imageCount.counted("image"))")
+    print("\(output): \(table.rows.count.counted("image"))")
   }
 }
 

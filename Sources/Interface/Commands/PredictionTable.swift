@@ -1,7 +1,7 @@
 import Documents
 import Files
 import Foundation
-import Training
+import Statistics
 
 /// The output of `heatsweep predict`: a row per image, with the names of the columns in `images.csv`.
 struct PredictionTable {
@@ -17,11 +17,11 @@ struct PredictionTable {
     let probability: Double
 
     let probabilities: [String: Double]
+    /// The standard deviation of `probability` among the models; `nil` for a single model.
+    let disagreement: Double?
+
     var heatmaps: [Heatmap] = []
     var patient: String?
-
-    /// What the classifier of patients takes. Not written.
-    var observation: PatientClassifier.Observation?
 
     /// The fraction of the image that the predicted region covers, 0 if none was found; `nil` unless the model predicts
     /// regions.
@@ -34,9 +34,30 @@ struct PredictionTable {
     var patientPredicted: String?
 
     var patientProbability: Double?
+    var patientDisagreement: Double?
+
+    /// - Parameter decisions: one per model.
+    init(file: String, _ decisions: [Decision], classes: [String]) {
+      let mean = Decision(meanOf: decisions)
+      self.file = file
+      predicted = classes[mean.classIndex]
+      probability = Double(mean.probabilities[mean.classIndex])
+      probabilities = Dictionary(zip(classes, mean.probabilities.map(Double.init))) { first, _ in first }
+      disagreement = decisions.disagreement(about: mean.classIndex)
+    }
+
+    /// - Parameter decisions: one per model.
+    mutating func setPatient(_ name: String, _ decisions: [Decision], classes: [String]) {
+      let mean = Decision(meanOf: decisions)
+      patient = name
+      patientPredicted = classes[mean.classIndex]
+      patientProbability = Double(mean.probabilities[mean.classIndex])
+      patientDisagreement = decisions.disagreement(about: mean.classIndex)
+    }
 
     enum CodingKeys: String, CodingKey {
-      case file, predicted, probability, probabilities, heatmaps, patient
+      case file, predicted, probability, probabilities, disagreement, heatmaps, patient
+      case patientDisagreement = "patient_disagreement"
       case trueClass = "class"
       case regionArea = "region_area"
       case regionPicture = "region"
@@ -60,24 +81,11 @@ struct PredictionTable {
   }
 
   private let classes: [String]
-  private var rows: [Row]
+  let rows: [Row]
 
-  /// Adds the predictions for the patients of the rows.
-  init(_ rows: [Row], of classifier: Classifier) {
-    let classes = classifier.classes
+  init(_ rows: [Row], classes: [String]) {
     self.classes = classes
     self.rows = rows
-    for (patient, members) in Dictionary(grouping: rows.indices, by: { rows[$0].patient }) where patient != nil {
-      let means = classes.map { name in
-        members.reduce(0) { $0 + rows[$1].probabilities[name, default: 0] } / Double(members.count)
-      }
-      let probabilities = classifier.probabilities(ofPatient: members.compactMap { rows[$0].observation }) ?? means
-      let best = probabilities.indices.max { probabilities[$0] < probabilities[$1] } ?? 0
-      for index in members {
-        self.rows[index].patientPredicted = classes[best]
-        self.rows[index].patientProbability = probabilities[best]
-      }
-    }
   }
 
   func json() throws -> Data {
@@ -98,8 +106,10 @@ struct PredictionTable {
     ]
     columns += classes.map { name in ("probability_\(name)", { "\($0.probabilities[name, default: 0])" }) }
     columns += [
+      ("disagreement", { $0.disagreement.map { "\($0)" } }),
       ("patient", \.patient), ("patient_predicted", \.patientPredicted),
       ("patient_probability", { $0.patientProbability.map { "\($0)" } }),
+      ("patient_disagreement", { $0.patientDisagreement.map { "\($0)" } }),
       ("heatmap", { $0.heatmaps.first?.overlay ?? "" }),
       ("region_area", { $0.regionArea.map { "\($0)" } }), ("region", \.regionPicture),
     ]
@@ -122,19 +132,33 @@ struct PredictionTable {
 
     let images = cells([
       ("file", \.file), ("class", \.trueClass), ("predicted", \.predicted),
-      ("probability", { rounded($0.probability) }),
+      ("probability", { rounded($0.probability) }), ("disagreement", { rounded($0.disagreement) }),
       ("region", { $0.regionArea.map(Self.text(ofArea:)) }),
       ("heatmap inside the mask", { rounded($0.heatmaps.first?.metrics["inside"]) }),
       ("heatmap", { $0.heatmaps.first.map { $0.overlay ?? "empty" } }),
     ])
-    let patients = rows.compactMap(\.patient).uniqued().map { patient in
-      let members = rows.filter { $0.patient == patient }
-      return [
-        patient, members[0].patientPredicted ?? "", rounded(members[0].patientProbability) ?? "", "\(members.count)",
+    let byPatient = Dictionary(grouping: rows, by: \.patient)
+    let hasDisagreement = rows.contains { $0.patientDisagreement != nil }
+    let patients = rows.compactMap(\.patient).uniqued().compactMap { patient -> [String]? in
+      guard let members = byPatient[patient] else { return nil }
+      let first = members[0]
+      let texts = [
+        patient, first.patientPredicted, rounded(first.patientProbability), rounded(first.patientDisagreement),
       ]
+      return texts.compactMap(\.self) + ["\(members.count)"]
     }
-    let header = ["patient", "predicted", "probability", "images"]
+    let header = ["patient", "predicted", "probability"] + (hasDisagreement ? ["disagreement"] : []) + ["images"]
     let tables = [images] + (patients.isEmpty ? [] : [[header] + patients])
     return tables.map { TextTable($0, textColumns: 2).description }.joined(separator: "\n\n")
+  }
+}
+
+extension [Decision] {
+  /// Returns the standard deviation of the probability of a class; `nil` for a single decision.
+  fileprivate func disagreement(about classIndex: Int) -> Double? {
+    guard count > 1 else { return nil }
+    let values = map { Double($0.probabilities[classIndex]) }
+    let mean = values.reduce(0, +) / Double(count)
+    return (values.reduce(0) { $0 + ($1 - mean) * ($1 - mean) } / Double(count - 1)).squareRoot()
   }
 }

@@ -1,17 +1,13 @@
 import ArgumentParser
 import Cluster
-import Datasets
 import Documents
 import Files
 import Foundation
-import Kernels
 import Logging
-import Networks
 import Processes
 import Report
 import Studies
 import StudyRuns
-import Training
 
 struct ReportCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -37,75 +33,6 @@ struct ReportCommand: ParsableCommand {
 }
 
 extension StudyReport.Format: ExpressibleByArgument {}
-
-struct TestCommand: ParsableCommand {
-  static let configuration = CommandConfiguration(
-    commandName: "test", abstract: "Test all models of a study on an external test set.",
-    discussion: """
-      Test images that were split from the same collection contain the same shortcuts. Images from another hospital, \
-      camera or year show how good models are. They need the same classes: a folder per class, or a table.
-
-      The report's verdict is then based on these images. For an ONNX file, which may be from another program, the \
-      metrics are printed.
-
-      Examples: heatsweep test photos new-photos
-                heatsweep test network.onnx new-photos
-      """)
-
-  @Argument(
-    help: .value(
-      "study", "Output directory of the study, or its study file or folder of images. Or a network as an ONNX file."),
-    completion: .directory)
-  var study: String
-
-  @Argument(help: .value("folder", "Folder of new images, or a table."), completion: .directory) var folder: String
-
-  @OptionGroup var patterns: PatternOptions
-
-  private var dataset: ExternalDataset {
-    ExternalDataset(path: folder, filePattern: patterns.files, labelPattern: patterns.labels)
-  }
-
-  func run() throws {
-    Threads.setCount(AvailableCores.count)
-    guard !study.lowercased().hasSuffix(".onnx") else {
-      try testNetwork()
-      return
-    }
-    let results = try StudyDirectory(ofStudy: study)
-    try results.test(on: dataset) { Logger.console.warning("\($0)") }
-    let (report, file, _) = try results.writeReport()
-    print(report.summary(directory: results.url.relativePath).joined(separator: "\n"))
-    print("\nreport: \(file.path)")
-  }
-
-  private func testNetwork() throws {
-    let classifier: Classifier
-    do {
-      classifier = try Classifier(
-        onnx: URL(filePath: study),
-        classes: DatasetSurvey(folder: folder, filePattern: patterns.files, labelPattern: patterns.labels).classes)
-    } catch let error as NetworkError {
-      throw HeatsweepError("\(error)")
-    }
-    let (metrics, counts) = try classifier.metrics(on: dataset) { Logger.console.warning("\($0)") }
-    guard let metrics else { throw HeatsweepError("\(study): the outputs are not finite") }
-    print(zip(classifier.classes, counts).map { "\($1) of \($0)" }.joined(separator: ", "))
-    let positive = classifier.classes.count == 2 ? " (\(classifier.classes[1]))" : ""
-    let rows = Metric.Quantity.predictionQuantities.compactMap { quantity -> [String]? in
-      guard let estimate = metrics.overall[quantity] else { return nil }
-
-      func text(_ value: Double) -> String {
-        String(format: "%.3f", value)
-      }
-
-      let interval = estimate.interval.map { "\(text($0.lower)) to \(text($0.upper))" }
-      let name = Metric(quantity).name + ([.sensitivity, .auroc, .averagePrecision].contains(quantity) ? positive : "")
-      return [name, text(estimate.value), interval ?? ""]
-    }
-    print(TextTable([["metric", "value", "95 % interval"]] + rows))
-  }
-}
 
 struct StatusCommand: ParsableCommand {
   static let configuration = CommandConfiguration(

@@ -203,31 +203,36 @@ extension StudyDirectory {
     }
     if let advice = ImportedNetwork.exportAdvice(for: path) { throw HeatsweepError("\(path): \(advice)") }
 
-    // Not resolved, since the files that the study names may be missing.
-    let name = try isFolder.boolValue ? StudyDraft.name(of: url) : StudyFile(path: path).unresolved.name
-    let output = Self.defaultURL(study: name)
-    guard Self.containsStudy(output) else {
-      throw HeatsweepError(
-        "\(path): has no trained model in \(output.relativePath); to train some, run: heatsweep run \(path.shellWord)")
+    guard !isFolder.boolValue else {
+      self = try Self.study(ofFolder: path)
+      return
     }
+    // Not resolved, since the files that the study names may be missing.
+    let output = Self.defaultURL(study: try StudyFile(path: path).unresolved.name)
+    guard Self.containsStudy(output) else { throw Self.missingStudyError(path, in: output.relativePath) }
     try self.init(output)
   }
-}
 
-/// The options that choose a trained model of a study.
-struct ModelChoice: ParsableArguments {
-  @Option(help: .value("id", "ID or number of a trained trial, as in results.csv.")) var trial: String?
+  /// Returns the study in the current directory whose images are in a folder. Folders with the same name have studies
+  /// such as `scans` and `scans-2`, of which the first that fits is taken.
+  private static func study(ofFolder path: String) throws -> StudyDirectory {
+    let folder = URL(filePath: path).resolvingSymlinksInPath().pathComponents
+    let name = StudyDraft.name(of: URL(filePath: path))
+    let prefix = defaultURL(study: String(name.prefix(36))).relativePath
+    let names = ((try? FileManager.default.contentsOfDirectory(atPath: ".")) ?? []).filter { $0.hasPrefix(prefix) }
+    for output in names.sorted().map({ URL(filePath: $0) }) where containsStudy(output) {
+      // Only the study that the folder's name stands for has to be readable.
+      let isNamesake = output.relativePath == defaultURL(study: name).relativePath
+      guard let results = isNamesake ? try StudyDirectory(output) : try? StudyDirectory(output) else { continue }
+      let sources = results.study.experiments.compactMap { $0.source.customDataset?.settings.source.path }
+      if sources.contains(where: { URL(filePath: $0).resolvingSymlinksInPath().pathComponents.starts(with: folder) }) {
+        return results
+      }
+    }
+    throw missingStudyError(path, in: "the current directory")
+  }
 
-  @Option(help: .value("name", "Use the best model of this arm.")) var arm: String?
-
-  @Option(help: .value("name", "Use the best model of this experiment.")) var experiment: String?
-
-  /// The model of `--trial`. Without this option, the best model, with the record and epoch by which it was chosen.
-  func load(
-    from results: StudyDirectory
-  ) throws -> (model: StudyDirectory.Model, best: (record: TrialRecord, epoch: EpochResult)?) {
-    if let trial { return (try results.model(of: results.trainedTrial(trial)), nil) }
-    let best = try results.bestTrial(experiment: experiment, arm: arm)
-    return (try results.meanModel(of: best.record), best)
+  private static func missingStudyError(_ path: String, in place: String) -> HeatsweepError {
+    HeatsweepError("\(path): has no trained model in \(place); to train some, run: heatsweep run \(path.shellWord)")
   }
 }

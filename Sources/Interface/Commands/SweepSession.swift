@@ -237,7 +237,7 @@ struct SweepSession {
     for dataset in results.dueExternalTests {
       // The study is complete without these tests, which can be repeated.
       do {
-        try results.test(on: dataset) { Logger.console.warning("\($0)") }
+        try results.test(on: dataset, datasets: studyRun.datasets) { Logger.console.warning("\($0)") }
       } catch {
         Logger.console.warning("\(error)")
       }

@@ -54,11 +54,13 @@ package struct StudyReport: Sendable {
   /// Whether pending trials are still being trained, so that there is no verdict yet.
   let isInterim: Bool
 
-  /// - Parameter records: one per trial, in any order; trials without a record count as pending.
+  /// - Parameters:
+  ///   - records: one per trial, in any order; trials without a record count as pending.
+  ///   - caveats: sentences about results that could not be read.
   package init(
     study: Study, studyText: String, analysisPlan: AnalysisPlan? = nil, records: [TrialRecord],
     images: [ExampleImage], examples: [ExampleMap], regions: [RegionExample] = [], datasets: [DatasetRecord] = [],
-    externalTests: [ExternalTest] = [],
+    externalTests: [ExternalTest] = [], caveats: [String] = [],
     versions: SoftwareVersions, resamples: Int = 10_000, isContinuing: Bool = false
   ) {
     self.study = study
@@ -72,7 +74,7 @@ package struct StudyReport: Sendable {
     dataWarnings = datasets.warnings
     self.versions = versions
     isInterim = isContinuing && analysis.counts.pending > 0
-    remarks = makeRemarks()
+    remarks = caveats.map { Remark(kind: .caveat, text: $0) } + makeRemarks()
   }
 
   /// Writes `results.csv`, `images.csv` (if there are metrics per image), `summary.json`, the report and its figures
@@ -84,7 +86,9 @@ package struct StudyReport: Sendable {
       try DurableFile.write(Data(text.utf8), to: directory.appending(path: name).path)
     }
 
-    try write(ResultsTable(analysis.records, external: testSets.external).csv, to: "results.csv")
+    try write(
+      ResultsTable(analysis.records, external: testSets.external.filter { !$0.imageCounts.isEmpty }).csv,
+      to: "results.csv")
     let images = ImageTable(analysis.records, testSets: testSets)
     if !images.isEmpty {
       try DurableFile.write(to: directory.appending(path: "images.csv").path) { append in

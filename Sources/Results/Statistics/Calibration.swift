@@ -1,54 +1,90 @@
 import Foundation
 
-/// Returns the temperature by which logits are divided to calibrate the probabilities of a classifier (Guo et al.,
-/// 2017): that with the highest likelihood of the true classes; 1 without images or with logits that are not finite.
-///
-/// The labels are smoothed as in Platt's method, so that a classifier without errors on a few images stays uncertain.
-/// - Parameter logits: images x classes.
-package func calibrationTemperature(logits: [Float], classes: [Int]) -> Double {
-  guard !classes.isEmpty, logits.allSatisfy(\.isFinite) else { return 1 }
-  let classCount = logits.count / classes.count
-  guard classCount > 1 else { return 1 }
-  let otherClass = 1 / (Double(classes.count) + 2) / Double(classCount - 1)
+/// Turns the logits of a classifier into probabilities that match the frequencies of the classes: a common slope and an
+/// intercept per class. For two classes, this is Platt scaling (Platt, 1999).
+package struct Calibration: Codable, Sendable, Equatable {
+  /// Positive, so that the order of the predictions, and with it the AUROC, stays the same.
+  package let slope: Double
 
-  /// The first and second derivative of the loss with respect to the factor of the logits. The loss is convex.
-  func derivatives(at factor: Double) -> (first: Double, second: Double) {
-    var first = 0.0
-    var second = 0.0
-    for (image, trueClass) in classes.enumerated() {
-      let row = logits[image * classCount..<(image + 1) * classCount].map(Double.init)
-      let maximum = row.max() ?? 0
-      var total = 0.0
-      var mean = 0.0
-      var square = 0.0
-      var target = 0.0
-      for (index, logit) in row.enumerated() {
-        let weight = exp(factor * (logit - maximum))
-        total += weight
-        mean += weight * logit
-        square += weight * logit * logit
-        target += logit * (index == trueClass ? 1 - otherClass * Double(classCount - 1) : otherClass)
+  /// One per class.
+  package let intercepts: [Double]
+
+  /// For standardized logits. It is reached if they say nothing about the held-out observations.
+  private static let minSlope = 0.02
+
+  /// Creates a calibration without intercepts. By default, it changes nothing.
+  package init(classCount: Int, slope: Double = 1) {
+    self.slope = slope
+    intercepts = Array(repeating: 0, count: classCount)
+  }
+
+  /// Finds the calibration with the highest likelihood of the true classes. The labels are smoothed as in Platt's
+  /// method, so that a classifier without errors on a few observations stays uncertain.
+  /// - Parameters:
+  ///   - logits: a row of finite numbers per observation, which the classifier was not trained on; at least one row.
+  ///   - classes: the true class of each.
+  package init(logits: [[Float]], classes: [Int]) {
+    let classCount = logits[0].count
+    let (rows, means, scale) = Self.standardized(logits)
+    let targets = Self.smoothedLabels(classes, classCount: classCount)
+
+    /// The values are the logarithm of the slope above its minimum, followed by the intercepts.
+    func loss(_ values: [Float]) -> LBFGS.Evaluation {
+      let excess = exp(Double(values[0]))
+      var loss = 0.0
+      var gradient = [Double](repeating: 0, count: values.count)
+      for (row, trueClass) in zip(rows, classes) {
+        let scaled = row.indices.map { (Self.minSlope + excess) * row[$0] + Double(values[1 + $0]) }
+        for (index, logarithm) in logSoftmax(scaled).enumerated() {
+          let target = index == trueClass ? targets[trueClass].own : targets[trueClass].other
+          let error = exp(logarithm) - target
+          loss -= target * logarithm
+          gradient[0] += error * row[index] * excess
+          gradient[1 + index] += error
+        }
       }
-      first += mean / total - target
-      second += square / total - mean / total * mean / total
+      let count = Double(rows.count)
+      return (Float(loss / count), gradient.map { Float($0 / count) })
     }
-    return (first, second)
+
+    let solution = LBFGS.minimum(from: Array(repeating: 0, count: 1 + classCount), maxIterations: 100, of: loss)
+    let slope = (Self.minSlope + exp(Double(solution[0]))) / scale
+    self.slope = slope
+    intercepts = zip(solution.dropFirst(), means).map { Double($0) - slope * $1 }
   }
 
-  var low = 0.02
-  var high = 50.0
-  var factor = 1.0
-  for _ in 0..<60 where high / low > 1.000_1 {
-    let (first, second) = derivatives(at: factor)
-    if first > 0 {
-      high = factor
-    } else {
-      low = factor
-    }
-    let newton = factor - first / second
-    let next = newton > low && newton < high ? newton : (low * high).squareRoot()
-    if abs(next - factor) < 1e-6 * factor { return 1 / next }
-    factor = next
+  /// Returns the calibrated probability of each class.
+  package func probabilities(_ logits: [Float]) -> [Float] {
+    logSoftmax(zip(logits, intercepts).map { slope * Double($0) + $1 }).map { Float(exp($0)) }
   }
-  return 1 / factor
+
+  /// Returns the logits minus the mean of their class and that of their row, divided by their root mean square.
+  private static func standardized(_ logits: [[Float]]) -> (rows: [[Double]], means: [Double], scale: Double) {
+    let means = logits[0].indices.map { index in logits.reduce(0) { $0 + Double($1[index]) } / Double(logits.count) }
+    let rows = logits.map { row -> [Double] in
+      let deviations = zip(row, means).map { Double($0) - $1 }
+      let mean = deviations.reduce(0, +) / Double(deviations.count)
+      return deviations.map { $0 - mean }
+    }
+    let meanSquare = rows.joined().reduce(0) { $0 + $1 * $1 } / Double(rows.count * means.count)
+    // Equal logits have no scale.
+    let scale = meanSquare > 1e-18 ? meanSquare.squareRoot() : 1
+    return (rows.map { row in row.map { $0 / scale } }, means, scale)
+  }
+
+  /// Returns for each true class its own target probability, and that of each other class.
+  private static func smoothedLabels(_ classes: [Int], classCount: Int) -> [(own: Double, other: Double)] {
+    var counts = [Double](repeating: 0, count: classCount)
+    for index in classes {
+      counts[index] += 1
+    }
+    return counts.map { (own: ($0 + 1) / ($0 + 2), other: 1 / ($0 + 2) / Double(max(classCount - 1, 1))) }
+  }
+}
+
+/// Returns the logarithms of the probabilities that some logits stand for.
+func logSoftmax(_ logits: [Double]) -> [Double] {
+  let maximum = logits.max() ?? 0
+  let normalizer = maximum + log(logits.reduce(0) { $0 + exp($1 - maximum) })
+  return logits.map { $0 - normalizer }
 }

@@ -61,19 +61,30 @@ package struct ClassifierPredictions: Sendable {
     return falsePositiveRates.indices.map { index in curves.reduce(0) { $0 + $1[index] } / Double(curves.count) }
   }
 
+  /// Returns the predictions for some of the observations; `nil` if there are none.
+  package func subset(_ indices: [Int]) -> ClassifierPredictions? {
+    ClassifierPredictions(
+      classCount: classCount, trueClasses: indices.map { trueClasses[$0] },
+      predictedClasses: indices.map { predictedClasses[$0] },
+      probabilities: indices.flatMap { probabilities[$0 * classCount..<($0 + 1) * classCount] })
+  }
+
   /// Returns one prediction per patient, from the mean probabilities of the patient's observations, and the number of
   /// each patient. Returns `nil` if the observations of a patient have different classes.
-  package func pooled(byPatient patients: [Int]) -> (predictions: ClassifierPredictions, patients: [Int])? {
+  /// - Parameter operatingPoint: `nil` to predict the most probable class.
+  package func pooled(
+    byPatient patients: [Int], operatingPoint: OperatingPoint? = nil
+  ) -> (predictions: ClassifierPredictions, patients: [Int])? {
     let groups = Dictionary(grouping: trueClasses.indices) { patients[$0] }.sorted { $0.key < $1.key }
     guard groups.allSatisfy({ Set($0.value.map { trueClasses[$0] }).count == 1 }) else { return nil }
     let means = groups.map { _, members in
       (0..<classCount).map { classIndex in
-        members.reduce(0) { $0 + probabilities[$1 * classCount + classIndex] } / Float(members.count)
+        Float(members.reduce(0) { $0 + Double(probabilities[$1 * classCount + classIndex]) } / Double(members.count))
       }
     }
-    let likeliestClasses = means.map { mean in mean.indices.max { mean[$0] < mean[$1] } ?? 0 }
     let predictions = ClassifierPredictions(
-      classCount: classCount, trueClasses: groups.map { trueClasses[$0.value[0]] }, predictedClasses: likeliestClasses,
+      classCount: classCount, trueClasses: groups.map { trueClasses[$0.value[0]] },
+      predictedClasses: means.map((operatingPoint ?? OperatingPoint(classCount: classCount)).predictedClass),
       probabilities: means.flatMap(\.self))
     return predictions.map { ($0, groups.map(\.key)) }
   }
@@ -148,5 +159,24 @@ package struct ClassifierPredictions: Sendable {
     let count = Double(scores.count)
     let value = scores.reduce(0, +) / count
     return LinearizedMetric(value: value, influences: scores.map { ($0 - value) / count })
+  }
+}
+
+extension ClassifierPredictions {
+  /// Returns the predictions of several classifiers together, as `Decision.init(meanOf:)` makes them, and their rule;
+  /// `nil` without observations, or if a probability is not finite.
+  /// - Parameter classifiers: at least one, each with probabilities of the shape observations x classes.
+  package static func mean(
+    of classifiers: [(probabilities: [Float], operatingPoint: OperatingPoint)], trueClasses: [Int]
+  ) -> (predictions: ClassifierPredictions, operatingPoint: OperatingPoint)? {
+    let classCount = classifiers[0].operatingPoint.cutoffs.count
+    let decisions = trueClasses.indices.map { index in
+      let range = index * classCount..<(index + 1) * classCount
+      return Decision(meanOf: classifiers.map { Decision(probabilities: Array($0[range]), operatingPoint: $1) })
+    }
+    let predictions = ClassifierPredictions(
+      classCount: classCount, trueClasses: trueClasses, predictedClasses: decisions.map(\.classIndex),
+      probabilities: decisions.flatMap(\.probabilities))
+    return predictions.map { ($0, decisions[0].operatingPoint) }
   }
 }

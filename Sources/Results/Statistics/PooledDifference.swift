@@ -9,6 +9,13 @@ package struct ModelScores: Sendable {
   /// The number of independent patients, or images, on which any of the models was tested.
   package var patientCount: Int
 
+  /// The most independent observations that the metric can be worth, such as the number of positives for a
+  /// sensitivity; `nil` if every patient counts.
+  package var maxEffectiveCount: Int?
+
+  /// Whether all models that learn from the same images are identical, so that replicates add nothing.
+  package var areDeterministic = false
+
   package init(byReplicate: [Int: LinearizedMetric], foldCount: Int?, patientCount: Int) {
     self.byReplicate = byReplicate
     self.foldCount = foldCount

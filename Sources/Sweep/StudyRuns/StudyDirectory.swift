@@ -1,15 +1,11 @@
 import Cluster
 import Coordination
-import Datasets
 import Documents
 import Files
 import Foundation
-import Images
-import Networks
 import Processes
 import Report
 import Studies
-import Training
 
 /// A study's output directory: the study and the results of its trials. Commands, dashboard and report read it through
 /// this type. `StudyWatcher` finds later changes.
@@ -136,6 +132,7 @@ package struct StudyDirectory: Sendable {
     format: StudyReport.Format = .html
   ) throws -> (report: StudyReport, file: URL, warnings: [String]) {
     // The summary has no images, so they need not be read.
+    let externalTests = externalTests
     let examples =
       format == .json
       ? nil : ModelExamples(records: records, study: study, models: modelsDirectory, externalTests: externalTests)
@@ -148,11 +145,13 @@ package struct StudyDirectory: Sendable {
   package func report(examples: ModelExamples?) -> StudyReport {
     StudyReport(
       study: study, studyText: stored.sweep.studyText,
-      analysisPlan: try? JSONDecoder().decode(AnalysisPlan.self, from: stored.sweep.analysisPlan), records: records,
+      analysisPlan: analysisPlan, records: records,
       images: examples?.images ?? [], examples: examples?.maps ?? [], regions: examples?.regions ?? [],
-      datasets: datasets, externalTests: externalTests,
+      datasets: datasets, externalTests: externalTests, caveats: [externalFileProblem].compactMap(\.self),
       versions: .current, isContinuing: stored.isRunning || stored.trials.contains { $0.state == .otherShard })
   }
+
+  var analysisPlan: AnalysisPlan? { try? JSONDecoder().decode(AnalysisPlan.self, from: stored.sweep.analysisPlan) }
 
   static let datasetsFileName = "datasets.json"
 
@@ -188,149 +187,6 @@ package struct StudyDirectory: Sendable {
     }
     return record
   }
-
-  /// The included model with the highest `EpochResult.selectionAccuracy`, which is measured on validation images, and
-  /// that epoch.
-  /// - Parameter experiment: `nil` if the study has only one, or only one with this arm.
-  package func bestTrial(experiment: String?, arm: String?) throws -> (record: TrialRecord, epoch: EpochResult) {
-    func check(_ option: String, _ name: String?, among names: [String]) throws {
-      guard let name, !names.contains(name) else { return }
-      let message = "\(url.path): has no \(option) '\(name)'; it has \(Set(names).sorted().joined(separator: ", "))"
-      throw HeatsweepError(message + SpellingSuggestion.text(for: name, among: names))
-    }
-
-    try check("experiment", experiment, among: study.experiments.map(\.name))
-    let chosen = study.experiments.filter { experiment == nil || $0.name == experiment }
-    try check("arm", arm, among: chosen.flatMap(\.arms).map(\.name))
-    let experiments = chosen.filter { experiment in arm == nil || experiment.arms.contains { $0.name == arm } }
-    guard experiments.count == 1 else {
-      throw HeatsweepError(
-        "\(url.path): models of different experiments are not comparable; choose one with --experiment: "
-          + experiments.map(\.name).joined(separator: ", "))
-    }
-    let models = records.filter { record in
-      record.isIncluded && record.trial.experiment.name == experiments[0].name
-        && (arm == nil || record.trial.arm.name == arm)
-    }
-    // If the masks do not allow a reliable estimate of the robust accuracy, models are compared by their accuracy.
-    let hasDoubt = models.contains { record in
-      record.result?.robustness?.doubt != nil || record.result?.selectedEpoch?.robustAccuracy == nil
-    }
-    let candidates = models.compactMap { record -> (record: TrialRecord, epoch: EpochResult)? in
-      guard var epoch = record.result?.selectedEpoch else { return nil }
-      if hasDoubt { epoch.robustAccuracy = nil }
-      return (record: record, epoch: epoch)
-    }
-    guard let best = candidates.max(by: { $0.epoch.isWorse(than: $1.epoch) }) else {
-      throw HeatsweepError("\(url.path): no trained model is included in the comparisons; choose one with --trial")
-    }
-    return best
-  }
-
-  /// A trained model, ready to classify images.
-  package struct Model {
-    package let record: TrialRecord
-    package let trained: TrainedModel
-
-    /// See `calibrationTemperature`.
-    package let temperature: Double
-
-    /// The number of models of which this is the mean.
-    package let count: Int
-  }
-
-  /// Throws `WeightsError` if the weights file is damaged.
-  package func model(of record: TrialRecord) throws -> Model {
-    try mean(of: [record])
-  }
-
-  /// The best model of an arm, or the mean of the arm's models if they differ only in the last layer: it knows all
-  /// images of a cross-validation.
-  package func meanModel(of best: TrialRecord) throws -> Model {
-    let trial = best.trial
-    let headLayers = Set(trial.network.headParameterNames.map { $0.prefix { $0 != "/" } })
-    let predictsRegions = trial.arm.mitigations.contains(where: \.type.predictsRegions)
-    guard trial.weights != nil, trial.arm.trainableLayers == .head, headLayers.count == 1, !predictsRegions else {
-      return try model(of: best)
-    }
-    let others = records.included(experiment: trial.experiment.name, arm: trial.arm.name)
-      .filter { $0.trial.id != trial.id }
-    return try mean(of: [best] + others)
-  }
-
-  private func mean(of records: [TrialRecord]) throws -> Model {
-    let models = try records.map { try TrainedModel($0.trial, weights: weightsFile(of: $0.trial)) }
-    var mean = models[0]
-    mean.parameters = .mean(of: models.map(\.parameters), for: mean.network.headParameterNames)
-    let temperatures = records.map { $0.result?.selectedEpoch?.temperature ?? 1 }
-    return Model(
-      record: records[0], trained: mean,
-      temperature: temperatures.reduce(0, +) / Double(records.count), count: records.count)
-  }
-
-  static let externalFileName = "external.json"
-
-  /// The results of `test(on:warn:)`, oldest first; empty if there are none.
-  package var externalTests: [ExternalTest] {
-    let data = try? Data(contentsOf: url.appending(path: Self.externalFileName))
-    return data.flatMap { try? JSONDecoder().decode([ExternalTest].self, from: $0) } ?? []
-  }
-
-  /// The external test sets of the study file, and the others that some models have not been tested on.
-  package var dueExternalTests: [ExternalDataset] {
-    let ids = records.filter(\.isIncluded).map(\.trial.id)
-    let incomplete = externalTests.filter { test in ids.contains { test.metrics[$0] == nil } }
-    let others = incomplete.compactMap(\.dataset).filter { !study.external.contains(where: $0.hasSameImages) }
-    return study.external + others
-  }
-
-  /// Returns the last components of a path: as few as distinguish it from other test sets that still exist. The
-  /// pattern that selects its files follows them.
-  private func nameOfTestSet(_ dataset: ExternalDataset) -> String {
-    let location = URL(fileURLWithPath: dataset.path)
-    let selection = dataset.filePattern.map { " \($0.text)" } ?? ""
-    let others = externalTests.filter { test in
-      guard let other = test.dataset, !other.hasSameImages(as: dataset) else { return false }
-      return FileManager.default.fileExists(atPath: other.path)
-    }
-    // Tables of different datasets often have the same name, so that of their folder is added.
-    let counts = (location.hasDirectoryPath ? 1 : 2)..<max(location.pathComponents.count, 2)
-    let names = counts.map { location.pathComponents.suffix($0).joined(separator: "/") + selection }
-    return names.first { name in !others.contains { $0.name == name } } ?? location.path + selection
-  }
-
-  /// Tests all models that are included in comparisons on other images. The results replace earlier ones on the same
-  /// images.
-  package func test(on dataset: ExternalDataset, warn: (String) -> Void) throws {
-    let dataset = dataset.withAbsolutePath
-    let earlier = externalTests.first { $0.dataset?.hasSameImages(as: dataset) == true }
-    let name = earlier?.name ?? nameOfTestSet(dataset)
-    var test = ExternalTest(name: name)
-    test.dataset = dataset
-    for experiment in study.experiments {
-      let models = records.filter { $0.isIncluded && $0.trial.experiment.name == experiment.name }
-      guard let first = models.first else { continue }
-      let images = try first.trial.experiment.source.preprocessing.labeledImages(of: dataset, warn: warn)
-      let trained = try models.map { try TrainedModel($0.trial, weights: weightsFile(of: $0.trial)) }
-      let predictions = ModelPredictions.all(of: trained, for: images)
-      let lacksViews = zip(trained, predictions).contains {
-        $0.patientClassifier != nil && $1.patientProbabilities == nil
-      }
-      if lacksViews {
-        warn(
-          """
-          \(test.name): some patients have none of the views of the training images, so that patients are classified \
-          by the mean probabilities of their images; name the views in a column `view`
-          """)
-      }
-      try test.add(predictions, of: models.map(\.trial), to: experiment, on: images)
-    }
-    guard !test.metrics.isEmpty else {
-      throw HeatsweepError("\(url.path): no trained model is included in the comparisons")
-    }
-    let tests = externalTests.filter { $0.name != name } + [test]
-    try DurableFile.write(try JSONEncoder.stable.encode(tests), to: url.appending(path: Self.externalFileName).path)
-  }
 }
 
 extension TrialRecord {
@@ -357,25 +213,4 @@ extension TrialRecord {
 
 extension Study {
   fileprivate var hasSweptArms: Bool { experiments.flatMap(\.arms).contains { $0.sweep != nil } }
-}
-
-extension ExternalTest {
-  /// Adds the predictions of an experiment's models, in the order of their trials.
-  fileprivate mutating func add(
-    _ all: [ModelPredictions], of trials: [Trial], to experiment: Experiment, on images: ImageDataset
-  ) throws {
-    let byID = Dictionary(uniqueKeysWithValues: zip(trials.map(\.id), all))
-    add(byID.mapValues(\.probabilities), of: experiment, on: TestImages(images), trueClasses: images.classIndices)
-    predictions?[experiment.name]?.patientProbabilities = byID.compactMapValues(\.patientProbabilities)
-    var overlaps = regionOverlaps ?? [:]
-    var examples = regionExamples ?? [:]
-    var shownArms: Set<String> = []
-    for (trial, predictions) in zip(trials, all) where !predictions.regionMaps.isEmpty {
-      overlaps[trial.id] = RegionOverlap(predictions.regionMaps, of: images)
-      guard shownArms.insert(trial.arm.name).inserted else { continue }
-      examples[trial.id] = try TrialExamples(regions: predictions.regionMaps, of: images).encoded(format: images.format)
-    }
-    regionOverlaps = overlaps
-    regionExamples = examples
-  }
 }

@@ -60,11 +60,11 @@ package struct StudyEdit {
 
     package let message: String
 
-    static let outdatedHeatmaps = Conflict(
+    static let outdatedVersion = Conflict(
       changes: ["the version of heatsweep"],
       message: """
-        the study was started by a version of heatsweep that placed heatmaps differently, and its results cannot be \
-        mixed with new ones; run the study file with another --output, or finish it with that version
+        the study was started by a version of heatsweep whose models are evaluated differently, and its results cannot \
+        be mixed with new ones; run the study file with another --output, or finish it with that version
         """)
   }
 
@@ -102,7 +102,7 @@ package struct StudyEdit {
       return result.test == nil ? nil : Evaluation(trial: trial, storedNumber: number, result: result)
     }
     let finished = stored.allTrials.first { $0.result != nil }
-    if let finished, try Trial(payload: finished.plan.payload).experiment.isOutdated { throw Conflict.outdatedHeatmaps }
+    if let finished, try Trial(payload: finished.plan.payload).experiment.isOutdated { throw Conflict.outdatedVersion }
     if let conflict = try Self.conflict(matching.conflicts) { throw conflict }
   }
 

@@ -21,7 +21,7 @@ package struct StudyRun: Sendable {
   let trials: [Trial]
 
   /// Provides the images for workers on other machines.
-  private let datasets: DatasetStore
+  package let datasets: DatasetStore
 
   /// Whether the study is resumed with files at other paths than the stored ones.
   private(set) var hasMovedFiles = false
@@ -61,7 +61,7 @@ package struct StudyRun: Sendable {
     let results = try StudyDirectory(directory)
     var study = results.study
     guard !study.experiments.contains(where: \.isOutdated) else {
-      throw HeatsweepError("\(directory.path): \(StudyEdit.Conflict.outdatedHeatmaps.message)")
+      throw HeatsweepError("\(directory.path): \(StudyEdit.Conflict.outdatedVersion.message)")
     }
     // These paths are relative to the study file, whose location is unknown.
     study.external = []

@@ -6,7 +6,7 @@ import Training
 
 /// Measures how many predictions depend on a cue, by exchanging it between test images.
 package struct CueMeasurement {
-  private let ensemble: ModelEnsemble
+  private let modelCount: Int
   private let images: ImageDataset
   private let seed: UInt64
   private let interventions: RegionInterventions
@@ -18,12 +18,12 @@ package struct CueMeasurement {
   private let donors: [Int?]
 
   /// - Parameter images: test images.
-  package init(_ ensemble: ModelEnsemble, images: ImageDataset, seed: UInt64) {
-    self.ensemble = ensemble
+  package init(_ models: [TrainedModel], images: ImageDataset, seed: UInt64) throws {
+    modelCount = models.count
     self.images = images
     self.seed = seed
-    interventions = RegionInterventions(ensemble, images: images)
-    original = ensemble.predictions(count: images.count) { images.pixels(of: $0, for: ensemble.network) }
+    interventions = RegionInterventions(models, images: images)
+    original = try Predictions.all(of: models, for: BatchedImages(images)).map { $0.images.map(\.classIndex) }
     donors = (0..<images.count).map { image in
       var random = RandomGenerator(seed: RandomGenerator.derive(seed, "donor", "\(image)"))
       return Self.randomImage(images.classIndices, otherThan: image, &random) { _ in true }
@@ -55,13 +55,13 @@ package struct CueMeasurement {
       return Double(ofClass.count { regions[$0].contains(true) }) / Double(max(ofClass.count, 1))
     }
     return CueEffect(
-      imageCount: images.count, modelCount: ensemble.models.count, frequencies: frequencies, exchanged: exchanged,
+      imageCount: images.count, modelCount: modelCount, frequencies: frequencies, exchanged: exchanged,
       elsewhere: elsewhere, removed: try rate(removed), added: try added(regions, marked))
   }
 
   private func rate(_ values: [Double]) throws -> CueEffect.Rate {
     func estimate(_ rates: [Double]) throws -> Estimate {
-      try clusteredRate(rates, trialsPerCluster: ensemble.models.count)
+      try clusteredRate(rates, trialsPerCluster: modelCount)
     }
 
     let overall = try estimate(values)
@@ -100,12 +100,12 @@ package struct CueMeasurement {
     _ changed: [Int], to targets: [Int?]? = nil, _ change: (_ image: Int) -> RegionInterventions.Change
   ) throws -> [Double] {
     var fractions = [Double](repeating: 0, count: images.count)
-    let predictions = try interventions.logits(of: changed) { [change($0)] }.map { $0.map(\.indexOfMaximum) }
+    let predictions = try interventions.decisions(on: changed) { [change($0)] }.map { $0.map(\.classIndex) }
     for (predictions, original) in zip(predictions, original) {
       for (prediction, image) in zip(predictions, changed) {
         let target = targets.flatMap { $0[image] } ?? prediction
         guard prediction != original[image], prediction == target else { continue }
-        fractions[image] += 1 / Double(ensemble.models.count)
+        fractions[image] += 1 / Double(modelCount)
       }
     }
     return fractions.map { min($0, 1) }

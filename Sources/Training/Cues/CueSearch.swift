@@ -25,20 +25,20 @@ package struct CueSearch {
   private let report: (String) -> Void
 
   /// - Parameters:
-  ///   - ensemble: models that were trained on these images.
+  ///   - models: those that were trained on these images.
   ///   - groups: those of the patches of all images.
   package init(
-    _ sets: ImageSets, _ ensemble: ModelEnsemble, _ groups: PatchGroups, seed: UInt64,
+    _ sets: ImageSets, _ models: [TrainedModel], _ groups: PatchGroups, seed: UInt64,
     report: @escaping (String) -> Void = { _ in }
-  ) {
+  ) throws {
     self.sets = sets
     self.groups = groups
     self.report = report
     // Classes alternate, so that the first images include all of them. Fewer are tested with large networks.
-    let count = Int(Self.operations / Double(max(1, ensemble.operationsPerImage * Self.testsPerImage)))
+    let count = Int(Self.operations / Double(max(1, models.operationsPerImage * Self.testsPerImage)))
     let limitedCount = min(max(count, Self.minImages), Self.maxImages)
     images = sets.test.subset(0..<min(sets.test.count, limitedCount))
-    measurement = CueMeasurement(ensemble, images: images, seed: seed)
+    measurement = try CueMeasurement(models, images: images, seed: seed)
   }
 
   /// How much better than guessing the models are, from 0 to 1. Weak models say little about what better ones depend
@@ -67,6 +67,19 @@ package struct CueSearch {
       var cue = cue
       cue.number = firstNumber + index
       return cue
+    }
+  }
+}
+
+extension [TrainedModel] {
+  /// The multiplications and additions for an image and all models, of which frozen layers count once.
+  fileprivate var operationsPerImage: Int {
+    enumerated().reduce(0) { sum, element in
+      let costs = element.element.branches.flatMap { branch in
+        let first = element.offset == 0 ? 0 : branch.network.lastFrozenLayer + 1
+        return branch.network.network.layers[first...].map(\.multiplyAccumulates)
+      }
+      return sum + costs.reduce(0, +)
     }
   }
 }

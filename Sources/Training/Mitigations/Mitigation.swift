@@ -124,31 +124,21 @@ package protocol UntrainedModel {
   /// With the head that the mitigations need.
   var network: Network { get }
 
-  /// The network with its own head.
-  var backbone: Network { get }
-
   var isPretrained: Bool { get }
 
-  var images: ImageSets { get }
+  /// The test images, after the steps so far. They may only serve to choose a locator that has not seen them.
+  var testImages: ImageDataset { get }
 
-  /// The same for all trials of an experiment.
-  var imageSeed: UInt64 { get }
-
-  /// Returns the initial parameters of a network that begins with the backbone's layers.
-  func initialParameters(of network: Network) -> Parameters
-
-  /// Returns what the locator of such a network takes for some images, batch x rows x columns x channels.
-  /// - Parameter positions: see `ImageSets.positions(of:)`.
-  func locatorInputs(of network: Network, at positions: [Int]) throws -> Tensor
+  /// Returns a locator on the initial layers of the network, which is fitted to the masks of the images after the steps
+  /// so far. On pretrained layers, all folds and arms share it.
+  /// - Parameter maskFraction: see `MitigationSettings.maskFraction`.
+  func locator(maskFraction: Double?) throws -> RegionLocator
 
   /// Replaces initial parameters of `network`, by their names.
   mutating func setInitialWeights(_ weights: [String: Tensor])
 
-  /// Replaces each image by its `RegionCrop`.
-  /// - Parameters:
-  ///   - maps: one for each position in the dataset.
-  ///   - locator: the one that has found the regions of the test images, and is saved with the model.
-  mutating func cropImages(to maps: [RegionMap], locator: RegionLocator)
+  /// Applies a step to all images, and stores it with the model.
+  mutating func add(_ step: any ImageStep) throws
 }
 
 /// A model whose training has ended.

@@ -10,7 +10,9 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
   package static let allCases = builtIn + registry.elements
 
   private static let builtIn: [MitigationKind] =
-    namedLosses.map(MitigationKind.init) + [.regionPooling, .secondPass, .backgroundExchange, .lastLayerRetraining]
+    namedLosses.map(MitigationKind.init) + [
+      .regionEnsemble, .regionPooling, .secondPass, .backgroundExchange, .lastLayerRetraining,
+    ]
 
   /// In study files, such as `right_reasons`.
   package let name: String
@@ -40,8 +42,11 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
   /// Whether the model has a locator, which predicts the regions of the masks.
   package var predictsRegions = false
 
-  /// Whether the network sees crops, which a locator on the pretrained network chooses.
-  package var cropsImages = false
+  /// Whether the mitigation adds an `ImageStep`, which it fits with the pretrained network.
+  package var addsStep = false
+
+  /// The mitigations that take the place of this one, each in a branch of the model; empty for a single branch.
+  package var branches: [MitigationKind] = []
 
   /// The default of the field `fill`; `nil` if the mitigation has no such field.
   package var defaultFill: RegionFill?

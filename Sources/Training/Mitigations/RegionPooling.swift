@@ -26,9 +26,11 @@ struct RegionPooling: Mitigation {
     let network = model.network
     // Random features change too much in the first steps for a fit to be of use.
     guard model.isPretrained || !trainsLocator(of: network) else { return }
-    let samples = model.locatorSamples(of: .training, in: model.images, fraction: settings.maskFraction)
-    let fit = LocatorFit(network: network, regions: MaskRegions(model.images.training.format))
-    model.setInitialWeights(try fit.weights(for: samples, of: model))
+    let locator = try model.locator(maskFraction: settings.maskFraction)
+    let member = locator.unseenMembers(for: model.testImages.fingerprint(of: 0))[0]
+    let parameters = locator.networks[member].parameters
+    model.setInitialWeights(
+      Dictionary(uniqueKeysWithValues: Network.locatorParameterNames.map { ($0, parameters[$0]) }))
   }
 
   func lossTerm(for network: Network, masks: MitigationMasks) -> Objective.WeightedLoss? {

@@ -35,16 +35,19 @@ package struct Checkpoints {
     return checkpoint.url.lastPathComponent
   }
 
-  /// Saves a checkpoint of a finished training, from which the model is evaluated again.
+  /// Saves a checkpoint of a finished training, from which the model is evaluated again. A head that was refitted has
+  /// seen the validation images, and so starts from the beginning, which takes seconds.
   package func save(_ result: TrialResult, of trial: Trial) throws -> String {
     let weights = directory.appendingPathComponent(TrialResult.weightsFileName)
-    let trial = result.hyperparameters.map(trial.applying) ?? trial
-    var state = TrainingState(of: trial)
-    state.parameters = try trial.parameters(contentsOf: weights)
-    state.optimizer.state.steps = trial.stepCount
+    let whole = result.hyperparameters.map(trial.applying) ?? trial
+    let branch = whole.branches[0]
+    var state = TrainingState(of: branch)
+    guard branch.arm.refit != true else { return try save(state, of: branch) }
+    state.parameters = try whole.parameters(contentsOf: weights)
+    state.optimizer.state.steps = branch.stepCount
     state.epochs = result.epochs
     state.trainingSeconds = result.trainingSeconds
-    return try save(state, of: trial)
+    return try save(state, of: branch)
   }
 
   /// The latest usable training state; `nil` if there is none. Unusable files get the extension `damaged`.

@@ -4,84 +4,113 @@ import Mitigations
 import Networks
 import Studies
 
-/// The initial weights and the images of a trial, which mitigations may change before the first epoch.
+/// The initial weights, the steps and the images of a branch, which mitigations may change before the first epoch.
 struct ModelPreparation {
   private let trial: Trial
   private let featureCache: FeatureCache
-  private let progress: FeatureCache.ProgressHandler
+  private let features: StoredFeatures
 
   /// What the network sees.
   private(set) var trialImages: TrialImages
 
   private(set) var weights: PretrainedWeights?
-
-  /// `nil` unless `trialImages` are crops.
-  private(set) var firstPass: FirstPass?
+  private(set) var steps: [any ImageStep] = []
 
   /// Calls the hooks of the trial's mitigations.
+  /// - Parameter trial: one of `Trial.branches`.
   init(
     _ trial: Trial, images: TrialImages, pretrained weights: PretrainedWeights?, featureCache: FeatureCache,
-    progress: @escaping FeatureCache.ProgressHandler
+    features: StoredFeatures
   ) throws {
     self.trial = trial
     self.featureCache = featureCache
-    self.progress = progress
+    self.features = features
     self.weights = weights
     trialImages = images
     for mitigation in trial.arm.mitigations {
       try mitigation.implementation.willBeginTraining(&self)
     }
   }
+
+  /// Returns what the network sees of some sets that were selected from the dataset.
+  func images(of sets: ImageSets) -> ImageSets {
+    steps.isEmpty ? sets : sets.selected(from: trialImages.sets.original)
+  }
+
+  /// Returns the preparation of the images that the model as a whole takes.
+  func withoutSteps(of images: TrialImages) -> ModelPreparation {
+    var preparation = self
+    preparation.trialImages = images
+    preparation.steps = []
+    return preparation
+  }
+
+  /// Returns the branch with trained weights.
+  func branch(with parameters: Parameters) -> Branch {
+    // If all layers are trained, the features of `trial.network` save running them again for heatmaps.
+    let network = trial.arm.trainableLayers == .all ? trial.network : trial.trainedNetwork
+    let lastFrozenLayer =
+      switch trial.arm.trainableLayers {
+      case .all: Network.imagesIndex
+      case .from: network.featureLayerIndex
+      case .head: network.headInputIndex
+      }
+    return Branch(steps: steps, network: FittedNetwork(network, parameters, lastFrozenLayer: lastFrozenLayer))
+  }
+
+  /// Returns the fit of a locator on the layers of the experiment's network.
+  /// - Parameter areFrozen: whether the weights are the initial ones, whose outputs are stored.
+  /// - Throws: `NetworkError` if no layer has several cells.
+  func locatorFit(weights: PretrainedWeights?, areFrozen: Bool, maskFraction: Double?) throws -> LocatorFit {
+    let sets = trialImages.sets
+    let network = try trial.backbone.locating(regionCount: MaskRegions(sets.training.format).count)
+    let fitted = FittedNetwork(
+      network, network.initialParameters(seed: trial.weightSeed, pretrained: weights),
+      lastFrozenLayer: (areFrozen ? network.locatorInputIndex : nil) ?? Network.imagesIndex)
+    return LocatorFit(fitted, sets: sets, maskFraction: maskFraction, seed: trial.imageSeed) { [features, steps] in
+      try features.batch(at: $0, of: sets, after: steps)
+    }
+  }
 }
 
 extension ModelPreparation: UntrainedModel {
   var network: Network { trial.trainedNetwork }
-
-  var backbone: Network { trial.experiment.network }
-
   var isPretrained: Bool { trial.weights != nil }
+  var testImages: ImageDataset { trialImages.test }
 
-  var images: ImageSets { trialImages.sets }
+  func locator(maskFraction: Double?) throws -> RegionLocator {
+    func fit() throws -> LocatorFit {
+      try locatorFit(weights: weights, areFrozen: true, maskFraction: maskFraction)
+    }
 
-  var imageSeed: UInt64 { trial.imageSeed }
-
-  func initialParameters(of network: Network) -> Parameters {
-    network.initialParameters(seed: trial.weightSeed, pretrained: weights)
-  }
-
-  func locatorInputs(of network: Network, at positions: [Int]) throws -> Tensor {
-    // As if only the head were trained, so that all arms share the features.
-    var frozen = network
-    frozen.firstTrainedLayerIndex = nil
-    return try featureCache.locatorInputs(
-      at: positions, in: trialImages, network: frozen, parameters: initialParameters(of: frozen),
-      isShared: isPretrained, progress: progress)
+    guard let file = trial.weights else { return try fit().locator() }
+    let backbone = trial.backbone
+    let key = [
+      "locator", backbone.identity, "\(backbone.featureLayerIndex)", file.digest, trialImages.sets.original.digest,
+      "\(trial.imageSeed) \(maskFraction ?? 1)",
+    ]
+    return try featureCache.shared(key.joined(separator: " ")) { try fit().crossFittedLocator() }
   }
 
   mutating func setInitialWeights(_ others: [String: Tensor]) {
     weights = (weights ?? PretrainedWeights([:])).adding(others)
   }
 
-  mutating func cropImages(to maps: [RegionMap], locator: RegionLocator) {
-    let cropped = images.changingImages("crop \(RegionMap.digest(of: maps))") { position, image in
-      RegionCrop(maps[position]).apply(to: image)
+  mutating func add(_ step: any ImageStep) throws {
+    let sets = trialImages.sets.original
+    let count = DatasetSplit.allCases.reduce(0) { $0 + sets[$1].count }
+    let changed = try featureCache.shared("\(sets.digest) \(step.identity)") {
+      var pending: ArraySlice<ChangedImage> = []
+      return try sets.changingImages(step.identity) { position in
+        if pending.isEmpty {
+          let positions = Array(position..<min(position + ImageBatch.size, count))
+          pending = try features.batch(at: positions, of: sets, after: steps).changes(by: step)[...]
+        }
+        return pending.removeFirst().image()
+      }
     }
-    firstPass = FirstPass(locator: locator, images: images, maps: maps)
-    trialImages = trialImages.selected(from: cropped)
-  }
-}
-
-/// What the first pass of a model has seen and found, if its network sees only crops.
-struct FirstPass {
-  let locator: RegionLocator
-
-  /// Before they were cropped.
-  let images: ImageSets
-
-  /// One for each position in the dataset.
-  let maps: [RegionMap]
-
-  subscript(split: DatasetSplit) -> ModelInput.Uncropped {
-    ModelInput.Uncropped(images: images[split], maps: images.positions(of: split).map { maps[$0] }, locator: locator)
+    steps.append(step)
+    trialImages = trialImages.selected(from: changed)
+    features.add(trialImages, after: steps)
   }
 }

@@ -19,7 +19,8 @@ extension ClassificationLossKind {
 extension Arm {
   var newOptimizer: any Optimizer {
     switch optimizer {
-    case .adam, .adamw: Adam(weightDecay: weightDecay ?? 0)
+    // A solved head takes no steps.
+    case .adam, .adamw, .lbfgs: Adam(weightDecay: weightDecay ?? 0)
     case .sgd: SGD(weightDecay: weightDecay ?? 0)
     }
   }

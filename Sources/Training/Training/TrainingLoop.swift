@@ -2,8 +2,8 @@ import Autodiff
 import Foundation
 import Images
 import Kernels
+import Mitigations
 import Networks
-import Statistics
 import Studies
 
 /// Trains a model for the remaining epochs of its state, and validates it after each.
@@ -24,8 +24,8 @@ struct TrainingLoop {
 
   var checkpointInterval: Duration = .seconds(30)
 
-  /// `nil` unless `images` are crops.
-  var firstPass: FirstPass?
+  /// Returns the robust accuracy on the validation images for some weights; `nil` if it is not measured.
+  var robustAccuracy: (Parameters) throws -> Double? = { _ in nil }
 
   init(trial: Trial, images: TrialImages, featureCache: FeatureCache, isCancelled: @escaping () -> Bool) {
     self.trial = trial
@@ -51,8 +51,13 @@ struct TrainingLoop {
     // A resumed run may need no training images.
     guard !trial.arm.isComplete(after: state.epochs) else { return }
     let training = try input(.training, &state, needsHeatmaps: trial.trainsOnHeatmaps)
-    let step = TrainingStep(trial: trial, network: network, images: images, input: training)
     let validation = try input(.validation, &state, needsHeatmaps: trial.trainsOnHeatmaps)
+    guard !trial.arm.isSolved else {
+      try solve(&state, training, validation: validation)
+      try save(state)
+      return
+    }
+    let step = TrainingStep(trial: trial, network: network, images: images, input: training)
     while !trial.arm.isComplete(after: state.epochs) {
       try trainEpoch(&state, step, validation: validation)
       try save(state)
@@ -60,15 +65,7 @@ struct TrainingLoop {
   }
 
   /// The images of a split, with the outputs of frozen layers if these are the same in every epoch.
-  func input(_ split: DatasetSplit, _ state: inout TrainingState, needsHeatmaps: Bool) throws -> ModelInput {
-    var input = try networkInput(split, &state, needsHeatmaps: needsHeatmaps)
-    input.uncropped = firstPass?[split]
-    return input
-  }
-
-  private func networkInput(
-    _ split: DatasetSplit, _ state: inout TrainingState, needsHeatmaps: Bool
-  ) throws -> ModelInput {
+  private func input(_ split: DatasetSplit, _ state: inout TrainingState, needsHeatmaps: Bool) throws -> ModelInput {
     guard trial.hasConstantFeatures else { return images.input(split) }
     let start = ContinuousClock.now
     defer { state.featureSeconds += (ContinuousClock.now - start) / .seconds(1) }
@@ -80,8 +77,8 @@ struct TrainingLoop {
     }
 
     let isShared = trial.weights != nil
-    let forHead = !needsHeatmaps && trial.arm.trainableLayers == .head
-    guard forHead && split == .training && trial.storesChangedImages else {
+    let forHead = !needsHeatmaps && trial.arm.trainableLayers == .head && network.hasSmallHeadInput
+    guard split == .training && trial.storesChangedImages else {
       let features = try featureCache.features(
         of: split, in: images, network: network, parameters: state.parameters, isShared: isShared, forHead: forHead,
         progress: progress)
@@ -89,9 +86,30 @@ struct TrainingLoop {
     }
     let (source, indices) = TrainingStep.changedImages(for: trial, network: network, images: images)
     let features = try featureCache.features(
-      of: source, in: images, network: network, parameters: state.parameters, isShared: isShared, forHead: true,
+      of: source, in: images, network: network, parameters: state.parameters, isShared: isShared, forHead: forHead,
       progress: progress)
     return images.input(split, features: features.selecting(indices))
+  }
+
+  /// Finds the best weights of a linear head, which counts as the only epoch.
+  private func solve(_ state: inout TrainingState, _ training: ModelInput, validation: ModelInput) throws {
+    let start = ContinuousClock.now
+    let classes = images.training.classIndices
+    let classWeights = trial.arm.classWeights?.values(classIndices: classes, classCount: network.classCount)
+    let inputs = try training.headInputs(of: network, state.parameters)
+    let regression = LogisticRegression(
+      inputs: inputs, classes: Array(repeatElement(classes, count: training.versionCount).joined()),
+      classWeights: classWeights ?? Array(repeating: 1, count: network.classCount), independentCount: classes.count)
+    for (name, value) in zip(network.headParameterNames, [regression.kernel, regression.bias]) {
+      state.parameters[name] = value
+    }
+    try checkWeights(state)
+    let result = try evaluator.validate(state.parameters, training)
+    var progress = EpochProgress(random: state.random)
+    progress.lossSum = result.loss * Double(classes.count)
+    progress.correctCount = Int((result.accuracy * Double(classes.count)).rounded())
+    state.epochs.append(try validate(state, validation, after: progress))
+    state.trainingSeconds += (ContinuousClock.now - start) / .seconds(1)
   }
 
   /// Trains for one epoch, or the rest of an interrupted one, and validates the model.
@@ -186,16 +204,6 @@ struct TrainingLoop {
     guard areFinite else { throw Divergence(reason: "a weight is not finite after epoch \(state.epochs.count + 1)") }
   }
 
-  /// Whether the best model of an arm is chosen by its robust accuracy, which takes long to measure.
-  private var comparesModelsByRobustness: Bool {
-    // These must not depend on `evaluation`, which is no part of a trial's identity.
-    if trial.experiment.minSelectionAccuracy != nil || trial.arm.learningRate.isChosenBySearch { return true }
-    return trial.experiment.evaluation.skipsRobustness != true && RelatedObjects.doubt(about: originalImages) == nil
-  }
-
-  /// The images that the model as a whole takes.
-  var originalImages: ImageSets { firstPass?.images ?? images.sets }
-
   /// The result of an epoch whose batches are completed.
   private func validate(
     _ state: TrainingState, _ input: ModelInput, after progress: EpochProgress
@@ -203,13 +211,7 @@ struct TrainingLoop {
     let parameters = state.evaluatedParameters
     let number = state.epochs.count + 1
     let result = try evaluator.validate(parameters, input)
-    var robustAccuracy: Double?
-    if trial.arm.comparesEpochs || (number == trial.arm.epochs && comparesModelsByRobustness) {
-      let test = RobustnessTest(
-        evaluator, parameters, on: input.originalImages, logits: result.logits, seed: trial.imageSeed,
-        firstPass: input.uncropped?.locator)
-      robustAccuracy = try test?.withMisleadingRegions().accuracy
-    }
+    let robustAccuracy = trial.arm.comparesEpochs && result.loss.isFinite ? try robustAccuracy(parameters) : nil
     try DefaultDevice.current?.throwPendingError()
     // Large finite weights may still overflow in the forward pass.
     guard result.loss.isFinite else {
@@ -220,8 +222,7 @@ struct TrainingLoop {
       trainingLoss: progress.lossSum / imageCount, trainingAccuracy: Double(progress.correctCount) / imageCount,
       validationLoss: result.loss, validationAccuracy: result.accuracy,
       balancedAccuracy: result.balancedAccuracy == result.accuracy ? nil : result.balancedAccuracy,
-      robustAccuracy: robustAccuracy, gradientNorms: progress.gradientNorms,
-      temperature: calibrationTemperature(logits: result.logits, classes: input.images.classIndices))
+      robustAccuracy: robustAccuracy, gradientNorms: progress.gradientNorms)
   }
 }
 

@@ -3,41 +3,39 @@ import Mitigations
 import Networks
 import Studies
 
-/// A model in training, and the loop that trains it.
+/// A branch of a model in training, and the loop that trains it.
 struct TrainingRun {
+  let preparation: ModelPreparation
   let loop: TrainingLoop
-  let pretrained: PretrainedWeights?
   var state: TrainingState
   let reportWarning: (String) -> Void
 
-  /// Trains the model for its remaining epochs. Then, if the validation results choose nothing, trains a new head on
-  /// the training and validation images, as scikit-learn does after a cross-validation.
+  /// Trains the branch for its remaining epochs, and lets the mitigations change it.
   mutating func train() throws {
     try loop.run(&state)
-    guard loop.trial.refitsHead else { return }
-    try replaceHead(by: loop.with(loop.trial, images: loop.images.sets.trainingWithValidation))
+    for mitigation in loop.trial.arm.mitigations {
+      try mitigation.implementation.didEndTraining(&self)
+    }
   }
 
-  /// Returns a classifier of the patients of the training and validation images; `nil` if the trial needs none.
-  mutating func trainPatientClassifier() throws -> PatientClassifier? {
-    guard loop.trial.hasMitigatedHeadInputs, PatientClassifier.isNeeded(for: loop.images.training) else { return nil }
-    let patientLoop = loop.with(loop.trial, images: loop.images.sets.trainingWithValidation)
-    let input = try patientLoop.input(.training, &state, needsHeatmaps: false)
-    let rows = try loop.evaluator.headInputs(input, state.bestParameters ?? state.evaluatedParameters)
-    return PatientClassifier(trainedOn: input.images, headInputs: rows, classWeights: loop.trial.arm.classWeights)
+  /// The branch with the weights that the training has kept.
+  var branch: Branch { preparation.branch(with: state.bestParameters ?? state.evaluatedParameters) }
+
+  /// Returns the branch with a new head, which is trained on other images of the dataset.
+  mutating func branch(refittedTo sets: ImageSets) throws -> Branch {
+    let images = preparation.images(of: sets.withoutUnselectedSlices)
+    return preparation.branch(with: try parameters(withHeadBy: loop.with(loop.trial, images: images)))
   }
 
   /// Trains a head from its initial weights. That takes seconds, so an interrupted trial begins it again.
-  private mutating func replaceHead(by headLoop: TrainingLoop) throws {
-    var headState = TrainingState(of: headLoop.trial, pretrained: pretrained)
+  private mutating func parameters(withHeadBy headLoop: TrainingLoop) throws -> Parameters {
+    var headState = TrainingState(of: headLoop.trial, pretrained: preparation.weights)
     let initialHead = loop.network.headParameterNames.map { ($0, headState.parameters[$0]) }
     let trained = state.bestParameters ?? state.evaluatedParameters
     headState.parameters = trained.replacing(Dictionary(uniqueKeysWithValues: initialHead))
     try headLoop.run(&headState)
-    state.parameters = headState.evaluatedParameters
-    state.average = nil
-    state.bestParameters = nil
     state.trainingSeconds += headState.trainingSeconds
+    return headState.evaluatedParameters
   }
 }
 
@@ -61,7 +59,9 @@ extension TrainingRun: RetrainableModel {
     // Shared features are computed for the whole dataset, others only for these images.
     let training = images.training
     let sets = sharesFeatures ? images : ImageSets(training: training, validation: training, test: training)
-    try replaceHead(by: loop.with(headTrial, images: sets))
+    state.parameters = try parameters(withHeadBy: loop.with(headTrial, images: sets))
+    state.average = nil
+    state.bestParameters = nil
   }
 
   func warn(_ message: String) {

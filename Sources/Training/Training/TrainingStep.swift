@@ -41,7 +41,7 @@ struct TrainingStep {
     augmentation = trial.experiment.augmentation
     mitigations = trial.arm.mitigations.map { AppliedMitigation($0, to: images, network, seed: trial.imageSeed) }
     stepCount = arm.epochs * ((trainingImages.count + arm.batchSize - 1) / arm.batchSize)
-    versionCount = trial.storesChangedImages ? Self.storedVersionCount(imageCount: trainingImages.count) : 1
+    versionCount = input.versionCount
     trainableNames = arm.trainableLayers.parameterNames(of: network)
     learningRateFactors = arm.learningRateMultipliers?.factors(for: network) ?? [:]
     if input.resident != nil, let augmentation = trial.experiment.augmentation {
@@ -227,7 +227,7 @@ struct TrainingStep {
 extension TrainingStep {
   /// The number of changed versions of each training image. Large datasets need fewer.
   private static func storedVersionCount(imageCount: Int) -> Int {
-    min(max(4000 / max(imageCount, 1), 1), 4)
+    min(max(6000 / max(imageCount, 1), 1), 4)
   }
 
   /// The changed versions of the images, and the indices of those for this trial. They are the same for all trials of
@@ -247,7 +247,7 @@ extension TrainingStep {
     nonisolated(unsafe) let step = TrainingStep(
       trial: sharedTrial, network: network, images: sources, input: ModelInput(sources.training))
     let training = sources.training
-    let versions = storedVersionCount(imageCount: images.training.count)
+    let versions = storedVersionCount(imageCount: training.count)
     // The settings of a valid trial can be encoded.
     let settings = String(decoding: (try? JSONEncoder.stable.encode(trial.arm.mitigations)) ?? Data(), as: UTF8.self)
     let source = FeatureSource(

@@ -1,8 +1,10 @@
 import Autodiff
+import Files
 import Foundation
 import Images
 import Kernels
 import Networks
+import Statistics
 import Studies
 
 /// Trains and tests the model of one trial, resuming from its latest checkpoint.
@@ -43,86 +45,119 @@ package struct TrialTrainer {
 
   /// Throws `Cancelled`, `FileError`, and the errors of `didSaveCheckpoint` and of the device.
   package func run() throws -> TrialResult {
-    let preparation = try ModelPreparation(trial, images: images, pretrained: weights, featureCache: featureCache) {
+    let features = StoredFeatures(
+      of: images, cache: featureCache, isShared: trial.weights != nil, isCancelled: isCancelled
+    ) { [isCancelled, reportProgress] text in
       if isCancelled() { throw Cancelled() }
-      if let text = $0 { reportProgress(0, text) }
+      if let text { reportProgress(0, text) }
     }
-    var model = TrainingRun(
-      loop: makeLoop(preparation), pretrained: preparation.weights, state: try latestState(preparation.weights),
-      reportWarning: warn)
+    var runs = try trial.branches.enumerated().map { try makeRun($1, features, isResumable: $0 == 0) }
     var result: TrialResult
     do {
-      try model.train()
-      for mitigation in trial.arm.mitigations {
-        try mitigation.implementation.didEndTraining(&model)
+      for index in runs.indices {
+        try runs[index].train()
       }
-      let patientClassifier = try model.trainPatientClassifier()
-      result = try test(&model.state, model.loop, patientClassifier)
+      let start = ContinuousClock.now
+      let trainingSeconds = runs.trainingSeconds
+      try validateLastEpoch(of: &runs, features)
+      let model = try ModelFitting(trial: trial, images: images, features: features).model(from: &runs)
+      result = try test(model, features)
+      result.testedEpoch = trial.arm.keptEpoch(of: runs[0].state.epochs).map { $0 + 1 }
+      let refitSeconds = runs.trainingSeconds - trainingSeconds
+      runs[0].state.evaluationSeconds += max((ContinuousClock.now - start) / .seconds(1) - refitSeconds, 0)
     } catch let divergence as Divergence {
       result = TrialResult(divergence: divergence.reason, test: nil, testByClass: [:])
     }
-    result.epochs = model.state.epochs
+    result.epochs = runs[0].state.epochs
     result.imageDigest = images.digest
-    result.trainingSeconds = model.state.trainingSeconds
-    result.evaluationSeconds = model.state.evaluationSeconds
-    result.featureSeconds = trial.hasConstantFeatures ? model.state.featureSeconds : nil
+    result.trainingSeconds = runs.trainingSeconds
+    result.evaluationSeconds = runs.reduce(0) { $0 + $1.state.evaluationSeconds }
+    result.featureSeconds = trial.hasConstantFeatures ? runs.reduce(0) { $0 + $1.state.featureSeconds } : nil
     return result
   }
 
-  private func makeLoop(_ preparation: ModelPreparation) -> TrainingLoop {
+  /// - Parameter isResumable: whether the branch has checkpoints. Further branches are heads, which take seconds.
+  private func makeRun(_ branch: Trial, _ features: StoredFeatures, isResumable: Bool) throws -> TrainingRun {
+    let preparation = try ModelPreparation(
+      branch, images: images, pretrained: weights, featureCache: featureCache, features: features)
     var loop = TrainingLoop(
-      trial: trial, images: preparation.trialImages, featureCache: featureCache, isCancelled: isCancelled)
-    loop.firstPass = preparation.firstPass
+      trial: branch, images: preparation.trialImages, featureCache: featureCache, isCancelled: isCancelled)
     loop.reportProgress = reportProgress
     loop.checkpointInterval = checkpointInterval
-    loop.save = { try didSaveCheckpoint(try Checkpoints(directory: directory).save($0, of: trial)) }
-    return loop
+    loop.robustAccuracy = { try robustAccuracy(of: TrainedModel(branches: [preparation.branch(with: $0)]), features) }
+    if isResumable { loop.save = { try didSaveCheckpoint(try Checkpoints(directory: directory).save($0, of: branch)) } }
+    let state = isResumable ? try latestState(of: branch, preparation.weights) : nil
+    return TrainingRun(
+      preparation: preparation, loop: loop, state: state ?? TrainingState(of: branch, pretrained: preparation.weights),
+      reportWarning: warn)
   }
 
-  private func latestState(_ weights: PretrainedWeights?) throws -> TrainingState {
+  private func latestState(of branch: Trial, _ weights: PretrainedWeights?) throws -> TrainingState? {
     let checkpoints = Checkpoints(directory: directory)
-    let state = try checkpoints.load(trial, pretrained: weights, warn: warn)
+    let state = try checkpoints.load(branch, pretrained: weights, warn: warn)
     // The previous attempt may have ended before it could report its latest checkpoint.
     for checkpoint in checkpoints.all.reversed() {
       try didSaveCheckpoint(checkpoint.url.lastPathComponent)
     }
-    return state ?? TrainingState(of: trial, pretrained: weights)
+    return state
   }
 
-  /// Tests the trained model, and saves its weights and example heatmaps.
-  private func test(
-    _ state: inout TrainingState, _ loop: TrainingLoop, _ patientClassifier: PatientClassifier?
-  ) throws -> TrialResult {
-    let parameters = state.bestParameters ?? state.evaluatedParameters
-    let validation = try loop.input(.validation, &state, needsHeatmaps: true)
-    let test = try loop.input(.test, &state, needsHeatmaps: true)
-    let start = ContinuousClock.now
-    let tester = Tester(loop.evaluator, parameters, evaluation: trial.experiment.evaluation)
-    var result = try tester.run(test, validation: validation, seed: trial.imageSeed)
+  /// Completes the results of the last epoch with what concerns the model as a whole: its robust accuracy, and the
+  /// accuracy of several branches together. If epochs are compared, each has its robust accuracy already.
+  private func validateLastEpoch(of runs: inout [TrainingRun], _ features: StoredFeatures) throws {
+    guard !trial.arm.comparesEpochs, let last = runs[0].state.epochs.indices.last else { return }
+    let model = TrainedModel(branches: runs.map(\.branch))
+    if comparesModelsByRobustness {
+      runs[0].state.epochs[last].robustAccuracy = try robustAccuracy(of: model, features)
+    }
+    guard runs.count > 1 else { return }
+    let classes = images.validation.classIndices
+    let decisions = try Predictions.all(of: [model], for: features.batches(.validation, of: images.sets))[0].images
+    let isCorrect = zip(decisions, classes).map { $0.classIndex == $1 }
+    runs[0].state.epochs[last].validationAccuracy = Double(isCorrect.count { $0 }) / Double(classes.count)
+    runs[0].state.epochs[last].balancedAccuracy = balancedAccuracy(isCorrect, classes: classes)
+  }
+
+  /// Whether configurations are chosen by their robust accuracy, which takes long to measure.
+  private var comparesModelsByRobustness: Bool {
+    // These must not depend on `evaluation`, which is no part of a trial's identity.
+    if trial.experiment.minSelectionAccuracy != nil || trial.arm.learningRate.isChosenBySearch { return true }
+    return trial.experiment.evaluation.skipsRobustness != true && RelatedObjects.doubt(about: images.sets) == nil
+  }
+
+  /// Returns the accuracy on validation images with misleading regions; `nil` if they have no such regions.
+  private func robustAccuracy(of model: TrainedModel, _ features: StoredFeatures) throws -> Double? {
+    guard images.validation.hasMask.contains(true) else { return nil }
+    let decisions = try Predictions.all(of: [model], for: features.batches(.validation, of: images.sets))[0].images
+    let test = RobustnessTest(
+      model, on: images.validation, decisions: decisions, seed: trial.imageSeed, isCancelled: isCancelled)
+    return try test?.withMisleadingRegions().accuracy
+  }
+
+  /// Tests the model, and saves it and its example heatmaps.
+  private func test(_ model: TrainedModel, _ features: StoredFeatures) throws -> TrialResult {
+    let tester = Tester(
+      model, classificationLoss: trial.arm.classificationLoss.loss(), evaluation: trial.experiment.evaluation,
+      isCancelled: isCancelled)
+    let test = features.batches(.test, of: images.sets)
+    var result = try tester.run(test, validation: features.batches(.validation, of: images.sets), seed: trial.imageSeed)
     if let accuracy = result.robustness?.robustAccuracy, let doubt = RelatedObjects.doubt(about: images.sets) {
       result.robustness?.robustAccuracy = nil
       result.robustness?.maxRobustAccuracy = accuracy
       result.robustness?.doubt = doubt
     }
-    var examples = try tester.examples(of: result, test)
-    if let maps = try loop.evaluator.regionMaps(test, parameters) {
-      result.regionOverlap = RegionOverlap(maps, of: images.test)
-      examples.append(TrialExamples(regions: maps, of: images.test))
-    }
-    if let patientClassifier {
-      let input = try loop.input(.test, &state, needsHeatmaps: false)
-      let headInputs = try loop.evaluator.headInputs(input, parameters)
-      result.patientProbabilities = patientClassifier.probabilities(for: images.test, headInputs: headInputs)
-    }
-    state.evaluationSeconds += (ContinuousClock.now - start) / .seconds(1)
+    let examples = try tester.examples(of: result, test)
     // First, since the results of a device that has failed would look like those of a diverged model.
     try DefaultDevice.current?.throwPendingError()
     guard result.hasFiniteLosses else { throw Divergence(reason: "the loss on the test images is not finite") }
-    result.testedEpoch = trial.arm.keptEpoch(of: state.epochs).map { $0 + 1 }
-    let model = TrainedModel(
-      trial, parameters, firstPass: loop.firstPass?.locator, patientClassifier: patientClassifier)
-    try model.safetensors.write(to: artifactDirectory.appending(path: TrialResult.weightsFileName))
+    let file = try trial.safetensors(of: model, pretrained: weights).encoded()
+    result.modelDigest = blake2b(file)
+    try DurableFile.write(file, to: artifactDirectory.appending(path: TrialResult.weightsFileName).path)
     try examples.write(to: artifactDirectory.appending(path: TrialExamples.fileName), format: images.test.format)
     return result
   }
+}
+
+extension [TrainingRun] {
+  fileprivate var trainingSeconds: Double { reduce(0) { $0 + $1.state.trainingSeconds } }
 }

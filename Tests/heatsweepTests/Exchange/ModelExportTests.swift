@@ -30,28 +30,25 @@ extension EndToEndTests {
       let network = Network.compact
       let parameters = try network.parameters(contentsOf: sandbox.file("models/\(key)/weights.safetensors"))
       let written = try Data(contentsOf: file)
+      let metadata: [String: String]
       if format == "onnx" {
-        // For `heatsweep predict`.
-        let predictionMetadata = ONNXMetadata(written).properties.filter {
-          [Classifier.preprocessingKey, Classifier.temperatureKey].contains($0.key)
+        metadata = ONNXMetadata(written).properties
+        let kernel = try ImportedNetwork(onnx: written, name: file.path).weights.values.first {
+          $0.array == parameters["conv1/kernel"].array
         }
-        #expect(predictionMetadata.count == 2)
-        let size =
-          "resized to 105 x 135 pixels as by Pillow's Image.resize with BILINEAR in mode F, "
-          + "RGB to gray by 0.299 red + 0.587 green + 0.114 blue"
-        let model = ONNXModel(
-          network, parameters, classNames: ["NOR", "DCM", "HCM", "ARV"], preprocessing: "pixels / 127.5 - 1",
-          metadata: ["study": "tiny", "trial": key, "size": size].merging(predictionMetadata) { own, _ in own })
-        #expect(try model.encoded() == written)
+        #expect(kernel != nil)
       } else {
         let found = try Safetensors(data: written, name: file.path)
         let expected = parameters.pyTorchSafetensors(of: network)
+        metadata = found.metadata
         #expect(found.tensors.map(\.name) == expected.tensors.map(\.name))
-        #expect(found.tensors.map(\.tensor.array) == expected.tensors.map(\.tensor.array))
-        #expect(found.metadata["classes"] == #"["NOR","DCM","HCM","ARV"]"#)
-        #expect(found.metadata["preprocessing"] == "pixels / 127.5 - 1")
-        #expect(found.metadata["trial"] == key && found.metadata["model"] == "compact")
+        // The calibration is part of the last layer's kernel and bias.
+        #expect(zip(found.tensors, expected.tensors).count { $0.tensor.array != $1.tensor.array } == 2)
+        #expect(metadata["model"] == "compact")
       }
+      #expect(metadata["classes"] == #"["NOR","DCM","HCM","ARV"]"#)
+      #expect(metadata["preprocessing"] == "pixels / 127.5 - 1" && metadata["trial"] == key)
+      #expect(metadata["size"]?.hasPrefix("resized to 105 x 135 pixels as by Pillow's Image.resize") == true)
     }
 
     @Test func `trial can be selected by its number`() throws {
@@ -62,40 +59,22 @@ extension EndToEndTests {
       #expect(run.output.hasSuffix("/tiny-\(key).onnx\n"))
     }
 
-    @Test(arguments: [nil, "cce", "heatmap"]) func `best model is selected by its accuracy on validation images`(
-      arm: String?
-    ) throws {
-      let models = try sandbox.results().values.filter {
-        $0["experiment"] == "size" && (arm == nil || $0["arm"] == arm)
-      }
-
-      func rank(_ model: [String: String]) -> (Double, Double) {
-        let accuracy = ["robust_validation_accuracy", "validation_accuracy"].lazy.compactMap {
-          model[$0].flatMap(Double.init)
-        }
-        return (accuracy.first ?? 0, -(model["validation_loss"].flatMap(Double.init) ?? 0))
-      }
-
-      let best = try #require(models.max { rank($0) < rank($1) }?["trial_id"])
-      let run = try sandbox.start(
-        ["model", "export", "output", "--best", "--experiment", "size", "--output", "best.safetensors"]
-          + (arm.map { ["--arm", $0] } ?? []))
+    @Test(arguments: ["cce", "heatmap"]) func `file of an arm holds all of its models`(arm: String) throws {
+      let run = try start("--experiment", "size", "--arm", arm)
       #expect(try run.waitForExit() == 0, "\(run.errors)")
-      #expect(run.errors.hasPrefix("\(best): robust validation accuracy "), "\(run.errors)")
-      let file = sandbox.root.appending(path: "best.safetensors")
-      #expect(try Safetensors(data: try Data(contentsOf: file), name: file.path).metadata["trial"] == best)
+      let written = try Data(contentsOf: sandbox.root.appending(path: "tiny-size-\(arm).onnx"))
+      #expect(ONNXMetadata(written).properties["trial"] == "size-\(arm)-00, size-\(arm)-01")
+      try expectSingleLineError(
+        try start("--experiment", "size", "--arm", arm, "--format", "safetensors"),
+        ["safetensors holds one network, and the model is the mean of 2", "--trial size-\(arm)-00"])
     }
 
-    @Test func `best model must be unambiguous`() throws {
+    @Test func `model must be unambiguous`() throws {
       try expectSingleLineError(
-        try start("--best"), ["models of different experiments are not comparable", "--experiment: size, marker"])
+        try start(), ["models of different experiments are not comparable", "--experiment: size, marker"])
       try expectSingleLineError(
-        try start("--best", "--arm", "heatmaps"),
-        ["has no arm 'heatmaps'; it has cce, heatmap; did you mean `heatmap`?"])
-      for arguments in [["--best", "--trial", key], [], ["--trial", key, "--arm", "cce"]] {
-        let run = try sandbox.start(["model", "export", "output"] + arguments)
-        #expect(try run.waitForExit() == 64, "\(run.errors)")
-      }
+        try start("--arm", "heatmaps"), ["has no arm 'heatmaps'; it has cce, heatmap; did you mean `heatmap`?"])
+      #expect(try start("--trial", key, "--arm", "cce").waitForExit() == 64)
     }
 
     @Test func `invalid export is a one-line error`() throws {

@@ -20,15 +20,40 @@ package struct Network: Sendable {
 
   private var chosenAttributionLayers: [String]?
 
+  /// What determines the computation besides the layers.
+  struct Settings: Codable, Sendable {
+    var inputNormalization: InputNormalization?
+    var firstTrainedLayerIndex: Int?
+
+    /// Lets a network that was derived from another one share its stored features.
+    var maxFeatureLayerIndex = Int.max
+
+    /// The first layer of a head that begins with a feature map; `nil` for a head whose input has a single position.
+    var headStartIndex: Int?
+
+    var bfloat16LayerCount = 0
+  }
+
+  var settings = Settings()
+
   /// The normalization of the images before the first layer; `nil` for none. The images range from -1 (black) to 1
   /// (white).
-  package var inputNormalization: InputNormalization?
+  package var inputNormalization: InputNormalization? {
+    get { settings.inputNormalization }
+    set { settings.inputNormalization = newValue }
+  }
 
   /// The index of the first layer that is trained; `nil` for that of the head.
-  package var firstTrainedLayerIndex: Int?
+  package var firstTrainedLayerIndex: Int? {
+    get { settings.firstTrainedLayerIndex }
+    set { settings.firstTrainedLayerIndex = newValue }
+  }
 
-  /// Lets a network that was derived from another one share its stored features.
-  var maxFeatureLayerIndex = Int.max
+  /// The number of first layers whose matrix products take bfloat16 operands, unless a gradient is needed.
+  package var bfloat16LayerCount: Int {
+    get { settings.bfloat16LayerCount }
+    set { settings.bfloat16LayerCount = newValue }
+  }
 
   /// The indices of the layers that use each layer's output, ascending.
   private(set) var consumers: [[Int]] = []
@@ -163,6 +188,7 @@ extension Network {
 
   /// The first layer of the head: the classifier, and the layers before it whose outputs have a single position.
   var headStartIndex: Int {
+    if let index = settings.headStartIndex { return index }
     let first = (layers.lastIndex { $0.shape.rank > 1 } ?? -1) + 1
     return min(first, classifiersAndFollowing.classifiers.first ?? first)
   }
@@ -209,7 +235,7 @@ extension Network {
   package var featureLayerIndex: Int {
     let lastUntrained = min(headStartIndex, firstTrainedLayerIndex ?? .max) - 1
     let firstAttribution = attributionLayers.compactMap(index(ofLayer:)).min() ?? Int.max
-    return lastLayerWithSoleOutput(upTo: min(lastUntrained, firstAttribution, maxFeatureLayerIndex))
+    return lastLayerWithSoleOutput(upTo: min(lastUntrained, firstAttribution, settings.maxFeatureLayerIndex))
   }
 
   /// The index of the layer whose output is the input of the first trained layer of the head, such as the pooled
@@ -219,6 +245,15 @@ extension Network {
       !$0.localParameterDeclarations.isEmpty || $0.operation is Dropout
     }
     return lastLayerWithSoleOutput(upTo: (first ?? layers.count) - 1)
+  }
+
+  /// The shape of the head's input for one image.
+  package var headInputShape: Shape { headInputIndex < 0 ? inputShape : layers[headInputIndex].shape }
+
+  /// Whether the head is a dense layer with a bias, so that training it is a convex problem.
+  package var hasLinearHead: Bool {
+    guard let dense = layers.last?.operation as? Dense, dense.hasBias, headInputShape.rank == 1 else { return false }
+    return layers[(headInputIndex + 1)...].dropLast().allSatisfy { $0.operation is Dropout }
   }
 
   /// Returns the index of the last layer up to `end` whose output is the only one that later layers need; `imagesIndex`
@@ -403,12 +438,18 @@ extension Network {
     }
 
     package func network(for inputShape: Shape) throws -> Network {
+      let network = try layers(for: inputShape)
+      guard network.layers.last?.shape.rank == 1 else {
+        throw NetworkError("\(name): the output is not a vector of logits")
+      }
+      return network
+    }
+
+    /// Returns the layers as a network, which need not be a classifier.
+    func layers(for inputShape: Shape) throws -> Network {
       var network = Network(name: name, inputShape: inputShape)
       for layer in layers {
         try network.add(layer.name, layer.operation, layer.inputs, aliases: layer.aliases)
-      }
-      guard network.layers.last?.shape.rank == 1 else {
-        throw NetworkError("\(name): the output is not a vector of logits")
       }
       return network
     }

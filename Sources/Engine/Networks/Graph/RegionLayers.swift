@@ -80,7 +80,8 @@ extension Network {
       try network.add(layer.name, layer.operation, layer.inputs, aliases: layer.aliases)
     }
     network.inputNormalization = inputNormalization
-    network.maxFeatureLayerIndex = featureLayerIndex
+    network.bfloat16LayerCount = min(bfloat16LayerCount, index + 1)
+    network.settings.maxFeatureLayerIndex = featureLayerIndex
     let remaining = attributionLayers.filter { network.index(ofLayer: $0) != nil }
     network.attributionLayers = remaining.isEmpty ? network.attributionLayers : remaining
     return network

@@ -236,3 +236,8 @@ extension Parameters {
       tensors: network.pyTorchTensors().map { ($0.name, $0.toFileLayout(self[$0.parameterName])) }, metadata: metadata)
   }
 }
+
+extension PretrainedWeights {
+  /// The value of a parameter; `nil` if it has no pretrained one.
+  package subscript(name: String) -> Value? { values[name] }
+}

@@ -67,12 +67,10 @@ extension DatasetChecks {
       "stored in a different orientation than the first one: slices are flipped or show another plane, which may "
         + "reveal the class. Store all volumes in one orientation.")
     if settings.slices == .masked {
-      let count = volumes.count { $0.masks == nil }
-      warn(count, "volume has", "volumes have", "no mask to select slices by: the middle slice is used.")
+      let withRegion = Set(samples.filter { $0.maskPosition != nil }.map { ObjectIdentifier($0.file) })
+      let count = files.count { !withRegion.contains(ObjectIdentifier($0)) }
+      warn(count, "volume has", "volumes have", "no region to select slices by: models learn from the middle slice.")
     }
-    let usedFiles = Set(samples.map { ObjectIdentifier($0.file) })
-    let unusedCount = files.count { !usedFiles.contains(ObjectIdentifier($0)) }
-    warn(unusedCount, "volume has", "volumes have", "no slice with a relevant region: skipped.")
     if settings.spacing != nil, volumes.allSatisfy({ $0.spacing == nil }) {
       warn("`spacing` has no effect: the dataset has no volumes in NIfTI files.")
     }

@@ -50,6 +50,7 @@ struct ImagePreparation {
     intensityWindow = keepsIntensities ? nil : IntensityWindow(settings.intensities, stack)
   }
 
+  /// The slices that models learn from.
   var sliceIndices: [Int] {
     guard stack.isVolume else { return [0] }
     let middle = stack.slices.count / 2
@@ -57,9 +58,17 @@ struct ImagePreparation {
     case .all: return Array(stack.slices.indices)
     case .middle: return [middle]
     case .masked:
-      guard let masks = stack.masks else { return [middle] }
-      return masks.indices.filter { masks[$0].contains { isInside[Int($0)] } }
+      let masks = stack.masks ?? []
+      let masked = masks.indices.filter { masks[$0].contains { isInside[Int($0)] } }
+      return masked.isEmpty ? [middle] : masked
     }
+  }
+
+  /// The other slices on which models are tested, since a new volume has no mask by which to leave them out.
+  var unselectedSliceIndices: [Int] {
+    guard stack.isVolume, settings.slices == .masked, !settings.needsMasks else { return [] }
+    let selected = Set(sliceIndices)
+    return stack.slices.indices.filter { !selected.contains($0) }
   }
 
   func image(of slice: Int) -> PreparedImage {
@@ -163,4 +172,9 @@ struct PreparedImage {
 
   /// See `Sample`.
   var insideFraction: Double
+}
+
+extension DatasetSettings {
+  /// Whether the pixels that a model sees depend on the mask, so that new images need one too.
+  package var needsMasks: Bool { crop?.center == .mask }
 }

@@ -5,7 +5,8 @@ import Images
 import Parallelism
 import Processes
 
-/// Reads and prepares the images of a dataset on all processor cores, and adds their pixels to a `DatasetDraft`.
+/// Reads and prepares images on all processor cores, and adds their pixels to a `DatasetDraft`: those of a study's
+/// dataset, and the new images of a trained model.
 struct DatasetReader {
   /// The number of damaged files after which reading stops, since all files may have the same problem.
   private static let maxDamagedFiles = 100
@@ -14,9 +15,16 @@ struct DatasetReader {
   let classes: [String]
   let entries: [ManifestEntry]
   let draft: DatasetDraft
+  /// The format of a trained model, for which the images are read; `nil` if the images determine the format.
+  private let target: TargetFormat?
+
   private var assumptions: StorageAssumptions
 
-  init(settings: DatasetSettings, classes: [String], entries: [ManifestEntry], draft: DatasetDraft) {
+  init(
+    settings: DatasetSettings, classes: [String], entries: [ManifestEntry], draft: DatasetDraft,
+    target: TargetFormat? = nil
+  ) {
+    self.target = target
     self.settings = settings
     self.classes = classes
     self.entries = entries
@@ -53,12 +61,12 @@ struct DatasetReader {
       try progress("Reading images: \(entryCount) of \(entries.count)\(estimate)")
     }
 
-    let maxDamagedFiles = settings.skipsDamagedFiles == true ? files.count : Self.maxDamagedFiles
+    let maxDamagedFiles = settings.skipsDamagedFiles == true || target != nil ? files.count : Self.maxDamagedFiles
     while fileCount < files.count, images.damagedFiles.count < maxDamagedFiles {
       try reportProgress()
       // The first image determines the format, and whether there is enough space for all.
-      let format = images.samples.isEmpty ? nil : images.format
-      let batchSize = format == nil ? 1 : Self.batchSize(after: images.files, ContinuousClock.now - start)
+      let format = images.samples.isEmpty ? target?.stored : images.format
+      let batchSize = images.samples.isEmpty ? 1 : Self.batchSize(after: images.files, ContinuousClock.now - start)
       let batch = Array(files[fileCount...].prefix(batchSize))
       let results = concurrentMap(batch.count, threads: AvailableCores.count) { file in
         Result { try self.images(of: batch[file], format) }
@@ -66,16 +74,17 @@ struct DatasetReader {
       for (entries, result) in zip(batch, results) {
         do {
           images.append(try result.get())
-          if images.files.count == StorageAssumptions.maskSampleSize {
+          if target == nil, images.files.count == StorageAssumptions.maskSampleSize {
             try assumptions.check(images.masks, isComplete: false, settings)
           }
-        } catch let error as DatasetError where error.damagedFile != nil {
+        } catch let error as DatasetError where error.damagedFile != nil || target != nil {
           images.damagedFiles.append(error)
         }
         entryCount += entries.count
       }
       fileCount += batch.count
     }
+    guard target == nil else { return images }
     if let error = images.damageError, settings.skipsDamagedFiles != true || images.samples.isEmpty { throw error }
     try assumptions.check(images.masks, isComplete: true, settings)
     guard images.samples.count <= DatasetManifest.maxImages else {
@@ -116,7 +125,7 @@ extension DatasetReader {
   /// - Parameter format: that of all images; `nil` for the first one, which determines it.
   private func images(of entries: ArraySlice<ManifestEntry>, _ format: StoredFormat?) throws -> StoredImages {
     let first = entries[entries.startIndex]
-    var stack = try settings.readStack(first)
+    var stack = try target?.readStack(first) ?? settings.readStack(first)
     var masks = MaskHistogram()
     masks.add(stack)
     stack.masks = self.masks(of: stack)
@@ -125,6 +134,7 @@ extension DatasetReader {
     let file = SourceFile(first.pixels, stack, keepsDetail: settings.resolution == nil)
     var format = format
     var samples: [Sample] = []
+    var unselectedSlices: [Sample] = []
     for entry in entries {
       for slice in try sliceIndices(of: stack, entry, preparation) {
         let image = preparation.image(of: slice)
@@ -133,8 +143,14 @@ extension DatasetReader {
         masks.add(prepared: image.mask ?? [])
         samples.append(try store(image, commonFormat, entry, slice: slice, file))
       }
+      guard entry.slice == nil, let format else { continue }
+      for slice in preparation.unselectedSliceIndices {
+        unselectedSlices.append(try store(preparation.image(of: slice), format, entry, slice: slice, file))
+      }
     }
-    return StoredImages(format: format ?? StoredFormat(), samples: samples, files: [file], masks: masks)
+    return StoredImages(
+      format: format ?? StoredFormat(), samples: samples, unselectedSlices: unselectedSlices, files: [file],
+      masks: masks)
   }
 
   /// The masks of a stack with the ignored boxes. If masks mark the irrelevant region, images without one are relevant.
@@ -143,7 +159,7 @@ extension DatasetReader {
     let emptyMasks = settings.maskValues.marksIrrelevantRegion == true ? stack.slices.map { _ in emptyMask } : nil
     guard let masks = stack.masks ?? emptyMasks else { return nil }
     return settings.markingIgnoredBoxes(
-      in: assumptions.maskEncoding.normalized(masks), stack.size, imageSize: stack.fullSize)
+      in: target?.converted(masks) ?? assumptions.maskEncoding.normalized(masks), stack.size, imageSize: stack.fullSize)
   }
 
   private func sliceIndices(
@@ -166,7 +182,7 @@ extension DatasetReader {
     let channels = settings.color == .rgb ? 3 : image.channels
     if let format {
       try format.checkSize(image.size, location: entry.location)
-      try assumptions.check(channels: channels, bits: image.requiredBits, format)
+      if target == nil { try assumptions.check(channels: channels, bits: image.requiredBits, format) }
       return format
     }
     let newFormat = StoredFormat(
@@ -187,7 +203,7 @@ extension DatasetReader {
     return Sample(
       pixelPosition: pixelPosition, maskPosition: try image.mask?.withUnsafeBytes { try draft.add($0) },
       maskContent: image.maskContent, insideFraction: image.insideFraction,
-      // All entries have one of the classes.
+      // Only new images can lack a class.
       classIndex: classes.firstIndex(of: entry.label) ?? 0, patient: entry.patient, split: entry.split,
       group: entry.group, view: entry.view, name: file.stack.name(of: entry, slice: slice), digests: digests,
       file: file)

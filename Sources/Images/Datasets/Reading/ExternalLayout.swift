@@ -1,7 +1,7 @@
 import DatasetSources
 import Foundation
 
-/// Lists the images of an external test set that have the classes of a model, with their masks and patients.
+/// Finds the images of an external test set, with their classes and masks.
 struct ExternalLayout {
   let dataset: ExternalDataset
   let classes: [String]
@@ -9,16 +9,21 @@ struct ExternalLayout {
   /// The settings of the model's training images.
   let training: DatasetSettings
 
-  /// - Parameter warn: receives a line for images that are left out because they are absent.
-  func entries(warn: (String) -> Void) throws -> [ManifestEntry] {
+  func manifest() throws -> DatasetManifest {
     var (settings, manifest) = try firstLayout()
-    if let note = manifest.absenceNote { warn("\(dataset.path): \(note)") }
+
     if dataset.maskFolder != nil {
       try settings.applyAnnotations(to: &manifest)
     } else if manifest.entries.allSatisfy({ $0.mask == nil }) {
       _ = try settings.addRecognizedMasks(to: &manifest)
     }
-    return assigningPatients(manifest.entries.filter { classes.contains($0.label) })
+    return manifest
+  }
+
+  /// Returns the only class whose name differs from a label at most in case; `nil` if there is none.
+  static func className(spelled label: String, among classes: [String]) -> String? {
+    let matches = classes.filter { $0.lowercased() == label.lowercased() }
+    return matches.count == 1 ? matches[0] : matches.first { $0 == label }
   }
 
   /// Tries the ways in which the dataset may define its classes.
@@ -46,7 +51,7 @@ struct ExternalLayout {
     }
   }
 
-  /// Reads a table whose columns were guessed. Its views and single label are those of the training images.
+  /// Reads a table whose columns were guessed. Its views and its kind of labels are those of the training images.
   private func layout(guessed source: DatasetSource) throws -> (DatasetSettings, DatasetManifest) {
     guard case .table(let path, var format) = source, case .table(_, let trainingFormat) = training.source else {
       return try layout(source)
@@ -55,6 +60,7 @@ struct ExternalLayout {
     if let view = trainingFormat.columns[.view], TableSuggestion(path: path)?.header.contains(view) == true {
       format.columns[.view] = view
     }
+    format.labelThreshold = trainingFormat.labelThreshold
     return try layout(.table(path: path, format: format))
   }
 
@@ -68,31 +74,11 @@ struct ExternalLayout {
     settings.maskFolder = dataset.maskFolder
     settings.maskSearch = dataset.maskFolder == nil ? .automatic : nil
     let manifest = try settings.manifest()
-    guard manifest.entries.contains(where: { classes.contains($0.label) }) else {
+    guard Set(manifest.entries.map(\.label)).contains(where: { Self.className(spelled: $0, among: classes) != nil })
+    else {
       let expected = classes.prefix(20).map(quoted).joined(separator: ", ")
       throw DatasetError(dataset.path, "no images of the classes \(expected)")
     }
     return (settings, manifest)
-  }
-
-  /// Finds the patients of files in their paths, unless a table names them: by the rule of the training images, or by
-  /// names such as `patient07`.
-  private func assigningPatients(_ entries: [ManifestEntry]) -> [ManifestEntry] {
-    guard !entries.contains(where: \.patient.isNamed) else { return entries }
-    let patients: [Patient?]
-    if let rule = training.patients {
-      patients = rule.patients(inPaths: entries.map(\.name)).map { $0.map(Patient.named) }
-    } else {
-      patients = entries.map { entry in
-        let parts = ImageNameParts(path: entry.name, className: entry.label)
-        let key = ImageNameParts.words.lazy.compactMap { word in parts.number(after: word).map { word[0] + $0 } }.first
-        return key.map(Patient.recognized)
-      }
-    }
-    return zip(entries, patients).map { original, patient in
-      var entry = original
-      entry.patient = patient ?? entry.patient
-      return entry
-    }
   }
 }

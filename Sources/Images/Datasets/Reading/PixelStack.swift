@@ -51,6 +51,9 @@ struct PixelStack {
 
   var maskRemarks: Set<MaskRemark> = []
 
+  /// Why the mask of a new image was left out; `nil` if it was not.
+  var maskProblem: String?
+
   static func validate(_ values: [Float], width: Int, channels: Int, location: String) throws {
     guard let index = values.firstIndex(where: { !$0.isFinite }) else { return }
     let pixel = index / channels

@@ -9,7 +9,9 @@ struct StoredImages {
   /// In the order of the manifest.
   var samples: [Sample] = []
 
-  /// Also volumes without any selected slice.
+  /// The other slices of the volumes, which models are tested on but do not learn from.
+  var unselectedSlices: [Sample] = []
+
   var files: [SourceFile] = []
 
   var masks = MaskHistogram()
@@ -21,6 +23,7 @@ struct StoredImages {
   mutating func append(_ other: StoredImages) {
     if !other.samples.isEmpty { format = other.format }
     samples += other.samples
+    unselectedSlices += other.unselectedSlices
     files += other.files
     masks.add(other.masks)
   }
@@ -140,5 +143,22 @@ extension MaskValues {
   func markedFraction(of image: Sample) -> Double? {
     guard image.maskPosition != nil else { return nil }
     return marksIrrelevantRegion == true ? 1 - image.insideFraction : image.insideFraction
+  }
+}
+
+extension Sample {
+  /// The name of the file, without the slice.
+  var fileName: String { file.stack.isVolume ? name.replacing(/\ slice \d+$/, with: "") : name }
+}
+
+extension [Sample] {
+  /// The name of each patient. One whom the dataset does not name gets that of their first file, since they may have
+  /// been recognized by identifiers in DICOM files, which must not be displayed.
+  var patientNames: [Patient: String] {
+    let names = map { sample -> (Patient, String) in
+      guard case .named(let name) = sample.patient else { return (sample.patient, sample.fileName) }
+      return (sample.patient, name)
+    }
+    return Dictionary(names) { first, _ in first }
   }
 }

@@ -1,5 +1,6 @@
 import DatasetSources
 import Dispatch
+import Images
 import Parallelism
 import Processes
 import Statistics
@@ -13,15 +14,15 @@ struct SimilarImageFinder: Sendable {
 
   /// The same for images that the dataset assigns to different classes or patients. Of many aligned X-rays, some pairs
   /// exceed `minCorrelation` by chance.
-  private static let minContradictingCorrelation: Float = 0.8
+  fileprivate static let minContradictingCorrelation: Float = 0.8
 
-  private static let minDescriptorSimilarity: Float = 0.7
+  fileprivate static let minDescriptorSimilarity: Float = 0.7
 
   /// The number of images with the most similar descriptors that are compared in detail.
   private static let maxCandidates = 3
 
   /// Smaller images have too few details: many handwritten digits would be similar.
-  private static let minSide = 40
+  fileprivate static let minSide = 40
 
   let pixels: StoredPixels
   let samples: [Sample]
@@ -100,16 +101,20 @@ struct ImageDescriptors: Sendable {
   fileprivate var thumbnails: [Thumbnail] = []
 
   init(_ pixels: StoredPixels, _ samples: [Sample]) {
-    let keepsThumbnails = samples.count <= Self.maxCompleteSearch
-    let all = concurrentMap(samples.count, threads: AvailableCores.count) {
+    self.init(count: samples.count) { Thumbnail(pixels, samples[$0]) }
+  }
+
+  fileprivate init(count: Int, thumbnail: @Sendable (Int) -> Thumbnail) {
+    let keepsThumbnails = count <= Self.maxCompleteSearch
+    let all = concurrentMap(count, threads: AvailableCores.count) {
       index -> (thumbnail: Thumbnail?, whole: Descriptor, inner: Descriptor) in
-      let thumbnail = Thumbnail(pixels, samples[index])
+      let thumbnail = thumbnail(index)
       return (keepsThumbnails ? thumbnail : nil, thumbnail.pattern(border: 0), thumbnail.pattern(border: 4))
     }
     thumbnails = all.compactMap(\.thumbnail)
     whole = all.map(\.whole)
     inner = all.map(\.inner)
-    let mean = whole.reduce(.zero, +) / Float(max(samples.count, 1))
+    let mean = whole.reduce(.zero, +) / Float(max(count, 1))
 
     func centered(_ descriptors: [Descriptor]) -> [Descriptor] {
       descriptors.map { descriptor in
@@ -161,8 +166,18 @@ private struct Thumbnail: Sendable {
   private let side: Int
 
   init(_ stored: StoredPixels, _ image: Sample) {
-    let size = PixelSize(rows: Self.side, columns: Self.side)
-    self.init(BilinearResize.resize(stored.gray(of: image), from: stored.size, channels: 1, to: size), side: Self.side)
+    self.init(gray: stored.gray(of: image), size: stored.size)
+  }
+
+  init(_ images: ImageDataset, _ index: Int) {
+    let format = images.format
+    let gray = Intensities.gray(images.bytes(of: index).map(Float.init), channels: format.channels)
+    self.init(gray: gray, size: PixelSize(rows: format.height, columns: format.width))
+  }
+
+  private init(gray: [Float], size: PixelSize) {
+    let square = PixelSize(rows: Self.side, columns: Self.side)
+    self.init(BilinearResize.resize(gray, from: size, channels: 1, to: square), side: Self.side)
   }
 
   private init(_ values: [Float], side: Int) {
@@ -335,5 +350,37 @@ private struct Thumbnail: Sendable {
         }
       }
     }
+  }
+}
+
+extension ImageDataset {
+  /// Returns for each image the index of one of `originals` that it is a copy of, perhaps resized or compressed; `nil`
+  /// if there is none. Blank images do not count as copies.
+  package func copies(of originals: ImageDataset) -> [Int?] {
+    let exact = Dictionary((0..<originals.count).map { (originals.fingerprint(of: $0), $0) }) { first, _ in first }
+
+    @Sendable func thumbnail(_ index: Int) -> Thumbnail {
+      index < count ? Thumbnail(self, index) : Thumbnail(originals, index - count)
+    }
+
+    let descriptors = ImageDescriptors(count: count + originals.count, thumbnail: thumbnail)
+    let hasDetails = min(format.height, format.width) >= SimilarImageFinder.minSide
+    return concurrentMap(count, threads: AvailableCores.count) { index -> Int? in
+      guard !isBlank(index) else { return nil }
+      if let original = exact[fingerprint(of: index)] { return original }
+      let own = descriptors.whole[index]
+      let similarities = descriptors.whole[count...].map { ($0 * own).sum() }
+      guard hasDetails, let nearest = similarities.indices.max(by: { similarities[$0] < similarities[$1] }),
+        similarities[nearest] > SimilarImageFinder.minDescriptorSimilarity
+      else { return nil }
+      let correlation = thumbnail(index).correlation(with: thumbnail(count + nearest))
+      return correlation >= SimilarImageFinder.minContradictingCorrelation ? nearest : nil
+    }
+  }
+
+  /// Returns whether all pixels of an image are equal, as in the outer slices of many volumes.
+  package func isBlank(_ index: Int) -> Bool {
+    let bytes = bytes(of: index)
+    return bytes.allSatisfy { $0 == bytes[0] }
   }
 }

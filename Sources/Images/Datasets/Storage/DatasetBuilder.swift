@@ -31,6 +31,7 @@ struct DatasetBuilder {
       height: stored.size.rows, width: stored.size.columns, channels: stored.channels, bits: stored.bits,
       classes: classes, segments: segments, groups: try groups())
     format.hasSoftMasks = images.maskEncoding == .weights ? true : nil
+    format.hasVolumes = settings.slices != .middle && images.files.contains(where: \.stack.isVolume) ? true : nil
     // All images without a mask share a mask of zeros.
     let emptyMaskPosition = try [UInt8](repeating: 0, count: format.pixelsPerImage).withUnsafeBytes {
       try draft.add($0)
@@ -40,25 +41,45 @@ struct DatasetBuilder {
       images.samples.enumerated().map { ($1.patient, $0) }, uniquingKeysWith: { first, _ in first })
     // Other patients are only recognized, possibly by identifiers in DICOM files, which must not be displayed.
     let namesPatients = settings.patients?.pattern != nil || manifest.entries.contains(where: \.patient.isNamed)
+    // The slices of a volume are classified together, even if nothing names their patient.
+    let volumeNames = format.hasVolumes == true ? images.samples.patientNames : [:]
     let hasViews = images.samples.contains { $0.view != nil }
+    let hasOtherUses = !images.unselectedSlices.isEmpty
     let metadata = splits.map { split in
-      let samples = ImageOrder.interleaved(split.balanced).map { images.samples[$0] }
+      let selected = ImageOrder.interleaved(split.balanced).map { images.samples[$0] }
+      let unselected = unselectedSlices(besides: selected)
+      let samples = selected + unselected
+      let uses: [ImageUses] = selected.map { _ in .all } + unselected.map { _ in [.validation, .test] }
+      let patientNames = samples.map { (namesPatients ? $0.patient.name : nil) ?? volumeNames[$0.patient] ?? "" }
       var groupIndices: [Int] = []
       if let groups = format.groups {
         let indexByGroup = Dictionary(uniqueKeysWithValues: groups.enumerated().map { ($1, $0) })
         groupIndices = samples.map { indexByGroup[$0.group ?? "none"] ?? 0 }
       }
-      let sharesPatients = firstByPatient.count < images.samples.count
+      let sharesPatients = firstByPatient.count < images.samples.count + images.unselectedSlices.count
       let patientIndices: [Int] = sharesPatients ? samples.map { firstByPatient[$0.patient] ?? 0 } : []
       return SplitMetadata(
         intensityPositions: samples.map(\.pixelPosition),
         maskPositions: samples.map { $0.maskPosition ?? emptyMaskPosition },
         classIndices: samples.map(\.classIndex), hasMask: samples.map { $0.maskPosition != nil },
         names: samples.map(\.name), groupIndices: groupIndices, foldIndices: samples.compactMap(\.fold),
-        patientIndices: patientIndices, patientNames: namesPatients ? samples.map { $0.patient.name ?? "" } : nil,
-        viewNames: hasViews ? samples.map { $0.view ?? "" } : nil)
+        patientIndices: patientIndices, patientNames: namesPatients || !volumeNames.isEmpty ? patientNames : nil,
+        viewNames: hasViews ? samples.map { $0.view ?? "" } : nil, uses: hasOtherUses ? uses : nil)
     }
     return DatasetMetadata(format: format, splits: metadata, summary: summary(splits, format))
+  }
+
+  /// The other slices of the volumes of some samples, with the patients and folds that these were given.
+  private func unselectedSlices(besides samples: [Sample]) -> [Sample] {
+    let byFile = Dictionary(samples.map { (ObjectIdentifier($0.file), $0) }) { first, _ in first }
+    return images.unselectedSlices.compactMap { slice in
+      guard let selected = byFile[ObjectIdentifier(slice.file)] else { return nil }
+      var slice = slice
+      slice.patient = selected.patient
+      slice.split = selected.split
+      slice.fold = selected.fold
+      return slice
+    }
   }
 
   private func splits(seed: UInt64) -> [Split] {

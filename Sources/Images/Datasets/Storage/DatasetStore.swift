@@ -109,7 +109,7 @@ package final class DatasetStore: Sendable {
 
   private static let maxMemoryFraction = 0.5
 
-  private static func checkMemory(for size: Int, location: String) throws {
+  static func checkMemory(for size: Int, location: String) throws {
     let memory = Double(ProcessInfo.processInfo.physicalMemory)
     guard Double(size) > maxMemoryFraction * memory else { return }
 

@@ -91,9 +91,12 @@ struct MasksCommand: ParsableCommand {
       }, report: { progress.update($0) })
     try editor.writePage()
     progress.update(nil)
-    let candidates = Recommendation.candidates(
+    let recommended = MitigationKind.recommended(
       masksMarkObjects: !irrelevant, isBackboneFrozen: original.isBackboneFrozen)
-    let mitigatedArms = candidates.map { (name: $0.name, mitigation: YAMLValue.text($0.name)) }
+    // Masks are drawn because of a suspected shortcut, against which the exchange can win too.
+    let mitigatedArms = [recommended, .backgroundExchange].uniqued().map {
+      (name: $0.name, mitigation: YAMLValue.text($0.name))
+    }
     let studyFile = try original.write(
       suffix: "masked", command: command,
       heading: ["The masks are in \(url.relativePath), where masks.html shows some of them."],

@@ -104,7 +104,7 @@ struct ShortcutsCommand: ParsableCommand {
       withAttention: false
     ) { progress.update($0) }
     let groups = PatchGroups(features, seed: examined.seed)
-    let search = CueSearch(examined.sets, examined.ensemble, groups, seed: examined.seed) { progress.update($0) }
+    let search = try CueSearch(examined.sets, examined.models, groups, seed: examined.seed) { progress.update($0) }
     return CueFile(
       study: study, models: examined.trialIDs, classes: examined.sets.training.format.classes,
       learnedFraction: search.learnedFraction, cues: try search.run(), groups: groups)
@@ -210,7 +210,7 @@ struct ShortcutsCommand: ParsableCommand {
 /// Trained models, and the images that they were trained on.
 private struct ExaminedModels {
   let sets: ImageSets
-  let ensemble: ModelEnsemble
+  let models: [TrainedModel]
   let trialIDs: [String]
 
   /// `nil` if masks cannot be written for the images; see `DatasetSettings.imageFiles`.
@@ -221,8 +221,7 @@ private struct ExaminedModels {
   init(_ records: [TrialRecord], from directory: URL, datasets: DatasetStore) throws {
     let results = try StudyDirectory(directory)
     let trial = records[0].trial
-    let models = try records.map { try results.model(of: $0).trained }
-    ensemble = ModelEnsemble(trial, models: models.map(\.parameters), firstPass: models[0].firstPass)
+    models = try records.map(results.model(of:))
     sets = try ImageSets(ImageSets.Source(of: trial), from: datasets)
     seed = trial.imageSeed
     trialIDs = records.map(\.trial.id)

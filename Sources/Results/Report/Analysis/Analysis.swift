@@ -38,7 +38,14 @@ struct Analysis: Sendable {
     }
     counts = TrialCounts(sorted, planned: study.experiments.reduce(0) { $0 + $1.trialsPerArm * $1.arms.count })
     correctForMultipleTesting(removedCount: plan?.removedComparisons(from: study).count ?? 0)
-    var all = experiments.map { Verdict($0, margin: study.equivalenceMargin, isFinished: counts.pending == 0) }
+    let advisedArms =
+      testSets.external.isEmpty
+      ? nil : StudyReport.advisedArms(of: study, plan, records: records, datasets: testSets.datasets)
+    var all = experiments.map { experiment in
+      Verdict(
+        experiment, margin: study.equivalenceMargin, isFinished: counts.pending == 0,
+        advisedArm: advisedArms?[experiment.name])
+    }
     let highestRelevance = all.map(\.experiment.relevance).max()
     if let mainIndex = all.firstIndex(where: { $0.experiment.relevance == highestRelevance }) {
       let main = all.remove(at: mainIndex)

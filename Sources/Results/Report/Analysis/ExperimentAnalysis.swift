@@ -12,7 +12,8 @@ struct ExperimentAnalysis: Sendable {
   let metrics: [Metric]
 
   /// The metric that matters most: on the external test set if there is one, else that of the first comparison in the
-  /// study file, else the accuracy with a misleading shortcut if it can be measured, else the accuracy. By default,
+  /// study file, else the accuracy with a misleading shortcut if one is known and it can be measured, else the AUROC of
+  /// two classes or the accuracy. By default,
   /// predictions count per patient if patients have several images.
   private(set) var decidingMetric = Metric.testAccuracy
 
@@ -104,10 +105,21 @@ struct ExperimentAnalysis: Sendable {
     if let external = firstWithValues(.testAccuracy, [[.external, .patients], .external]) { return external }
     if let first = planned.first { return first }
     let trained = arms.filter { !$0.included.isEmpty }
-    if arms.count > 1, hasValues(.robustAccuracy), trained.allSatisfy({ !$0.values(of: .robustAccuracy).isEmpty }) {
+    if arms.count > 1, hasKnownShortcut, hasValues(.robustAccuracy),
+      trained.allSatisfy({ !$0.values(of: .robustAccuracy).isEmpty })
+    {
       return .robustAccuracy
     }
+    if source.customDataset != nil, quantity == .auroc, let auroc = firstWithValues(.auroc, [.patients, []]) {
+      return auroc
+    }
     return firstWithValues(source.accuracyMetric.quantity, [.patients]) ?? source.accuracyMetric
+  }
+
+  /// Whether a shortcut was planted or marked, or whether the reference is found to rely on one.
+  private var hasKnownShortcut: Bool {
+    source.customDataset == nil || source.format.masksMarkIrrelevantRegion
+      || ShortcutReliance(mainReference, in: source)?.isDetected == true
   }
 
   var name: String { settings.name }

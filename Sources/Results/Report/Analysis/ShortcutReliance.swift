@@ -65,6 +65,11 @@ struct ShortcutReliance {
     guard source.demoDataset?.hasMisleadingTestImages != true else {
       return try? median(arm.included.compactMap { $0.result?.selectedEpoch?.validationAccuracy }.filter(\.isFinite))
     }
+    // The test images include slices that show nothing, unlike the validation images and those with changed regions.
+    guard source.format.hasVolumes != true else {
+      return try? mean(
+        arm.included.compactMap(\.result?.selectedEpoch).map { $0.balancedAccuracy ?? $0.validationAccuracy })
+    }
     return (arm.estimate(of: Metric(.balancedAccuracy)) ?? arm.estimate(of: .testAccuracy))?.value
   }
 }

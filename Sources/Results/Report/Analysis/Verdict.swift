@@ -23,6 +23,9 @@ struct Verdict: Sendable {
     /// The best arm. `cost` is a comparison by another metric in which it is worse.
     case improvement(ArmComparison, cost: ArmComparison?)
 
+    /// No arm is better, and the advised one, which is not the reference, is not worse.
+    case bestBet(Row)
+
     /// No arm is better, but this one is ahead by more than the margin.
     case possibleImprovement(ArmComparison)
 
@@ -41,20 +44,26 @@ struct Verdict: Sendable {
   /// Every arm except the reference, in the order of the study file.
   let rows: [Row]
 
+  /// `nil` if no arm has a model.
+  let advice: Advice?
+
   private(set) var answer = Answer.noModels
 
   var metric: Metric { experiment.decidingMetric }
 
   var reference: ArmAnalysis { experiment.mainReference }
 
-  /// - Parameter isFinished: whether the study is. Until then, looking at results would make p-values too small.
-  init(_ experiment: ExperimentAnalysis, margin: Double, isFinished: Bool) {
+  /// - Parameters:
+  ///   - isFinished: whether the study is. Until then, looking at results would make p-values too small.
+  ///   - advisedArm: the result of the `Advice` without external test sets; `nil` if the experiment knows none.
+  init(_ experiment: ExperimentAnalysis, margin: Double, isFinished: Bool, advisedArm: String? = nil) {
     self.experiment = experiment
     self.margin = margin
     rows = experiment.decidingComparisons.map { comparison in
       Row(
         comparison: comparison, outcome: isFinished ? comparison.outcome(margin: margin) : .undecided(.remainingTrials))
     }
+    advice = experiment.arms.first { $0.name == advisedArm }.map(Advice.init) ?? Advice(experiment, rows: rows)
     answer = isFinished ? decide() : .unfinished
   }
 
@@ -78,8 +87,13 @@ struct Verdict: Sendable {
     }
   }
 
-  /// The arm that readers would use.
+  /// The comparison of the advised arm with the reference; `nil` if it is the reference.
+  var advisedRow: Row? { rows.first { $0.comparison.arm.name == advice?.arm.name } }
+
+  /// The arm that readers would use: the advised one, unless an external test set shows that it is worse.
   var chosenArm: ArmAnalysis {
+    let isRefuted = advisedRow?.outcome == .worse && metric.scope.contains(.external)
+    guard isRefuted || advisedRow == nil else { return advice?.arm ?? reference }
     guard case .improvement(let best, _) = answer else { return reference }
     return best.arm
   }
@@ -87,12 +101,18 @@ struct Verdict: Sendable {
   private func decide() -> Answer {
     guard experiment.arms.contains(where: { !$0.included.isEmpty }) else { return .noModels }
     let better = comparisons(.better).map { (comparison: $0, cost: cost(of: $0)) }
-    if let best = better.first(where: { $0.cost == nil }) ?? better.first {
+    let advised = better.first { $0.comparison.arm.name == advice?.arm.name }
+    if let best = advised ?? better.first(where: { $0.cost == nil }) ?? better.first {
       return .improvement(best.comparison, cost: best.cost)
     }
     if comparisons(.worse).isEmpty, let guessing { return guessing }
     guard let first = rows.first else { return answerForOneArm }
     guard rows.contains(where: { $0.comparison.effect != nil }) else { return .notCompared(first.comparison) }
+    if let row = advisedRow, row.comparison.arm.settings.isRecommended, row.outcome != .worse,
+      row.comparison.effect != nil, metric.method == nil
+    {
+      return .bestBet(row)
+    }
     let undecided = rows.filter { ![.worse, .equivalent].contains($0.outcome) }.map(\.comparison)
     if let ahead = undecided.max(by: { $0.gain < $1.gain }), ahead.gain > margin { return .possibleImprovement(ahead) }
     return .noImprovement(isCertain: undecided.isEmpty)

@@ -19,6 +19,7 @@ enum NextStep {
       }
     }
     let neededModelCount = modelCounts.min() ?? 0
+    let needsMoreModels = neededModelCount > verdict.experiment.settings.trialsPerArm
     let isCustom = verdict.experiment.source.customDataset != nil
     let experiment = analysis.experiments.count > 1 ? verdict.experiment.name : nil
     self =
@@ -27,7 +28,7 @@ enum NextStep {
       case _ where analysis.counts.failed > 0: .retry
       case .noModels, .guessing: .checkImages
       case .notCompared where verdict.reference.included.isEmpty: .checkImages
-      case .possibleImprovement where neededModelCount > verdict.experiment.settings.trialsPerArm:
+      case .possibleImprovement where needsMoreModels, .bestBet where needsMoreModels:
         .trainMoreModels(perArm: neededModelCount)
       case _ where !isCustom: .useOwnImages
       case _ where !verdict.metric.scope.contains(.external): .testExternally

@@ -43,13 +43,13 @@ extension StudyReport {
     }
 
     let lists: [[Remark]] = [
-      list(.caveat, [harmCaveat, untestedModelCaveat, missingRecordCaveat]),
+      list(.caveat, [maskCaveat, adviceCaveat, omissionCaveat, harmCaveat, untestedModelCaveat, missingRecordCaveat]),
       list(.caveat, [hostCaveat, exploratoryCaveat, neglectedClassCaveat, externalLossCaveat, unknownPatientCaveat]),
       dataWarnings.flatMap(remarks),
       list(.caveat, [shortcutCaveat]),
       list(verdict?.metric.method == nil ? .note : .caveat, [emptyMapCaveat]),
       list(.caveat, [outdatedCaveat, deviceCaveat]),
-      list(.note, [subsetNote, pendingNote]),
+      list(.note, [subsetNote, pendingNote, sharedPatientNote, sliceNote]),
       list(.warning, [unreadableWarning] + cancellationWarnings + study.untrainedValueWarnings),
       analysis.experiments.compactMap(exclusionRemark), list(.note, [addedComparisons, removedComparisons]),
       list(.note, changedCriteria), list(.note, [missingMasks]), list(.note, limitations),
@@ -58,6 +58,47 @@ extension StudyReport {
   }
 
   // MARK: Caveats
+
+  private var maskCaveat: String? {
+    guard verdict?.experiment.source.preprocessing.needsMasks == true else { return nil }
+    return """
+      All images were cropped around their masks, also the test images. These results hold only if new images come \
+      with such masks.
+      """
+  }
+
+  /// The advice is fixed without external test sets, which may then speak against it.
+  private var adviceCaveat: String? {
+    guard let verdict, let advised = verdict.advice?.arm, isVerdictExternal, advised.name != verdict.chosenArm.name
+    else {
+      return nil
+    }
+    return """
+      On the external images, \(advised.quotedName) is worse than \(verdict.chosenArm.quotedName). `heatsweep predict` \
+      still uses it unless you add `--arm \(verdict.chosenArm.name)`.
+      """
+  }
+
+  /// The images of external test sets that were left out or are no evidence.
+  private var omissionCaveat: String? {
+    let texts = testSets.external.filter { $0.omissions?.isEmpty == false }.map { test in
+      "External test set “\(test.name)”: \((test.omissions ?? []).joined(separator: " "))"
+    }
+    return texts.isEmpty ? nil : texts.joined(separator: " ")
+  }
+
+  private var sharedPatientNote: String? {
+    let count = verdict.map { testSets.sharedPatientCount(in: $0.experiment.name) } ?? 0
+    return count > 0 ? "\(count) of the patients are in several external test sets, and count once." : nil
+  }
+
+  private var sliceNote: String? {
+    guard study.experiments.contains(where: { $0.source.format.hasVolumes == true }) else { return nil }
+    return """
+      Models are tested on whole volumes, as new patients come. Metrics per image therefore include slices that show \
+      nothing: judge by those per patient.
+      """
+  }
 
   /// Every arm that is significantly worse in a comparison that the main table does not show.
   private var harmCaveat: String? {
@@ -94,12 +135,12 @@ extension StudyReport {
     }
   }
 
-  /// Models that were trained after the external test have no results there.
+  /// Models that were trained, or trained again, after the external test have no results there.
   private var untestedModelCaveat: String? {
-    guard let verdict, isVerdictExternal, !isInterim else { return nil }
+    guard let verdict, !isInterim else { return nil }
     let models = verdict.experiment.arms.flatMap(\.included)
     for test in testSets.externalTests(of: verdict.experiment.name) {
-      let untestedCount = models.count { test.metrics[$0.trial.id] == nil }
+      let untestedCount = models.count { !test.hasResults(of: $0.trial) }
       guard untestedCount > 0 else { continue }
       return """
         The verdict leaves out \(untestedCount) of \(models.count.counted("model")), which have no results on \
@@ -197,6 +238,12 @@ extension StudyReport {
 
   private var outdatedCaveat: String? {
     guard study.experiments.contains(where: \.isOutdated) else { return nil }
+    guard study.experiments.contains(where: \.hasStretchedHeatmaps) else {
+      return """
+        These results are from an earlier version of heatsweep, whose models this one cannot use. For new results, run \
+        the study file with another --output.
+        """
+    }
     return """
       These results are from a version of heatsweep that stretched heatmaps over the image, so that they could lie \
       beside their pixels. Heatmaps are not shown. For new results, run the study file with another --output.

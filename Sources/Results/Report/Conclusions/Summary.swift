@@ -214,8 +214,11 @@ struct VerdictSummary: Encodable {
   let margin: Double
   let arms: [Row]
 
+  /// The model that `heatsweep predict` uses; `nil` if its results per patient or image are unknown.
+  let model: ModelTable?
+
   enum CodingKeys: String, CodingKey {
-    case experiment, sentence, metric, reference, margin, arms
+    case experiment, sentence, metric, reference, margin, arms, model
     case referenceValue = "reference_value"
   }
 
@@ -226,6 +229,7 @@ struct VerdictSummary: Encodable {
     reference = verdict.reference.name
     referenceValue = verdict.reference.estimate(of: verdict.metric)?.value
     margin = verdict.margin
+    model = ModelTable(verdict)
     arms = verdict.rows.map { row in
       let difference = row.comparison.effect?.difference
       return Row(

@@ -12,7 +12,7 @@ extension StudyReport {
     let others = analysis.verdicts.dropFirst().map { "\($0.experiment.name): \($0.sentence(counts: analysis.counts))" }
     let next = NextStep(verdict, in: analysis).text(directory: directory, studyFile: studyFile)
     let paragraphs = [
-      [finding], table.lines + [table.caption], caveats.map { "caveat: \($0)" },
+      [finding], table.lines + [table.caption], ModelTable(verdict)?.lines ?? [], caveats.map { "caveat: \($0)" },
       others + bestConfigurations + [replicationSummary].compactMap(\.self), ["Next, \(next.purpose): \(next.command)"],
     ]
     return paragraphs.filter { !$0.isEmpty }.joined(separator: [""]).map { $0.replacing("\u{A0}", with: " ") }

@@ -3,7 +3,7 @@ import Studies
 /// The first two screens of the page, and the verdicts of further experiments.
 extension StudyReport {
   var verdictSection: Section? {
-    verdict.map { Section(id: "verdict", title: "Verdict", style: .finding, blocks: [.table(VerdictTable($0).table)]) }
+    verdict.map { Section(id: "verdict", title: "Verdict", style: .finding, blocks: $0.tables) }
   }
 
   var nextStepSection: Section? {
@@ -41,8 +41,7 @@ extension StudyReport {
       [
         .heading("Experiment \(verdict.experiment.name)"),
         .paragraph(.strong(verdict.sentence(counts: analysis.counts))),
-        .table(VerdictTable(verdict).table),
-      ]
+      ] + verdict.tables
     }
     return blocks.isEmpty ? nil : Section(id: "other-experiments", title: "Other experiments", blocks: blocks)
   }
@@ -87,5 +86,12 @@ extension ExperimentAnalysis {
       columns: [.text("arm"), .number(usual), .number("misleading")]
         + others.map { .number($0.title, isHiddenOnPhones: true) } + [.text("conclusion")],
       rows: rows)
+  }
+}
+
+extension Verdict {
+  /// The comparison of the arms, and the results of the model that a user takes away.
+  fileprivate var tables: [Block] {
+    [VerdictTable(self).table, ModelTable(self)?.table].compactMap(\.self).map(Block.table)
   }
 }

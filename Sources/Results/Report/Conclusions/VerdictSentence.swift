@@ -46,6 +46,19 @@ extension Verdict {
       return [experiment.source.shortcut, "a shortcut"].map { reliance.sentence(about: "Models", shortcut: $0) }
     case .improvement(let best, let cost):
       return endings.flatMap { end in improvements(best, cost, name).map { $0 + end } }
+    case .bestBet(let row):
+      let comparison = row.comparison
+      let start = "Use \(comparison.arm.quotedName), the best bet: it"
+      var results = ["is equivalent to \(reference) in \(name(metric))"]
+      if row.outcome != .equivalent {
+        let verb = comparison.gain < 0 ? "trails" : "leads"
+        let difference = "\(verb) \(reference) by \(comparison.amount) in \(name(metric))"
+        results = ["\(difference), but that may be chance", "\(difference), unproven"]
+        if comparison.gain == 0 { results = ["is not shown to differ from \(reference) in \(name(metric))"] }
+      }
+      return endings.flatMap { end in results.map { "\(start) \($0)\(end)" } } + [
+        "\(start) \(results[results.count - 1])."
+      ]
     case .possibleImprovement(let ahead):
       let lead = "\(ahead.arm.quotedName) leads \(reference) by \(ahead.amount) in \(name(metric))"
       let starts = ["Undecided: \(lead), but that may be chance", "Undecided: \(lead)"]
@@ -78,7 +91,7 @@ extension Verdict {
     let arm = best.arm.quotedName
     if let cost { return changes.map { "\(arm) \(verb(best)) \($0), but \(verb(cost)) by \(cost.amount)" } }
     // A heatmap in the right place is no reason to use a model.
-    let subject = metric.method == nil ? "Use \(arm): it" : arm
+    let subject = metric.method == nil && best.arm.name == chosenArm.name ? "Use \(arm): it" : arm
     return changes.map { "\(subject) \(verb(best)) \($0)" }
   }
 
@@ -86,7 +99,7 @@ extension Verdict {
   private var endings: [String] {
     let worse = comparisons(.worse)
     guard let worst = worse.last else {
-      guard let harm = possibleHarm else { return ["."] }
+      guard let harm = possibleHarm, harm.arm.name != advice?.arm.name else { return ["."] }
       let lag = "; \(harm.arm.quotedName) is \(harm.amount) behind"
       return ["\(lag), perhaps by chance.", "\(lag).", "."]
     }

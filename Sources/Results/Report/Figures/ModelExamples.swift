@@ -101,7 +101,8 @@ extension TrialRecord {
         mask: example.mask, map: example.heatmap, rank: ExampleMap.Rank(rawValue: example.role.rawValue))
       map.image = example.image
       if example.role == .error {
-        let probability = result.probabilities?[example.image].max().map { Double($0) }
+        let probability = result.probabilities?[example.image].dropFirst(result.predictions[example.image]).first
+          .map { Double($0) }
         map.error = "\(format.classes[result.predictions[example.image]]) \(NumberText.percent(probability))"
       }
       return map

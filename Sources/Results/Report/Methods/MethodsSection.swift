@@ -36,10 +36,18 @@ extension StudyReport {
     let isStoppedEarly = study.experiments.flatMap(\.arms).contains { $0.patience != nil }
     var paragraph = "Training: \(textsWithArms.joined(separator: "; "))."
     if !isStoppedEarly { paragraph += " Trials were not stopped early." }
-    if analysis.records.contains(where: { $0.trial.refitsHead }) {
-      paragraph += " After its validation, the last layer was trained again, on the training and validation images."
+    if analysis.records.contains(where: { $0.trial.arm.refit == true }) {
+      paragraph += " After its validation, the head was trained again, on all images outside the test fold."
     }
-    return paragraph
+    guard analysis.records.contains(where: { $0.result?.operatingPoint != nil }) else { return paragraph }
+    let sensitivities = study.experiments.compactMap(\.evaluation.sensitivity).uniqued()
+    let aim = sensitivities.map { "a sensitivity of \(NumberText.shortPercent($0))" }.enumeration
+    return paragraph + " "
+      + """
+      Probabilities were calibrated with a slope and intercepts, and the operating point was chosen for \
+      \(aim ?? "the best balanced accuracy"), both on predictions for images that were held out of the training, and \
+      never on test images.
+      """
   }
 
   private func trainingText(_ arm: Arm, in experiment: Experiment) -> String {
@@ -56,6 +64,9 @@ extension StudyReport {
       },
       arm.trainableLayers == .all ? nil : "training only \(arm.trainableLayers.title)",
     ]
+    guard !arm.isSolved else {
+      return ([arm.optimizer.description] + details.compactMap(\.self)).joined(separator: ", ")
+    }
     let schedule = arm.rangeText(of: .learningRateSchedule) ?? arm.learningRateSchedule.title
     let rate = "learning rate \(arm.learningRate.title) (schedule: \(schedule))"
     let epochs = (arm.rangeText(of: .epochs).map { "\($0) epochs" } ?? arm.epochs.counted("epoch")) + arm.epochSelection
@@ -90,15 +101,21 @@ extension StudyReport {
   /// How predictions per patient were made; `nil` if there are none.
   private var patients: String? {
     let records = analysis.records.filter { $0.scopedMetrics[Metric(.testAccuracy, scope: .patients)] != nil }
-    let texts = records.map { record in
-      record.result?.patientProbabilities == nil
-        ? "the mean probabilities of their images"
-        : """
+    let texts = records.map { record -> String in
+      guard let result = record.result, result.patientProbabilities != nil else {
+        return "the mean probabilities of their images"
+      }
+      guard result.hasPatientClassifier == true || result.operatingPoint == nil else {
+        return "the mean logits of their images"
+      }
+      return """
         a logistic regression on the inputs of the network’s head, averaged over the images of each view, with the \
-        views side by side, which was fitted to the patients of the training and validation images
+        views side by side (on its outputs, if a mitigation changed only the head)
         """
     }
-    return texts.uniqued().enumeration.map { "Patients were classified by \($0)." }
+    let hasVolumes = study.experiments.map(\.source.format).contains { $0.hasVolumes == true && !$0.segments.isEmpty }
+    let slices = hasVolumes ? " Slices were weighted by the area of the region that the model found in them." : ""
+    return texts.uniqued().enumeration.map { "Patients were classified by \($0).\(slices)" }
   }
 
   /// `nil` unless the study file defines losses by formulas.
@@ -204,6 +221,7 @@ extension OptimizerKind {
     case .adam: "Adam (Kingma and Ba, 2015)"
     case .adamw: "AdamW (Loshchilov and Hutter, 2019)"
     case .sgd: "stochastic gradient descent with momentum 0.9"
+    case .lbfgs: "logistic regression on standardized features with C = 0.01, solved by L-BFGS"
     }
   }
 }

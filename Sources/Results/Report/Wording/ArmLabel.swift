@@ -48,6 +48,7 @@ extension ArmSetting {
     case .averageDecay: "moving average of weights"
     case .lastLayerInit: "last-layer initialization"
     case .keep: "tested epoch"
+    case .refit: "learns from validation images"
     // The name of the case in words, such as "weight decay".
     default: "\(self)".replacing(/[A-Z]/) { " \($0.output.lowercased())" }
     }
@@ -63,6 +64,7 @@ extension Arm {
       return texts.isEmpty ? nil : texts.joined(separator: " + ")
     }
 
+    if isSolved, setting.requiresSteps { return nil }
     if let text = rangeText(of: setting) { return text }
     return switch setting {
     case .model: model?.kind.name
@@ -104,6 +106,7 @@ extension Arm {
     case .patience: patience.map { $0.counted("epoch") }
     case .keep: keep.rawValue
     case .batchSize: "\(batchSize)"
+    case .refit: refit == true ? "yes" : "no"
     }
   }
 }
@@ -142,6 +145,7 @@ extension OptimizerKind {
     case .adam: "Adam"
     case .adamw: "AdamW"
     case .sgd: "SGD with momentum"
+    case .lbfgs: "L-BFGS"
     }
   }
 }

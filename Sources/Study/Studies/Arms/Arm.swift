@@ -60,6 +60,9 @@ package struct Arm: Codable, Sendable, Equatable {
   /// The decay of the `WeightAverage` that is evaluated and saved; `nil` for the weights of the last step.
   package var averageDecay: Double?
 
+  /// `true` if the tested head is trained on the validation images too; otherwise `nil`.
+  package var refit: Bool?
+
   /// `nil` if all arms have the model, the target layers and the augmentation of the experiment.
   package var model: ArmModel?
 
@@ -95,6 +98,15 @@ package struct InitialWeights: Codable, Sendable, Equatable {
 }
 
 extension Arm {
+  /// Whether the head is solved for, so that seeds, learning rates and epochs have no effect.
+  package var isSolved: Bool { optimizer == .lbfgs }
+
+  /// Whether all models that learn from the same images are identical.
+  package var isDeterministic: Bool { isSolved && mitigationInputs.isSubset(of: [.nothing]) && !usesCounterexamples }
+
+  var mitigationInputs: Set<MitigationInput> { Set(mitigations.map(\.implementation.input)) }
+  var usesCounterexamples: Bool { mitigations.contains { $0.implementation.requirement == .counterexamples } }
+
   /// The reason why two settings cannot be combined, and how to fix it; `nil` if all can.
   var invalidCombination: String? {
     if labelSmoothing != nil, classificationLoss != .crossEntropy {
@@ -150,6 +162,9 @@ package enum OptimizerKind: String, Codable, Sendable, CaseIterable {
 
   /// Stochastic gradient descent with momentum 0.9.
   case sgd
+
+  /// A quasi-Newton method that solves for a linear head on frozen features: one "epoch" without steps.
+  case lbfgs
 
   /// The weight decay if the study sets none: PyTorch's default; `nil` for none.
   var defaultWeightDecay: Double? { self == .adamw ? 0.01 : nil }

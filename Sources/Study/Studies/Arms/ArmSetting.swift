@@ -6,8 +6,17 @@ package enum ArmSetting: CaseIterable, Sendable {
   case mitigation, attributionMethod, targetLayers, targetClass, fill, mask, startEpoch, mitigationWeight
   case initialWeights, lastLayerInit, trainableLayers, batchNorm
   case optimizer, weightDecay, learningRate, learningRateMultipliers, learningRateSchedule, maxGradientNorm
-  case averageDecay, epochs, patience, keep, batchSize
+  case averageDecay, epochs, patience, keep, batchSize, refit
   case model, heatmapLayers, augmentation
+
+  /// Whether the setting has an effect only if a model is trained in steps, and not solved for.
+  package var requiresSteps: Bool {
+    let settings: [ArmSetting] = [
+      .labelSmoothing, .lastLayerInit, .weightDecay, .learningRate, .learningRateMultipliers, .learningRateSchedule,
+      .maxGradientNorm, .averageDecay, .epochs, .patience, .keep, .batchSize,
+    ]
+    return settings.contains(self)
+  }
 
   /// Whether the setting configures the mitigation, and is undefined for arms without one.
   package var requiresMitigation: Bool {
@@ -21,6 +30,7 @@ extension Arm {
       mitigations.map(value) == other.mitigations.map(value)
     }
 
+    if setting.requiresSteps, isSolved || other.isSolved { return true }
     guard ranges(for: setting) == other.ranges(for: setting) else { return false }
     return switch setting {
     case .model: model?.kind == other.model?.kind
@@ -52,6 +62,7 @@ extension Arm {
     case .patience: patience == other.patience
     case .keep: keep == other.keep
     case .batchSize: batchSize == other.batchSize
+    case .refit: refit == other.refit
     }
   }
 

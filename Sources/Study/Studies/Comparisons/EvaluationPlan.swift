@@ -13,6 +13,9 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
   /// trained; otherwise `nil`.
   package var skipsRobustness: Bool?
 
+  /// The sensitivity for which the threshold is chosen; `nil` for the best balanced accuracy.
+  package var sensitivity: Double?
+
   package init(methods: [AttributionMethodKind], slowMethodImages: Int) {
     self.methods = methods
     self.slowMethodImages = slowMethodImages
@@ -28,9 +31,11 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
   }
 
   package init(_ field: StudyField) throws {
-    let fields = try field.fields(known: ["methods", "slow_method_images", "robustness"])
-    let list = try fields.required("methods")
-    if list.node.text != nil {
+    let fields = try field.fields(known: ["methods", "slow_method_images", "robustness", "sensitivity"])
+    let list = fields["methods"] ?? field
+    if fields["methods"] == nil {
+      methods = Self.activationMaps.methods
+    } else if list.node.text != nil {
       // Throws for any other text than `all`.
       _ = try list.text(expected: "`all` or a list of methods") { $0 == "all" }
       methods = AttributionMethodKind.forAllNetworks
@@ -44,6 +49,7 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
     }
     slowMethodImages = try fields["slow_method_images"]?.integer(in: 0...ImageCounts.maxCount) ?? 0
     skipsRobustness = try fields["robustness"]?.bool() == false ? true : nil
+    sensitivity = try fields["sensitivity"]?.number(in: 0.01...1)
     if let slow = methods.first(where: \.isSlow), slowMethodImages == 0 {
       throw list.error(
         "`\(slow.rawValue)` is slow; set `slow_method_images`, the test images per class for such methods")

@@ -153,7 +153,9 @@ extension Experiment {
   /// Whether two arms are matched: trial k has the same seed, learning rate and, if both sample them, other
   /// settings. Arms with an adaptive search are never matched, since the learning rates depend on the results.
   package func areMatched(_ first: Arm, _ second: Arm) -> Bool {
-    first.learningRate == second.learningRate && !first.learningRate.isChosenBySearch
+    // A solved head has no learning rate.
+    let haveSameRates = first.learningRate == second.learningRate || first.isSolved || second.isSolved
+    return haveSameRates && !first.learningRate.isChosenBySearch && !second.learningRate.isChosenBySearch
       && first.mitigationWeightRange == second.mitigationWeightRange && first.hasSameSamples(as: second)
   }
 }

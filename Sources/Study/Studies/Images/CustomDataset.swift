@@ -35,11 +35,11 @@ package struct CustomDataset: Codable, Sendable, Equatable {
       ImageCounts(training: sets.training.count, validation: sets.validation.count, test: sets.test.count)
     }
 
+    let first = images.sets.fold(0, of: images.foldCount ?? 1)
     self.init(
-      settings: settings, seed: seed, format: images.training.format, counts: counts(images.sets), digest: images.digest
-    )
+      settings: settings, seed: seed, format: first.training.format, counts: counts(first), digest: images.digest)
     foldCounts = images.foldCount.map { count in (0..<count).map { counts(images.sets.fold($0, of: count)) } }
-    let classSizes = Dictionary(grouping: images.test.classIndices, by: \.self).values.map(\.count)
+    let classSizes = Dictionary(grouping: first.test.classIndices, by: \.self).values.map(\.count)
     if let maximum = classSizes.max(), let minimum = classSizes.min(), maximum > 2 * minimum { hasRareClasses = true }
   }
 

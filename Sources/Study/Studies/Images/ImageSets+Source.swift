@@ -45,8 +45,7 @@ extension ImageSets {
 
   /// The images of a prepared dataset, or the first ones if `source` has fewer.
   package init(_ dataset: PreparedDataset, _ source: Source) {
-    var sets = dataset.sets
-    if let fold = source.fold { sets = sets.fold(fold, of: dataset.foldCount ?? 1) }
+    let sets = dataset.sets.fold(source.fold ?? 0, of: dataset.foldCount ?? 1)
     let counts = source.counts
     guard DatasetSplit.allCases.contains(where: { sets[$0].count > counts[$0] }) else {
       self = sets

@@ -35,7 +35,15 @@ extension Arm {
   /// Returns why a mitigation that predicts regions does not fit the other settings, and how to fix it; `nil` if it
   /// does, or if there is none.
   func locatorError(in backbone: Network, format: ImageFormat, isPretrained: Bool) -> String? {
-    if let cropping = mitigations.first(where: \.type.cropsImages) {
+    if let ensemble = mitigations.first(where: { !$0.type.branches.isEmpty }) {
+      guard isPretrained, trainableLayers == .head else {
+        return "`\(ensemble.type.name)` trains heads on a frozen network; set `weights` and `trainable_layers: head`"
+      }
+      if let other = mitigations.first(where: { $0 != ensemble && $0.type.predictsRegions }) {
+        return "`\(ensemble.type.name)` includes `\(other.type.name)`; remove one of them"
+      }
+    }
+    if let cropping = mitigations.first(where: \.type.addsStep) {
       guard isPretrained else {
         return "`\(cropping.type.name)` finds the region with a pretrained network; set `weights`"
       }

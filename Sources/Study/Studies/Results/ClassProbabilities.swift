@@ -1,4 +1,5 @@
 import Foundation
+import Statistics
 
 /// The predicted probability of each class for the test images.
 package struct ClassProbabilities: Sendable, Equatable {
@@ -50,5 +51,27 @@ extension ClassProbabilities: Codable {
     var container = encoder.container(keyedBy: CodingKeys.self)
     try container.encode(classCount, forKey: .classCount)
     try container.encode(values.withUnsafeBytes { Data($0) }, forKey: .values)
+  }
+}
+
+extension ClassProbabilities {
+  /// Returns `nil` unless there are probabilities for all images.
+  /// - Parameter operatingPoint: `nil` to predict the most probable class.
+  func predictions(trueClasses: [Int], _ operatingPoint: OperatingPoint?) -> ClassifierPredictions? {
+    Self.mean(of: [(self, operatingPoint)], trueClasses)?.predictions
+  }
+
+  /// Returns the predictions of several models together; `nil` unless all have probabilities for all images.
+  static func mean(
+    of models: [(probabilities: ClassProbabilities, operatingPoint: OperatingPoint?)], _ trueClasses: [Int]
+  ) -> (predictions: ClassifierPredictions, operatingPoint: OperatingPoint)? {
+    guard let classCount = models.first?.probabilities.classCount,
+      models.allSatisfy({
+        $0.probabilities.imageCount == trueClasses.count && $0.probabilities.classCount == classCount
+      })
+    else { return nil }
+    return ClassifierPredictions.mean(
+      of: models.map { ($0.probabilities.values, $0.operatingPoint ?? OperatingPoint(classCount: classCount)) },
+      trueClasses: trueClasses)
   }
 }

@@ -22,13 +22,9 @@ package struct EpochResult: Codable, Sendable, Equatable {
   /// For the epoch's first batch; `nil` without a heatmap term.
   package var gradientNorms: GradientNorms?
 
-  /// The temperature that calibrates the probabilities (see `calibrationTemperature`); `nil` if unknown.
-  package var temperature: Double?
-
   package init(
     trainingLoss: Double, trainingAccuracy: Double, validationLoss: Double, validationAccuracy: Double,
-    balancedAccuracy: Double? = nil, robustAccuracy: Double? = nil, gradientNorms: GradientNorms? = nil,
-    temperature: Double? = nil
+    balancedAccuracy: Double? = nil, robustAccuracy: Double? = nil, gradientNorms: GradientNorms? = nil
   ) {
     self.trainingLoss = trainingLoss
     self.trainingAccuracy = trainingAccuracy
@@ -37,7 +33,6 @@ package struct EpochResult: Codable, Sendable, Equatable {
     self.balancedAccuracy = balancedAccuracy
     self.robustAccuracy = robustAccuracy
     self.gradientNorms = gradientNorms
-    self.temperature = temperature
   }
 
   /// The accuracy by which models are selected. It does not reward shortcuts or neglect rare classes, if possible.

@@ -1,5 +1,6 @@
 import Datasets
 import Foundation
+import Statistics
 
 /// The results of a study's models on an external test set: images that were used neither for training nor for any
 /// decision.
@@ -9,10 +10,10 @@ package struct ExternalTest: Codable, Sendable, Equatable {
   /// The location of the images, on which later models are tested too; `nil` in the files of earlier versions.
   package var dataset: ExternalDataset?
 
-  /// By class.
+  /// By class, of the images that count as evidence.
   package var imageCounts: [String: Int]
 
-  /// By trial ID.
+  /// By trial ID, on the images that count as evidence.
   package var metrics: [String: PredictionMetrics]
 
   /// By experiment, since these may have different classes; `nil` in the files of earlier versions.
@@ -23,6 +24,13 @@ package struct ExternalTest: Codable, Sendable, Equatable {
 
   /// By trial ID, for one model of each arm that predicts regions: see `TrialExamples.encoded(format:)`.
   package var regionExamples: [String: Data]?
+
+  /// By trial ID, the `TrialResult.modelDigest` of the model that was tested; `nil` in the files of earlier versions.
+  package var modelDigests: [String: String]?
+
+  /// A sentence for each reason for which images were left out or are no evidence; `nil` in the files of earlier
+  /// versions.
+  package var omissions: [String]?
 
   /// The predictions of an experiment's models.
   package struct Predictions: Codable, Sendable, Equatable {
@@ -35,9 +43,22 @@ package struct ExternalTest: Codable, Sendable, Equatable {
     /// By trial ID; see `TrialResult.patientProbabilities`.
     package var patientProbabilities: [String: ClassProbabilities]?
 
+    /// The indices of the images that are no evidence, since the models may have learned from them or since they are
+    /// listed twice; `nil` if there are none.
+    package var excludedImages: [Int]?
+
+    /// For each image, `ImageDataset.fingerprint(of:)`, or 0 if it is blank; `nil` in the files of earlier versions.
+    package var fingerprints: [UInt64]?
+
     package init(images: TestImages, trueClasses: [Int]) {
       self.images = images
       self.trueClasses = trueClasses
+    }
+
+    /// The indices of the images that count as evidence.
+    var evidence: [Int] {
+      let excluded = Set(excludedImages ?? [])
+      return trueClasses.indices.filter { !excluded.contains($0) }
     }
   }
 
@@ -46,32 +67,53 @@ package struct ExternalTest: Codable, Sendable, Equatable {
     imageCounts = [:]
     metrics = [:]
     predictions = [:]
+    regionOverlaps = [:]
+    regionExamples = [:]
+    modelDigests = [:]
+    omissions = []
   }
 
   /// Adds the results of an experiment's models.
-  /// - Parameter probabilities: by trial ID, images x classes.
-  package mutating func add(
-    _ probabilities: [String: [Float]], of experiment: Experiment, on images: TestImages, trueClasses: [Int]
-  ) {
+  /// - Parameter records: those of the trials that have probabilities in `stored`, and any others.
+  package mutating func add(_ stored: Predictions, of experiment: Experiment, records: [TrialRecord]) {
     let classes = experiment.source.format.classes
-    var stored = Predictions(images: images, trueClasses: trueClasses)
-    for (id, values) in probabilities {
-      metrics[id] = PredictionMetrics(
-        trueClasses: trueClasses, predictedClasses: values.predictedClasses(classCount: classes.count),
-        probabilities: values, classes: classes, groups: [])
-      stored.probabilities[id] = ClassProbabilities(values, classCount: classes.count)
+    let evidence = stored.evidence
+    for record in records {
+      guard let probabilities = stored.probabilities[record.trial.id] else { continue }
+      modelDigests?[record.trial.id] = record.result?.modelDigest
+      let all = probabilities.predictions(trueClasses: stored.trueClasses, record.result?.operatingPoint)
+      metrics[record.trial.id] = all?.subset(evidence).flatMap { counted in
+        PredictionMetrics(
+          trueClasses: counted.trueClasses, predictedClasses: counted.predictedClasses,
+          probabilities: counted.probabilities, classes: classes, groups: [])
+      }
     }
     predictions?[experiment.name] = stored
-    let countsByClass = Dictionary(grouping: trueClasses) { classes[$0] }.mapValues(\.count)
+    let countsByClass = Dictionary(grouping: evidence) { classes[stored.trueClasses[$0]] }.mapValues(\.count)
     imageCounts.merge(countsByClass, uniquingKeysWith: max)
   }
-}
 
-extension [Float] {
-  /// Returns the most probable class of each image, for probabilities of the shape images x classes.
-  func predictedClasses(classCount: Int) -> [Int] {
-    stride(from: 0, to: count, by: classCount).map { start in
-      (0..<classCount).max { self[start + $0] < self[start + $1] } ?? 0
+  /// Returns whether the model of a trial was tested.
+  package func hasResults(of trial: Trial) -> Bool {
+    metrics[trial.id] != nil || predictions?[trial.experiment.name]?.probabilities[trial.id] != nil
+  }
+
+  /// Returns whether any image counts as evidence about the models of an experiment.
+  package func isEvidence(about experiment: String) -> Bool {
+    guard let predictions else { return true }
+    return predictions[experiment].map { ($0.excludedImages?.count ?? 0) < $0.trueClasses.count } ?? false
+  }
+
+  /// Removes the results of models that have been replaced since they were tested.
+  package mutating func removeOutdatedResults(_ records: [TrialRecord]) {
+    for record in records where modelDigests?[record.trial.id] != record.result?.modelDigest {
+      let id = record.trial.id
+      metrics[id] = nil
+      regionOverlaps?[id] = nil
+      regionExamples?[id] = nil
+      modelDigests?[id] = nil
+      predictions?[record.trial.experiment.name]?.probabilities[id] = nil
+      predictions?[record.trial.experiment.name]?.patientProbabilities?[id] = nil
     }
   }
 }

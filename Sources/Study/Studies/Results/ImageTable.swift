@@ -1,13 +1,16 @@
 import Attribution
 import Documents
+import Statistics
 
 /// The contents of `images.csv`: one row per trial and test image, including those of external test sets.
+/// For these, the mean of each arm's models has rows too, with a `trial_id` such as `lesions-baseline-mean`.
 package struct ImageTable: Sendable {
   package let header: [String]
   private let records: [TrialRecord]
   private let testSets: TestSets
   private let classes: [String]
   private let methods: [AttributionMethodKind]
+  private let hasPatients: Bool
 
   package init(_ records: some Sequence<TrialRecord>, testSets: TestSets = TestSets()) {
     let sorted = records.sorted { $0.trial.number < $1.trial.number }
@@ -25,7 +28,13 @@ package struct ImageTable: Sendable {
       Metric.Quantity.mapQuantities.map { "\(method.rawValue)_\($0.rawValue)" }
     }
     let imageColumns = ["trial", "trial_id", "test_set", "image", "file", "patient", "group", "class", "predicted"]
-    header = imageColumns + probabilities + mapMetrics
+    hasPatients =
+      sorted.contains { $0.result?.patientProbabilities != nil }
+      || testSets.external.contains {
+        $0.predictions?.values.contains { $0.patientProbabilities?.isEmpty == false } == true
+      }
+    header =
+      imageColumns + probabilities + (hasPatients ? ["patient_predicted", "patient_probability"] : []) + mapMetrics
   }
 
   package var isEmpty: Bool { records.isEmpty }
@@ -36,39 +45,63 @@ package struct ImageTable: Sendable {
     for record in records {
       try body(rows(record))
     }
+    guard !testSets.external.isEmpty else { return }
+    let arms = Dictionary(grouping: records) { "\($0.trial.experiment.name)-\($0.trial.arm.name)-mean" }
+    for (id, models) in arms.sorted(by: { $0.value[0].trial.number < $1.value[0].trial.number }) {
+      let members = models.bestConfiguration()
+      if members.count > 1 { try body(externalRows(meanOf: members, as: ["", id]).map(CSVWriter.line).joined()) }
+    }
   }
 
   private func rows(_ record: TrialRecord) -> String {
     guard let result = record.result else { return "" }
-    let ownImages = testSets.datasets.testImages(of: record.trial)
-    let own = zip(result.trueClasses, result.predictions).enumerated().map { index, classPair in
+    let trial = record.trial
+    let names = ["\(trial.number)", trial.id]
+    let ownImages = testSets.datasets.testImages(of: trial)
+    let patients = result.patientPredictions
+    let own = zip(result.trueClasses, result.predictions).enumerated().map { index, classPair -> [String] in
       let prediction = predictionFields(
-        of: record.trial, trueClass: classPair.0, predicted: classPair.1, result.probabilities?[index] ?? [])
+        of: trial, trueClass: classPair.0, predicted: classPair.1, result.probabilities?[index] ?? [])
       let mapMetrics = methods.flatMap { method in
         Metric.Quantity.mapQuantities.map { result.imageMetrics[method]?.text($0, image: index) ?? "" }
       }
-      return imageFields(of: record.trial, testSet: "internal", ownImages, index) + prediction + mapMetrics
+      let image = names + imageFields(testSet: "internal", ownImages, index)
+      return image + prediction + patientFields(of: trial, patients, index) + mapMetrics
     }
-    let noMapMetrics = [String](repeating: "", count: methods.count * Metric.Quantity.mapQuantities.count)
-    let external = testSets.tested(record, scope: .external).flatMap { set in
-      let predictions = set.predictions
-      let count = predictions.classCount
-      return predictions.trueClasses.indices.map { index in
-        let prediction = predictionFields(
-          of: record.trial, trueClass: predictions.trueClasses[index], predicted: predictions.predictedClasses[index],
-          predictions.probabilities[index * count..<(index + 1) * count])
-        return imageFields(of: record.trial, testSet: set.name ?? "", set.images, index) + prediction + noMapMetrics
-      }
-    }
-    return (own + external).map(CSVWriter.line).joined()
+    return (own + externalRows(meanOf: [record], as: names)).map(CSVWriter.line).joined()
   }
 
-  private func imageFields(of trial: Trial, testSet: String, _ images: TestImages?, _ index: Int) -> [String] {
+  /// - Parameter names: the fields `trial` and `trial_id`.
+  private func externalRows(meanOf records: [TrialRecord], as names: [String]) -> [[String]] {
+    let trial = records[0].trial
+    let noMapMetrics = [String](repeating: "", count: methods.count * Metric.Quantity.mapQuantities.count)
+    return testSets.external.compactMap { testSets.allImages(of: $0, meanOf: records) }.flatMap { set in
+      let predictions = set.predictions
+      let count = predictions.classCount
+      return predictions.trueClasses.indices.map { index -> [String] in
+        let prediction = predictionFields(
+          of: trial, trueClass: predictions.trueClasses[index], predicted: predictions.predictedClasses[index],
+          predictions.probabilities[index * count..<(index + 1) * count])
+        let image = names + imageFields(testSet: set.name ?? "", set.images, index)
+        return image + prediction + patientFields(of: trial, set.patientPredictions, index) + noMapMetrics
+      }
+    }
+  }
+
+  private func imageFields(testSet: String, _ images: TestImages?, _ index: Int) -> [String] {
     let texts = [images?.files, images?.patientNames, images?.groups].map { texts -> String in
       guard let texts, texts.indices.contains(index) else { return "" }
       return texts[index]
     }
-    return ["\(trial.number)", trial.id, testSet, "\(index)"] + texts
+    return [testSet, "\(index)"] + texts
+  }
+
+  /// The class that is predicted for the patient of an image, and its probability.
+  private func patientFields(of trial: Trial, _ predictions: ClassifierPredictions?, _ index: Int) -> [String] {
+    guard let predictions else { return hasPatients ? ["", ""] : [] }
+    let predicted = predictions.predictedClasses[index]
+    let probability = predictions.probabilities[index * predictions.classCount + predicted]
+    return [trial.experiment.source.format.classes[predicted], "\(probability)"]
   }
 
   private func predictionFields(

@@ -124,7 +124,7 @@ extension ResultsColumn {
     ResultsColumn("experiment") { $0.trial.experiment.name },
     ResultsColumn("arm") { $0.trial.arm.name },
     ResultsColumn("replicate") { "\($0.trial.replicate)" },
-    ResultsColumn("learning_rate", number: { $0.trial.learningRate }),
+    ResultsColumn("learning_rate", number: { $0.trial.arm.isSolved ? nil : $0.trial.learningRate }),
     ResultsColumn("mitigation_weight", number: { $0.trial.arm.mitigationWeight }),
     ResultsColumn("seed") { "\($0.trial.seed)" },
   ]
@@ -139,6 +139,7 @@ extension ResultsColumn {
     ResultsColumn("validation_accuracy", number: { $0.result?.selectedEpoch?.validationAccuracy }),
     ResultsColumn("robust_validation_accuracy", number: { $0.result?.selectedEpoch?.robustAccuracy }),
     ResultsColumn("validation_loss", number: { $0.result?.selectedEpoch?.validationLoss }),
+    ResultsColumn("threshold", number: { $0.result?.operatingPoint?.threshold }),
   ]
 
   private static let test =

@@ -3,11 +3,24 @@ import Statistics
 /// The images on which a study's models were tested. Joins their predictions with the patients that the images show.
 package struct TestSets: Sendable {
   package let datasets: [DatasetRecord]
-  package private(set) var external: [ExternalTest]
+  package let external: [ExternalTest]
+
+  /// By experiment and then by the name of an external test set, the number of each image's patient. A patient who is
+  /// in several sets has the same number in all of them.
+  private let externalPatients: [String: [String: [Int]]]
 
   package init(datasets: [DatasetRecord] = [], external: [ExternalTest] = []) {
     self.datasets = datasets
     self.external = external
+    let experiments = Set(external.flatMap { $0.predictions?.keys.map(\.self) ?? [] })
+    externalPatients = Dictionary(
+      uniqueKeysWithValues: experiments.map { experiment in
+        var numbering = PatientNumbering()
+        let numbers = external.compactMap { test in
+          test.predictions?[experiment].map { (test.name, numbering.numbers(of: $0)) }
+        }
+        return (experiment, Dictionary(numbers) { first, _ in first })
+      })
   }
 
   /// A model's predictions for one test set.
@@ -23,8 +36,22 @@ package struct TestSets: Sendable {
     /// The patient of each prediction. Numbers are unique among all folds, or among all external test sets.
     package fileprivate(set) var patients: [Int]
 
-    /// For each image, the prediction of the patient classifier; `nil` without one.
-    fileprivate var patientPredictions: ClassifierPredictions?
+    /// For each image, the prediction for its patient; `nil` unless the model has made such predictions.
+    fileprivate(set) var patientPredictions: ClassifierPredictions?
+
+    /// The rule for `patientPredictions`.
+    fileprivate var patientOperatingPoint: OperatingPoint?
+
+    /// Returns the predictions for some of the images; `nil` if there are none.
+    fileprivate func subset(_ indices: [Int]) -> Tested? {
+      guard indices.count < patients.count else { return self }
+      guard let counted = predictions.subset(indices) else { return nil }
+      var subset = self
+      subset.predictions = counted
+      subset.patients = indices.map { patients[$0] }
+      subset.patientPredictions = patientPredictions?.subset(indices)
+      return subset
+    }
   }
 
   /// Returns the same sets with only one of the external ones.
@@ -32,24 +59,39 @@ package struct TestSets: Sendable {
     TestSets(datasets: datasets, external: [test])
   }
 
-  /// Returns the external test sets on which the models of an experiment were tested.
+  /// Returns the external test sets that are evidence about the models of an experiment.
   package func externalTests(of experiment: String) -> [ExternalTest] {
-    external.filter { $0.predictions?[experiment] != nil || $0.predictions == nil }
+    external.filter { $0.isEvidence(about: experiment) }
+  }
+
+  /// Returns the number of patients who are in several of the external test sets of an experiment.
+  package func sharedPatientCount(in experiment: String) -> Int {
+    let bySet = externalTests(of: experiment).map { Set(externalPatients[experiment]?[$0.name] ?? []) }
+    return Dictionary(grouping: bySet.joined(), by: \.self).count { $0.value.count > 1 }
   }
 
   /// Returns a model's predictions for each test set of a scope; empty unless they are known for all.
   package func tested(_ record: TrialRecord, scope: Metric.Scope) -> [Tested] {
-    var sets: [Tested] = []
-    if scope.contains(.external) {
-      sets = externalSets(of: record)
-    } else if let own = ownSet(of: record) {
-      sets = [own]
+    tested(meanOf: [record], scope: scope)
+  }
+
+  /// Returns the same for the mean of several models, as `heatsweep predict` applies it.
+  /// - Parameter records: at least one, and only one unless the scope is external.
+  package func tested(meanOf records: [TrialRecord], scope: Metric.Scope) -> [Tested] {
+    let experiment = records[0].trial.experiment.name
+    var sets = scope.contains(.external) ? [] : [ownSet(of: records[0])].compactMap(\.self)
+    for test in scope.contains(.external) ? externalTests(of: experiment) : [] {
+      guard let evidence = test.predictions?[experiment]?.evidence,
+        let set = allImages(of: test, meanOf: records)?.subset(evidence)
+      else { return [] }
+      sets.append(set)
     }
     guard scope.contains(.patients) else { return sets }
     guard sets.contains(where: { !$0.images.patientNames.isEmpty && !$0.images.patients.isEmpty }) else { return [] }
-    let pooledSets = sets.compactMap { set in
-      (set.patientPredictions ?? set.predictions).pooled(byPatient: set.patients).map { predictions, patients in
-        Tested(name: set.name, images: set.images, predictions: predictions, patients: patients)
+    let pooledSets = sets.compactMap { set -> Tested? in
+      let byImage = set.patientPredictions ?? set.predictions
+      return byImage.pooled(byPatient: set.patients, operatingPoint: set.patientOperatingPoint).map {
+        Tested(name: set.name, images: set.images, predictions: $0.predictions, patients: $0.patients)
       }
     }
     return pooledSets.count == sets.count ? pooledSets : []
@@ -68,36 +110,38 @@ package struct TestSets: Sendable {
     let patients = images.patients.isEmpty ? Array(first..<first + images.files.count) : images.patients
     return Tested(
       name: nil, images: images, predictions: predictions, patients: patients,
-      patientPredictions: result.patientProbabilities?.predictions(trueClasses: result.trueClasses))
+      patientPredictions: result.patientPredictions, patientOperatingPoint: result.operatingPointOfPatients)
   }
 
-  private func externalSets(of record: TrialRecord) -> [Tested] {
-    var sets: [Tested] = []
-    var first = 0
-    for test in externalTests(of: record.trial.experiment.name) {
-      guard let stored = test.predictions?[record.trial.experiment.name],
-        let predictions = stored.probabilities[record.trial.id]?.predictions(trueClasses: stored.trueClasses)
-      else { return [] }
-      let patients = stored.images.patients.isEmpty ? Array(stored.trueClasses.indices) : stored.images.patients
-      var set = Tested(
-        name: test.name, images: stored.images, predictions: predictions, patients: patients.map { first + $0 })
-      if record.result?.patientProbabilities != nil {
-        let probabilities = stored.patientProbabilities?[record.trial.id]
-        set.patientPredictions = probabilities?.predictions(trueClasses: stored.trueClasses)
-      }
-      sets.append(set)
-      first += stored.trueClasses.count
+  /// Returns the predictions for all images of an external test set, also those that are no evidence; `nil` unless all
+  /// models were tested.
+  func allImages(of test: ExternalTest, meanOf records: [TrialRecord]) -> Tested? {
+    let experiment = records[0].trial.experiment.name
+    guard let stored = test.predictions?[experiment], let patients = externalPatients[experiment]?[test.name] else {
+      return nil
     }
-    return sets
+
+    func mean(
+      _ probabilities: [String: ClassProbabilities]?, _ operatingPoint: (TrialResult) -> OperatingPoint?
+    ) -> (predictions: ClassifierPredictions, operatingPoint: OperatingPoint)? {
+      let models = records.compactMap { record in
+        probabilities?[record.trial.id].map { ($0, record.result.flatMap(operatingPoint)) }
+      }
+      return models.count == records.count ? ClassProbabilities.mean(of: models, stored.trueClasses) : nil
+    }
+
+    guard let byImage = mean(stored.probabilities, \.operatingPoint) else { return nil }
+    let byPatient = mean(stored.patientProbabilities, \.operatingPointOfPatients)
+    return Tested(
+      name: test.name, images: stored.images, predictions: byImage.predictions, patients: patients,
+      patientPredictions: byPatient?.predictions, patientOperatingPoint: (byPatient ?? byImage).operatingPoint)
   }
 
   /// Returns the records with their `scopedMetrics`.
   package func completing(_ records: [TrialRecord]) -> [TrialRecord] {
-    let byExperiment = Dictionary(grouping: records.filter { $0.result?.test != nil }, by: \.trial.experiment.name)
-    let withoutClassifiers = Set(byExperiment.filter { !Self.canComparePatientClassifiers(of: $0.value) }.keys)
     var completed = records.map { record in
       var record = record
-      if withoutClassifiers.contains(record.trial.experiment.name) { record.result?.patientProbabilities = nil }
+
       record.scopedMetrics = scopedMetrics(of: record)
       return record
     }
@@ -110,15 +154,6 @@ package struct TestSets: Sendable {
       completed[index].scopedMetrics = completed[index].scopedMetrics.filter { $0.key.scope != .patients }
     }
     return completed
-  }
-
-  /// Whether all tested models of an experiment have a classifier of patients, and those of its arms differ. They are
-  /// equal if the arms differ only in how their heads are trained.
-  private static func canComparePatientClassifiers(of records: [TrialRecord]) -> Bool {
-    Dictionary(grouping: records, by: \.trial.replicate).values.allSatisfy { models in
-      let probabilities = models.compactMap { $0.result?.patientProbabilities?.values }
-      return Set(probabilities).count == models.count
-    }
   }
 
   private func scopedMetrics(of record: TrialRecord) -> [Metric: Double] {
@@ -143,23 +178,44 @@ package struct TestSets: Sendable {
 }
 
 extension TestSets {
-  /// Returns the values of some models of an experiment, with the influence of each patient if it is known.
+  /// Returns the values of some models of an arm, with the influence of each patient if it is known.
   /// - Parameter records: results of `completing(_:)`.
   package func scores(of records: [TrialRecord], by metric: Metric) -> ModelScores {
     var scores = ModelScores(
       byReplicate: [:], foldCount: records.first?.trial.experiment.source.foldCount, patientCount: 0)
-    var patients: Set<Int> = []
+    scores.areDeterministic = records.first?.trial.arm.isDeterministic == true
+    var classes: [Int: Set<Int>] = [:]
     for record in records {
       guard let value = metric.value(of: record), value.isFinite else { continue }
       let sets = tested(record, scope: metric.scope)
       let bySet = sets.compactMap { Self.linearized(metric, of: record, on: $0)?.clustered(by: $0.patients) }
       let mean = bySet.count == sets.count ? LinearizedMetric.mean(bySet) : nil
-      let influences = mean?.influences ?? []
-      scores.byReplicate[record.trial.replicate] = LinearizedMetric(value: value, influences: influences)
-      patients.formUnion(sets.flatMap(\.patients))
+      scores.byReplicate[record.trial.replicate] = LinearizedMetric(value: value, influences: mean?.influences ?? [])
+      Self.addPatients(of: sets, to: &classes)
     }
-    scores.patientCount = patients.count
+    scores.count(patientsByClass: classes, for: metric.quantity)
     return scores
+  }
+
+  /// Returns the value of the mean of some models on the external test sets, with the influence of each patient.
+  /// - Parameter records: at least one.
+  package func scores(ofMeanOf records: [TrialRecord], by metric: Metric) -> ModelScores {
+    var scores = ModelScores(byReplicate: [:], foldCount: nil, patientCount: 0)
+    let sets = tested(meanOf: records, scope: metric.scope)
+    let bySet = sets.compactMap { $0.predictions.linearized(metric.quantity)?.clustered(by: $0.patients) }
+    scores.byReplicate[0] = bySet.count == sets.count ? LinearizedMetric.mean(bySet) : nil
+    var classes: [Int: Set<Int>] = [:]
+    Self.addPatients(of: sets, to: &classes)
+    scores.count(patientsByClass: classes, for: metric.quantity)
+    return scores
+  }
+
+  private static func addPatients(of sets: [Tested], to patientsByClass: inout [Int: Set<Int>]) {
+    for set in sets {
+      for (patient, trueClass) in zip(set.patients, set.predictions.trueClasses) {
+        patientsByClass[trueClass, default: []].insert(patient)
+      }
+    }
   }
 
   /// The metric with an influence per prediction; `nil` if the results do not have a value for each.
@@ -197,12 +253,67 @@ extension TestSets {
   }
 }
 
-extension ClassProbabilities {
-  /// Returns `nil` unless there are probabilities for all images.
-  fileprivate func predictions(trueClasses: [Int]) -> ClassifierPredictions? {
-    guard imageCount == trueClasses.count else { return nil }
-    return ClassifierPredictions(
-      classCount: classCount, trueClasses: trueClasses,
-      predictedClasses: values.predictedClasses(classCount: classCount), probabilities: values)
+extension ModelScores {
+  fileprivate mutating func count(patientsByClass: [Int: Set<Int>], for quantity: Metric.Quantity) {
+    patientCount = Set(patientsByClass.values.joined()).count
+    let counts = patientsByClass.mapValues(\.count)
+    let smallest = counts.values.min() ?? 0
+    maxEffectiveCount =
+      switch quantity {
+      case .sensitivity: counts[1]
+      case .specificity: counts[0]
+      case .worstClassAccuracy, .worstGroupAccuracy: smallest
+      case .testAccuracy, .calibrationError, .brierScore: nil
+      // A mean over classes, or a ranking of one against the others, is as uncertain as the smallest class makes it.
+      default: min(smallest * max(counts.count, 2), patientCount)
+      }
+  }
+}
+
+extension TrialResult {
+  fileprivate var operatingPointOfPatients: OperatingPoint? { patientOperatingPoint ?? operatingPoint }
+
+  /// For each test image, the prediction for its patient; `nil` without such predictions.
+  var patientPredictions: ClassifierPredictions? {
+    patientProbabilities?.predictions(trueClasses: trueClasses, operatingPointOfPatients)
+  }
+}
+
+/// Numbers the patients of several external test sets. Those with the same image, or with the same name and class, get
+/// the same number.
+private struct PatientNumbering {
+  private enum Key: Hashable {
+    case image(UInt64)
+    case name(String, trueClass: Int)
+  }
+
+  private var known: [Key: Int] = [:]
+  private var count = 0
+
+  /// Returns the number of each image's patient.
+  mutating func numbers(of set: ExternalTest.Predictions) -> [Int] {
+    let images = set.trueClasses.indices
+    let own = set.images.patients.isEmpty ? Array(images) : set.images.patients
+    var numbers = own
+    var added: [Key: Int] = [:]
+    var used: Set<Int> = []
+    for (_, members) in Dictionary(grouping: images, by: { own[$0] }).sorted(by: { $0.key < $1.key }) {
+      var keys = members.compactMap { set.fingerprints?[$0] }.filter { $0 != 0 }.map(Key.image)
+      if !set.images.patientNames.isEmpty, !set.images.patientNames[members[0]].isEmpty {
+        keys.append(.name(set.images.patientNames[members[0]], trueClass: set.trueClasses[members[0]]))
+      }
+      // Within a set, patients stay apart.
+      let number = keys.compactMap { known[$0] }.first { !used.contains($0) } ?? count
+      count = max(count, number + 1)
+      used.insert(number)
+      for key in keys {
+        added[key] = number
+      }
+      for image in members {
+        numbers[image] = number
+      }
+    }
+    known.merge(added) { first, _ in first }
+    return numbers
   }
 }

@@ -68,12 +68,13 @@ package struct TrialExamples: Sendable, Equatable {
   }
 
   /// Creates examples of predicted regions.
-  /// - Parameter maps: one per image.
-  package init(regions maps: [RegionMap], of images: ImageDataset) {
-    examples = Self.commonImages(images).prefix(Self.minCommonCount).map { image in
+  /// - Parameter regions: returns the map of each of some images; `nil` if the model looks for no regions.
+  package init(regionsIn images: ImageDataset, regions: ([Int]) throws -> [RegionMap]?) rethrows {
+    let chosen = Array(Self.commonImages(images).prefix(Self.minCommonCount))
+    examples = zip(chosen, try regions(chosen) ?? []).map { image, map in
       let mask: [UInt8] = images.mask(of: .inside, image: image).map { $0 && images.hasMask[image] ? 255 : 0 }
       return Example(
-        role: .region, image: image, pixels: images.bytes(of: image), mask: mask, heatmap: maps[image].probabilities)
+        role: .region, image: image, pixels: images.bytes(of: image), mask: mask, heatmap: map.probabilities)
     }
   }
 

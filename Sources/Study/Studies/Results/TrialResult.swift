@@ -1,5 +1,6 @@
 import Attribution
 import Kernels
+import Statistics
 
 /// The result of a trial. Diverged training runs have a result too, but without an evaluation on the test images.
 package struct TrialResult: Codable, Sendable, Equatable {
@@ -33,8 +34,21 @@ package struct TrialResult: Codable, Sendable, Equatable {
   package var predictionMetrics: PredictionMetrics?
   package var probabilities: ClassProbabilities?
 
-  /// For each test image, the probabilities that the patient classifier gives its patient; `nil` without one.
+  /// For each test image, the probabilities of its patient; `nil` unless patients have names and several images.
   package var patientProbabilities: ClassProbabilities?
+
+  /// How `probabilities` become predictions; `nil` in the results of version 0.4, which predicted the most probable
+  /// class.
+  package var operatingPoint: OperatingPoint?
+
+  /// The same for `patientProbabilities`.
+  package var patientOperatingPoint: OperatingPoint?
+
+  /// Whether a classifier of patients gives `patientProbabilities`, and not the mean of their images' logits.
+  package var hasPatientClassifier: Bool?
+
+  /// The BLAKE2b digest of the model's file, to which the results on external test sets belong.
+  package var modelDigest: String?
 
   /// `nil` unless the model predicts regions.
   package var regionOverlap: RegionOverlap?

@@ -1,3 +1,5 @@
+import Statistics
+
 extension TrialResult {
   /// The reason to reject this result from another machine: the first value that `trial` cannot produce.
   package func rejectionReason(for trial: Trial, files: [String]) -> String? {
@@ -26,7 +28,8 @@ extension TrialResult {
     guard (0...Limits.threads).contains(machine?.threads ?? 0) else {
       return "machine.threads: expected at most \(Limits.threads)"
     }
-    let texts = [divergence, imageDigest, machine?.cpu, machine?.instructionSet, machine?.gpu].compactMap(\.self)
+    let texts = [divergence, imageDigest, modelDigest, machine?.cpu, machine?.instructionSet, machine?.gpu].compactMap(
+      \.self)
     guard texts.allSatisfy(Limits.allows) else {
       return "expected texts of at most \(Limits.textLength) bytes without control characters"
     }
@@ -42,7 +45,7 @@ extension TrialResult {
   private var hasNoTestResults: Bool {
     testByClass.isEmpty && iouThresholds.isEmpty && imageMetrics.isEmpty && trueClasses.isEmpty && predictions.isEmpty
       && predictionMetrics == nil && probabilities == nil && markerInterventions == nil && robustness == nil
-      && patientProbabilities == nil && regionOverlap == nil
+      && patientProbabilities == nil && regionOverlap == nil && operatingPoint == nil && patientOperatingPoint == nil
   }
 
   private func rejectionReason(in test: Evaluation, of experiment: Experiment) -> String? {
@@ -79,6 +82,8 @@ extension TrialResult {
         return "probabilities: expected numbers from 0 to 1, one per image and class"
       }
     }
+    guard [operatingPoint, patientOperatingPoint].allSatisfy({ $0?.isValid(classCount: classNames.count) != false })
+    else { return "operatingPoint: expected numbers from 0 to 1, one per class" }
     // Several statements, since the compiler takes ten seconds for a single expression.
     var fractions = Array(iouThresholds.values) + (robustness?.accuracies ?? [])
     for evaluation in [test] + testByClass.values {

@@ -105,7 +105,7 @@ package struct TrialSetting: Sendable {
   private static let optimization: [TrialSetting] = [
     Self("optimizer", text: { $0.arm.optimizer.rawValue }),
     Self("weight_decay", number: { $0.arm.weightDecay ?? 0 }),
-    Self("learning_rate", number: { $0.learningRate }),
+    Self("learning_rate", number: { $0.arm.isSolved ? nil : $0.learningRate }),
     Self(
       "lr_multipliers",
       text: { list(($0.arm.learningRateMultipliers ?? []).map { "\($0.layers.rawValue):\($0.factor)" }) ?? "none" }),
@@ -113,10 +113,11 @@ package struct TrialSetting: Sendable {
     Self("lr_schedule_decay", text: { $0.arm.learningRateSchedule.decay.rawValue }),
     Self("max_grad_norm", number: { $0.arm.maxGradientNorm ?? 0 }),
     Self("ema", number: { $0.arm.averageDecay ?? 0 }),
-    Self("epochs", number: { Double($0.arm.epochs) }),
+    Self("epochs", number: { $0.arm.isSolved ? nil : Double($0.arm.epochs) }),
     Self("patience", number: { Double($0.arm.patience ?? 0) }),
     Self("keep", text: { $0.arm.keep.rawValue }),
-    Self("batch_size", number: { Double($0.arm.batchSize) }),
+    Self("batch_size", number: { $0.arm.isSolved ? nil : Double($0.arm.batchSize) }),
+    Self("refit", text: { "\($0.arm.refit == true)" }),
   ]
 }
 

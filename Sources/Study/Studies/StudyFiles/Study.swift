@@ -97,14 +97,23 @@ package struct Experiment: Codable, Sendable, Equatable {
   package var evaluation: EvaluationPlan
   package var arms: [Arm]
 
-  /// The version of the definitions of heatmaps and masks with which the models are trained and evaluated; `nil` for
-  /// the first, which stretched maps over the whole image. Results of different versions are not comparable.
-  package var heatmapVersion: Int? = Experiment.currentHeatmapVersion
+  /// The version of the rules by which the models are trained and evaluated. Results of different versions are not
+  /// comparable. It is `nil` for the first, and 2 for heatsweep 0.4, whose models had no calibration and threshold.
+  package var version: Int? = Experiment.currentVersion
 
-  private static let currentHeatmapVersion = 2
+  private static let currentVersion = 3
 
   /// Whether the experiment is from an output directory whose results this program would not reproduce.
-  package var isOutdated: Bool { heatmapVersion != Self.currentHeatmapVersion }
+  package var isOutdated: Bool { version != Self.currentVersion }
+
+  /// Whether the experiment is from the first version, which stretched maps over the whole image.
+  package var hasStretchedHeatmaps: Bool { version == nil }
+
+  private enum CodingKeys: String, CodingKey {
+    case name, source, images, augmentation, model, targetLayers, weights, inputNormalization, trialsPerArm
+    case minValidationAccuracy, minSelectionAccuracy, evaluation, arms
+    case version = "heatmapVersion"
+  }
 
   package init(
     name: String, source: ImageSource, images: ImageCounts, augmentation: Augmentation? = nil, model: ModelKind,

@@ -166,10 +166,7 @@ extension StudyDraft {
       arms.append(.item(["name": "retrained", "mitigation": "last_layer_retraining"]))
     }
     guard survey.hasMasks else { return arms + [.disabled(.item(["name": "mitigated", "mitigation": "recommended"]))] }
-    let isFrozen = architecture.pretrainedWeights != nil
-    let candidates = Recommendation.candidates(masksMarkObjects: true, isBackboneFrozen: isFrozen)
-    arms.append(.comment("The mitigations that can win with masks of objects. The first is the recommended one."))
-    return arms + candidates.map { .item(["name": .text($0.name), "mitigation": .text($0.name)]) }
+    return arms + [.item(["name": "recommended", "mitigation": "recommended"])]
   }
 
   /// The number of folds. Last layers are trained so fast that all images can be tested by models not trained on them.

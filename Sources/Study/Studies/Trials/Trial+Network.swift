@@ -7,8 +7,11 @@ extension Trial {
   /// The network of the experiment with the head that the arm's mitigations need.
   /// - Precondition: the trial has no `rejectionReason`.
   package var network: Network {
-    arm.network(from: experiment.network, for: experiment.source.format)
+    arm.network(from: backbone, for: experiment.source.format)
   }
+
+  /// The network of the experiment with its own head.
+  package var backbone: Network { experiment.network }
 
   /// The same network, which knows the first layer that is trained.
   package var trainedNetwork: Network {
@@ -22,50 +25,76 @@ extension Trial {
     return network
   }
 
-  private var mitigationInputs: Set<MitigationInput> { Set(arm.mitigations.map(\.implementation.input)) }
+  /// The trials that train the branches of the model, whose logits are averaged. Usually, that is only this one.
+  package var branches: [Trial] {
+    guard let index = arm.mitigations.firstIndex(where: { !$0.type.branches.isEmpty }) else { return [self] }
+    return arm.mitigations[index].type.branches.map { type in
+      var branch = self
+      branch.arm.mitigations[index].type = type
+      return branch
+    }
+  }
 
   /// Whether the outputs of frozen layers can be computed before the training, and are all that the loss needs.
   package var hasConstantFeatures: Bool {
     guard arm.trainableLayers != .all, experiment.augmentation == nil else { return false }
-    let needsPixels = !mitigationInputs.isSubset(of: [.nothing, .targetLayers]) && !storesChangedImages
+    let needsPixels = !arm.mitigationInputs.isSubset(of: [.nothing, .targetLayers]) && !storesChangedImages
     return !needsPixels && trainedNetwork.featureLayerIndex != Network.imagesIndex
   }
 
   /// Whether a training step needs more than the input of the head.
-  package var trainsOnHeatmaps: Bool { !mitigationInputs.isSubset(of: [.nothing]) && !storesChangedImages }
+  package var trainsOnHeatmaps: Bool { !arm.mitigationInputs.isSubset(of: [.nothing]) && !storesChangedImages }
 
   /// Whether all epochs use a few changed versions of each image, so that their features are computed once.
   package var storesChangedImages: Bool {
-    arm.trainableLayers == .head && experiment.augmentation == nil && weights != nil
-      && mitigationInputs.subtracting([.nothing]) == [.changedImages]
-      && arm.mitigations.allSatisfy { $0.startEpoch == nil }
+    arm.trainableLayers == .head && experiment.augmentation == nil && weights != nil && arm.changesOnlyImages
   }
-
-  /// Whether the network sees crops of the images, which a locator chooses.
-  package var cropsImages: Bool { arm.mitigations.contains(where: \.type.cropsImages) }
 
   /// Whether a new classifier on the inputs of the head has the benefit of all mitigations. It has not if one of them
   /// changes only the weights of the head.
   package var hasMitigatedHeadInputs: Bool {
-    arm.mitigations.allSatisfy { mitigation in
-      guard mitigation.implementation.requirement != .counterexamples else { return false }
-      let changesInputs = mitigation.type.predictsRegions || storesChangedImages
-      return changesInputs || arm.trainableLayers != .head
-    }
-  }
-
-  /// Whether the tested model is a head that is trained again, with the validation images: in a cross-validation whose
-  /// validation results choose nothing. With masks, the features of further changed images would take too long.
-  package var refitsHead: Bool {
-    fold != nil && arm.trainableLayers == .head && hasConstantFeatures && !arm.comparesEpochs
-      && experiment.source.format.segments.isEmpty
-      && !arm.mitigations.contains { $0.implementation.requirement == .counterexamples }
+    !arm.usesCounterexamples && (arm.trainableLayers != .head || arm.mitigationInputs.isSubset(of: [.nothing]))
   }
 }
 
 extension Arm {
+  /// Whether the mitigations change images from the first epoch on, and need nothing else.
+  var changesOnlyImages: Bool {
+    mitigationInputs.subtracting([.nothing]) == [.changedImages] && mitigations.allSatisfy { $0.startEpoch == nil }
+  }
+
+  /// Returns why the head cannot be solved for; `nil` if it can.
+  /// - Parameter experiment: with the arm's model.
+  func obstacleToSolving(in experiment: Experiment, backbone: Network, isPretrained: Bool) -> String? {
+    guard isPretrained, trainableLayers == .head, experiment.augmentation == nil else {
+      return "needs `weights`, `trainable_layers: head` and no `augmentation`"
+    }
+    guard mitigationInputs.isSubset(of: [.nothing]) || changesOnlyImages else { return "cannot add a term to the loss" }
+    guard classificationLoss == .crossEntropy else { return "needs `classification_loss: cross_entropy`" }
+    return network(from: backbone, for: experiment.source.format).hasLinearHead ? nil : "needs a linear head"
+  }
+
+  /// Returns why the head cannot be trained again with the validation images; `nil` if it can.
+  /// - Parameter experiment: with the arm's model.
+  func obstacleToRefitting(in experiment: Experiment, isPretrained: Bool) -> String? {
+    // Without classes, the images have not been read, and the folds are unknown.
+    let source = experiment.source
+    guard source.foldCount != nil || source.format.classes.isEmpty else { return "needs `split: {folds: N}`" }
+    let needsPixels = !mitigationInputs.isSubset(of: [.nothing, .targetLayers]) && !changesOnlyImages
+    guard isPretrained, trainableLayers == .head, experiment.augmentation == nil, !needsPixels else {
+      return "needs a head on stored features: `weights`, `trainable_layers: head` and no `augmentation`"
+    }
+    guard !comparesEpochs else { return "leaves no validation images for `keep` and `patience`" }
+    return usesCounterexamples ? "does not apply to last-layer retraining" : nil
+  }
+
   /// Returns a network with the head that the mitigations need.
   func network(from backbone: Network, for format: ImageFormat) -> Network {
     mitigations.reduce(backbone) { $1.implementation.replacingHead(of: $0, for: format) }
   }
+}
+
+extension Arm {
+  /// Whether the arm has the mitigation that heatsweep recommends, under that name or as the region ensemble.
+  package var isRecommended: Bool { recommendedIndex != nil || mitigations.map(\.type) == [.regionEnsemble] }
 }

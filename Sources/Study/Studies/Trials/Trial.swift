@@ -118,14 +118,20 @@ extension Study {
         // Their defaults depend on the number of images.
         experiment.arms[index].epochs = trial.arm.epochs
         experiment.arms[index].batchSize = trial.arm.batchSize
-        // These defaults may have changed since the study began.
+        // These defaults depend on the network and the folds, or may have changed since the study began.
+        if trial.arm.isSolved {
+          experiment.arms[index] = trial.arm
+        } else if arm.isSolved {
+          experiment.arms[index].keepOptimizer(of: trial.arm)
+        }
+        experiment.arms[index].refit = trial.arm.refit
         experiment.arms[index].lastLayerInit = trial.arm.lastLayerInit
         experiment.arms[index].keepRecommendation(of: trial.arm)
         for (position, stored) in zip(arm.mitigations.indices, trial.arm.mitigations) where stored.weightRange == nil {
           experiment.arms[index].mitigations[position].weight = stored.weight
         }
       }
-      experiment.heatmapVersion = stored.heatmapVersion
+      experiment.version = stored.version
       experiment.source = stored.source
       experiment.weights = stored.weights
       experiment.model = stored.model
@@ -147,6 +153,14 @@ extension Study {
 }
 
 extension Arm {
+  fileprivate mutating func keepOptimizer(of earlier: Arm) {
+    optimizer = earlier.optimizer
+    learningRate = earlier.learningRate
+    learningRateSchedule = earlier.learningRateSchedule
+    weightDecay = earlier.weightDecay
+    classWeights = earlier.classWeights
+  }
+
   fileprivate mutating func keepRecommendation(of earlier: Arm) {
     guard let recommendedIndex, earlier.mitigations.indices.contains(recommendedIndex) else { return }
     mitigations[recommendedIndex] = earlier.mitigations[recommendedIndex]

@@ -9,7 +9,7 @@ extension Trial {
       return "\(field): expected a number from \(range.lowerBound) to \(range.upperBound), found \(value)"
     }
 
-    guard !experiment.isOutdated else { return "it was planned by a version with other heatmaps" }
+    guard !experiment.isOutdated else { return "it was planned by another version" }
     let images = experiment.images
     let format = experiment.source.format
     for (name, size) in [("height", format.height), ("width", format.width)] {
@@ -41,6 +41,14 @@ extension Trial {
       }
       if let error = arm.locatorError(in: network, format: format, isPretrained: weights != nil) {
         return "mitigation: \(error)"
+      }
+      if arm.isSolved,
+        let obstacle = arm.obstacleToSolving(in: experiment, backbone: network, isPretrained: weights != nil)
+      {
+        return "optimizer: \(obstacle)"
+      }
+      if arm.refit == true, let obstacle = arm.obstacleToRefitting(in: experiment, isPretrained: weights != nil) {
+        return "refit: \(obstacle)"
       }
       if let error = experiment.evaluation.unsupportedMethod(of: network) { return "evaluation: \(error)" }
     } catch {
@@ -75,6 +83,7 @@ extension Trial {
       check("batch_size", arm.batchSize, 1...min(StudyLimits.batchSize.upperBound, images.training)),
       check("slow_method_images", experiment.evaluation.slowMethodImages, 0...ImageCounts.maxCount),
       check("learning_rate", learningRate, 0...10),
+      experiment.evaluation.sensitivity.flatMap { check("sensitivity", $0, StudyLimits.fraction) },
       arm.labelSmoothing.flatMap { check("label_smoothing", $0, StudyLimits.fraction) },
       arm.weightDecay.flatMap { check("weight_decay", $0, StudyLimits.weightDecay) },
       arm.maxGradientNorm.flatMap { check("max_grad_norm", $0, StudyLimits.gradientNorm) },

@@ -1,17 +1,9 @@
 import Autodiff
 import Kernels
+import Statistics
 
 /// Multinomial logistic regression with a penalty on the squared weights, solved by L-BFGS (Liu and Nocedal, 1989).
 package struct LogisticRegression {
-  /// How the centered inputs are scaled before the penalty applies.
-  package enum Scaling {
-    /// Each input has a variance of 1.
-    case eachInput
-
-    /// The variances add up to 1, and keep their proportions.
-    case allInputs
-  }
-
   /// inputs x classes, for the inputs as they were given.
   package let kernel: Tensor
 
@@ -21,17 +13,35 @@ package struct LogisticRegression {
   /// The mean of each input.
   package let mean: Tensor
 
-  private static let maxIterations = 60
+  /// `C` in scikit-learn, for heads on frozen features. One value serves all tasks of `cluster/evidence.md`, and a
+  /// value that is chosen within the training folds is no better.
+  private static let inversePenalty: Float = 0.01
 
-  /// Minimizes the mean cross-entropy plus `penalty` / 2 times the sum of the squared weights.
+  /// Fits a classifier as a linear head is fitted.
+  /// - Parameters:
+  ///   - inputs: samples x inputs.
+  ///   - classes: the class of each sample.
+  ///   - classWeights: one per class. Only their ratios matter.
+  ///   - independentCount: the number of samples, without further versions of the same images.
+  package init(inputs: Tensor, classes: [Int], classWeights: [Double], independentCount: Int) {
+    let meanWeight = classes.reduce(0) { $0 + classWeights[$1] } / Double(classes.count)
+    let targets = classes.flatMap { trueClass in
+      classWeights.indices.map { $0 == trueClass ? Float(classWeights[trueClass] / meanWeight) : 0 }
+    }
+    self.init(
+      inputs: inputs, targets: Tensor([classes.count, classWeights.count], targets),
+      penalty: 1 / (Self.inversePenalty * Float(independentCount)), maxIterations: 300)
+  }
+
+  /// Minimizes the mean cross-entropy plus `penalty` / 2 times the sum of the squared weights of standardized inputs.
   /// - Parameters:
   ///   - inputs: samples x inputs.
   ///   - targets: samples x classes, the probability of each class, times the weight of the sample.
   ///   - penalty: 1 / (C x samples) in scikit-learn.
-  package init(inputs: Tensor, targets: Tensor, scaling: Scaling, penalty: Float) {
+  package init(inputs: Tensor, targets: Tensor, penalty: Float, maxIterations: Int) {
     let kernelShape: Shape = [inputs.shape[1], targets.shape[1]]
     let (mean, variances) = inputs.channelMoments
-    let scales = Tensor(mean.shape, Self.scales(forVariances: variances.array, scaling))
+    let scales = Tensor(mean.shape, Self.scales(forVariances: variances.array))
     let scaled = inputs.channelAffine(scale: scales, offset: -(mean * scales))
 
     /// The values are those of the kernel, followed by those of the bias.
@@ -41,7 +51,7 @@ package struct LogisticRegression {
     }
 
     let start = [Float](repeating: 0, count: kernelShape.count + kernelShape[1])
-    let solution = LBFGS.minimum(from: start, maxIterations: Self.maxIterations) { values in
+    let solution = LBFGS.minimum(from: start, maxIterations: maxIterations) { values in
       let kernel = weights(values).kernel.asVariable
       let bias = weights(values).bias.asVariable
       let logProbabilities = logSoftmax(matrixProduct(scaled, kernel, bias: bias))
@@ -57,15 +67,9 @@ package struct LogisticRegression {
     bias = scaledBias - matrixProduct(mean.reshaped([1, kernelShape[0]]), kernel).reshaped(scaledBias.shape)
   }
 
-  private static func scales(forVariances variances: [Float], _ scaling: Scaling) -> [Float] {
-    let total = max(variances.reduce(0, +), 1e-20)
-    switch scaling {
-    case .allInputs:
-      return variances.map { _ in 1 / total.squareRoot() }
-    case .eachInput:
-      // Otherwise, a channel that is nearly always 0 would get a huge weight.
-      let minVariance = 0.01 * total / Float(variances.count)
-      return variances.map { 1 / max($0, minVariance).squareRoot() }
-    }
+  private static func scales(forVariances variances: [Float]) -> [Float] {
+    // Otherwise, a channel that is nearly always 0 would get a huge weight.
+    let minVariance = 0.01 * max(variances.reduce(0, +), 1e-20) / Float(variances.count)
+    return variances.map { 1 / max($0, minVariance).squareRoot() }
   }
 }

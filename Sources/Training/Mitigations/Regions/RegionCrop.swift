@@ -1,6 +1,4 @@
-import Autodiff
 import Images
-import Kernels
 
 /// The part of an image that a second pass sees: the predicted region, enlarged to the size of the image, on gray.
 package struct RegionCrop: Sendable {
@@ -87,16 +85,6 @@ package struct RegionCrop: Sendable {
     return image.replacingImage(pixels: apply(to: pixels[...]), mask: croppedMask)
   }
 
-  /// Applies a crop to each image of a batch: batch x height x width x channels, from -1 (black) to 1 (white).
-  package static func apply(_ crops: [RegionCrop], to images: Tensor) -> Tensor {
-    let values = images.array
-    let size = values.count / crops.count
-    let cropped = crops.enumerated().flatMap { image, crop in
-      crop.apply(to: values[image * size..<(image + 1) * size])
-    }
-    return Tensor(images.shape, cropped)
-  }
-
   /// - Parameter pixels: height x width x channels.
   private func apply(to pixels: ArraySlice<Float>) -> [Float] {
     let channels = pixels.count / isKept.count
@@ -148,6 +136,29 @@ package struct RegionCrop: Sendable {
       let position = min(max((Float(pixel) + 0.5) * scale - 0.5, 0), Float(range.count - 1))
       let first = range.lowerBound + Int(position)
       return Tap(first: first, second: min(first + 1, range.upperBound - 1), weight: position - position.rounded(.down))
+    }
+  }
+}
+
+/// The step that replaces each image by the `RegionCrop` around the region that a locator finds.
+struct CropStep: ImageStep {
+  static let name = "crop"
+
+  private let locator: RegionLocator
+  let identity: String
+
+  init(_ locator: RegionLocator) {
+    self.locator = locator
+    identity = "\(Self.name) \(locator.digest)"
+  }
+
+  var networks: [FittedNetwork] { locator.networks }
+
+  func apply(to batch: ImageBatch) throws -> [ChangedImage] {
+    try zip(batch.images(), locator.maps(in: batch)).map { image, map in
+      // The test of a frozen network needs the crops only for heatmaps.
+      lazy var crop = RegionCrop(map)
+      return ChangedImage(image: { crop.apply(to: image) }, placingHeatmap: { crop.placingInImage($0) }, region: map)
     }
   }
 }

@@ -1,37 +1,84 @@
 import Autodiff
-import Kernels
+import Files
+import Foundation
 import Networks
 
-/// A network that predicts where the regions of the masks are, with its weights.
-package struct RegionLocator: Sendable {
-  /// It ends with `Network.regionLayer`.
-  package let network: Network
+/// Predicts where the regions of the masks are: the mean of one or more networks that end with `Network.regionLayer`.
+///
+/// In a cross-validation, all folds share two networks, each of which was fitted to the masks of half of the folds. An
+/// image of the study is then located by the one that has not seen its mask, and a new image by both.
+package struct RegionLocator: Codable, Sendable {
+  struct Member: Codable, Sendable {
+    let network: FittedNetwork
 
-  private let weights: [(name: String, value: Value)]
+    /// The fingerprints of the images that this network must not locate, in ascending order.
+    let seenImages: [UInt64]
 
-  /// Creates the locator that a network contains; `nil` if it has none.
-  package init?(in network: Network, _ parameters: Parameters) {
-    guard let index = network.regionLayerIndex, let prefix = try? network.prefix(through: index) else { return nil }
-    self.network = prefix
-    weights = prefix.parameterDeclarations.map { ($0.name, parameters[$0.name].value) }
+    func hasSeen(_ fingerprint: UInt64) -> Bool {
+      var range = seenImages.indices[...]
+      while !range.isEmpty {
+        let middle = range.lowerBound + range.count / 2
+        if seenImages[middle] == fingerprint { return true }
+        range = seenImages[middle] < fingerprint ? (middle + 1)..<range.upperBound : range.lowerBound..<middle
+      }
+      return false
+    }
   }
 
-  package var parameters: Parameters {
-    Parameters(weights.map { ($0.name, Tensor($0.value.shape, $0.value.buffer)) })
+  /// At least one.
+  let members: [Member]
+
+  init(members: [Member]) {
+    self.members = members
+  }
+
+  /// Creates the locator that a network contains; `nil` if it has none.
+  package init?(in network: FittedNetwork) {
+    guard network.locatorInputIndex != nil else { return nil }
+    members = [Member(network: network, seenImages: [])]
+  }
+
+  package init(from decoder: any Decoder) throws {
+    members = try [Member](from: decoder)
+    let geometries = Set(members.map { $0.network.network.mapGeometry(ofLayer: Network.regionLayer) })
+    guard geometries.count == 1, members.allSatisfy({ $0.network.locatorInputIndex != nil }) else {
+      throw WeightsError("the locator has no map of regions")
+    }
+  }
+
+  package func encode(to encoder: any Encoder) throws {
+    try members.encode(to: encoder)
+  }
+
+  package var networks: [FittedNetwork] { members.map(\.network) }
+
+  /// Identifies the weights of the last layers, which depend on all earlier ones.
+  var digest: String {
+    let hash = BLAKE2b()
+    for member in members {
+      member.network.parameters[Network.locatorKernel].buffer.withBytes { hash.update($0) }
+    }
+    return hash.hexDigest
   }
 
   /// Returns the map of each image.
-  /// - Parameters:
-  ///   - input: the output of a layer for a batch.
-  ///   - layer: its index; by default, the input is the images, from -1 (black) to 1 (white).
-  package func maps(from input: Tensor, after layer: Int = Network.imagesIndex) -> [RegionMap] {
-    let last = network.layers.count - 1
-    let output = network.output(of: last, input, after: layer, parameters)
-    return RegionMap.all(in: output, geometry: network.layers[last].geometry ?? network.imageGeometry)
+  package func maps(in batch: ImageBatch) throws -> [RegionMap] {
+    let byMember = try networks.map { fitted in
+      let network = fitted.network
+      guard let index = network.regionLayerIndex, let geometry = network.layers[index].geometry else {
+        preconditionFailure("\(network.name) has no locator")
+      }
+      return RegionMap.all(in: try batch.output(of: index, in: fitted), geometry: geometry)
+    }
+    guard members.count > 1 else { return byMember[0] }
+    return batch.fingerprints.enumerated().map { image, fingerprint in
+      RegionMap(meanOf: unseenMembers(for: fingerprint).map { byMember[$0][image] })
+    }
   }
 
-  /// Returns each image of a batch reduced to its predicted region: batch x height x width x channels.
-  package func cropping(_ images: Tensor) -> Tensor {
-    RegionCrop.apply(maps(from: images).map(RegionCrop.init), to: images)
+  /// Returns the indices of the members that have not seen an image, or of all if the dataset has it twice.
+  func unseenMembers(for fingerprint: UInt64) -> [Int] {
+    let unseen = members.indices.filter { !members[$0].hasSeen(fingerprint) }
+    return unseen.isEmpty ? Array(members.indices) : unseen
   }
 }

@@ -1,6 +1,5 @@
 import Attribution
 import Autodiff
-import Files
 import Networks
 
 /// A locator's prediction for one image: the probability that each place shows any of the regions.
@@ -27,14 +26,9 @@ package struct RegionMap: Sendable {
     }
   }
 
-  /// Returns a text that identifies some maps.
-  package static func digest(of maps: [RegionMap]) -> String {
-    let hash = BLAKE2b()
-    for map in maps {
-      map.cells.withUnsafeBytes { hash.update($0) }
-    }
-    return hash.hexDigest
-  }
+  /// The sum of the squared probabilities, as a fraction of the image: the area of the region, to which the many cells
+  /// that are probably background add little.
+  package var softArea: Float { cells.reduce(0) { $0 + $1 * $1 } / Float(cells.count) }
 
   var width: Int { upsampling.geometry.columns.pixelCount }
 
@@ -57,5 +51,14 @@ package struct RegionMap: Sendable {
     let region = region
     let commonCount = zip(region, mask).count { $0 && $1 }
     return Double(2 * commonCount) / Double(maskCount + region.count { $0 })
+  }
+}
+
+extension RegionMap {
+  /// - Parameter maps: at least one, of the same image.
+  package init(meanOf maps: [RegionMap]) {
+    let alike = maps.filter { $0.upsampling.geometry == maps[0].upsampling.geometry }
+    let cells = maps[0].cells.indices.map { cell in alike.reduce(0) { $0 + $1.cells[cell] } / Float(alike.count) }
+    self.init(cells: cells, upsampling: maps[0].upsampling)
   }
 }

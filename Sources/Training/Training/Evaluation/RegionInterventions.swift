@@ -1,4 +1,6 @@
 import Images
+import Mitigations
+import Statistics
 
 /// Changes regions of test images and classifies the results, to find out whether predictions depend on these regions.
 package struct RegionInterventions {
@@ -17,28 +19,38 @@ package struct RegionInterventions {
     case exchange([Bool], with: Int, region: [Bool])
   }
 
-  private let ensemble: ModelEnsemble
+  private let models: [TrainedModel]
   private let images: ImageDataset
   private let editor: RegionEditor
   private let isCancelled: () -> Bool
 
-  package init(_ ensemble: ModelEnsemble, images: ImageDataset, isCancelled: @escaping () -> Bool = { false }) {
-    self.ensemble = ensemble
+  package init(_ models: [TrainedModel], images: ImageDataset, isCancelled: @escaping () -> Bool = { false }) {
+    self.models = models
     self.images = images
     self.isCancelled = isCancelled
-    editor = RegionEditor(images.format, channels: ensemble.network.imageChannels)
+    editor = RegionEditor(images.format, channels: images.format.channels)
   }
 
-  /// Returns for each model the logits of each image after its changes.
+  /// Returns for each model its decision on each image after the image's changes.
   /// - Parameter changes: called once per image, in their order.
   /// - Throws: `TrialTrainer.Cancelled`.
-  package func logits(of indices: [Int], after changes: (_ image: Int) -> [Change]) throws -> [[[Float]]] {
-    try ensemble.logits(count: indices.count) { position in
-      let image = indices[position]
-      return changes(image).reduce(into: pixels(of: image)) { apply($1, to: &$0) }
-    } betweenBatches: {
-      if isCancelled() { throw TrialTrainer.Cancelled() }
+  package func decisions(on indices: [Int], after changes: (_ image: Int) -> [Change]) throws -> [[Decision]] {
+    var decisions = models.map { _ in [Decision]() }
+    for range in ImageBatch.ranges(indices.count) {
+      if range.lowerBound > 0, isCancelled() { throw TrialTrainer.Cancelled() }
+      let originals = indices[range].map { images.subset([$0]) }
+      let changed = zip(indices[range], originals).map { image, original in
+        let changes = changes(image)
+        guard !changes.isEmpty else { return original }
+        let pixels = changes.reduce(into: pixels(of: image)) { apply($1, to: &$0) }
+        return original.replacingImage(pixels: pixels, mask: original.mask(of: 0))
+      }
+      let batch = ImageBatch(changed, originals: originals)
+      for (index, model) in models.enumerated() {
+        decisions[index] += try model.decisions(for: batch)
+      }
     }
+    return decisions
   }
 
   private func apply(_ change: Change, to changed: inout [Float]) {
@@ -54,6 +66,6 @@ package struct RegionInterventions {
   }
 
   private func pixels(of image: Int) -> [Float] {
-    images.pixels(of: image, for: ensemble.network)
+    images.pixels(of: image, channels: images.format.channels)
   }
 }

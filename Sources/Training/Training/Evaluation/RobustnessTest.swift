@@ -1,7 +1,6 @@
 import Images
-import Mitigations
-import Networks
 import Randomness
+import Statistics
 import Studies
 
 /// Measures accuracy after changes to the irrelevant regions of test images, on which a model should not rely.
@@ -21,25 +20,21 @@ package struct RobustnessTest {
   /// highest confidence. If the model relies on irrelevant regions, it associates these with the class.
   private var sourceImages: [[Int]] = []
 
-  /// - Parameters:
-  ///   - logits: those of each unchanged image.
-  ///   - firstPass: crops the changed images before the network sees them.
+  /// - Parameter decisions: those of the model on the unchanged images.
   /// - Returns: `nil` unless there are irrelevant regions, and known ones in images of several classes.
   package init?(
-    _ evaluator: Evaluator, _ parameters: Parameters, on images: ImageDataset, logits: [Float], seed: UInt64,
-    firstPass: RegionLocator? = nil
+    _ model: TrainedModel, on images: ImageDataset, decisions: [Decision], seed: UInt64,
+    isCancelled: @escaping () -> Bool = { false }
   ) {
     let hasIrrelevantRegion = (0..<images.count).map(images.hasIrrelevantPixels)
     let known = (0..<images.count).filter { images.format.masksMarkIrrelevantRegion || hasIrrelevantRegion[$0] }
     guard hasIrrelevantRegion.contains(true), Set(known.map { images.classIndices[$0] }).count > 1 else { return nil }
-    interventions = RegionInterventions(
-      ModelEnsemble(network: evaluator.network, models: [parameters], firstPass: firstPass), images: images,
-      isCancelled: evaluator.isCancelled)
+    interventions = RegionInterventions([model], images: images, isCancelled: isCancelled)
     self.images = images
     self.hasIrrelevantRegion = hasIrrelevantRegion
     self.imagesWithKnownRegion = known
     self.seed = seed
-    let margins = margins(logits.rows(ofLength: evaluator.network.classCount), Array(0..<images.count))
+    let margins = margins(decisions, Array(0..<images.count))
     sourceImages = images.format.classes.indices.map { classIndex in
       let imagesOfClass = known.filter { images.classIndices[$0] == classIndex }.sorted { first, second in
         margins[first] == margins[second] ? first < second : margins[first] > margins[second]
@@ -155,15 +150,15 @@ package struct RobustnessTest {
 
   /// The margin of each image after its changes.
   func margins(_ indices: [Int], after changes: (_ image: Int) -> [RegionInterventions.Change]) throws -> [Float] {
-    margins(try interventions.logits(of: indices, after: changes)[0], indices)
+    margins(try interventions.decisions(on: indices, after: changes)[0], indices)
   }
 
-  /// The logit of each image's class minus the largest other logit: positive if the image is classified correctly.
-  private func margins(_ logits: [[Float]], _ indices: [Int]) -> [Float] {
-    zip(logits, indices).map { logits, image in
+  /// The score of each image's class minus the largest other score: positive if the image is classified correctly.
+  private func margins(_ decisions: [Decision], _ indices: [Int]) -> [Float] {
+    zip(decisions.map(\.scores), indices).map { scores, image in
       let trueClass = images.classIndices[image]
-      let otherLogits = logits.indices.filter { $0 != trueClass }.map { logits[$0] }
-      return logits[trueClass] - (otherLogits.max() ?? 0)
+      let otherScores = scores.indices.filter { $0 != trueClass }.map { scores[$0] }
+      return scores[trueClass] - (otherScores.max() ?? 0)
     }
   }
 }

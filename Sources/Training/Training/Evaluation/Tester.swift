@@ -4,46 +4,45 @@ import Images
 import Kernels
 import Mitigations
 import Networks
+import Statistics
 import Studies
 
-/// Evaluates a trained network: its predictions, its attribution maps, and its robustness.
+/// Evaluates a trained model: its predictions, its attribution maps, and its robustness. The masks of the test images
+/// serve these metrics only.
 package struct Tester {
-  private let evaluator: Evaluator
-  private let parameters: Parameters
+  private let model: TrainedModel
+  private let classificationLoss: any ClassificationLoss
   private let plan: EvaluationPlan
-  private let generators: [HeatmapGenerator]
+  private let isCancelled: () -> Bool
 
-  package init(_ evaluator: Evaluator, _ parameters: Parameters, evaluation plan: EvaluationPlan) {
-    let parameters = parameters.requiringGradients(for: [])
-    self.evaluator = evaluator
-    self.parameters = parameters
+  package init(
+    _ model: TrainedModel, classificationLoss: any ClassificationLoss, evaluation plan: EvaluationPlan,
+    isCancelled: @escaping () -> Bool = { false }
+  ) {
+    self.model = model
+    self.classificationLoss = classificationLoss
     self.plan = plan
-    generators = plan.methods.map { HeatmapGenerator($0, network: evaluator.network, parameters: parameters) }
+    self.isCancelled = isCancelled
   }
-
-  private var network: Network { evaluator.network }
 
   /// Images per class for tuning the thresholds of `Metric.Quantity.iou`.
   private static let thresholdImagesPerClass = 25
 
-  /// - Parameter validation: the validation images, on which thresholds are tuned.
-  package func run(_ input: ModelInput, validation: ModelInput, seed: UInt64) throws -> TrialResult {
-    let images = input.originalImages
-    let classes = input.images.format.classes
+  /// - Parameter validation: the validation images, on which the thresholds of heatmaps are tuned.
+  package func run(_ input: BatchedImages, validation: BatchedImages, seed: UInt64) throws -> TrialResult {
+    let images = input.images
+    let classes = images.format.classes
     var slowMethodTime = Stopwatch()
     let (thresholds, meanMapValues) = try tuneThresholds(validation, &slowMethodTime)
     var accumulators = [EvaluationAccumulator](repeating: EvaluationAccumulator(), count: classes.count)
     var imageMetrics: [AttributionMethodKind: ImageMetrics] = [:]
-    var predictions: [Int] = []
-    var logits: [Float] = []
-    var probabilities: [Float] = []
-    try evaluator.forEachBatch(input, parameters) { batch, outputs, predicted in
-      predictions += predicted
-      logits += outputs.logits.array
-      probabilities += softmax(outputs.logits).array
-      let losses = self.losses(outputs.logits, images.classIndices(batch))
-      let mapsByMethod = maps(input, batch, outputs, predicted, &slowMethodTime)
-      for (row, image) in batch.enumerated() {
+    var regions: [RegionMap] = []
+    let predictions = try Predictions.all(of: [model], for: input) { batch, range, decisions in
+      let predicted = decisions[0].map(\.classIndex)
+      let losses = losses(try model.observations(of: batch), images.classIndices(range))
+      let mapsByMethod = try maps(batch, range, of: images, predicted, &slowMethodTime)
+      regions += try model.regions(in: batch) ?? []
+      for (row, image) in range.enumerated() {
         let trueClass = images.classIndices[image]
         let masks = ImageMasks(images, image: image)
         var evaluation = Evaluation(
@@ -53,77 +52,84 @@ package struct Tester {
           if row < heatmaps.count {
             let heatmap = MaskedHeatmap(
               heatmaps[row], masks, iouThreshold: thresholds[method], meanValue: meanMapValues[method])
-            metrics = self.metrics(of: heatmap, input, image, predictedClass: predicted[row], &slowMethodTime)
+            metrics = self.metrics(of: heatmap, images, image, predictedClass: predicted[row], &slowMethodTime)
           }
           if let metrics { evaluation[method] = MapMetrics(metrics, isEmpty: heatmaps[row] == nil) }
           if image < ImageMetrics.maxImages { imageMetrics[method, default: ImageMetrics()].append(metrics) }
         }
         accumulators[trueClass].add(evaluation)
       }
-    }
+    }[0]
     var result = TrialResult(accumulators, classes: classes)
     result.iouThresholds = thresholds.mapValues(Double.init)
     result.imageMetrics = imageMetrics
-    result.trueClasses = images.classIndices
-    result.predictions = predictions
-    let groups = images.groupNames
-    result.predictionMetrics = PredictionMetrics(
-      trueClasses: images.classIndices, predictedClasses: predictions, probabilities: probabilities, classes: classes,
-      groups: groups)
-    result.probabilities = ClassProbabilities(probabilities, classCount: network.classCount)
     result.slowMethodSeconds = plan.slowMethodImages > 0 ? slowMethodTime.seconds : nil
-    result.markerInterventions = try markerInterventions(input, predictions)
-    result.robustness = try robustness(input, logits, predictions, groups: groups, seed: seed)
+    result.regionOverlap = regions.isEmpty ? nil : RegionOverlap(regions, of: images)
+    add(predictions, of: images, to: &result)
+    result.markerInterventions = try markerInterventions(images, result.predictions)
+    result.robustness = try robustness(images, predictions.images, seed: seed)
     return result
   }
 
-  /// Returns the test images that reports show, with their heatmaps.
+  private func add(_ predictions: Predictions, of images: ImageDataset, to result: inout TrialResult) {
+    result.trueClasses = images.classIndices
+    result.predictions = predictions.images.map(\.classIndex)
+    result.predictionMetrics = PredictionMetrics(
+      trueClasses: images.classIndices, predictedClasses: result.predictions,
+      probabilities: predictions.images.flatMap(\.probabilities), classes: images.format.classes,
+      groups: images.groupNames)
+    result.probabilities = predictions.probabilities
+    result.operatingPoint = model.rule.operatingPoint
+    result.patientProbabilities = predictions.patientProbabilities
+    result.patientOperatingPoint = model.patientRule?.operatingPoint
+    result.hasPatientClassifier = model.hasPatientClassifier ? true : nil
+  }
+
+  /// Returns the test images that reports show, with their heatmaps and predicted regions.
   /// - Parameter result: that of `run` for the same input.
-  func examples(of result: TrialResult, _ input: ModelInput) throws -> TrialExamples {
-    let generator = HeatmapGenerator(.hirescam, network: network, parameters: parameters)
-    return try TrialExamples(of: result, on: input.originalImages) { indices in
-      let outputs = try input.outputs(of: network, parameters, indices)
-      let classes = indices.map { result.predictions[$0] }
-      let heatmaps = generator.maps(input.images, indices, outputs: outputs, classes: classes)
-      return zip(heatmaps, indices).map { input.placingInOriginal($0, of: $1)?.pixels }
+  func examples(of result: TrialResult, _ input: BatchedImages) throws -> TrialExamples {
+    var examples = try TrialExamples(of: result, on: input.images) { indices in
+      let request = HeatmapRequest(.hirescam, classes: indices.map { result.predictions[$0] })
+      return try model.heatmaps([request], for: input.batch(indices))[0].map { $0?.pixels }
     }
+    examples.append(try TrialExamples(regionsIn: input.images) { try model.regions(in: input.batch($0)) })
+    return examples
   }
 
   /// Slow methods and metrics are computed only for the first images, which are balanced between the classes.
-  private func isSlowMethodImage(_ image: Int) -> Bool {
-    image < plan.slowMethodImages * network.classCount
+  private func isSlowMethodImage(_ image: Int, of images: ImageDataset) -> Bool {
+    image < plan.slowMethodImages * images.format.classes.count
   }
 
   /// For each method, the maps of the batch, or of its first images if the method is slow.
   private func maps(
-    _ input: ModelInput, _ batch: Range<Int>, _ outputs: Network.Outputs, _ predicted: [Int],
+    _ batch: ImageBatch, _ range: Range<Int>, of images: ImageDataset, _ predicted: [Int],
     _ slowMethodTime: inout Stopwatch
-  ) -> [(method: AttributionMethodKind, maps: [UpsampledMap?])] {
-    let images = input.images
-    return generators.map { generator in
-      let isSlow = generator.kind.isSlow
-      let mappedImages = batch.filter { !isSlow || isSlowMethodImage($0) }
-      let classes = generator.kind.type.explainsTrueClass ? images.classIndices(batch) : predicted
-      let maps = slowMethodTime.measure(if: isSlow) {
-        generator.maps(images, mappedImages, outputs: outputs, classes: classes)
+  ) throws -> [(method: AttributionMethodKind, maps: [UpsampledMap?])] {
+    func maps(of methods: [AttributionMethodKind], count: Int) throws -> [(AttributionMethodKind, [UpsampledMap?])] {
+      guard count > 0, !methods.isEmpty else { return methods.map { ($0, []) } }
+      let requests = methods.map { method in
+        let classes = method.type.explainsTrueClass ? images.classIndices(range) : predicted
+        return HeatmapRequest(method, classes: Array(classes.prefix(count)))
       }
-      return (generator.kind, zip(maps, mappedImages).map(input.placingInOriginal))
+      return Array(zip(methods, try model.heatmaps(requests, for: batch)))
     }
+
+    let slowCount = range.count { isSlowMethodImage($0, of: images) }
+    let slow = try slowMethodTime.measure { try maps(of: plan.methods.filter(\.isSlow), count: slowCount) }
+    return try maps(of: plan.methods.filter { !$0.isSlow }, count: range.count) + slow
   }
 
   /// The metrics that are defined for the image.
   private func metrics(
-    of heatmap: MaskedHeatmap, _ input: ModelInput, _ image: Int, predictedClass: Int,
+    of heatmap: MaskedHeatmap, _ images: ImageDataset, _ image: Int, predictedClass: Int,
     _ slowMethodTime: inout Stopwatch
   ) -> [Metric.Quantity: Double] {
     let metrics = heatmap.metrics()
-    // Deleting pixels would change the crop, which the network alone cannot show.
-    guard isSlowMethodImage(image), input.uncropped == nil else { return metrics }
-    let images = input.images
-    let explainer = Explainer(network, parameters)
-    let channels = network.imageChannels
-    let pixels = images.tensor([image], channels: channels)
-      .reshaped([images.format.height, images.format.width, channels])
+    // Deleting pixels would change what a step does, which a network alone cannot show.
+    guard isSlowMethodImage(image, of: images), let fitted = model.plainNetwork else { return metrics }
+    let explainer = Explainer(fitted.network, fitted.parameters)
+    let pixels = images.tensor([image], channels: fitted.network.imageChannels).reshaped(fitted.network.inputShape)
     var explained = heatmap
     explained.prediction = (pixels, { explainer.probabilities($0, of: predictedClass) })
     let slowMetrics = slowMethodTime.measure { explained.metrics(areSlow: true) }
@@ -132,14 +138,15 @@ package struct Tester {
 
   /// For each method, the threshold with the highest mean intersection over union, and the mean map value.
   private func tuneThresholds(
-    _ input: ModelInput, _ slowMethodTime: inout Stopwatch
+    _ input: BatchedImages, _ slowMethodTime: inout Stopwatch
   ) throws -> (thresholds: [AttributionMethodKind: Float], meanMapValues: [AttributionMethodKind: Float]) {
     var tuners: [AttributionMethodKind: ThresholdTuner] = [:]
     var means: [AttributionMethodKind: Mean] = [:]
-    let maxImages = Self.thresholdImagesPerClass * network.classCount
-    try evaluator.forEachBatch(input, parameters, maxImages: maxImages) { batch, outputs, predicted in
-      let masks = batch.map { ImageMasks(input.originalImages, image: $0).inside }
-      for (method, heatmaps) in maps(input, batch, outputs, predicted, &slowMethodTime) {
+    let images = input.images
+    try input.forEachBatch(maxImages: Self.thresholdImagesPerClass * images.format.classes.count) { batch, range in
+      let predicted = try model.decisions(for: batch).map(\.classIndex)
+      let masks = range.map { ImageMasks(images, image: $0).inside }
+      for (method, heatmaps) in try maps(batch, range, of: images, predicted, &slowMethodTime) {
         for (map, mask) in zip(heatmaps, masks) {
           if let mask { tuners[method, default: ThresholdTuner()].add(map, region: mask) }
           if let map { means[method, default: Mean()].add(Double(map.pixels.reduce(0, +)) / Double(map.pixels.count)) }
@@ -149,19 +156,15 @@ package struct Tester {
     return (tuners.compactMapValues { $0.best }, means.mapValues { Float($0.value) })
   }
 
-  private func robustness(
-    _ input: ModelInput, _ logits: [Float], _ predictions: [Int], groups: [String], seed: UInt64
-  ) throws -> Robustness? {
-    let images = input.originalImages
+  private func robustness(_ images: ImageDataset, _ decisions: [Decision], seed: UInt64) throws -> Robustness? {
     var accuracies: [String: Mean] = [:]
-    for (image, group) in groups.enumerated() {
+    for (image, group) in images.groupNames.enumerated() {
       let name = "\(images.className(of: image)) \(group)"
-      let isCorrect = predictions[image] == images.classIndices[image]
+      let isCorrect = decisions[image].classIndex == images.classIndices[image]
       accuracies[name, default: Mean()].add(isCorrect ? 1 : 0)
     }
     var robustness = Robustness(robustAccuracy: nil)
-    let firstPass = input.uncropped?.locator
-    if let test = RobustnessTest(evaluator, parameters, on: images, logits: logits, seed: seed, firstPass: firstPass) {
+    if let test = RobustnessTest(model, on: images, decisions: decisions, seed: seed, isCancelled: isCancelled) {
       robustness = plan.skipsRobustness == true ? Robustness(robustAccuracy: nil, doubt: .notTested) : try test.run()
     }
     robustness.accuracyByGroup = accuracies.mapValues(\.value)
@@ -169,16 +172,13 @@ package struct Tester {
   }
 
   /// - Parameter predictions: those for the unchanged images.
-  private func markerInterventions(_ input: ModelInput, _ predictions: [Int]) throws -> MarkerInterventionResult? {
-    let images = input.originalImages
-    let model = ModelEnsemble(network: network, models: [parameters], firstPass: input.uncropped?.locator)
+  private func markerInterventions(_ images: ImageDataset, _ predictions: [Int]) throws -> MarkerInterventionResult? {
     guard images.markers != nil else { return nil }
     var outcomes: [MarkerIntervention: MarkerInterventionResult.Outcome] = [:]
     for intervention in MarkerIntervention.allCases {
       guard let changedImages = images.applying(intervention) else { continue }
-      let interventions = RegionInterventions(model, images: changedImages, isCancelled: evaluator.isCancelled)
-      let logits = try interventions.logits(of: Array(0..<changedImages.count), after: { _ in [] })[0]
-      let newPredictions = logits.map(\.indexOfMaximum)
+      let input = BatchedImages(changedImages, isCancelled: isCancelled)
+      let newPredictions = try Predictions.all(of: [model], for: input)[0].images.map(\.classIndex)
       let changed = newPredictions.indices.filter {
         changedImages.intensities.slice(changedImages.valueRange(of: $0))
           != images.intensities.slice(images.valueRange(of: $0))
@@ -192,14 +192,12 @@ package struct Tester {
     return MarkerInterventionResult(outcomes: outcomes)
   }
 
-  private func losses(_ logits: Tensor, _ classes: [Int]) -> [Double] {
-    let values = logits.array
-    let size = network.classCount
+  /// The classification loss of the logits before their calibration, which is comparable to that of the training.
+  private func losses(_ observations: [TrainedModel.Observation], _ classes: [Int]) -> [Double] {
     // In main memory, since a device would take longer for so few numbers.
-    return DefaultDevice.$current.withValue(nil) {
-      classes.indices.map { row in
-        let imageLogits = Tensor([1, size], Array(values[row * size..<(row + 1) * size]))
-        return Double(evaluator.classificationLoss(logits: imageLogits, classes: [classes[row]]).scalar)
+    DefaultDevice.$current.withValue(nil) {
+      zip(observations.map(\.logits), classes).map { logits, trueClass in
+        Double(classificationLoss(logits: Tensor([1, logits.count], logits), classes: [trueClass]).scalar)
       }
     }
   }
@@ -208,11 +206,9 @@ package struct Tester {
 private struct Stopwatch {
   private(set) var seconds = 0.0
 
-  mutating func measure<Value>(if isMeasured: Bool = true, _ operation: () throws -> Value) rethrows -> Value {
+  mutating func measure<Value>(_ operation: () throws -> Value) rethrows -> Value {
     let start = ContinuousClock.now
-    defer {
-      if isMeasured { seconds += (ContinuousClock.now - start) / .seconds(1) }
-    }
+    defer { seconds += (ContinuousClock.now - start) / .seconds(1) }
     return try operation()
   }
 }

@@ -45,6 +45,9 @@ package final class FeatureCache: Sendable {
     /// The digests of the latest weights. Pretrained weights are the same objects in all trials of a worker.
     var digests: [(buffers: [Buffer], digest: String)] = []
 
+    /// The latest results of `shared`: a locator, the images after a step, and a locator on these.
+    var shared: [(key: String, value: any Sendable)] = []
+
     var exchange: (any FileExchange)?
     var hasWarned = false
   }
@@ -68,7 +71,10 @@ package final class FeatureCache: Sendable {
   package func share(through exchange: (any FileExchange)?) {
     state.withLock { state in
       // Features in memory may have come from other hosts.
-      if exchange == nil, state.exchange != nil { state.entries = [] }
+      if exchange == nil, state.exchange != nil {
+        state.entries = []
+        state.shared = []
+      }
       state.exchange = exchange
     }
   }
@@ -96,9 +102,7 @@ package final class FeatureCache: Sendable {
     let positions = DatasetSplit.allCases.enumerated().flatMap { set, split in
       (0..<origin.sets[split].count).map { (set: set, index: $0) }
     }
-    return FeatureSet(
-      .selection(sets, (origin.positions[split] ?? []).map { positions[$0] }), shape: sets[0].shape,
-      areHeadInputs: forHead)
+    return FeatureSet(selecting: (origin.positions[split] ?? []).map { positions[$0] }, from: sets)
   }
 
   /// - Parameter source: the images whose features are returned, which are made from `images`.
@@ -113,29 +117,31 @@ package final class FeatureCache: Sendable {
     return try outputs(ofLayer: network.headInputIndex, request, progress)
   }
 
-  /// Returns what a network's locator takes for some images of a dataset: batch x rows x columns x channels.
-  /// - Parameter positions: see `ImageSets.positions(of:)`.
-  func locatorInputs(
-    at positions: [Int], in images: TrialImages, network: Network, parameters: Parameters, isShared: Bool,
-    progress: ProgressHandler
-  ) throws -> Tensor {
-    let dataset = images.sets.original
-    let entry = entry(for: images, network, parameters, isShared: isShared)
-    let requests = DatasetSplit.allCases.map { split in
-      Request(
-        source: FeatureSource(split, of: dataset, for: network), entry: entry, network: network,
-        parameters: parameters, isShared: isShared)
-    }
-    let start = startOfLocator(in: network, imageCount: requests.map(\.source.imageCount).max() ?? 0)
-    let sets = try requests.map { request in
-      try start == network.featureLayerIndex ? features(request, progress) : outputs(ofLayer: start, request, progress)
-    }
-    let origins = DatasetSplit.allCases.enumerated().flatMap { set, split in
-      (0..<dataset[split].count).map { (set: set, index: $0) }
-    }
-    try progress(nil)
-    let batch = try FeatureSet(.selection(sets, origins), shape: sets[0].shape).tensor(positions)
-    return network.output(of: network.locatorInputIndex ?? start, batch, after: start, parameters)
+  /// Returns the outputs of a frozen layer for a split of the whole dataset, or `nil` if they are not worth keeping.
+  /// - Parameter layer: that of the features, or the input of the locator or of the head.
+  func outputs(
+    ofLayer layer: Int, for split: DatasetSplit, in images: TrialImages, network: Network, parameters: Parameters,
+    isShared: Bool, progress: ProgressHandler
+  ) throws -> FeatureSet? {
+    let source = FeatureSource(split, of: images.sets.original, for: network)
+    let request = Request(
+      source: source, entry: entry(for: images, network, parameters, isShared: isShared), network: network,
+      parameters: parameters, isShared: isShared)
+    if layer == network.featureLayerIndex { return try features(request, progress) }
+    let isKept =
+      layer == network.headInputIndex && network.hasSmallHeadInput
+      || layer == startOfLocator(in: network, imageCount: source.imageCount)
+    return isKept ? try outputs(ofLayer: layer, request, progress) : nil
+  }
+
+  /// Returns a value that is made from features, and that the next trials of this process probably need again.
+  /// - Parameter key: identifies everything that the value depends on.
+  func shared<Value: Sendable>(_ key: String, _ make: () throws -> Value) rethrows -> Value {
+    let key = "\(key) \(DefaultDevice.current != nil)"
+    if let known = state.withLock({ $0.shared.first { $0.key == key }?.value }) as? Value { return known }
+    let value = try make()
+    state.withLock { $0.shared = $0.shared.suffix(2) + [(key, value)] }
+    return value
   }
 
   /// Some images, and the network whose outputs are needed.
@@ -201,10 +207,10 @@ package final class FeatureCache: Sendable {
   /// Returns the entry for some images and weights, and removes older ones from memory.
   private func entry(for images: TrialImages, _ network: Network, _ parameters: Parameters, isShared: Bool) -> Entry {
     let names = network.layers.prefix(network.featureLayerIndex + 1).flatMap(\.parameterDeclarations).map(\.name)
-    let normalization = network.inputNormalization.map { "\($0)" } ?? ""
+
     let imageDigest = images.origin?.sets.digest ?? images.digest
     let weightDigest = digest(of: parameters, names)
-    let source = "\(network.name) \(network.featureLayerIndex) \(normalization) \(imageDigest) \(weightDigest)"
+    let source = "\(network.identity) \(network.featureLayerIndex) \(imageDigest) \(weightDigest)"
     return state.withLock { state in
       let entry = state.entries.first { $0.source == source } ?? Entry(source: source)
       state.entries = state.entries.filter { $0 !== entry }.suffix(isShared ? 1 : 0) + [entry]
@@ -235,10 +241,9 @@ package final class FeatureCache: Sendable {
     let cached = state.withLock { state in
       state.digests.first { $0.buffers.elementsEqual(buffers, by: ===) }?.digest
     }
-    if let cached { return cached }
-    let digest = parameters.digest(of: names)
-    // Those of the features, of the input of a locator, and of the input of the head.
-    state.withLock { $0.digests = $0.digests.suffix(2) + [(buffers, digest)] }
+    let digest = cached ?? parameters.digest(of: names)
+    // Those of the features, of the input of a locator, and of the inputs of several heads. The latest comes last.
+    state.withLock { $0.digests = $0.digests.filter { $0.digest != digest }.suffix(4) + [(buffers, digest)] }
     return digest
   }
 
@@ -286,6 +291,11 @@ package final class FeatureSet: Sendable {
     self.areHeadInputs = areHeadInputs
   }
 
+  /// - Parameter origins: for each image, one of the sets and the index in it.
+  convenience init(selecting origins: [(set: Int, index: Int)], from sets: [FeatureSet]) {
+    self.init(.selection(sets, origins), shape: sets[0].shape, areHeadInputs: sets[0].areHeadInputs)
+  }
+
   /// The number of images that were selected from other sets; `nil` if this is no selection.
   var selectedCount: Int? {
     guard case .selection(_, let origins) = storage else { return nil }
@@ -293,7 +303,7 @@ package final class FeatureSet: Sendable {
   }
 
   func selecting(_ indices: [Int]) -> FeatureSet {
-    FeatureSet(.selection([self], indices.map { (0, $0) }), shape: shape, areHeadInputs: areHeadInputs)
+    FeatureSet(selecting: indices.map { (0, $0) }, from: [self])
   }
 
   /// The features of the images at `indices`: batch x rows x columns x channels.
@@ -341,4 +351,9 @@ package final class FeatureSet: Sendable {
     }
     return target
   }
+}
+
+extension Network {
+  /// Whether the inputs of the head are small enough to keep those of all images in memory. A map of features is not.
+  var hasSmallHeadInput: Bool { headInputIndex >= 0 && (layers[headInputIndex].geometry?.cellCount ?? 1) == 1 }
 }

@@ -4,7 +4,7 @@ import Images
 import Mitigations
 import Networks
 
-/// A dataset as input of a network: its pixels, or the precomputed features of frozen convolutions.
+/// A dataset as input of a network in training: its pixels, or the precomputed features of frozen convolutions.
 package struct ModelInput {
   package let images: ImageDataset
 
@@ -13,19 +13,6 @@ package struct ModelInput {
 
   /// The same images on the default device; `nil` if it is the CPU or has not enough memory.
   let resident: ResidentImages?
-
-  /// The images before they were cropped, and what a first pass has found in them.
-  struct Uncropped {
-    let images: ImageDataset
-    let maps: [RegionMap]
-    let locator: RegionLocator
-  }
-
-  /// `nil` unless `images` are crops.
-  var uncropped: Uncropped?
-
-  /// The images that the model as a whole takes.
-  var originalImages: ImageDataset { uncropped?.images ?? images }
 
   package init(_ images: ImageDataset, features: FeatureSet? = nil, resident: ResidentImages? = nil) {
     self.images = images
@@ -54,23 +41,16 @@ package struct ModelInput {
       transform(pixels), parameters, layers: layers, needsInputGradients: needsInputGradients, training: training)
   }
 
-  /// Returns the heatmap of one of `images` at its place in the original image.
-  func placingInOriginal(_ map: UpsampledMap?, of image: Int) -> UpsampledMap? {
-    guard let uncropped else { return map }
-    return map?.changing(RegionCrop(uncropped.maps[image]).placingInImage)
-  }
-
-  /// The inputs of the network's head for the images at `indices`, a row per image.
-  func headInputs(of network: Network, _ parameters: Parameters, _ indices: Range<Int>) throws -> [[Float]] {
-    let inputs: Tensor
-    if let features {
-      let values = try features.tensor(indices)
-      inputs = features.areHeadInputs ? values : network.headInput(fromFeatures: values, parameters)
-    } else {
-      let pixels = images.tensor(indices, channels: network.imageChannels)
-      inputs = network.output(of: network.headInputIndex, pixels, parameters)
+  /// The inputs of the network's head for all versions of all images, a row for each.
+  func headInputs(of network: Network, _ parameters: Parameters) throws -> Tensor {
+    if let features, features.areHeadInputs { return try features.tensor(0..<versionCount * images.count) }
+    let rows = try ImageBatch.ranges(images.count).flatMap { batch in
+      let values =
+        try features?.tensor(batch)
+        ?? network.forwardFeatures(images.tensor(batch, channels: network.imageChannels), parameters)
+      return network.headInput(fromFeatures: values, parameters).array
     }
-    return inputs.array.rows(ofLength: inputs.shape.count / indices.count)
+    return Tensor([images.count, rows.count / images.count], rows)
   }
 
   /// The number of versions that each image has, one after the other; more than 1 if changed images are stored.

@@ -9,6 +9,9 @@ import Studies
 package struct TrialImages: Sendable {
   let sets: ImageSets
 
+  /// The same sets with all slices of the validation volumes, on which decisions on patients are calibrated.
+  let withWholeVolumes: ImageSets
+
   /// With as many other images of each class; `nil` without counterexamples.
   let counterexamples: ImageSets?
 
@@ -21,13 +24,15 @@ package struct TrialImages: Sendable {
   /// - Parameter separates: whether counterexamples are left out of the training and validation images.
   package init(_ sets: ImageSets, separatingCounterexamples separates: Bool = true) {
     let separated = separates ? sets.separatingCounterexamples : nil
-    self.sets = separated?.others ?? sets
+    withWholeVolumes = separated?.others ?? sets
+    self.sets = withWholeVolumes.withoutUnselectedSlices
     counterexamples = separated?.balanced
     digest = sets.digest
   }
 
   private init(_ sets: ImageSets, counterexamples: ImageSets?) {
     self.sets = sets
+    withWholeVolumes = sets
     self.counterexamples = counterexamples
     digest = sets.digest
   }

@@ -6,171 +6,122 @@ import Mitigations
 import Networks
 import Studies
 
-/// Classifies a patient by all of their images: a logistic regression on the inputs of the network's head, of which
-/// the images of each view are averaged, and the views stand side by side.
-package struct PatientClassifier: Sendable {
-  /// An image of a patient.
-  package struct Observation: Sendable {
-    /// Empty if it is unknown.
-    package let view: String
-
-    package let headInput: [Float]
-
-    package init(view: String, headInput: [Float]) {
-      self.view = view
-      self.headInput = headInput
-    }
-  }
-
+/// Classifies a patient by all of their images: a logistic regression on the inputs of a branch's head, of which the
+/// images of each view are averaged, and the views stand side by side.
+struct PatientClassifier: Codable, Sendable {
   /// Sorted. A single empty name stands for all images.
   private let views: [String]
 
-  /// (views x head inputs) x classes.
-  private let kernel: Value
+  /// Whether the classifier takes the logits of the images instead, since the mitigation has changed only the head.
+  private let takesLogits: Bool
 
-  private let bias: Value
+  /// (views x inputs) x classes.
+  private let kernel: PackedFloats
+
+  private let bias: [Float]
 
   /// The mean input of the training patients, which stands in for the views that a patient lacks.
-  private let mean: [Float]
+  private let mean: PackedFloats
 
   /// A column with more values does not name views.
   static let maxViewCount = 8
 
   private static let minPatientCount = 10
 
-  /// Divided by the number of patients. Accuracy changes little between a tenth and ten times this.
-  private static let penalty: Float = 0.01
-
-  /// Whether some images belong to named patients who have several images and one class each.
+  /// Whether the patients have several images, and are enough to learn from.
   static func isNeeded(for images: ImageDataset) -> Bool {
-    guard !images.patientNames.isEmpty, !images.patientIndices.isEmpty else { return false }
-    let patients = images.imagesByPatient
-    let haveOneClass = patients.allSatisfy { Set(images.classIndices($0)).count == 1 }
+    let count = images.imagesByPatient.count
     // With a second image of only a few patients, the classifier of images would just be trained again.
-    return haveOneClass && patients.count >= minPatientCount && 2 * images.count >= 3 * patients.count
+    return images.hasPatientClasses && count >= minPatientCount && 2 * images.count >= 3 * count
   }
 
-  /// Returns `nil` if an input is not finite.
-  /// - Parameter headInputs: a row per image, for one or more versions of all images.
-  init?(trainedOn images: ImageDataset, headInputs: [[Float]], classWeights: ClassWeights?) {
-    guard Self.isNeeded(for: images), headInputs.joined().allSatisfy(\.isFinite) else { return nil }
+  /// Returns `nil` if the mean of the logits serves as well: if the classifier would take those of a single view.
+  /// - Parameter observations: one per image.
+  init?(
+    trainedOn images: ImageDataset, _ observations: [TrainedModel.Observation], branch: Int, takesLogits: Bool,
+    classWeights: ClassWeights
+  ) {
     let names = Set(images.viewNames).subtracting([""]).sorted()
     let views = (2...Self.maxViewCount).contains(names.count) ? names : [""]
-    let classCount = images.format.classes.count
-    let classes = images.imagesByPatient.map { images.classIndices[$0[0]] }
-    let weights =
-      classWeights?.values(classIndices: classes, classCount: classCount) ?? Array(repeating: 1, count: classCount)
-    let meanWeight = classes.reduce(0) { $0 + weights[$1] } / Double(classes.count)
-    var inputs: [[[Float]?]] = []
-    var targets: [Float] = []
-    for start in stride(from: 0, to: headInputs.count, by: images.count) {
-      for (members, trueClass) in zip(images.imagesByPatient, classes) {
-        let observations = members.map { Observation(view: images.view(of: $0), headInput: headInputs[start + $0]) }
-        inputs.append(Self.means(of: observations, views: views))
-        targets += (0..<classCount).map { $0 == trueClass ? Float(weights[trueClass] / meanWeight) : 0 }
-      }
+    let takesLogits = takesLogits || observations[0].outputs[branch].headInput.isEmpty
+    guard views.count > 1 || !takesLogits else { return nil }
+    let patients = images.imagesByPatient
+    let inputs = patients.map { members in
+      Self.means(of: members.map { observations[$0] }, views: views, branch: branch, takesLogits: takesLogits)
     }
     // Each view is that of some image.
-    let viewMeans = views.indices.map { view in Self.mean(of: inputs.compactMap { $0[view] }) ?? [] }
+    let viewMeans = views.indices.map { view in [Float](meanOf: inputs.compactMap { $0[view] }) }
     let completed = inputs.flatMap { patient in zip(patient, viewMeans).flatMap { $0 ?? $1 } }
+    let classes = patients.map { images.classIndices[$0[0]] }
     let regression = LogisticRegression(
-      inputs: Tensor([inputs.count, completed.count / inputs.count], completed),
-      targets: Tensor([inputs.count, classCount], targets), scaling: .allInputs,
-      penalty: Self.penalty / Float(classes.count))
+      inputs: Tensor([inputs.count, completed.count / inputs.count], completed), classes: classes,
+      classWeights: classWeights.values(classIndices: classes, classCount: images.format.classes.count),
+      independentCount: classes.count)
     self.views = views
-    kernel = regression.kernel.value
-    bias = regression.bias.value
-    mean = regression.mean.array
+    self.takesLogits = takesLogits
+    kernel = PackedFloats(regression.kernel.array)
+    bias = regression.bias.array
+    mean = PackedFloats(regression.mean.array)
   }
 
-  /// Returns the probability of each class; `nil` if none of the images has a view that the classifier knows.
-  package func probabilities(for observations: [Observation]) -> [Float]? {
-    let means = Self.means(of: observations, views: views)
-    guard means.contains(where: { $0 != nil }) else { return nil }
-    let input = zip(means, mean.rows(ofLength: mean.count / views.count)).flatMap { $0 ?? $1 }
-    let logits = matrixProduct(
-      Tensor([1, input.count], input), Tensor(kernel.shape, kernel.buffer), bias: Tensor(bias.shape, bias.buffer))
-    return softmax(logits).array
+  func knowsView(among names: [String]) -> Bool {
+    views == [""] || names.contains(where: views.contains)
   }
 
-  /// Returns for each image the probabilities of its patient; `nil` unless all patients can be classified.
-  /// - Parameter headInputs: a row per image.
-  package func probabilities(for images: ImageDataset, headInputs: [[Float]]) -> ClassProbabilities? {
-    var rows = [[Float]](repeating: [], count: images.count)
-    for members in images.imagesByPatient {
-      let observations = members.map { Observation(view: images.view(of: $0), headInput: headInputs[$0]) }
-      guard let probabilities = probabilities(for: observations), probabilities.allSatisfy(\.isFinite) else {
-        return nil
-      }
-      for image in members {
-        rows[image] = probabilities
+  /// Returns `nil` if none of the images has a view that the classifier knows.
+  func logits(for observations: [TrainedModel.Observation], branch: Int) -> [Float]? {
+    guard knowsView(among: observations.map(\.view)) else { return nil }
+    let means = Self.means(of: observations, views: views, branch: branch, takesLogits: takesLogits)
+    let input = zip(means, mean.values.rows(ofLength: mean.values.count / views.count)).flatMap { $0 ?? $1 }
+    var logits = bias
+    for (row, value) in input.enumerated() {
+      for column in logits.indices {
+        logits[column] += value * kernel.values[row * bias.count + column]
       }
     }
-    return ClassProbabilities(rows.flatMap(\.self), classCount: bias.shape.count)
+    return logits
   }
 
-  /// Returns the mean head input of each view; `nil` for views without an image.
-  private static func means(of observations: [Observation], views: [String]) -> [[Float]?] {
+  /// Whether the classifier, which may come from a file, has the sizes for a network.
+  func fits(_ network: Network) -> Bool {
+    let inputCount = views.count * (takesLogits ? network.classCount : network.headInputShape.count)
+    return !views.isEmpty && (takesLogits || network.headInputShape.rank == 1) && bias.count == network.classCount
+      && mean.values.count == inputCount && kernel.values.count == inputCount * bias.count
+  }
+
+  /// Returns the weighted mean input of each view; `nil` for views without an image.
+  private static func means(
+    of observations: [TrainedModel.Observation], views: [String], branch: Int, takesLogits: Bool
+  ) -> [[Float]?] {
     views.map { view in
-      mean(of: observations.filter { view.isEmpty || $0.view == view }.map(\.headInput))
+      let members = observations.filter { view.isEmpty || $0.view == view }
+      guard !members.isEmpty else { return nil }
+      let rows = members.map { takesLogits ? $0.outputs[branch].logits : $0.outputs[branch].headInput }
+      return [Float](meanOf: rows, weights: members.map(\.weight))
     }
   }
-
-  private static func mean(of rows: [[Float]]) -> [Float]? {
-    guard let first = rows.first else { return nil }
-    return Tensor([rows.count, first.count], rows.flatMap(\.self)).mean(axes: [0]).array
-  }
 }
 
-/// The classifier in a model's weights file.
-extension PatientClassifier {
-  private static let prefix = "patient_classifier/"
-  private static let viewsKey = "patient_views"
+/// Finite numbers that are encoded as little-endian Float32, which takes less space in JSON than decimal numbers.
+private struct PackedFloats: Codable, Sendable {
+  let values: [Float]
 
-  var tensors: [(name: String, tensor: Tensor)] {
-    [
-      (Self.prefix + "kernel", Tensor(kernel.shape, kernel.buffer)),
-      (Self.prefix + "bias", Tensor(bias.shape, bias.buffer)),
-      (Self.prefix + "mean", Tensor([mean.count], mean)),
-    ]
+  init(_ values: [Float]) {
+    self.values = values
   }
 
-  var metadata: [String: String] {
-    // Strings can always be encoded.
-    [Self.viewsKey: String(decoding: (try? JSONEncoder().encode(views)) ?? Data(), as: UTF8.self)]
+  init(from decoder: any Decoder) throws {
+    values = try decoder.singleValueContainer().decode(Data.self).withUnsafeBytes { FloatFormat.float32.numbers($0) }
+    guard values.allSatisfy(\.isFinite) else { throw WeightsError("a weight is not finite") }
   }
 
-  /// Returns `nil` if the file has no classifier.
-  /// - Throws: `WeightsError` if it does not fit the network.
-  init?(in file: Safetensors, for network: Network, name: String) throws {
-    guard let text = file.metadata[Self.viewsKey] else { return nil }
-    let views = (try? JSONDecoder().decode([String].self, from: Data(text.utf8))) ?? []
-    let inputCount = views.count * network.headInputSize
-    guard !views.isEmpty, let kernel = file[Self.prefix + "kernel"], kernel.shape == [inputCount, network.classCount],
-      let bias = file[Self.prefix + "bias"], bias.shape == [network.classCount],
-      let mean = file[Self.prefix + "mean"], mean.shape == [inputCount],
-      [kernel, bias, mean].allSatisfy(\.buffer.isFinite)
-    else { throw WeightsError("\(name): the classifier of patients does not fit \(network.name)") }
-    self.views = views
-    self.kernel = kernel.value
-    self.bias = bias.value
-    self.mean = mean.array
+  func encode(to encoder: any Encoder) throws {
+    var container = encoder.singleValueContainer()
+    try container.encode(values.withUnsafeBytes { Data($0) })
   }
-}
-
-extension Network {
-  /// The number of values that the head takes for an image.
-  var headInputSize: Int { (headInputIndex < 0 ? inputShape : layers[headInputIndex].shape).count }
 }
 
 extension ImageDataset {
-  /// The indices of each patient's images.
-  fileprivate var imagesByPatient: [[Int]] {
-    guard !patientIndices.isEmpty else { return (0..<count).map { [$0] } }
-    return Dictionary(grouping: 0..<count) { patientIndices[$0] }.sorted { $0.key < $1.key }.map(\.value)
-  }
-
-  fileprivate func view(of image: Int) -> String {
-    viewNames.isEmpty ? "" : viewNames[image]
-  }
+  /// Whether `hasPatients`, and all images of each patient have the same class.
+  var hasPatientClasses: Bool { hasPatients && imagesByPatient.allSatisfy { Set(classIndices($0)).count == 1 } }
 }

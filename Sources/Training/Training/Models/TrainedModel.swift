@@ -1,61 +1,143 @@
+import Attribution
 import Autodiff
-import Foundation
+import Images
 import Mitigations
 import Networks
-import Studies
+import Statistics
 
-/// The model of a finished trial: everything that is needed to classify new images and patients.
-package struct TrainedModel {
-  package let trial: Trial
-  package let network: Network
-  package var parameters: Parameters
+/// The model of one trial: everything that turns prepared images into decisions about them and their patients.
+///
+/// Each part is fitted on training data. The test of the trial, `heatsweep test`, `heatsweep predict` and all pictures
+/// apply it through this type, and none of them shows it a mask.
+package struct TrainedModel: Codable, Sendable {
+  /// At least one.
+  package internal(set) var branches: [Branch]
 
-  /// Crops the images before the network sees them; `nil` if it sees them whole.
-  package let firstPass: RegionLocator?
+  /// Weights each slice of a volume by the area of the region that it finds there; `nil` for equal weights.
+  var sliceLocator: RegionLocator?
 
-  /// `nil` if patients are classified by the mean probabilities of their images.
-  package let patientClassifier: PatientClassifier?
+  package internal(set) var rule: DecisionRule
 
-  private static let firstPassPrefix = "first_pass/"
+  /// `nil` if the training images had no patients with several images. Patients are then decided like images.
+  var patientRule: DecisionRule?
 
-  init(_ trial: Trial, _ parameters: Parameters, firstPass: RegionLocator?, patientClassifier: PatientClassifier?) {
-    self.trial = trial
-    self.parameters = parameters
-    self.firstPass = firstPass
-    self.patientClassifier = patientClassifier
-    network = trial.network
+  /// What the model makes of one image, from which it decides on the image and on its patient.
+  package struct Observation: Sendable {
+    /// One per branch.
+    let outputs: [Branch.Output]
+
+    /// Empty if it is unknown.
+    let view: String
+
+    /// Among the images of the patient.
+    let weight: Float
+
+    /// Before the calibration.
+    var logits: [Float] { [Float](meanOf: outputs.map(\.logits)) }
   }
 
-  /// Reads the weights file of a trial.
-  /// - Throws: `WeightsError` if it is damaged, or if the pretrained weights are missing.
-  package init(_ trial: Trial, weights url: URL) throws {
-    let file = try Safetensors(contentsOf: url)
-    self.init(
-      trial, try trial.parameters(from: file, name: url.path),
-      firstPass: trial.cropsImages ? try Self.firstPass(of: trial, from: file, name: url.path) : nil,
-      patientClassifier: try PatientClassifier(in: file, for: trial.network, name: url.path))
+  /// Creates a model that predicts the class with the largest logit.
+  init(branches: [Branch]) {
+    self.branches = branches
+    rule = DecisionRule(classCount: branches[0].network.network.classCount)
   }
 
-  private static func firstPass(of trial: Trial, from file: Safetensors, name: String) throws -> RegionLocator? {
-    let regionCount = MaskRegions(trial.experiment.source.format).count
-    let network = try trial.experiment.network.locating(regionCount: regionCount)
-    var parameters = network.initialParameters(seed: 0, pretrained: try WeightsCache.shared.weights(for: trial))
-    for parameter in Network.locatorParameterNames {
-      guard let tensor = file[firstPassPrefix + parameter], tensor.shape == parameters[parameter].shape,
-        tensor.buffer.isFinite
-      else { throw WeightsError("\(name): the tensor \"\(firstPassPrefix + parameter)\" is missing or invalid") }
-      parameters[parameter] = tensor
+  /// Creates a model that predicts the class with the largest logit of a network.
+  package init(_ network: Network, _ parameters: Parameters) {
+    self.init(branches: [Branch(network: FittedNetwork(network, parameters))])
+  }
+
+  func observations(of batch: ImageBatch) throws -> [Observation] {
+    let outputs = try branches.map { try $0.outputs(for: batch) }
+    let images = try batch.images()
+    let weights = images[0].hasPatients ? try sliceLocator?.maps(in: batch).map(\.softArea) : nil
+    return images.enumerated().map { row, image in
+      Observation(outputs: outputs.map { $0[row] }, view: image.viewNames.first ?? "", weight: weights?[row] ?? 1)
     }
-    return RegionLocator(in: network, parameters)
   }
 
-  /// The contents of the weights file.
-  var safetensors: Safetensors {
-    let file = trial.safetensors(of: parameters)
-    var tensors = file.tensors + (patientClassifier?.tensors ?? [])
-    if let firstPass {
-      tensors += Network.locatorParameterNames.map { (Self.firstPassPrefix + $0, firstPass.parameters[$0]) }
+  /// Returns the decision on each image.
+  package func decisions(for batch: ImageBatch) throws -> [Decision] {
+    try observations(of: batch).map { rule($0.logits) }
+  }
+
+  /// Returns the decision on a patient, by all of their images.
+  func decision(forPatient observations: [Observation]) -> Decision {
+    let rule = knowsView(among: observations.map(\.view)) ? patientRule ?? rule : rule
+    return rule(logits(ofPatient: observations))
+  }
+
+  /// Before the calibration.
+  func logits(ofPatient observations: [Observation]) -> [Float] {
+    let byBranch = branches.enumerated().map { index, branch in
+      branch.patientClassifier?.logits(for: observations, branch: index)
+        ?? [Float](meanOf: observations.map { $0.outputs[index].logits }, weights: observations.map(\.weight))
     }
-    return Safetensors(tensors: tensors, metadata: file.metadata.merging(patientClassifier?.metadata ?? [:]) { $1 })
+    return [Float](meanOf: byBranch)
+  }
+
+  /// Returns whether a patient with images of these views is classified as the training patients were.
+  package func knowsView(among views: [String]) -> Bool {
+    branches.allSatisfy { $0.patientClassifier?.knowsView(among: views) ?? true }
+  }
+
+  /// Returns for each request a heatmap per class in it: the mean of those of the branches; `nil` for a map without a
+  /// positive value.
+  package func heatmaps(_ requests: [HeatmapRequest], for batch: ImageBatch) throws -> [[UpsampledMap?]] {
+    [[UpsampledMap?]](meanOf: try branches.map { try $0.heatmaps(requests, for: batch) })
+  }
+
+  /// Returns the region that the model finds in each image; `nil` if it looks for none.
+  package func regions(in batch: ImageBatch) throws -> [RegionMap]? {
+    for branch in branches {
+      if let regions = try branch.regions(in: batch) { return regions }
+    }
+    return nil
+  }
+
+  /// The network of a model that is nothing else up to its calibration; `nil` if it has steps or several branches.
+  package var plainNetwork: FittedNetwork? {
+    branches.count == 1 && branches[0].steps.isEmpty ? branches[0].network : nil
+  }
+
+  package var hasPatientClassifier: Bool { branches.contains { $0.patientClassifier != nil } }
+
+  /// Whether decisions on patients take more than the mean logits of their images.
+  package var hasPatientSteps: Bool { hasPatientClassifier || sliceLocator != nil || patientRule != nil }
+
+  /// Returns the model with the thresholds for a sensitivity; `nil` unless it has two classes and held-out positives.
+  package func withSensitivity(_ sensitivity: Double) -> TrainedModel? {
+    guard let rule = rule.withSensitivity(sensitivity) else { return nil }
+    var model = self
+    model.rule = rule
+    model.patientRule = patientRule.map { $0.withSensitivity(sensitivity) ?? $0 }
+    return model
+  }
+
+  /// All networks that the model runs.
+  package var networks: [FittedNetwork] { branches.flatMap(\.networks) + (sliceLocator?.networks ?? []) }
+
+  /// Whether the model, which may come from a file, can be applied to images of a format.
+  func fits(_ format: ImageFormat) -> Bool {
+    let classCount = format.classes.count
+    let takesImages = networks.map(\.network).allSatisfy { network in
+      network.imageHeight == format.height && network.imageWidth == format.width
+        && (format.channels == 1 || network.imageChannels == format.channels)
+    }
+    let hasLogits = branches.allSatisfy { branch in
+      branch.network.network.layers.last?.shape == [classCount]
+        && branch.patientClassifier?.fits(branch.network.network) != false
+    }
+    return !branches.isEmpty && takesImages && hasLogits
+      && [rule, patientRule].allSatisfy { $0?.isValid(classCount: classCount) != false }
+  }
+}
+
+extension [[UpsampledMap?]] {
+  /// Creates for each request and image the mean of the maps of several branches or models.
+  init(meanOf all: [[[UpsampledMap?]]]) {
+    self = all[0].indices.map { request in
+      all[0][request].indices.map { image in UpsampledMap(meanOf: all.map { $0[request][image] }) }
+    }
   }
 }

@@ -4,51 +4,59 @@ import Mitigations
 import Networks
 import Studies
 
-/// The weights files of trained models. Frozen layers are omitted, since they equal those of the pretrained network.
+/// The files of trained models. Frozen layers are omitted, since they equal those of the pretrained network.
 extension Trial {
   private var omitsFrozenLayers: Bool { weights != nil && arm.trainableLayers != .all }
 
-  /// Those that training updates, and those of a locator that was fitted before it.
-  private func learnedParameterNames(of network: Network) -> [String] {
-    let locator = network.regionLayerIndex == nil ? [] : Network.locatorParameterNames
-    return (locator + arm.updatedParameterNames(of: network)).uniqued()
+  /// Returns the contents of the file. The weights of the first branch have their names in the network.
+  func safetensors(of model: TrainedModel, pretrained: PretrainedWeights?) throws -> Safetensors {
+    var file = try TensorTable.file(of: model, omitting: omitsFrozenLayers ? pretrained : nil)
+    file.metadata.merge(["trial": id, "model": network.name]) { $1 }
+    file.metadata.merge((network.inputNormalization ?? .inception).metadata) { $1 }
+    return file
   }
 
-  func safetensors(of parameters: Parameters) -> Safetensors {
-    let network = network
-    let metadata = ["trial": id, "model": network.name]
-      .merging((network.inputNormalization ?? .inception).metadata) { own, _ in own }
-    guard omitsFrozenLayers else { return parameters.safetensors(metadata: metadata) }
-    let tensors = learnedParameterNames(of: network).map { (name: $0, tensor: parameters[$0]) }
-    return Safetensors(tensors: tensors, metadata: metadata)
+  /// Reads the model of a finished trial.
+  /// - Throws: `WeightsError` if the file is damaged, or if the pretrained weights are missing.
+  package func model(contentsOf url: URL) throws -> TrainedModel {
+    let file = try Safetensors(contentsOf: url)
+    let pretrained = omitsFrozenLayers ? try WeightsCache.shared.weights(for: self) : nil
+    let model = try TensorTable.model(TrainedModel.self, in: file, name: url.path, pretrained: pretrained)
+    let hasSameLayers = model.branches.elementsEqual(branches) { branch, trial in
+      branch.network.network.parameterDeclarations.elementsEqual(trial.network.parameterDeclarations) {
+        $0.name == $1.name && $0.shape == $1.shape
+      }
+    }
+    guard hasSameLayers, model.fits(experiment.source.format) else {
+      throw WeightsError("\(url.path): not a model of the trial \(id)")
+    }
+    return model
   }
 
+  /// Reads the weights of the first branch of a finished trial's model.
   package func parameters(contentsOf url: URL) throws -> Parameters {
-    try parameters(from: Safetensors(contentsOf: url), name: url.path)
-  }
-
-  /// - Parameter name: that of the file, for error messages.
-  func parameters(from file: Safetensors, name: String) throws -> Parameters {
-    let network = network
-    guard omitsFrozenLayers else { return try network.parameters(from: file, name: name) }
-    let pretrained = network.initialParameters(seed: 0, pretrained: try WeightsCache.shared.weights(for: self))
-    let trainedNames = Set(learnedParameterNames(of: network))
-    let frozen = pretrained.names.filter { !trainedNames.contains($0) }.map { (name: $0, tensor: pretrained[$0]) }
-    return try network.parameters(from: Safetensors(tensors: file.tensors + frozen), name: name)
+    try model(contentsOf: url).branches[0].network.parameters
   }
 
   /// Bytes of a tensor's entry in a file's header, except its name.
   private static let tensorHeaderSize = 200
 
+  /// Bytes of a layer in the description of a model, except its name.
+  private static let layerDescriptionSize = 1000
+
   /// In bytes.
   package var maxWeightsFileSize: Int {
     let network = network
-    let hasPatients = experiment.source.customDataset != nil
-    let patientValues =
-      hasPatients ? PatientClassifier.maxViewCount * network.headInputSize * (network.classCount + 1) : 0
-    let channels = network.layers.compactMap { $0.grid == nil ? nil : $0.shape.sizes.last }.max() ?? 0
-    let firstPassValues = cropsImages ? (channels + 1) * (MaskRegions(experiment.source.format).count + 1) : 0
-    return maxFileSize(copies: 1) + (patientValues + firstPassValues) * MemoryLayout<Float>.size
+    let layersSize = network.layers.reduce(0) { $0 + Self.layerDescriptionSize + 4 * $1.name.utf8.count }
+    let commonSize = maxFileSize(copies: 1) + layersSize + 100 * network.classCount + 50_000
+    let addsStep = branches.contains { $0.arm.mitigations.contains(where: \.type.addsStep) }
+    guard experiment.source.customDataset != nil || addsStep else { return commonSize }
+    // Each branch may have a classifier of patients, and a step and the slices may have two locators each, with the
+    // fingerprints of all images. Pretrained layers under a trained network are stored once more.
+    let patientValues = PatientClassifier.maxViewCount * network.headInputShape.count * (network.classCount + 1)
+    let counts = experiment.images
+    let fingerprintsSize = 200 * (counts.training + counts.validation + counts.test)
+    return 2 * commonSize + 5 * layersSize + 8 * branches.count * patientValues + fingerprintsSize + 1_000_000
   }
 
   /// In bytes: the weights, and two numbers per weight for the optimizer.
@@ -66,8 +74,8 @@ extension Trial {
   /// The reason to reject a weights file: a missing tensor, a wrong shape, or a weight that is not finite.
   package func rejectionReason(ofWeightsAt url: URL) -> String? {
     do {
-      let parameters = try TrainedModel(self, weights: url).parameters
-      return parameters.areFinite ? nil : "\(url.lastPathComponent): a weight is not finite"
+      let isFinite = try model(contentsOf: url).networks.allSatisfy(\.hasFiniteWeights)
+      return isFinite ? nil : "\(url.lastPathComponent): a weight is not finite"
     } catch {
       return "\(error)"
     }
@@ -75,19 +83,6 @@ extension Trial {
 }
 
 extension Parameters {
-  /// The means of the named parameters of several models, whose others are equal.
-  package static func mean(of models: [Parameters], for names: [String]) -> Parameters {
-    let first = models[0]
-    guard models.count > 1 else { return first }
-    let means = names.map { name -> (String, Tensor) in
-      let sum = models.dropFirst().reduce(first[name]) { $0 + $1[name] }
-      return (name, sum * (1 / Float(models.count)))
-    }
-    return first.replacing(Dictionary(uniqueKeysWithValues: means))
-  }
-
-  var areFinite: Bool { areFinite(names) }
-
   func areFinite(_ names: [String]) -> Bool {
     names.allSatisfy { self[$0].buffer.isFinite }
   }

@@ -13,9 +13,10 @@ extension Arm {
     Setting(
       "class_weights",
       """
-      The weights of the classes in the classification loss: `none` (default), `balanced` (inversely proportional to \
-      the number of training images), or a number per class, such as `[1, 3]`. As in PyTorch, the loss is the weighted \
-      mean over each batch. Validation and test losses are not weighted.
+      The weights of the classes in the classification loss: `none`, `balanced` (inversely proportional to the number \
+      of training images), or a number per class, such as `[1, 3]`. The default is `balanced` with `lbfgs`, and \
+      otherwise `none`. As in PyTorch, the loss is the weighted mean over each batch. Validation and test losses are \
+      not weighted.
       """
     ) { $0.classWeights = try ClassWeights($1) },
     Setting(
@@ -54,8 +55,9 @@ extension Arm {
     Setting(
       "optimizer",
       """
-      `adam`, `adamw` or `sgd` (with momentum 0.9). The default is `adam` if `learning_rate` is set, and otherwise \
-      `adamw`.
+      `adam`, `adamw`, `sgd` (with momentum 0.9), or `lbfgs`, which solves for a linear head on frozen features. That \
+      is the default for such a head, unless a field such as `epochs` asks for steps. Otherwise, the default is `adam` \
+      if `learning_rate` is set, or else `adamw`.
       """
     ) { $0.optimizer = try $1.choice(OptimizerKind.self) },
     Setting(
@@ -118,6 +120,20 @@ extension Arm {
     Setting("batch_size", "Images per step. The default depends on the weights and on the number of images.") {
       $0.batchSize = try $1.integer(in: StudyLimits.batchSize)
     },
+    Setting(
+      "refit",
+      """
+      Whether the tested head is trained on all images outside its test fold, with the validation images. By default \
+      it is if all arms allow that, so that they learn from the same images: heads on frozen features in a \
+      cross-validation, without `keep` and `patience`.
+      """
+    ) { $0.refit = try $1.bool() ? true : nil },
+  ]
+
+  /// The fields that have an effect only if a model is trained in steps.
+  private static let stepFieldNames = [
+    "label_smoothing", "weight_decay", "learning_rate", "lr_multipliers", "lr_schedule", "max_grad_norm", "ema",
+    "epochs", "patience", "keep", "batch_size",
   ]
 
   package static let fields = settings.map(\.definition)
@@ -149,7 +165,11 @@ extension Arm {
     try fields.read(Self.settings, into: &self)
     try resolveRecommendation(for: experiment.source, isPretrained: isPretrained, at: field)
     setDefaults(except: fields, isPretrained: isPretrained, imageCount: experiment.images.training)
-    try armFields.readRanges(into: &self)
+    if let network { try chooseSolver(fields, in: experiment, backbone: network, isPretrained: isPretrained) }
+    if refit == true, let obstacle = obstacleToRefitting(in: experiment, isPretrained: isPretrained) {
+      throw field.error("`refit` \(obstacle)")
+    }
+    if !isSolved { try armFields.readRanges(into: &self) }
     guard batchSize <= experiment.images.training else {
       throw field.error(
         """
@@ -168,7 +188,7 @@ extension Arm {
       }
     }
     if let field = fields["class_weights"], let classWeights {
-      try classWeights.check(field, classCount: network?.classCount, batchSize: batchSize)
+      try classWeights.check(field, classCount: network?.classCount, batchSize: isSolved ? .max : batchSize)
     }
     if let reason = invalidCombination ?? network.flatMap({ layerError(in: $0) }) { throw field.error(reason) }
     for mitigation in mitigations {
@@ -192,12 +212,36 @@ extension Arm {
     guard let recommendedIndex else { return }
     let marksObjects = source.mayHaveMasks && !source.format.masksMarkIrrelevantRegion
     let isFrozen = isPretrained && trainableLayers == .head
-    let type = Recommendation.candidates(masksMarkObjects: marksObjects, isBackboneFrozen: isFrozen)[0]
+    let type = MitigationKind.recommended(masksMarkObjects: marksObjects, isBackboneFrozen: isFrozen)
     mitigations[recommendedIndex] = MitigationSettings(type)
     // Without classes, the images have not been read.
     guard mitigations.count(where: { $0.type == type }) == 1 || source.format.classes.isEmpty else {
       throw field.error("mitigation: `recommended` is `\(type.name)` here, which the list has already; remove one")
     }
+  }
+
+  /// Solves for the head if the study file says so, or if that is possible and the file does not ask for steps. With
+  /// `optimizer: lbfgs`, the fields of steps are those of other arms, and are ignored.
+  private mutating func chooseSolver(
+    _ fields: StudyFields, in experiment: Experiment, backbone: Network, isPretrained: Bool
+  ) throws {
+    let asksForSteps = (Self.stepFieldNames + ["optimizer"]).contains { fields[$0] != nil }
+    guard isSolved || !asksForSteps else { return }
+    if let obstacle = obstacleToSolving(in: experiment, backbone: backbone, isPretrained: isPretrained) {
+      if isSolved { throw fields.mapping.error("`optimizer: lbfgs` \(obstacle); set `optimizer: adamw`") }
+      return
+    }
+    // A mitigation weight is searched together with the learning rate.
+    guard isSolved || mitigationWeightRange == nil else { return }
+    var solved = Arm(
+      name: name, mitigations: mitigations, trainableLayers: .head, optimizer: .lbfgs, learningRate: .grid([0]),
+      epochs: 1, batchSize: 1)
+    solved.recommendedIndex = recommendedIndex
+    solved.classWeights = fields["class_weights"] == nil ? .balanced : classWeights
+    solved.batchNorm = batchNorm
+    solved.refit = refit
+    solved.sweep = sweep
+    self = solved
   }
 
   /// Sets what the study file leaves out.

@@ -32,8 +32,8 @@ extension Experiment {
       "preprocessing",
       """
       The normalization that the weights were trained with: `imagenet` (torchvision and most of timm), `inception` \
-      (from -1 to 1), `none` (from 0 to 255), or `{mean: [0.5, 0.4, 0.3], std: [0.2, 0.2, 0.2]}` for images from 0 to \
-      1. By default, what the weights state or their first layers show, otherwise from -1 to 1.
+      (from -1 to 1), `unit` (from 0 to 1), `none` (from 0 to 255), or `{mean: [0.5, 0.4, 0.3], std: [0.2, 0.2, 0.2]}` \
+      for images from 0 to 1. By default, what the weights state or their first layers show, otherwise from -1 to 1.
       """
     ) { $0.inputNormalization = try InputNormalization($1) },
     Setting(
@@ -70,7 +70,9 @@ extension Experiment {
       `methods` is a list of [attribution methods](reference-metrics.md#attribution-methods), or `all`; `hirescam` and \
       `gradcam` by default. `slow_method_images` is the number of test images per class for `integrated_gradients`, \
       `occlusion`, deletion and insertion. `robustness: false` skips the tests with changed regions, which take most \
-      of the time if only the head is trained.
+      of the time if only the head is trained. For two classes, `sensitivity: 0.9` sets the \
+      [threshold](testing.md#probabilities-and-the-threshold) for this sensitivity instead of the best balanced \
+      accuracy.
       """
     ) { $0.evaluation = try EvaluationPlan($1) },
     Setting("arms", "The groups of models to compare: a list, each with a `name` and its own settings.") {
@@ -136,6 +138,9 @@ extension Experiment {
     let fields = ownFields.inheriting(study)
     try fields.read(Self.settings.filter { !ArmFields.modelNames.contains($0.name) }, into: &self)
     try readImages(ownFields, fields, seed: seed, files: files)
+    if evaluation.sensitivity != nil, source.format.classes.count > 2, let field = fields["evaluation"] {
+      throw field.error("`sensitivity` needs two classes, found \(source.format.classes.count); remove it")
+    }
     try readArms(fields, directory: files?.directory)
   }
 
@@ -180,6 +185,13 @@ extension Experiment {
         arm.initialWeights = InitialWeights(file: own.weights, inputNormalization: own.inputNormalization)
       }
       return arm
+    }
+    // Arms that are compared learn from the same images.
+    let canRefitAll = common.arms.allSatisfy { arm in
+      arm.obstacleToRefitting(in: common.reduced(to: arm), isPretrained: common.weights(of: arm) != nil) == nil
+    }
+    for (index, armFields) in allFields.enumerated() where canRefitAll && armFields.fields["refit"] == nil {
+      common.arms[index].refit = true
     }
     self = common
   }
@@ -262,9 +274,17 @@ extension StudyFields {
 }
 
 extension InputNormalization {
+  /// Reads a value of the field `preprocessing` that is given elsewhere, such as on the command line.
+  package init(text: String, name: String) throws {
+    let root = try DocumentField(document: "preprocessing: \(text)", file: name, expected: "a normalization")
+    try self.init(root.fields(known: ["preprocessing"]).required("preprocessing"))
+  }
+
   init(_ field: StudyField) throws {
     guard field.node.fields != nil else {
-      let named: [String: Self] = ["imagenet": .imagenet, "inception": .inception, "none": .pixelValues]
+      let named: [String: Self] = [
+        "imagenet": .imagenet, "inception": .inception, "unit": .unitRange, "none": .pixelValues,
+      ]
       self = try named[field.choice(among: named.keys.sorted())] ?? .inception
       return
     }

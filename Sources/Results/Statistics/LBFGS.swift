@@ -1,12 +1,13 @@
 /// The limited-memory BFGS method with a backtracking line search, for smooth convex functions (Nocedal and Wright,
 /// 2006, "Numerical Optimization", algorithm 7.5).
-enum LBFGS {
-  typealias Evaluation = (value: Float, gradient: [Float])
+package enum LBFGS {
+  package typealias Evaluation = (value: Float, gradient: [Float])
 
   private static let historyLength = 10
 
   /// Returns the point with the lowest value that was found. Stops when no step lowers it.
-  static func minimum(from start: [Float], maxIterations: Int, of function: ([Float]) -> Evaluation) -> [Float] {
+  package static func minimum(from start: [Float], maxIterations: Int, of function: ([Float]) -> Evaluation) -> [Float]
+  {
     var point = start
     var current = function(point)
     var history: [(step: [Float], gradientChange: [Float])] = []

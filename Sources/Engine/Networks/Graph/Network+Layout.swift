@@ -1,0 +1,38 @@
+import Kernels
+
+extension Network {
+  /// Everything about a network except its weights, as it is stored with a trained model.
+  package struct Layout: Codable, Sendable {
+    private let description: Description
+    private let inputShape: [Int]
+    private let attributionLayers: [String]
+    private let settings: Settings
+
+    package init(_ network: Network) {
+      description = Description(network)
+      inputShape = network.inputShape.sizes
+      attributionLayers = network.attributionLayers
+      settings = network.settings
+    }
+
+    /// - Throws: `NetworkError` if the layout is invalid, since it may come from an untrusted file.
+    package func network() throws -> Network {
+      guard inputShape.count == 3, inputShape.allSatisfy((1...8192).contains) else {
+        throw NetworkError("\(description.name): invalid size of the images")
+      }
+      var network = try description.layers(for: Shape(inputShape))
+      network.settings = settings
+      network.attributionLayers = attributionLayers
+      guard attributionLayers.allSatisfy({ network.index(ofLayer: $0) != nil }),
+        settings.inputNormalization?.isValid(channels: network.imageChannels) != false,
+        network.layers.indices.contains(settings.headStartIndex ?? 0)
+      else { throw NetworkError("\(description.name): the settings do not fit the layers") }
+      return network
+    }
+  }
+
+  /// A text that networks with equal layers and weights have in common if and only if they compute the same.
+  package var identity: String {
+    "\(name) \(inputNormalization.map { "\($0.mean) \($0.standardDeviation)" } ?? "") \(settings.bfloat16LayerCount)"
+  }
+}

@@ -1,0 +1,113 @@
+import DatasetSources
+import Images
+
+/// The format of a model's training images, into which `DatasetReader` brings new images and their masks.
+///
+/// Another source may mark the same region with 1 instead of 255, or with smooth edges.
+struct TargetFormat: Sendable {
+  /// A mask with more values was resized or compressed, unless the training masks have as many.
+  private static let maxLabels = 16
+
+  /// That of the training images, without their subgroups. If they had no masks, nonzero values mark the region.
+  let format: ImageFormat
+
+  /// The settings with which new images are read.
+  let settings: DatasetSettings
+
+  /// The value in the training masks for each of the 256 values in a file.
+  private let trainingValues: [UInt8]
+
+  private let hasManyLabels: Bool
+
+  /// - Parameter hasMasks: whether any of the new images has a mask.
+  init(_ trainingFormat: ImageFormat, _ trainingSettings: DatasetSettings, hasMasks: Bool) {
+    var format = trainingFormat
+    var settings = trainingSettings
+    format.groups = nil
+    if hasMasks, format.segments.isEmpty {
+      format.segments = [Segment(value: 255, name: "mask", region: .inside)]
+      settings.maskValues = MaskValues()
+    }
+    if settings.slices == .masked, !settings.needsMasks { settings.slices = .all }
+    if format.hasSoftMasks == true { settings.maskValues.areSoft = true }
+    let drawn = settings.drawnMaskValues(format)
+    if let drawn { settings.maskValues = drawn.maskValues }
+    let region = format.masksMarkIrrelevantRegion ? Region.marker : .inside
+    let marked = format.segments.first { $0.region == region && $0.value != 0 }?.value
+    let known = Set(format.segments.map(\.value) + [0])
+    trainingValues = (0...UInt8.max).map { value in
+      if let drawn { return value == 0 ? 0 : drawn.markedValue }
+      // If the study file selects some values, others stand for other structures, except for white.
+      let isMarked = settings.maskValues.areBinary || value == 255
+      return isMarked && !known.contains(value) ? marked ?? value : value
+    }
+    hasManyLabels = known.count > Self.maxLabels
+    self.format = format
+    self.settings = settings
+  }
+
+  var stored: StoredFormat {
+    let size = PixelSize(rows: format.height, columns: format.width)
+    return StoredFormat(size: size, channels: format.channels, bits: format.bits, location: "the training images")
+  }
+
+  /// Reads an image, without its mask if only that cannot be read and the model does not need it.
+  func readStack(_ entry: ManifestEntry) throws -> PixelStack {
+    guard entry.mask != nil || !settings.needsMasks else {
+      throw DatasetError(
+        entry.location,
+        """
+        no mask, which the model needs because of `crop: {center: mask}`; add --mask, or a table with the column `mask`
+        """)
+    }
+    do {
+      return try settings.readStack(entry)
+    } catch let error where entry.mask != nil && !settings.needsMasks {
+      var image = entry
+      image.mask = nil
+      var stack = try settings.readStack(image)
+      stack.maskProblem = "\(error)"
+      return stack
+    }
+  }
+
+  /// Returns the masks of a file with the values of the training masks.
+  func converted(_ masks: [[UInt8]]) -> [[UInt8]] {
+    guard format.hasSoftMasks != true else { return MaskEncoding.weights.normalized(masks) }
+    return masks.map { mask in
+      var isPresent = [Bool](repeating: false, count: 256)
+      for value in mask {
+        isPresent[Int(value)] = true
+      }
+      guard !hasManyLabels, isPresent.count(where: { $0 }) > Self.maxLabels else {
+        return mask.map { trainingValues[Int($0)] }
+      }
+      let threshold = (mask.max() ?? 0) / 2
+      return mask.map { $0 > threshold ? trainingValues[255] : 0 }
+    }
+  }
+}
+
+extension DatasetSettings {
+  /// How to read mask files for a model whose training masks were drawn or had names for their colors; `nil` for other
+  /// files. Since users do not know the values of such masks, `markedValue` replaces all nonzero values.
+  fileprivate func drawnMaskValues(_ format: ImageFormat) -> (maskValues: MaskValues, markedValue: UInt8)? {
+    let marksIrrelevantRegion = format.masksMarkIrrelevantRegion
+    // If masks consist only of ignored boxes, `applyAnnotations` makes them mark the irrelevant region.
+    let hasOnlyBoxes = ignoredBoxes != nil && marksIrrelevantRegion && maskValues.marksIrrelevantRegion != true
+    let region = marksIrrelevantRegion ? Region.marker : .inside
+    let unnamed = /background|ignored box|value \d+|#[0-9a-f]{6}/
+    let hasNames = maskFolder != nil && format.segments.contains { $0.name.wholeMatch(of: unnamed) == nil }
+    guard annotations != nil || hasNames || hasOnlyBoxes,
+      let marked = format.segments.first(where: { $0.region == region && $0.value != 0 })?.value
+    else { return nil }
+    var values = MaskValues()
+    values.marksIrrelevantRegion = marksIrrelevantRegion
+    if marksIrrelevantRegion {
+      values.marker = [marked]
+    } else {
+      values.relevant = [marked]
+    }
+    return (values, marked)
+  }
+}

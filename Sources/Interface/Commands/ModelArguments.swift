@@ -1,0 +1,73 @@
+import ArgumentParser
+import Documents
+import Files
+import Foundation
+import Logging
+import Networks
+import Studies
+import StudyRuns
+import Training
+
+/// The options that choose trained models of a study.
+struct ModelChoice: ParsableArguments {
+  @Option(help: .value("id", "Use the model of one trial: its ID or number, as in results.csv.")) var trial: String?
+
+  @Option(help: .value("name", "Use the mean of this arm's models (default: the arm that the report advises)."))
+  var arm: String?
+
+  @Option(help: .value("name", "The experiment, if the study has several.")) var experiment: String?
+
+  var isEmpty: Bool { trial == nil && arm == nil && experiment == nil }
+
+  func validate() throws {
+    guard trial == nil || (arm == nil && experiment == nil) else {
+      throw ValidationError("--trial names one model; remove --arm and --experiment")
+    }
+  }
+
+  /// Returns the trials whose mean is the chosen model, and says which they are unless the option names one.
+  func members(in results: StudyDirectory) throws -> [TrialRecord] {
+    if let trial { return [try results.trainedTrial(trial)] }
+    let members = try results.members(experiment: experiment, arm: arm)
+    let name = members[0].trial.arm.name
+    let model = members.count == 1 ? "the model \(members[0].trial.id)" : "the mean of \(members.count) models"
+    let hasOthers = arm == nil && results.study.experiments.flatMap(\.arms).count > 1
+    Logger.console.info("using \(model) of the arm \(name)\(hasOthers ? "; --arm selects another" : "")")
+    return members
+  }
+}
+
+/// The options for a model in a file: an exported one, or the ONNX network of another program.
+struct ModelFileOptions: ParsableArguments {
+  @Option(help: .value("names", "For an ONNX file that does not state its classes: their names, separated by commas."))
+  var classes: String?
+
+  @Option(
+    help: .value(
+      "name",
+      """
+      For an ONNX file of another program, how it takes pixels: imagenet, inception (from -1 to 1), unit (from 0 to \
+      1), none (from 0 to 255), or '{mean: [0.5, 0.4, 0.3], std: [0.2, 0.2, 0.2]}'.
+      """))
+  var preprocessing: String?
+
+  /// Reads the model at a path; returns `nil` if the path names a study instead.
+  /// - Parameter defaultClasses: those of an ONNX file if neither it nor the option names them.
+  func pipeline(at path: String, defaultClasses: @autoclosure () throws -> [String]? = nil) throws -> Pipeline? {
+    let url = URL(filePath: path)
+    guard url.pathExtension.lowercased() == "onnx" else {
+      guard classes == nil, preprocessing == nil else {
+        throw ValidationError("\(classes == nil ? "--preprocessing" : "--classes"): applies only to ONNX files")
+      }
+      return url.pathExtension.lowercased() == Pipeline.fileExtension ? try Pipeline(contentsOf: url) : nil
+    }
+    do {
+      let names = classes?.split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces) }
+      return try Pipeline(
+        onnx: url, classes: names ?? defaultClasses(),
+        normalization: preprocessing.map { try InputNormalization(text: $0, name: "--preprocessing") })
+    } catch let error as NetworkError {
+      throw HeatsweepError("\(error)")
+    }
+  }
+}

@@ -1,0 +1,123 @@
+import ArgumentParser
+import Files
+import Foundation
+import Logging
+import Networks
+import Studies
+import StudyRuns
+import Training
+
+struct ModelExportCommand: ParsableCommand {
+  enum Format: String, CaseIterable, ExpressibleByArgument {
+    case heatsweep, onnx, safetensors
+  }
+
+  static let configuration = CommandConfiguration(
+    commandName: "export", abstract: "Export a trained model as one file: for heatsweep, as ONNX, or for PyTorch.",
+    discussion: """
+      Exports the model that 'heatsweep predict' uses with the same options: the mean of an arm's models, calibrated.
+      A .heatsweep file holds any model with all of its steps, and 'heatsweep predict' reads it on any machine.
+      An ONNX file holds a model without a second pass, and classifies single images. Its input has the shape N x \
+      channels x height x width, and it returns the logits and the activations of the target layer. Its metadata have \
+      the 'size', the 'preprocessing' and the 'threshold'.
+      A safetensors file holds the weights of one network. The manual's exporting.md has PyTorch code to load it, and \
+      a study can use it as initial weights ('weights').
+      Examples: heatsweep model export results
+                heatsweep model export results --trial size-heatmap-00 --format safetensors
+      """)
+
+  @Argument(
+    help: .value("study", "Output directory of the study, or its study file or folder of images."),
+    completion: .directory)
+  var study: String
+
+  @OptionGroup var choice: ModelChoice
+
+  /// Earlier versions needed this option to export anything but one trial.
+  @Flag(help: .private) var best = false
+
+  @Option(
+    help: .value(
+      "format",
+      "heatsweep, onnx or safetensors (default: the extension of --output, or onnx if that holds the whole model)."))
+  var format: Format?
+
+  @Option(help: .value("file", "Output file (default: STUDY-ARM or STUDY-ID, with the format as extension)."))
+  var output: String?
+
+  private var formatOfOutput: Format? {
+    output.flatMap { Format(rawValue: URL(filePath: $0).pathExtension.lowercased()) }
+  }
+
+  func validate() throws {
+    guard format == nil, let output, formatOfOutput == nil else { return }
+    throw ValidationError(
+      """
+      --output: expected a file name that ends with .heatsweep, .onnx or .safetensors, found '\(output)'; for other \
+      names, add --format
+      """)
+  }
+
+  func run() throws {
+    let results = try StudyDirectory(ofStudy: study)
+    let members = try choice.members(in: results)
+    let pipeline = try results.pipeline(of: members)
+    let isPlain = pipeline.models.allSatisfy { $0.plainNetwork != nil }
+    let hasPatientSteps = pipeline.models.contains(where: \.hasPatientSteps)
+    let format = format ?? formatOfOutput ?? (isPlain && !hasPatientSteps ? .onnx : .heatsweep)
+    let trial = members[0].trial
+    let id = members.count == 1 ? trial.id : "\(trial.experiment.name)-\(trial.arm.name)"
+    // Trials of several studies can have the same ID, such as `mri-baseline-00`.
+    let study = results.study.name
+    let file = URL(filePath: output ?? "\(id.hasPrefix("\(study)-") ? id : "\(study)-\(id)").\(format.rawValue)")
+    let metadata = [
+      "study": study, "trial": members.map(\.trial.id).joined(separator: ", "),
+      "size": pipeline.preprocessing.sizeDescription,
+    ]
+    guard format == .heatsweep || isPlain else {
+      throw HeatsweepError(
+        "\(id): \(format.rawValue) cannot hold a model with a second pass; export it with --format heatsweep")
+    }
+    switch format {
+    case .heatsweep: try pipeline.write(to: file)
+    case .onnx:
+      try pipeline.onnxModel(metadata: metadata)?.write(to: file)
+      if hasPatientSteps { Logger.console.notice("\(Pipeline.patientWarning)") }
+    case .safetensors: try writeSafetensors(of: pipeline, members, to: file, metadata: metadata)
+    }
+    print(file.path)
+  }
+
+  /// PyTorch loads the weights into one network, which holds the mean of several models only if they differ in nothing
+  /// but a linear head.
+  private func writeSafetensors(
+    of pipeline: Pipeline, _ members: [TrialRecord], to file: URL, metadata: [String: String]
+  ) throws {
+    let own = pipeline.models[0].branches[0].network
+    let mean = try pipeline.meanNetwork()
+    let hasSameLayers = mean?.network.layers.count == own.network.layers.count
+    guard hasSameLayers || members.count == 1 else {
+      throw HeatsweepError(
+        """
+        safetensors holds one network, and the model is the mean of \(members.count); choose one with --trial \
+        \(members[0].trial.id), or export all with --format onnx
+        """)
+    }
+    let network = own.network
+    let preprocessing = pipeline.preprocessing
+    let normalization = network.inputNormalization ?? .inception
+    var metadata = metadata.merging(normalization.metadata) { $1 }
+    metadata["model"] = network.name
+    metadata["classes"] = String(decoding: try JSONEncoder().encode(pipeline.classes), as: UTF8.self)
+    metadata["preprocessing"] = normalization.expression(
+      of: preprocessing.intensityExpression, channels: network.imageChannels,
+      areGray: preprocessing.format.channels == 1)
+    if hasSameLayers {
+      metadata["threshold"] = pipeline.operatingPoint.threshold.map { "\($0)" }
+    } else {
+      Logger.console.notice("the logits are not calibrated, since the network does not end with a dense layer")
+    }
+    let parameters = (hasSameLayers ? mean?.parameters : nil) ?? own.parameters
+    try parameters.pyTorchSafetensors(of: network, metadata: metadata).write(to: file)
+  }
+}

@@ -1,0 +1,84 @@
+import Attribution
+import Images
+import Mitigations
+import Statistics
+import Training
+
+/// Makes the rows and the pictures of `heatsweep predict` from the decisions of a pipeline.
+struct Predictor {
+  /// The heatmaps to write for each image.
+  struct Pictures {
+    let writer: HeatmapWriter
+    let methods: [AttributionMethodKind]
+
+    /// The class to explain; `nil` for the one that the evaluation of a study explains.
+    let classIndex: Int?
+  }
+
+  let pipeline: Pipeline
+
+  /// `nil` for none.
+  var pictures: Pictures?
+
+  /// - Parameters:
+  ///   - hasLabels: whether the classes of the images are known.
+  ///   - progress: receives the completed fraction.
+  func rows(
+    for images: ImageDataset, hasLabels: Bool, progress: (Double) -> Void = { _ in }
+  ) throws -> [PredictionTable.Row] {
+    var rows: [PredictionTable.Row] = []
+    let all = try Predictions.all(of: pipeline.models, for: BatchedImages(images)) { batch, range, byModel in
+      progress(Double(range.lowerBound) / Double(images.count))
+      let decisions = (0..<range.count).map { row in byModel.map { $0[row] } }
+      var new = zip(range, decisions).map { image, decisions in
+        var row = PredictionTable.Row(
+          file: images.names.isEmpty ? "test-\(image)" : images.names[image], decisions, classes: pipeline.classes)
+        row.trueClass = hasLabels ? images.className(of: image) : nil
+        return row
+      }
+      let predicted = decisions.map { Decision(meanOf: $0).classIndex }
+      try addRegions(in: batch, to: &new)
+      try addHeatmaps(
+        of: batch, predicted: predicted, trueClasses: hasLabels ? Array(images.classIndices[range]) : nil, to: &new)
+      rows += new
+    }
+    for (image, name) in images.patientNames.enumerated() where !name.isEmpty {
+      // A patient with a single image is decided like that image.
+      let decisions = all.map { images.hasPatients ? $0.patients[image] : $0.images[image] }
+      rows[image].setPatient(name, decisions, classes: pipeline.classes)
+    }
+    return rows
+  }
+
+  private func addRegions(in batch: ImageBatch, to rows: inout [PredictionTable.Row]) throws {
+    for (row, region) in (try pipeline.regions(in: batch) ?? []).enumerated() {
+      rows[row].regionArea = region.area
+      rows[row].regionPicture = try pictures?.writer.write(
+        region.probabilities, of: batch.images()[row], name: rows[row].file, suffix: "region"
+      ).overlay
+    }
+  }
+
+  private func addHeatmaps(
+    of batch: ImageBatch, predicted: [Int], trueClasses: [Int]?, to rows: inout [PredictionTable.Row]
+  ) throws {
+    guard let pictures else { return }
+    let images = try batch.images()
+    let requests = pictures.methods.map { method in
+      let defaultClasses = method.type.explainsTrueClass ? trueClasses ?? predicted : predicted
+      return HeatmapRequest(method, classes: defaultClasses.map { pictures.classIndex ?? $0 })
+    }
+    for (request, maps) in zip(requests, try pipeline.heatmaps(requests, for: batch)) {
+      for (row, map) in maps.enumerated() {
+        let files = try map.map { map in
+          try pictures.writer.write(map.pixels, of: images[row], name: rows[row].file, suffix: request.method.rawValue)
+        }
+        let metrics = map.map { MaskedHeatmap($0, ImageMasks(images[row], image: 0)).metrics() } ?? [:]
+        rows[row].heatmaps.append(
+          PredictionTable.Heatmap(
+            method: request.method.rawValue, explained: pipeline.classes[request.classes[row]], overlay: files?.overlay,
+            map: files?.array, metrics: Dictionary(uniqueKeysWithValues: metrics.map { ($0.key.rawValue, $0.value) })))
+      }
+    }
+  }
+}

@@ -1,0 +1,73 @@
+import Studies
+
+/// The arm whose model `heatsweep predict` and `heatsweep model export` use unless another one is named.
+///
+/// Small test sets cannot choose between methods, so the arm is fixed before any test image is read: the recommended
+/// one if the study has it, and otherwise the reference. Only a significant result on the study's own test images
+/// replaces it.
+struct Advice: Sendable {
+  let arm: ArmAnalysis
+
+  /// The models whose mean is used.
+  var members: [TrialRecord] { arm.included.bestConfiguration() }
+
+  /// Returns `nil` if no arm has a model.
+  /// - Parameter rows: those of a verdict that knows no external test set.
+  init?(_ experiment: ExperimentAnalysis, rows: [Verdict.Row]) {
+    let trained = experiment.arms.filter { !$0.included.isEmpty }
+    let reference = trained.first { $0.name == experiment.mainReference.name }
+    guard let named = trained.first(where: \.settings.isRecommended) ?? reference ?? trained.first else { return nil }
+    // Among the combinations of lists of values, the validation images choose.
+    let combinations = trained.filter { $0.settings.baseName == named.settings.baseName }
+    let bestName = combinations.flatMap(\.included).bestConfiguration().first?.trial.arm.name
+    let bet = combinations.first { $0.name == bestName } ?? named
+    arm = Self.replacement(of: bet, in: experiment, rows: rows) ?? bet
+  }
+
+  init(arm: ArmAnalysis) {
+    self.arm = arm
+  }
+
+  private static func replacement(
+    of bet: ArmAnalysis, in experiment: ExperimentAnalysis, rows: [Verdict.Row]
+  ) -> ArmAnalysis? {
+    let metric = experiment.decidingMetric
+    // A heatmap in the right place is no reason to use a model.
+    guard metric.method == nil else { return nil }
+    let reference = experiment.mainReference
+    let better = rows.filter { $0.outcome == .better }.map(\.comparison).sorted { $0.gain > $1.gain }.map(\.arm)
+    let winners: [ArmAnalysis]
+    if bet.name == reference.name {
+      winners = better
+    } else if rows.contains(where: { $0.comparison.arm.name == bet.name && $0.outcome == .worse }) {
+      winners = better + [reference]
+    } else {
+      winners = better.filter { $0.name != bet.name }.filter { arm in
+        var comparison = ArmComparison(
+          experiment: experiment.settings, metric: metric, arm: arm, reference: bet, role: .unplanned)
+        comparison.adjustedP = comparison.effect.map { min($0.p * Double(rows.count), 1) }
+        return comparison.isSignificant && comparison.isAhead
+      }
+    }
+    // The study's own test images have the shortcuts of its training images, and reward a model that uses them.
+    return winners.first { arm in
+      !bet.settings.isRecommended || metric.quantity.changesMaskedRegions
+        || ShortcutReliance(arm, in: experiment.source)?.isDetected != true
+    }
+  }
+}
+
+extension StudyReport {
+  /// Returns the name of the advised arm for each experiment that has models.
+  package static func advisedArms(
+    of study: Study, _ plan: AnalysisPlan?, records: [TrialRecord], datasets: [DatasetRecord]
+  ) -> [String: String] {
+    // The intervals of medians, for which the resamples are, have no part in the advice.
+    let analysis = Analysis(
+      study: study, plan: plan, records: records, testSets: TestSets(datasets: datasets), resamples: 100)
+    return Dictionary(
+      uniqueKeysWithValues: analysis.verdicts.compactMap { verdict in
+        verdict.advice.map { (verdict.experiment.name, $0.arm.name) }
+      })
+  }
+}

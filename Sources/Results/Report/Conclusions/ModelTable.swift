@@ -1,0 +1,137 @@
+import Documents
+import Statistics
+import Studies
+
+/// The results of the model that a user takes away, at its operating point. The page, the terminal and `summary.json`
+/// show the same cells.
+struct ModelTable {
+  struct Row {
+    /// The name of an external test set; `nil` for the study's own test images.
+    let testSet: String?
+
+    /// Such as `200 patients`.
+    let size: String
+
+    /// One per quantity.
+    let estimates: [Estimate?]
+  }
+
+  let arm: ArmAnalysis
+  let members: [TrialRecord]
+  let quantities: [Metric.Quantity]
+  let rows: [Row]
+
+  /// For images; `nil` for more than two classes.
+  let threshold: Double?
+
+  private let source: ImageSource
+
+  /// Returns `nil` for demo datasets without an external test set, and for the models of earlier versions.
+  init?(_ verdict: Verdict) {
+    let experiment = verdict.experiment
+    guard let advice = verdict.advice, !experiment.settings.isOutdated else { return nil }
+    let members = advice.members
+    let testSets = advice.arm.testSets
+    let quantities: [Metric.Quantity] =
+      experiment.source.format.classes.count == 2 ? [.auroc, .sensitivity, .specificity] : [.auroc, .balancedAccuracy]
+
+    /// Per patient if patients have several images.
+    func row(_ testSet: String?, scope: Metric.Scope, _ scores: (Metric) -> ModelScores) -> Row? {
+      let all = [scope.union(.patients), scope].map { scope in
+        (scope: scope, scores: quantities.map { scores(Metric($0, scope: scope)) })
+      }
+
+      guard let chosen = all.first(where: { $0.scores.contains { !$0.byReplicate.isEmpty && $0.patientCount > 0 } })
+      else { return nil }
+      let noun = advice.arm.testedNoun(Metric(.auroc, scope: chosen.scope))
+      return Row(
+        testSet: testSet, size: (chosen.scores.map(\.patientCount).max() ?? 0).counted(noun),
+        estimates: chosen.scores.map { $0.mean(isFraction: true) })
+    }
+
+    let external = testSets.externalTests(of: experiment.name).compactMap { test in
+      row(test.name, scope: .external) { testSets.only(test).scores(ofMeanOf: members, by: $0) }
+    }
+    let own = row(nil, scope: []) { testSets.scores(of: members, by: $0) }
+    rows = external + [own].compactMap(\.self)
+    guard !rows.isEmpty else { return nil }
+    let operatingPoints = members.compactMap { $0.result?.operatingPoint }
+    threshold = operatingPoints.isEmpty ? nil : OperatingPoint(meanOf: operatingPoints).threshold
+    arm = advice.arm
+    source = experiment.source
+    self.members = members
+    self.quantities = quantities
+  }
+
+  var caption: String {
+    let model = members.count == 1 ? "the model" : "the mean of \(members.count) models"
+    var text = "`heatsweep predict` uses \(model) of \(arm.quotedName)."
+    if let threshold {
+      let aim = members[0].trial.experiment.evaluation.sensitivity.map {
+        "a sensitivity of \(NumberText.shortPercent($0))"
+      }
+      text += """
+         It calls an image \(source.format.classes[1]) above a probability of \(NumberText.significant(threshold)), \
+        chosen for \(aim ?? "the best balanced accuracy") without the test images.
+        """
+    }
+    if members.count > 1, rows.contains(where: { $0.testSet == nil }) {
+      text += " The study’s own images were classified by the single models, which had not seen them."
+    }
+    return text + " With 95\u{A0}% confidence intervals."
+  }
+
+  private var titles: [String] { ["test set", "size"] + quantities.map { Metric($0).title(in: source) } }
+
+  private func name(of row: Row) -> String {
+    row.testSet ?? "the study’s own"
+  }
+
+  var table: Table {
+    Table(
+      caption: RichText(caption.replacing("`", with: "")),
+      columns: titles.enumerated().map { $0 == 0 ? .text($1) : .number($1) },
+      rows: rows.map { row in
+        [RichText(name(of: row)), RichText(row.size)] + row.estimates.map { .estimate($0, .fraction) }
+      })
+  }
+
+  var lines: [String] {
+    let cells = rows.map { row in
+      [name(of: row), row.size]
+        + row.estimates.map { estimate in
+          let interval = MetricUnit.fraction.text(estimate?.interval).map { " (\($0))" } ?? ""
+          return MetricUnit.fraction.text(estimate?.value) + interval
+        }
+    }
+    return TextTable([titles] + cells, textColumns: titles.count).lines + [caption]
+  }
+}
+
+/// The field `model` of a verdict in `summary.json`.
+extension ModelTable: Encodable {
+  private struct Results: Encodable {
+    let name: String
+    let metrics: [String: [String: Double]]
+  }
+
+  private enum CodingKeys: String, CodingKey {
+    case arm, trials, threshold
+    case testSets = "test_sets"
+  }
+
+  func encode(to encoder: any Encoder) throws {
+    var container = encoder.container(keyedBy: CodingKeys.self)
+    try container.encode(arm.name, forKey: .arm)
+    try container.encode(members.map(\.trial.id), forKey: .trials)
+    try container.encodeIfPresent(threshold, forKey: .threshold)
+    let results = rows.map { row in
+      let metrics = zip(quantities, row.estimates).map { quantity, estimate in
+        let values = ["value": estimate?.value, "lower": estimate?.interval?.lower, "upper": estimate?.interval?.upper]
+        return (quantity.rawValue, values.compactMapValues(\.self))
+      }
+      return Results(name: row.testSet ?? "internal", metrics: Dictionary(uniqueKeysWithValues: metrics))
+    }
+    try container.encode(results, forKey: .testSets)
+  }
+}

@@ -1,0 +1,52 @@
+/// The last steps of a classifier, from its logits to a decision: a calibration and an operating point.
+package struct DecisionRule: Codable, Sendable, Equatable {
+  package let calibration: Calibration
+  package private(set) var operatingPoint: OperatingPoint
+
+  /// The calibrated probabilities of held-out observations of the second of two classes, in ascending order. They allow
+  /// to choose a threshold for another sensitivity later.
+  private let positives: [Float]
+
+  /// Of more positives, evenly spaced quantiles are kept.
+  private static let maxPositiveCount = 999
+
+  /// Creates the rule that takes the logits as they are, and predicts the most probable class.
+  package init(classCount: Int) {
+    self.init(Calibration(classCount: classCount), OperatingPoint(classCount: classCount))
+  }
+
+  package init(_ calibration: Calibration, _ operatingPoint: OperatingPoint) {
+    self.calibration = calibration
+    self.operatingPoint = operatingPoint
+    positives = []
+  }
+
+  /// Fits the rule to held-out observations, with the operating point of the best balanced accuracy.
+  /// - Parameter logits: a row of finite numbers per observation; at least one row.
+  package init(logits: [[Float]], classes: [Int]) {
+    calibration = Calibration(logits: logits, classes: classes)
+    let probabilities = logits.map(calibration.probabilities)
+    operatingPoint = OperatingPoint(balancing: probabilities, classes: classes)
+    let all = zip(probabilities, classes).filter { $0.count == 2 && $1 == 1 }.map { $0.0[1] }.sorted()
+    let count = min(all.count, Self.maxPositiveCount)
+    positives = (0..<count).map { all[$0 * all.count / count] }
+  }
+
+  /// Returns the rule with the threshold for a sensitivity; `nil` unless it was fitted to positives of two classes.
+  package func withSensitivity(_ sensitivity: Double) -> DecisionRule? {
+    guard !positives.isEmpty else { return nil }
+    var rule = self
+    rule.operatingPoint = OperatingPoint(sensitivity: sensitivity, positives: positives)
+    return rule
+  }
+
+  package func callAsFunction(_ logits: [Float]) -> Decision {
+    Decision(probabilities: calibration.probabilities(logits), operatingPoint: operatingPoint)
+  }
+
+  /// Whether the rule, which may come from a file, can be applied to logits of this many classes.
+  package func isValid(classCount: Int) -> Bool {
+    calibration.intercepts.count == classCount && operatingPoint.isValid(classCount: classCount)
+      && (positives.isEmpty || classCount == 2)
+  }
+}

@@ -1,0 +1,137 @@
+import Foundation
+
+/// The rule by which probabilities become a class: the predicted class is the one whose probability exceeds its cutoff
+/// by the largest factor. For two classes, the cutoff of the second one is the usual threshold.
+package struct OperatingPoint: Codable, Sendable, Equatable {
+  /// One per class: positive, and 1 in total.
+  package let cutoffs: [Double]
+
+  private init(cutoffs: [Double]) {
+    self.cutoffs = cutoffs
+  }
+
+  /// Creates the rule that predicts the most probable class.
+  package init(classCount: Int) {
+    cutoffs = Array(repeating: 1 / Double(classCount), count: classCount)
+  }
+
+  /// Creates the rule that predicts the second of two classes above a probability.
+  package init(threshold: Double) {
+    let limited = min(max(threshold, 1e-12), 1 - 1e-12)
+    cutoffs = [1 - limited, limited]
+  }
+
+  /// Creates the rule for the mean of several classifiers' logits.
+  package init(meanOf points: [OperatingPoint]) {
+    cutoffs = geometricMean(points.map(\.cutoffs))
+  }
+
+  /// Finds the rule with the best balanced accuracy.
+  ///
+  /// For calibrated probabilities, the best cutoffs are the prevalences of the classes, and these are far more stable
+  /// than the optimum of a small sample. For two classes, the threshold therefore is the one nearest to the prevalence
+  /// among those that are within one standard error of the optimum (Breiman et al., 1984).
+  /// - Parameter probabilities: a calibrated row per held-out observation.
+  package init(balancing probabilities: [[Float]], classes: [Int]) {
+    let prevalences = probabilities[0].indices.map { index in
+      max(probabilities.reduce(0) { $0 + Double($1[index]) } / Double(probabilities.count), 1e-12)
+    }
+    guard prevalences.count == 2, Set(classes).count == 2 else {
+      self.init(cutoffs: prevalences)
+      return
+    }
+    let scores = probabilities.map { Double($0[1]) }
+    self.init(threshold: Self.balancedThreshold(scores, classes: classes, prevalence: prevalences[1]))
+  }
+
+  /// Finds the highest threshold at which a new positive is found with at least the given probability, as in conformal
+  /// prediction (Vovk et al., 2005). With too few positives for that, it is just below the lowest of them.
+  /// - Parameter positives: the probability of the second class for held-out observations of that class; at least one.
+  package init(sensitivity: Double, positives: [Float]) {
+    let sorted = positives.sorted()
+    // The addition keeps a product such as 0.1 x 30 from being rounded down.
+    let missedCount = Int((1 - sensitivity) * Double(sorted.count + 1) + 1e-9)
+    let lowest = Double(sorted[min(max(missedCount, 1), sorted.count) - 1])
+    self.init(threshold: lowest * (1 - 1e-6))
+  }
+
+  /// The probability of the second of two classes above which it is predicted; `nil` for more classes.
+  package var threshold: Double? { cutoffs.count == 2 ? cutoffs[1] : nil }
+
+  /// Returns the logarithm of each probability relative to its cutoff. The largest one is that of the predicted class.
+  package func scores(_ probabilities: some Sequence<Float>) -> [Float] {
+    zip(probabilities, cutoffs).map { Float(log(Double(max($0, .leastNormalMagnitude)) / $1)) }
+  }
+
+  package func predictedClass(_ probabilities: some Sequence<Float>) -> Int {
+    let scores = scores(probabilities)
+    return scores.indices.max { scores[$0] < scores[$1] } ?? 0
+  }
+
+  /// Whether the cutoffs, which may come from a file, are numbers from 0 to 1, one per class.
+  package func isValid(classCount: Int) -> Bool {
+    cutoffs.count == classCount && cutoffs.allSatisfy { $0 > 0 && $0 <= 1 }
+  }
+
+  private static func balancedThreshold(_ scores: [Double], classes: [Int], prevalence: Double) -> Double {
+    let sorted = zip(scores, classes).sorted { $0.0 < $1.0 }
+    let positiveCount = Double(classes.count { $0 == 1 })
+    let negativeCount = Double(classes.count) - positiveCount
+    // Each gap between two scores, with the sensitivity and specificity of the thresholds in it.
+    var gaps = [(low: 0.0, high: sorted[0].0, sensitivity: 1.0, specificity: 0.0)]
+    var missed = 0.0
+    for (index, (score, trueClass)) in sorted.enumerated() {
+      missed += Double(trueClass)
+      let next = index + 1 < sorted.count ? sorted[index + 1].0 : 1
+      guard next > score else { continue }
+      gaps.append((score, next, 1 - missed / positiveCount, (Double(index + 1) - missed) / negativeCount))
+    }
+    guard let best = gaps.max(by: { $0.sensitivity + $0.specificity < $1.sensitivity + $1.specificity }) else {
+      return prevalence
+    }
+    let variance =
+      best.sensitivity * (1 - best.sensitivity) / positiveCount
+      + best.specificity * (1 - best.specificity) / negativeCount
+    let minSum = best.sensitivity + best.specificity - variance.squareRoot() - 1e-9
+    let thresholds = gaps.filter { $0.sensitivity + $0.specificity >= minSum }.map { gap in
+      gap.low <= prevalence && prevalence <= gap.high ? prevalence : (gap.low + gap.high) / 2
+    }
+    return thresholds.min { abs($0 - prevalence) < abs($1 - prevalence) } ?? prevalence
+  }
+}
+
+/// The probabilities that a classifier gives an image or a patient, and the class that it decides on.
+package struct Decision: Sendable, Equatable {
+  package let probabilities: [Float]
+  package let operatingPoint: OperatingPoint
+
+  package init(probabilities: [Float], operatingPoint: OperatingPoint) {
+    self.probabilities = probabilities
+    self.operatingPoint = operatingPoint
+  }
+
+  /// Creates the decision of several classifiers together: that for the mean of their logits, as in nnU-Net (Isensee
+  /// et al., 2021).
+  /// - Parameter decisions: at least one.
+  package init(meanOf decisions: [Decision]) {
+    guard decisions.count > 1 else {
+      self = decisions[0]
+      return
+    }
+    probabilities = geometricMean(decisions.map { $0.probabilities.map(Double.init) }).map(Float.init)
+    operatingPoint = OperatingPoint(meanOf: decisions.map(\.operatingPoint))
+  }
+
+  package var classIndex: Int { operatingPoint.predictedClass(probabilities) }
+
+  /// See `OperatingPoint.scores`.
+  package var scores: [Float] { operatingPoint.scores(probabilities) }
+}
+
+/// Returns the distribution whose logits are the means of those of several distributions.
+private func geometricMean(_ distributions: [[Double]]) -> [Double] {
+  let logits = distributions[0].indices.map { index in
+    distributions.reduce(0) { $0 + log(max($1[index], Double(Float.leastNormalMagnitude))) }
+  }
+  return logSoftmax(logits.map { $0 / Double(distributions.count) }).map(exp)
+}

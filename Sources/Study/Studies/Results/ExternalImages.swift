@@ -1,0 +1,109 @@
+import DatasetSources
+import Datasets
+import Documents
+import Images
+
+/// The prepared images of an external test set, and which of them are no evidence about the models of an experiment.
+package struct ExternalImages {
+  package let images: ImageDataset
+
+  /// A sentence for each reason for which images were left out or are no evidence.
+  package private(set) var omissions: [String]
+
+  private let fingerprints: [UInt64]
+  private var excluded: Set<Int> = []
+
+  /// Reads the images, and compares them with those of the experiment.
+  /// - Throws: `DatasetError` if there are no images of the classes, or if none can be read.
+  package init(
+    _ dataset: ExternalDataset, for experiment: Experiment, datasets: DatasetStore, warn: (String) -> Void
+  ) throws {
+    try self.init(dataset, preprocessing: experiment.source.preprocessing, progress: datasets.report, warn: warn)
+    guard let own = experiment.source.customDataset else { return }
+    guard let prepared = try? own.load(from: datasets) else {
+      omissions.append("The study’s own images are not available, so that copies of them cannot be recognized.")
+      return
+    }
+    excludeImages(of: prepared)
+  }
+
+  /// Reads the images for a model whose training images are unknown.
+  package init(
+    _ dataset: ExternalDataset, preprocessing: Preprocessing, progress: (String) -> Void, warn: (String) -> Void
+  ) throws {
+    let list = try ImageList(dataset, for: preprocessing, warn: warn)
+    let new = try preprocessing.read(list, progress: progress)
+    let images = new.images
+    if images.count == 0, let error = new.errors.first { throw error }
+    if let first = new.warnings.first { warn(first) }
+    if new.warnings.count > 1 { warn("\(dataset.path): \(new.warnings.count - 1) more images have such problems") }
+    self.images = images
+    omissions = list.omissions
+    fingerprints = (0..<images.count).map { images.isBlank($0) ? 0 : images.fingerprint(of: $0) }
+    if let error = new.errors.first {
+      omissions.append("Left out \(new.errors.count.counted("file")) that cannot be used, such as \(error).")
+    }
+    var seen: Set<UInt64> = [0]
+    let repeated = fingerprints.indices.filter { !seen.insert(fingerprints[$0]).inserted && fingerprints[$0] != 0 }
+    exclude(repeated, because: "the test set has them twice")
+  }
+
+  /// The indices of the images that count as evidence.
+  package var evidence: [Int] { (0..<images.count).filter { !excluded.contains($0) } }
+
+  /// The images as they are stored with the results.
+  package var withoutPredictions: ExternalTest.Predictions {
+    var stored = ExternalTest.Predictions(images: TestImages(images), trueClasses: images.classIndices)
+    stored.patientProbabilities = [:]
+    stored.excludedImages = excluded.isEmpty ? nil : excluded.sorted()
+    stored.fingerprints = fingerprints
+    return stored
+  }
+
+  /// Excludes the patients that a model may have learned from. In a cross-validation, these are all of the study.
+  private mutating func excludeImages(of dataset: PreparedDataset) {
+    let own = dataset.sets.all
+    let learnedCount = dataset.foldCount == nil ? own.count - dataset.test.count : own.count
+    let originals = images.copies(of: own)
+    let patients = images.imagesByPatient
+    let copied = patients.filter { members in members.contains { originals[$0].map { $0 < learnedCount } ?? false } }
+    exclude(Array(copied.joined()), because: "the training images include them, copies of them, or their patients")
+    let namesakes = namesakes(among: patients, in: own.subset(0..<learnedCount))
+    exclude(
+      Array(namesakes.joined()),
+      because: "patients of the training have the same names; if these are other people, rename them")
+    let testedCount = evidence.count { originals[$0] != nil }
+    if testedCount > 0 {
+      omissions.append(
+        "\(testedCount) of the images are the study’s own test images, and say nothing about other sources.")
+    }
+  }
+
+  /// Returns the patients whose names occur among some other images. Two hospitals may both number their patients from
+  /// 1, which shows in different classes for the same names.
+  private func namesakes(among patients: [[Int]], in others: ImageDataset) -> [[Int]] {
+    guard !images.patientNames.isEmpty else { return [] }
+    let classes = Dictionary(grouping: others.patientNames.indices) { others.patientNames[$0] }
+      .mapValues { members in Set(members.map { others.classIndices[$0] }) }
+    let shared = patients.filter { members in
+      let name = images.patientNames[members[0]]
+      return !name.isEmpty && classes[name] != nil
+    }
+    let conflictCount = shared.count { members in
+      classes[images.patientNames[members[0]]]?.isDisjoint(with: members.map { images.classIndices[$0] }) == true
+    }
+    return 10 * conflictCount > shared.count ? [] : shared
+  }
+
+  private mutating func exclude(_ indices: [Int], because reason: String) {
+    let new = indices.filter { !excluded.contains($0) }.sorted()
+    guard !new.isEmpty else { return }
+    excluded.formUnion(new)
+    let names = new.map { image in
+      images.patientNames.isEmpty || images.patientNames[image].isEmpty
+        ? images.names[image] : images.patientNames[image]
+    }.uniqued()
+    let examples = names.prefix(5).joined(separator: ", ") + (names.count > 5 ? " and \(names.count - 5) more" : "")
+    omissions.append("\(new.count) of \(images.count.counted("image")) are no evidence (\(examples)): \(reason).")
+  }
+}

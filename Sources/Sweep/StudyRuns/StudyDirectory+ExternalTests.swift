@@ -1,0 +1,127 @@
+import Datasets
+import Files
+import Foundation
+import Images
+import Mitigations
+import Processes
+import Studies
+import Training
+
+/// The results of a study's models on external test sets.
+extension StudyDirectory {
+  static let externalFileName = "external.json"
+
+  private var externalFile: URL { url.appending(path: Self.externalFileName) }
+
+  /// The results of `test(on:)` for the present models, oldest first; empty if there are none, or if they are damaged.
+  package var externalTests: [ExternalTest] {
+    ((try? storedExternalTests()) ?? []).map { stored in
+      var test = stored
+      test.removeOutdatedResults(records)
+      return test
+    }
+  }
+
+  /// A sentence if the results cannot be read; otherwise `nil`.
+  var externalFileProblem: String? {
+    guard (try? storedExternalTests()) == nil else { return nil }
+    return "\(Self.externalFileName) cannot be read, so that no external test set counts. Run `heatsweep test` again."
+  }
+
+  private func storedExternalTests() throws -> [ExternalTest] {
+    guard FileManager.default.fileExists(atPath: externalFile.path) else { return [] }
+    return try JSONDecoder().decode([ExternalTest].self, from: Data(contentsOf: externalFile))
+  }
+
+  /// The external test sets of the study file, and the others that some models have not been tested on.
+  package var dueExternalTests: [ExternalDataset] {
+    let trials = records.filter(\.isIncluded).map(\.trial)
+    let incomplete = externalTests.filter { test in trials.contains { !test.hasResults(of: $0) } }
+    let others = incomplete.compactMap(\.dataset).filter { !study.external.contains(where: $0.hasSameImages) }
+    return study.external + others
+  }
+
+  /// Tests all models that are included in comparisons on other images. The results replace earlier ones on the same
+  /// images.
+  /// - Parameter datasets: provides the study's own images, which are no evidence if the test set has them too.
+  package func test(on dataset: ExternalDataset, datasets: DatasetStore, warn: (String) -> Void) throws {
+    defer { datasets.report(nil) }
+    var test = ExternalTest(name: "")
+    test.dataset = dataset.withAbsolutePath
+    for experiment in study.experiments {
+      let included = records.filter { $0.isIncluded && $0.trial.experiment.name == experiment.name }
+      guard !included.isEmpty else { continue }
+      let models = try included.map(model(of:))
+      let images = try ExternalImages(dataset.withAbsolutePath, for: experiment, datasets: datasets, warn: warn)
+      try test.add(images, classifiedBy: models, of: included, in: experiment, report: datasets.report)
+    }
+    guard test.predictions?.isEmpty == false else {
+      throw HeatsweepError("\(url.path): no trained model is included in the comparisons")
+    }
+    for omission in test.omissions ?? [] {
+      warn("\(dataset.path): \(omission)")
+    }
+    try store(test, warn: warn)
+  }
+
+  /// Adds the results on a test set under a lock, so that those of a test that runs at the same time are kept.
+  private func store(_ test: ExternalTest, warn: (String) -> Void) throws {
+    try FileLock.withLock(url.appending(path: ".external.lock").path) {
+      if externalFileProblem != nil {
+        let aside = "\(externalFile.path).damaged-\(Int(Date().timeIntervalSince1970))"
+        try DurableFile.rename(externalFile.path, to: aside)
+        warn("\(externalFile.path): the file is damaged, and is kept as \(aside); repeat the tests on other test sets")
+      }
+      let others = externalTests
+      var test = test
+      test.name = test.dataset.map { Self.name(of: $0, among: others) } ?? ""
+      let tests = others.filter { $0.name != test.name } + [test]
+      try DurableFile.write(try JSONEncoder.stable.encode(tests), to: externalFile.path)
+    }
+  }
+
+  /// Returns the name that a test set has had before, or else the last components of its path: as few as distinguish it
+  /// from other test sets that still exist. The pattern that selects its files follows them.
+  private static func name(of dataset: ExternalDataset, among tests: [ExternalTest]) -> String {
+    if let earlier = tests.first(where: { $0.dataset?.hasSameImages(as: dataset) == true }) { return earlier.name }
+    let location = URL(fileURLWithPath: dataset.path)
+    let selection = dataset.filePattern.map { " \($0.text)" } ?? ""
+    let others = tests.filter { test in test.dataset.map { FileManager.default.fileExists(atPath: $0.path) } ?? false }
+    // Tables of different datasets often have the same name, so that of their folder is added.
+    let counts = (location.hasDirectoryPath ? 1 : 2)..<max(location.pathComponents.count, 2)
+    let names = counts.map { location.pathComponents.suffix($0).joined(separator: "/") + selection }
+    return names.first { name in !others.contains { $0.name == name } } ?? location.path + selection
+  }
+}
+
+extension ExternalTest {
+  /// Runs the models of an experiment, and adds their results.
+  /// - Parameter records: one per model.
+  fileprivate mutating func add(
+    _ external: ExternalImages, classifiedBy models: [TrainedModel], of records: [TrialRecord],
+    in experiment: Experiment, report: (String) -> Void
+  ) throws {
+    let images = external.images
+    var regions = models.map { _ in [RegionMap]() }
+    let all = try Training.Predictions.all(of: models, for: BatchedImages(images)) { batch, range, _ in
+      report("Classifying images: \(range.lowerBound) of \(images.count)")
+      for (index, model) in models.enumerated() {
+        regions[index] += try model.regions(in: batch) ?? []
+      }
+    }
+    var stored = external.withoutPredictions
+    var shownArms: Set<String> = []
+    for (index, trial) in records.map(\.trial).enumerated() {
+      stored.probabilities[trial.id] = all[index].probabilities
+      stored.patientProbabilities?[trial.id] = all[index].patientProbabilities
+      guard !regions[index].isEmpty else { continue }
+      regionOverlaps?[trial.id] = RegionOverlap(regions[index], of: images)
+      guard shownArms.insert(trial.arm.name).inserted else { continue }
+      let examples = TrialExamples(regionsIn: images) { chosen in chosen.map { regions[index][$0] } }
+      regionExamples?[trial.id] = try examples.encoded(format: images.format)
+    }
+    add(stored, of: experiment, records: records)
+    let sentences = external.omissions + [models.viewWarning(for: images)].compactMap(\.self)
+    omissions = ((omissions ?? []) + sentences).uniqued()
+  }
+}

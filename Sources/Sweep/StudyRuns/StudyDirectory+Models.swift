@@ -1,0 +1,61 @@
+import Documents
+import Files
+import Report
+import Studies
+import Training
+
+/// The trained models of a study.
+extension StudyDirectory {
+  /// Returns the trials whose mean is the model of an arm: see `bestConfiguration()`.
+  /// - Parameters:
+  ///   - experiment: `nil` if the study has only one, or only one with this arm.
+  ///   - arm: also the name of an arm with lists of values; `nil` for the one that the report advises.
+  package func members(experiment: String?, arm: String?) throws -> [TrialRecord] {
+    func check(_ option: String, _ name: String?, among names: [String]) throws {
+      guard let name, !names.contains(name) else { return }
+      let message = "\(url.path): has no \(option) '\(name)'; it has \(Set(names).sorted().joined(separator: ", "))"
+      throw HeatsweepError(message + SpellingSuggestion.text(for: name, among: names))
+    }
+
+    func names(_ arm: Arm) -> [String] {
+      [arm.name, arm.baseName].filter { !$0.isEmpty }
+    }
+
+    try check("experiment", experiment, among: study.experiments.map(\.name))
+    let chosen = study.experiments.filter { experiment == nil || $0.name == experiment }
+    try check("arm", arm, among: chosen.flatMap(\.arms).flatMap(names))
+    let experiments = chosen.filter { experiment in arm.map(experiment.arms.flatMap(names).contains) ?? true }
+    guard experiments.count == 1 else {
+      throw HeatsweepError(
+        "\(url.path): models of different experiments are not comparable; choose one with --experiment: "
+          + experiments.map(\.name).joined(separator: ", "))
+    }
+    let own = records.filter { $0.trial.experiment.name == experiments[0].name }
+    let name =
+      arm ?? StudyReport.advisedArms(of: study, analysisPlan, records: records, datasets: datasets)[experiments[0].name]
+    let exact = own.filter { $0.trial.arm.name == name }
+    let members = (exact.isEmpty ? own.filter { $0.trial.arm.baseName == name } : exact).bestConfiguration()
+    guard !members.isEmpty else {
+      throw HeatsweepError("\(url.path): no trained model is included in the comparisons; choose one with --trial")
+    }
+    return members
+  }
+
+  /// Returns the mean of some trained models of an experiment, with the preparation of its images.
+  /// - Parameter records: at least one.
+  package func pipeline(of records: [TrialRecord]) throws -> Pipeline {
+    Pipeline(preprocessing: records[0].trial.experiment.source.preprocessing, models: try records.map(model(of:)))
+  }
+
+  /// - Throws: `WeightsError` if the model's file is damaged, `HeatsweepError` if an earlier version has written it.
+  package func model(of record: TrialRecord) throws -> TrainedModel {
+    guard !record.trial.experiment.isOutdated else {
+      throw HeatsweepError(
+        """
+        \(url.path): an earlier version of heatsweep has trained these models, without a calibration and a threshold; \
+        use that version, or run the study file with another --output
+        """)
+    }
+    return try record.trial.model(contentsOf: weightsFile(of: record.trial))
+  }
+}

@@ -1,0 +1,85 @@
+import Autodiff
+import Kernels
+import Networks
+
+/// A network with its weights.
+package struct FittedNetwork: Sendable {
+  package let network: Network
+
+  /// The index of the last layer up to which no weight was trained; `Network.imagesIndex` if all were.
+  package let lastFrozenLayer: Int
+
+  // Those of `network`, which takes long to find them.
+  package let featureLayerIndex: Int
+  package let headInputIndex: Int
+  package let locatorInputIndex: Int?
+
+  private let weights: [(name: String, value: Value)]
+
+  /// For each layer, the number of `weights` that belong to it and to earlier layers.
+  private let weightCounts: [Int]
+
+  /// - Parameter parameters: at least those of the network.
+  package init(_ network: Network, _ parameters: Parameters, lastFrozenLayer: Int = Network.imagesIndex) {
+    var weights: [(name: String, value: Value)] = []
+    weightCounts = network.layers.map { layer in
+      weights += layer.parameterDeclarations.map { ($0.name, parameters[$0.name].value) }
+      return weights.count
+    }
+    self.weights = weights
+    self.network = network
+    self.lastFrozenLayer = lastFrozenLayer
+    featureLayerIndex = network.featureLayerIndex
+    headInputIndex = network.headInputIndex
+    locatorInputIndex = network.locatorInputIndex
+  }
+
+  /// Constants, which require no gradients.
+  package var parameters: Parameters {
+    Parameters(weights.map { ($0.name, Tensor($0.value.shape, $0.value.buffer)) })
+  }
+
+  package var hasFiniteWeights: Bool { weights.allSatisfy(\.value.buffer.isFinite) }
+
+  /// Returns whether a layer has the same output in both networks, since they share all weights up to it.
+  package func sharesOutput(of layer: Int, with other: FittedNetwork) -> Bool {
+    guard layer < min(network.layers.count, other.network.layers.count), network.identity == other.network.identity,
+      network.layers[layer].name == other.network.layers[layer].name
+    else { return false }
+    return weights[..<weightCounts[layer]].elementsEqual(other.weights[..<other.weightCounts[layer]]) {
+      $0.value.buffer === $1.value.buffer
+    }
+  }
+}
+
+/// Needs a `TensorTable` in the coder's `userInfo`.
+extension FittedNetwork: Codable {
+  private struct Stored: Codable {
+    let layout: Network.Layout
+    let lastFrozenLayer: Int
+
+    /// The keys in the table of the weights whose keys are not their names.
+    let keys: [String: String]
+  }
+
+  package init(from decoder: any Decoder) throws {
+    let table = try TensorTable.of(decoder.userInfo)
+    let stored = try Stored(from: decoder)
+    let network = try stored.layout.network()
+    let weights = try network.parameterDeclarations.map { declaration in
+      let value = try table.value(stored.keys[declaration.name] ?? declaration.name, shape: declaration.shape)
+      return (declaration.name, Tensor(value.shape, value.buffer))
+    }
+    self.init(network, Parameters(weights), lastFrozenLayer: stored.lastFrozenLayer)
+  }
+
+  package func encode(to encoder: any Encoder) throws {
+    let table = try TensorTable.of(encoder.userInfo)
+    var keys: [String: String] = [:]
+    for (name, value) in weights {
+      let key = table.add(value, name: name)
+      if key != name { keys[name] = key }
+    }
+    try Stored(layout: Network.Layout(network), lastFrozenLayer: lastFrozenLayer, keys: keys).encode(to: encoder)
+  }
+}

@@ -1,0 +1,117 @@
+import Autodiff
+import Images
+import Kernels
+import Networks
+
+/// A few images, and what has been computed from them so far. All models that classify the batch share it, so that
+/// layers with the same weights, and equal steps, run once.
+package final class ImageBatch {
+  /// Needs no more memory than a training step.
+  package static let size = 10
+
+  package let count: Int
+  private let makeImages: () throws -> [ImageDataset]
+  private let makeFingerprints: () -> [UInt64]
+  private let stored: (any StoredOutputs)?
+  private var knownImages: [ImageDataset]?
+  private var outputs: [(network: FittedNetwork, layer: Int, output: Tensor)] = []
+  private var changes: [String: [ChangedImage]] = [:]
+  private var batchesAfterSteps: [String: ImageBatch] = [:]
+
+  /// For each image, `ImageDataset.fingerprint(of:)` of the image as it was read, before any change.
+  lazy var fingerprints = makeFingerprints()
+
+  /// - Parameters:
+  ///   - images: datasets of one image each.
+  ///   - originals: the images of which these are changed versions; `nil` if they are unchanged.
+  ///   - stored: outputs of frozen layers for these images, which are then not computed again.
+  package convenience init(
+    _ images: [ImageDataset], originals: [ImageDataset]? = nil, stored: (any StoredOutputs)? = nil
+  ) {
+    self.init(
+      count: images.count, images: { images }, fingerprints: { (originals ?? images).map { $0.fingerprint(of: 0) } },
+      stored: stored)
+  }
+
+  package convenience init(_ dataset: ImageDataset, _ indices: some Sequence<Int>, stored: (any StoredOutputs)? = nil) {
+    self.init(indices.map { dataset.subset([$0]) }, stored: stored)
+  }
+
+  private init(
+    count: Int, images: @escaping () throws -> [ImageDataset], fingerprints: @escaping () -> [UInt64],
+    stored: (any StoredOutputs)?
+  ) {
+    self.count = count
+    self.stored = stored
+    makeImages = images
+    makeFingerprints = fingerprints
+  }
+
+  /// Divides `0..<count` into the ranges of batches.
+  package static func ranges(_ count: Int) -> [Range<Int>] {
+    stride(from: 0, to: count, by: size).map { $0..<min(count, $0 + size) }
+  }
+
+  /// Datasets of one image each.
+  package func images() throws -> [ImageDataset] {
+    let images = try knownImages ?? makeImages()
+    knownImages = images
+    return images
+  }
+
+  /// Returns the first images as the input of a network: count x height x width x channels, from -1 to 1.
+  package func pixels(for network: Network, count: Int = .max) throws -> Tensor {
+    let images = try images().prefix(count)
+    var values: [Float] = []
+    for image in images {
+      values += image.pixels(of: 0, channels: network.imageChannels)
+    }
+    return Tensor(Shape([images.count] + network.inputShape.sizes), values)
+  }
+
+  /// Returns the output of a layer at or after `FittedNetwork.featureLayerIndex`.
+  package func output(of layer: Int, in network: FittedNetwork) throws -> Tensor {
+    guard layer != Network.imagesIndex else { return try pixels(for: network.network) }
+    if let known = outputs.first(where: { $0.layer == layer && $0.network.sharesOutput(of: layer, with: network) }) {
+      return known.output
+    }
+    let output = try stored?.output(of: layer, in: network) ?? computeOutput(of: layer, in: network)
+    outputs.append((network, layer, output))
+    return output
+  }
+
+  /// Starts from the latest output that other networks may have in common with this one.
+  private func computeOutput(of layer: Int, in network: FittedNetwork) throws -> Tensor {
+    let starts = [network.featureLayerIndex, network.locatorInputIndex].compactMap(\.self)
+    let start = starts.filter { $0 < layer }.max() ?? Network.imagesIndex
+    return network.network.output(of: layer, try output(of: start, in: network), after: start, network.parameters)
+  }
+
+  /// Returns what a step does to each image.
+  package func changes(by step: any ImageStep) throws -> [ChangedImage] {
+    let changed = try changes[step.identity] ?? step.apply(to: self)
+    changes[step.identity] = changed
+    return changed
+  }
+
+  /// Returns the images after a step, which runs only when they are needed.
+  /// - Precondition: this batch outlives the result.
+  package func applying(_ step: any ImageStep) -> ImageBatch {
+    if let known = batchesAfterSteps[step.identity] { return known }
+    // Unowned, since this batch holds the new one.
+    let batch = ImageBatch(
+      count: count, images: { [unowned self] in try changes(by: step).map { $0.image() } },
+      fingerprints: { [unowned self] in fingerprints }, stored: stored?.after(step))
+    batchesAfterSteps[step.identity] = batch
+    return batch
+  }
+}
+
+/// The outputs of frozen layers for the images of a batch, which were computed before.
+package protocol StoredOutputs {
+  /// Returns the output of a layer, or `nil` if it is not stored.
+  func output(of layer: Int, in network: FittedNetwork) throws -> Tensor?
+
+  /// Returns the outputs for the same images after a step, or `nil` if there are none.
+  func after(_ step: any ImageStep) -> (any StoredOutputs)?
+}

@@ -1,0 +1,113 @@
+import Autodiff
+import Images
+import Kernels
+import Mitigations
+import Networks
+import Statistics
+import Studies
+
+/// Completes the trained branches of a trial to a model. It fits the weights of slices and the classifiers of patients
+/// to training images, and the calibration and threshold to predictions for images that were held out.
+struct ModelFitting {
+  let trial: Trial
+  let images: TrialImages
+  let features: StoredFeatures
+
+  /// Enough for a calibration that suits the head of all images.
+  private static let maxInnerFoldCount = 4
+
+  /// The logits of images or patients that a model has not learned from, and their true classes.
+  private struct HeldOut {
+    var logits: [[Float]] = []
+    var classes: [Int] = []
+
+    /// `nil` without observations.
+    var rule: DecisionRule? { logits.isEmpty ? nil : DecisionRule(logits: logits, classes: classes) }
+  }
+
+  /// - Throws: `Divergence` if the logits of an image are not finite.
+  func model(from runs: inout [TrainingRun]) throws -> TrainedModel {
+    let sliceLocator = try sliceLocator(for: runs[0])
+
+    func completed(_ branches: [Branch], trainedOn sets: ImageSets) throws -> TrainedModel {
+      var model = TrainedModel(branches: branches)
+      model.sliceLocator = sliceLocator
+      try addPatientClassifiers(to: &model, sets)
+      return model
+    }
+
+    func refitted(to sets: ImageSets) throws -> TrainedModel {
+      try completed(runs.indices.map { try runs[$0].branch(refittedTo: sets) }, trainedOn: sets)
+    }
+
+    var heldOut = (images: HeldOut(), patients: HeldOut())
+    var model = try completed(runs.map(\.branch), trainedOn: images.sets)
+    if trial.arm.refit == true, trial.arm.isSolved {
+      for sets in images.sets.innerFolds(maxCount: Self.maxInnerFoldCount) {
+        try add(validationOf: sets, by: try refitted(to: sets), to: &heldOut)
+      }
+    } else {
+      try add(validationOf: images.withWholeVolumes, by: model, to: &heldOut)
+    }
+    if trial.arm.refit == true { model = try refitted(to: images.sets.trainingWithValidation) }
+    model.rule = heldOut.images.rule ?? model.rule
+    model.patientRule = heldOut.patients.rule
+    return trial.experiment.evaluation.sensitivity.flatMap(model.withSensitivity) ?? model
+  }
+
+  private func add(
+    validationOf sets: ImageSets, by model: TrainedModel, to heldOut: inout (images: HeldOut, patients: HeldOut)
+  ) throws {
+    let images = sets.validation
+    let observations = try observations(of: .validation, in: sets, by: model)
+    // A slice that shows nothing has the class of its patient only in name.
+    for image in 0..<images.count where images.isUsed(image, for: .training) {
+      heldOut.images.logits.append(observations[image].logits)
+      heldOut.images.classes.append(images.classIndices[image])
+    }
+    guard images.hasPatientClasses, sets.training.hasPatientClasses else { return }
+    for members in images.imagesByPatient {
+      heldOut.patients.logits.append(model.logits(ofPatient: members.map { observations[$0] }))
+      heldOut.patients.classes.append(images.classIndices[members[0]])
+    }
+  }
+
+  private func addPatientClassifiers(to model: inout TrainedModel, _ sets: ImageSets) throws {
+    guard PatientClassifier.isNeeded(for: sets.training) else { return }
+    let observations = try observations(of: .training, in: sets, by: model)
+    for (index, branch) in trial.branches.enumerated() {
+      model.branches[index].patientClassifier = PatientClassifier(
+        trainedOn: sets.training, observations, branch: index, takesLogits: !branch.hasMitigatedHeadInputs,
+        classWeights: trial.arm.classWeights ?? .balanced)
+    }
+  }
+
+  private func observations(
+    of split: DatasetSplit, in sets: ImageSets, by model: TrainedModel
+  ) throws -> [TrainedModel.Observation] {
+    let observations = try features.batches(split, of: sets).observations(by: model)
+    try DefaultDevice.current?.throwPendingError()
+    guard observations.allSatisfy({ $0.logits.allSatisfy(\.isFinite) }) else {
+      throw Divergence(reason: "the logits of the \(split.rawValue) images are not finite")
+    }
+    return observations
+  }
+
+  /// Returns the locator that finds the slices of volumes which show the region; `nil` if masks mark no objects in
+  /// volumes, or if the network has no map of features.
+  private func sliceLocator(for run: TrainingRun) throws -> RegionLocator? {
+    let format = images.training.format
+    guard format.hasVolumes == true, !format.masksMarkIrrelevantRegion, images.training.hasMask.contains(true),
+      (try? trial.backbone.locating(regionCount: 1)) != nil
+    else { return nil }
+    let branch = run.branch
+    // All arms on the same frozen layers weight the slices alike.
+    guard trial.weights == nil || (trial.arm.trainableLayers != .head && branch.steps.isEmpty) else {
+      return try run.preparation.withoutSteps(of: images).locator(maskFraction: nil)
+    }
+    if let own = RegionLocator(in: branch.network) { return own }
+    let parameters = branch.network.parameters
+    let trained = PretrainedWeights(Dictionary(uniqueKeysWithValues: parameters.names.map { ($0, parameters[$0]) }))
+    return try run.preparation.locatorFit(weights: trained, areFrozen: false, maskFraction: nil).locator()
+  }
+}

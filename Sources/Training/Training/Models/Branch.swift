@@ -1,0 +1,117 @@
+import Attribution
+import Autodiff
+import Images
+import Mitigations
+import Networks
+import Studies
+
+/// One way from a prepared image to logits: steps that change the image, then a network. A model averages the logits of
+/// its branches. Most models have one, without steps.
+package struct Branch: Codable, Sendable {
+  let steps: [AnyImageStep]
+  package let network: FittedNetwork
+
+  /// `nil` if the logits of a patient are the mean of those of their images.
+  var patientClassifier: PatientClassifier?
+
+  init(steps: [any ImageStep] = [], network: FittedNetwork) {
+    self.steps = steps.map(AnyImageStep.init)
+    self.network = network
+  }
+
+  /// What the branch makes of one image.
+  struct Output: Sendable {
+    let logits: [Float]
+
+    /// Empty unless the image has a patient with other images, and the head takes a vector.
+    let headInput: [Float]
+  }
+
+  func outputs(for batch: ImageBatch) throws -> [Output] {
+    let headInputs = try seen(batch).output(of: network.headInputIndex, in: network)
+    let logits = network.network.forwardFromHeadInput(headInputs, network.parameters).logits
+    let rows = logits.array.rows(ofLength: logits.shape[1])
+    guard headInputs.shape.rank == 2, try batch.images()[0].hasPatients else {
+      return rows.map { Output(logits: $0, headInput: []) }
+    }
+    return zip(rows, headInputs.array.rows(ofLength: headInputs.shape[1])).map(Output.init)
+  }
+
+  /// Returns for each request a heatmap per class in it, at its position in the image; `nil` for a map without a
+  /// positive value.
+  func heatmaps(_ requests: [HeatmapRequest], for batch: ImageBatch) throws -> [[UpsampledMap?]] {
+    let seen = seen(batch)
+    let parameters = network.parameters
+    let outputs = network.network.forwardFromFeatures(
+      try seen.output(of: network.featureLayerIndex, in: network), parameters)
+    let changes = try changes(to: batch)
+    return try requests.map { request in
+      let generator = HeatmapGenerator(request.method, network: network.network, parameters: parameters)
+      let maps = try generator.maps(outputs: outputs, classes: request.classes) {
+        try seen.pixels(for: network.network, count: request.classes.count)
+      }
+      return maps.enumerated().map { image, map in
+        changes.reversed().reduce(map) { $0?.changing($1[image].placingHeatmap) }
+      }
+    }
+  }
+
+  /// Returns the region that the branch finds in each image; `nil` if it looks for none.
+  func regions(in batch: ImageBatch) throws -> [RegionMap]? {
+    guard let first = steps.first else { return try RegionLocator(in: network)?.maps(in: batch) }
+    let regions = try batch.changes(by: first.base).compactMap(\.region)
+    return regions.isEmpty ? nil : regions
+  }
+
+  /// All networks that the branch runs.
+  var networks: [FittedNetwork] { steps.flatMap(\.base.networks) + [network] }
+
+  /// Returns the images that the network sees.
+  private func seen(_ batch: ImageBatch) -> ImageBatch {
+    steps.reduce(batch) { $0.applying($1.base) }
+  }
+
+  /// Returns for each step what it does to each image.
+  private func changes(to batch: ImageBatch) throws -> [[ChangedImage]] {
+    var current = batch
+    return try steps.map { step in
+      defer { current = current.applying(step.base) }
+      return try current.changes(by: step.base)
+    }
+  }
+}
+
+/// The heatmaps of one method for the first images of a batch.
+package struct HeatmapRequest {
+  package let method: AttributionMethodKind
+
+  /// The class to explain in each of these images.
+  package let classes: [Int]
+
+  package init(_ method: AttributionMethodKind, classes: [Int]) {
+    self.method = method
+    self.classes = classes
+  }
+}
+
+extension [Float] {
+  func rows(ofLength length: Int) -> [[Float]] {
+    stride(from: 0, to: count, by: length).map { Array(self[$0..<$0 + length]) }
+  }
+
+  /// The first one if several elements are equal.
+  package var indexOfMaximum: Int { indices.max { self[$0] < self[$1] } ?? 0 }
+
+  /// Creates the mean of some rows of equal length, of which there is at least one.
+  /// - Parameter weights: one per row, not negative; `nil` for equal weights, which are also used if all are 0.
+  init(meanOf rows: [[Float]], weights: [Float]? = nil) {
+    let weights = weights.flatMap { $0.reduce(0, +) > 0 ? $0 : nil } ?? rows.map { _ in 1 }
+    let total = weights.reduce(0, +)
+    self.init(repeating: 0, count: rows[0].count)
+    for (row, weight) in zip(rows, weights) {
+      for index in indices {
+        self[index] += row[index] * (weight / total)
+      }
+    }
+  }
+}

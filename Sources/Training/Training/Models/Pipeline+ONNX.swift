@@ -1,0 +1,121 @@
+import Autodiff
+import Datasets
+import Files
+import Foundation
+import Images
+import Mitigations
+import ModelExchange
+import Networks
+import Statistics
+
+/// A pipeline as an ONNX file: one network from prepared images to calibrated logits, and the rest as metadata.
+extension Pipeline {
+  private enum Key {
+    static let preprocessing = "heatsweep_preprocessing"
+    static let operatingPoint = "heatsweep_operating_point"
+    static let warnings = "heatsweep_warnings"
+
+    /// In the files of version 0.4, whose logits were not calibrated.
+    static let temperature = "temperature"
+  }
+
+  /// What an ONNX file lacks if the models have steps for patients.
+  package static let patientWarning = """
+    the ONNX file classifies single images, and patients only by the mean logits of their images; a .\(fileExtension) \
+    file classifies them as the study did
+    """
+
+  /// Returns the ONNX model; `nil` if a model has steps or several branches, which ONNX cannot express.
+  package func onnxModel(metadata: [String: String]) throws -> ONNXModel? {
+    guard let (network, parameters) = try meanNetwork() else { return nil }
+
+    func json(_ value: some Encodable) throws -> String {
+      String(decoding: try JSONEncoder.stable.encode(value), as: UTF8.self)
+    }
+
+    var metadata = metadata
+    metadata["threshold"] = operatingPoint.threshold.map { "\($0)" }
+    metadata[Key.preprocessing] = try json(preprocessing.withoutPaths)
+    metadata[Key.operatingPoint] = try json(operatingPoint)
+    metadata[Key.warnings] = try json(
+      warnings + (models.contains(where: \.hasPatientSteps) ? [Self.patientWarning] : []))
+    return ONNXModel(
+      network, parameters, classNames: classes, preprocessing: preprocessing.intensityExpression, metadata: metadata)
+  }
+
+  /// Reads a network that `heatsweep model export` or another program wrote.
+  /// - Parameters:
+  ///   - classes: in the order of the outputs, if the file does not state them; `nil` to number them.
+  ///   - normalization: that of another program's network; `nil` for what the file states.
+  package init(
+    onnx file: URL, classes: @autoclosure () throws -> [String]? = nil, normalization: InputNormalization? = nil
+  ) throws {
+    let name = file.relativePath
+    let data = try ImportedNetwork.contents(of: file)
+    let properties = ONNXMetadata(data).properties
+
+    func decoded<Value: Decodable>(_ key: String) throws -> Value? {
+      guard let text = properties[key] else { return nil }
+      guard let value = try? JSONDecoder().decode(Value.self, from: Data(text.utf8)) else {
+        throw NetworkError("\(name): invalid `\(key)`; export the model again with this version")
+      }
+      return value
+    }
+
+    let preprocessing: Preprocessing? = try decoded(Key.preprocessing)
+    let known = try Self.statedClasses(in: properties) ?? classes()
+    let imported = try ImportedNetwork(
+      onnx: data, name: name, size: preprocessing.map { (rows: $0.height, columns: $0.width) }, defaultSize: (224, 224),
+      classCount: known?.count)
+    var network = imported.network
+    let classes = known ?? (0..<network.classCount).map { "\($0)" }
+    guard classes.count == network.classCount else {
+      throw NetworkError(
+        """
+        \(name): the network distinguishes \(network.classCount) classes, and the images have \(classes.count): \
+        \(classes.prefix(20).joined(separator: ", "))
+        """)
+    }
+    guard normalization == nil || preprocessing == nil else {
+      throw NetworkError("\(name): heatsweep has exported this network with its normalization; remove --preprocessing")
+    }
+    guard normalization?.isValid(channels: network.imageChannels) != false else {
+      throw NetworkError("--preprocessing: expected one mean and one standard deviation, or \(network.imageChannels)")
+    }
+    let stated = normalization ?? InputNormalization(metadata: properties) ?? imported.inputNormalization
+    if preprocessing == nil, (stated ?? .imagenet).isValid(channels: network.imageChannels) {
+      network.inputNormalization = stated ?? .imagenet
+    }
+    let format = ImageFormat(
+      height: network.imageHeight, width: network.imageWidth, channels: network.imageChannels, bits: 16,
+      classes: classes, segments: [])
+    var model = TrainedModel(network, Parameters(imported.weights.map { ($0.key, $0.value) }))
+    model.rule = DecisionRule(
+      Calibration(classCount: classes.count, slope: 1 / (try decoded(Key.temperature) ?? 1.0)),
+      try decoded(Key.operatingPoint) ?? OperatingPoint(classCount: classes.count))
+    self.init(preprocessing: preprocessing ?? Preprocessing(nil, format: format), models: [model])
+    guard model.fits(self.preprocessing.format) else {
+      throw NetworkError("\(name): the metadata do not fit the network")
+    }
+    warnings = try decoded(Key.warnings) ?? []
+    guard preprocessing == nil, stated == nil else { return }
+    warnings.append(
+      """
+      the file does not state how images are normalized, so they are normalized as for ImageNet; if the network takes \
+      pixels from 0 to 1, add --preprocessing unit
+      """)
+  }
+
+  /// Returns the names of the classes: heatsweep's list, or Ultralytics's dictionary such as `{0: 'ok', 1: 'defect'}`.
+  private static func statedClasses(in properties: [String: String]) -> [String]? {
+    for text in ["classes", "names"].compactMap({ properties[$0] }) {
+      if let list = try? JSONDecoder().decode([String].self, from: Data(text.utf8)) { return list }
+      let entries = text.matches(of: /"?(\d+)"?\s*:\s*(?:'([^']*)'|"([^"]*)")/).map { match in
+        (index: Int(match.1) ?? -1, name: String(match.2 ?? match.3 ?? ""))
+      }
+      let sorted = entries.sorted { $0.index < $1.index }
+      if !sorted.isEmpty, sorted.map(\.index) == Array(sorted.indices) { return sorted.map(\.name) }
+    }
+    return nil
+  }
+}

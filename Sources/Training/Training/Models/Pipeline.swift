@@ -1,0 +1,90 @@
+import Attribution
+import Datasets
+import Files
+import Foundation
+import Mitigations
+import Networks
+import Statistics
+
+/// What a user takes away: one value that goes from files to decisions, like a `Pipeline` of scikit-learn.
+///
+/// It prepares images as the training images were prepared, applies one or more trained models, and decides by the mean
+/// of their calibrated logits.
+package struct Pipeline: Codable, Sendable {
+  package static let fileExtension = "heatsweep"
+
+  package let preprocessing: Preprocessing
+
+  /// At least one.
+  package private(set) var models: [TrainedModel]
+
+  /// Lines about what a user must know before they rely on the predictions.
+  package var warnings: [String] = []
+
+  package init(preprocessing: Preprocessing, models: [TrainedModel]) {
+    self.preprocessing = preprocessing
+    self.models = models
+  }
+
+  /// Reads a file that `write(to:)` wrote.
+  /// - Throws: `WeightsError` if it is damaged.
+  package init(contentsOf url: URL) throws {
+    let name = url.relativePath
+    let file = try Safetensors(contentsOf: url)
+    guard file.metadata[Self.digestKey] == file.digest(withoutKey: Self.digestKey) else {
+      throw WeightsError("\(name): the file is damaged, or is no exported model; export it again")
+    }
+    self = try TensorTable.model(Pipeline.self, in: file, name: name, pretrained: nil)
+    guard !models.isEmpty, models.allSatisfy({ $0.fits(preprocessing.format) }) else {
+      throw WeightsError("\(name): the networks do not fit the images or the classes")
+    }
+  }
+
+  private static let digestKey = "blake2b"
+
+  /// Writes a safetensors file with all weights, which needs nothing else on another machine.
+  package func write(to url: URL) throws {
+    var portable = Pipeline(preprocessing: preprocessing.withoutPaths, models: models)
+    portable.warnings = warnings
+    var file = try TensorTable.file(of: portable, omitting: nil)
+    file.metadata[Self.digestKey] = file.digest(withoutKey: Self.digestKey)
+    try file.write(to: url)
+  }
+
+  package var classes: [String] { preprocessing.format.classes }
+
+  /// The rule for images. That for patients may differ.
+  package var operatingPoint: OperatingPoint { OperatingPoint(meanOf: models.map(\.rule.operatingPoint)) }
+
+  /// Returns the pipeline with the thresholds for a sensitivity; `nil` unless all models can have them.
+  package func withSensitivity(_ sensitivity: Double) -> Pipeline? {
+    var pipeline = self
+    pipeline.models = models.compactMap { $0.withSensitivity(sensitivity) }
+    return pipeline.models.count == models.count ? pipeline : nil
+  }
+
+  /// Returns for each request a heatmap per class in it: the mean of those of the models.
+  package func heatmaps(_ requests: [HeatmapRequest], for batch: ImageBatch) throws -> [[UpsampledMap?]] {
+    [[UpsampledMap?]](meanOf: try models.map { try $0.heatmaps(requests, for: batch) })
+  }
+
+  /// Returns the mean of the regions that the models find in each image; `nil` if they look for none.
+  package func regions(in batch: ImageBatch) throws -> [RegionMap]? {
+    let byModel = try models.compactMap { try $0.regions(in: batch) }
+    return byModel.isEmpty ? nil : (0..<batch.count).map { image in RegionMap(meanOf: byModel.map { $0[image] }) }
+  }
+}
+
+extension Safetensors {
+  fileprivate func digest(withoutKey key: String) -> String {
+    var hash = BLAKE2b()
+    for (name, tensor) in tensors.sorted(by: { $0.name < $1.name }) {
+      hash.update("\(name) \(tensor.shape)\n")
+      tensor.buffer.withBytes { hash.update($0) }
+    }
+    for (name, value) in metadata.sorted(by: { $0.key < $1.key }) where name != key {
+      hash.update("\(name) \(value)\n")
+    }
+    return hash.hexDigest
+  }
+}

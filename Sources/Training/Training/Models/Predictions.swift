@@ -1,0 +1,107 @@
+import Images
+import Mitigations
+import Statistics
+import Studies
+
+/// What a model decides on some images and on their patients.
+package struct Predictions: Sendable {
+  /// One per image.
+  package let images: [Decision]
+
+  /// For each image, the decision on its patient; empty unless `ImageDataset.hasPatients`.
+  package let patients: [Decision]
+
+  /// Runs some models on the same images, a batch at a time, so that they share their frozen layers and steps.
+  /// - Parameter inspect: receives each batch, its range among the images, and each model's decisions on it.
+  /// - Returns: the predictions of each model.
+  package static func all(
+    of models: [TrainedModel], for input: BatchedImages,
+    inspect: (ImageBatch, Range<Int>, [[Decision]]) throws -> Void = { _, _, _ in }
+  ) throws -> [Predictions] {
+    var observations = models.map { _ in [TrainedModel.Observation]() }
+    var decisions = models.map { _ in [Decision]() }
+    try input.forEachBatch { batch, range in
+      for (index, model) in models.enumerated() {
+        let new = try model.observations(of: batch)
+        decisions[index] += new.map { model.rule($0.logits) }
+        if input.images.hasPatients { observations[index] += new }
+      }
+      try inspect(batch, range, decisions.map { Array($0[range]) })
+    }
+    let patients = input.images.hasPatients ? input.images.imagesByPatient : []
+    return models.enumerated().map { index, model in
+      var byImage = patients.isEmpty ? [] : decisions[index]
+      for members in patients {
+        let decision = model.decision(forPatient: members.map { observations[index][$0] })
+        for image in members {
+          byImage[image] = decision
+        }
+      }
+      return Predictions(images: decisions[index], patients: byImage)
+    }
+  }
+
+  /// `nil` without images.
+  package var probabilities: ClassProbabilities? { Self.probabilities(of: images) }
+
+  /// `nil` without patients.
+  package var patientProbabilities: ClassProbabilities? { Self.probabilities(of: patients) }
+
+  private static func probabilities(of decisions: [Decision]) -> ClassProbabilities? {
+    decisions.first.map { ClassProbabilities(decisions.flatMap(\.probabilities), classCount: $0.probabilities.count) }
+  }
+}
+
+/// Images that a model is applied to, a batch at a time.
+package struct BatchedImages {
+  package let images: ImageDataset
+
+  /// Returns the stored outputs of frozen layers for the images at some indices.
+  private let stored: ([Int]) -> (any StoredOutputs)?
+
+  private let isCancelled: () -> Bool
+
+  package init(
+    _ images: ImageDataset, isCancelled: @escaping () -> Bool = { false },
+    stored: @escaping ([Int]) -> (any StoredOutputs)? = { _ in nil }
+  ) {
+    self.images = images
+    self.isCancelled = isCancelled
+    self.stored = stored
+  }
+
+  package func batch(_ indices: [Int]) -> ImageBatch {
+    ImageBatch(images, indices, stored: stored(indices))
+  }
+
+  /// - Throws: `TrialTrainer.Cancelled`, and the errors of `body`.
+  func forEachBatch(maxImages: Int = .max, _ body: (ImageBatch, Range<Int>) throws -> Void) throws {
+    for range in ImageBatch.ranges(min(images.count, maxImages)) {
+      if range.lowerBound > 0, isCancelled() { throw TrialTrainer.Cancelled() }
+      try body(batch(Array(range)), range)
+    }
+  }
+
+  /// Returns what a model makes of each image.
+  func observations(by model: TrainedModel) throws -> [TrainedModel.Observation] {
+    var observations: [TrainedModel.Observation] = []
+    try forEachBatch { batch, _ in observations += try model.observations(of: batch) }
+    return observations
+  }
+}
+
+extension [TrainedModel] {
+  /// Returns a sentence if some patients lack the views that a classifier of patients has learned; otherwise `nil`.
+  package func viewWarning(for images: ImageDataset) -> String? {
+    guard images.hasPatients else { return nil }
+    let count = images.imagesByPatient.count { members in
+      let views = images.viewNames.isEmpty ? [] : members.map { images.viewNames[$0] }
+      return !allSatisfy { $0.knowsView(among: views) }
+    }
+    guard count > 0 else { return nil }
+    return """
+      Without any view of the training images, \(count) of the patients are classified by the mean logits of their \
+      images. Name the views in a column `view`.
+      """
+  }
+}

@@ -1,0 +1,129 @@
+import Documents
+import Foundation
+import TestKit
+import Testing
+
+extension EndToEndTests {
+  /// Situations in which `test` and `predict` could give a wrong answer without a word.
+  @Suite struct NewPatientTests {
+    private static let frozen = "weights: start.safetensors\ntrainable_layers: head\ntrials_per_arm: 1\nepochs: 1"
+    private let sandbox: StudySandbox
+
+    init() throws {
+      sandbox = try StudySandbox()
+    }
+
+    private func url(_ path: String) -> URL {
+      sandbox.root.appending(path: path)
+    }
+
+    private func runStudy(_ scans: GeneratedScans, count: Int, data: String = "", arms: String = "{name: plain}") throws
+    {
+      try scans.write(0..<count, to: url("scans"))
+      try sandbox.runStudy(data: "table: scans/images.csv, \(data)", arms: arms, settings: Self.frozen)
+    }
+
+    private func result(_ column: String) throws -> Double? {
+      try sandbox.results()["scans-plain-00"]?[column].flatMap(Double.init)
+    }
+
+    @Test func `volumes without masks are classified by the slices that show the lesion`() throws {
+      let scans = GeneratedScans(sliceCount: 12)
+      try runStudy(scans, count: 40, data: "intensities: {range: [0, 255]}")
+      let rows = try scans.write(100..<112, to: url("new"), hasMasks: false)
+      try sandbox.succeed("test", "output", "new/images.csv")
+      #expect(try result("patient_accuracy") == 1 && result("external_patient_accuracy") == 1)
+
+      let slices = rows.flatMap { row in ["1", "2"].map { CSVWriter.line(row[..<3] + [$0]) } }
+      try sandbox.write("image,label,patient,slice\n" + slices.joined(), to: "new/slices.csv")
+      try sandbox.succeed("test", "output", "new/slices.csv")
+      #expect(try sandbox.rows("output/images.csv").count { $0["test_set"]?.contains("slices") == true } == 24)
+      try sandbox.succeed("predict", "output", "new/slices.csv", "--output", "p.csv")
+      #expect(try sandbox.rows("p.csv").count == 24)
+    }
+
+    @Test func `views are pooled in the same way whatever the other arms are`() throws {
+      let probabilities = try ["", ", {name: guided, mitigation: energy}"].map { other in
+        try? FileManager.default.removeItem(at: sandbox.output)
+        try runStudy(GeneratedScans(hasViews: true), count: 60, arms: "{name: plain, optimizer: adam}\(other)")
+        #expect(try result("patient_accuracy") == 1)
+        return try sandbox.rows("output/images.csv").filter { $0["trial"] == "0" }.map { $0["patient_probability"] }
+      }
+      #expect(probabilities[0] == probabilities[1])
+    }
+
+    @Test func `rare class is found, and its mean probability is its prevalence`() throws {
+      let scans = GeneratedScans(contrast: 14, period: 20)
+      try runStudy(scans, count: 400, data: "balance: oversample")
+      try scans.write(1000..<1300, to: url("new"), hasMasks: false)
+
+      func predictions(_ sensitivity: String?) throws -> (all: [[String: String]], foundCount: Int) {
+        let options = sensitivity.map { ["--sensitivity", $0] } ?? []
+        try sandbox.start(["predict", "output", "new/images.csv", "--output", "p.csv"] + options).waitForExit()
+        let rows = try sandbox.rows("p.csv")
+        return (rows, rows.count { $0["predicted"] == "malignant" && $0["file"]?.contains("malignant") == true })
+      }
+
+      let (rows, foundCount) = try predictions(nil)
+      let mean = rows.compactMap { $0["probability_malignant"].flatMap(Double.init) }.reduce(0, +) / 300
+      #expect(abs(mean - 0.05) < 0.025 && foundCount >= 10)
+      #expect(rows.count { $0["predicted"] == "malignant" } < 90)
+      #expect(try predictions("0.3").foundCount < foundCount)
+    }
+
+    @Test func `no external image vanishes or counts twice in silence`() throws {
+      try runStudy(GeneratedScans(), count: 30, data: "split: {folds: 3}")
+      try GeneratedScans(classes: ["benign", "Malignant"]).write(100..<112, to: url("new"), hasMasks: false)
+      try GeneratedScans(classes: ["cyst", "cyst"]).write(200..<203, to: url("new"), hasMasks: false)
+      try FileManager.default.removeItem(at: url("new/images.csv"))
+      let run = try sandbox.succeed("test", "output", "new")
+      #expect(run.errors.contains(/6 images of the class .Malignant. are taken for .malignant./), "\(run.errors)")
+      #expect(run.errors.contains(/Left out 3 images of the class .cyst./), "\(run.errors)")
+      #expect(run.output.contains(/\b12 (external )?(images|patients)/), "\(run.output)")
+
+      try FileManager.default.copyItem(at: url("new"), to: url("again"))
+      let again = try sandbox.succeed("test", "output", "again").output
+      #expect(!again.contains(/\b24 (external )?(images|patients)/), "\(again)")
+      let own = try sandbox.succeed("test", "output", "scans/images.csv")
+      #expect(own.errors.contains("30 of 30 images are no evidence (patient"), "\(own.errors)")
+      #expect(!own.output.contains(/\b(42|54) (external )?(images|patients)/), "\(own.output)")
+    }
+
+    @Test func `external results belong to their weights, and survive damage`() throws {
+      try runStudy(GeneratedScans(), count: 30)
+      try GeneratedScans().write(100..<112, to: url("new"), hasMasks: false)
+      try sandbox.succeed("test", "output", "new/images.csv")
+      let stored = try String(contentsOf: sandbox.file("external.json"), encoding: .utf8)
+      let accuracy = try #require(try result("external_accuracy"))
+
+      let digest = try #require(stored.firstMatch(of: /"scans-plain-00" ?: ?"([0-9a-f]+)"/)).1
+      try sandbox.write(stored.replacing(digest, with: "0"), to: "output/external.json")
+      try sandbox.succeed("report", "output")
+      #expect(try result("external_accuracy") == nil)
+      try sandbox.succeed("retry", "output", "--trial", "0")
+      #expect(try result("external_accuracy") == accuracy)
+
+      try sandbox.write(String(stored.prefix(100)), to: "output/external.json")
+      let run = try sandbox.run("test", "output", "scans/images.csv")
+      let kept = try FileManager.default.contentsOfDirectory(atPath: sandbox.output.path).filter {
+        $0.hasPrefix("external.json") && (try? Data(contentsOf: sandbox.file($0)))?.count == 100
+      }
+      #expect(kept.count == 1 && run.errors.contains("external.json"), "\(run.errors)")
+    }
+
+    @Test func `folder names its study by its path`() throws {
+      let sites = ["a": ["benign", "malignant"], "b": ["cyst", "stone"]]
+      for (site, classes) in sites.sorted(by: { $0.key < $1.key }) {
+        try GeneratedScans(classes: classes).write(0..<24, to: url("\(site)/scans"))
+        try FileManager.default.removeItem(at: url("\(site)/scans/images.csv"))
+        try sandbox.succeed("run", "\(site)/scans", "--model", "compact", "--epochs", "1", "--trials", "1")
+      }
+      for (site, classes) in sites {
+        try sandbox.succeed("predict", "\(site)/scans", "\(site)/scans", "--output", "p.csv")
+        let rows = try sandbox.rows("p.csv")
+        // The masks in the folder are not classified.
+        #expect(rows.count == 24 && rows.allSatisfy { classes.contains($0["predicted"] ?? "") })
+      }
+    }
+  }
+}

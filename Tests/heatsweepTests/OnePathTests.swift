@@ -1,0 +1,113 @@
+import Foundation
+import TestKit
+import Testing
+
+extension EndToEndTests {
+  /// What is measured is what is shipped: each way to apply a model gives the probabilities of its trial's test.
+  @Suite struct OnePathTests {
+    private typealias Row = [String: String]
+
+    struct Design: CustomTestStringConvertible {
+      let testDescription: String
+      var scans = GeneratedScans(contrast: 12)
+      var data = "split: {folds: 3}"
+      var settings = "weights: start.safetensors\ntrainable_layers: head\nepochs: 1\ntrials_per_arm: 3"
+      var mitigations: [String]
+
+      var needsMasks: Bool { data.contains("center: mask") }
+    }
+
+    private static let trained = "model: compact\nepochs: 1\ntrials_per_arm: 2"
+
+    private static let designs = [
+      Design(
+        testDescription: "frozen, folds, views", scans: GeneratedScans(hasViews: true, contrast: 12),
+        mitigations: ["none", "region_pooling", "second_pass", "recommended", "energy", "background_exchange"]),
+      Design(
+        testDescription: "frozen, folds, volumes", scans: GeneratedScans(sliceCount: 4, contrast: 12),
+        mitigations: ["none", "recommended", "contrastive"]),
+      Design(
+        testDescription: "trained, one split, volumes", scans: GeneratedScans(sliceCount: 4, contrast: 12), data: "",
+        settings: trained, mitigations: ["none", "mask"]),
+      Design(
+        testDescription: "fine-tuned, one split", data: "", settings: "weights: start.safetensors\n\(trained)",
+        mitigations: ["region_pooling", "second_pass", "right_reasons"]),
+      Design(
+        testDescription: "cropped by masks", data: "crop: {center: mask, size: [64, 64]}", settings: trained,
+        mitigations: ["none"]),
+    ]
+
+    private let sandbox: StudySandbox
+
+    init() throws {
+      sandbox = try StudySandbox()
+    }
+
+    @Test(arguments: designs) func `trial, test, predict and exported files agree`(design: Design) throws {
+      let listed = try design.scans.write(0..<30, to: sandbox.root.appending(path: "scans"))
+      try design.scans.write(100..<108, to: sandbox.root.appending(path: "new"), hasMasks: design.needsMasks)
+      try sandbox.runStudy(
+        data: "table: scans/images.csv, \(design.data)",
+        arms: design.mitigations.map { "{name: \($0), mitigation: \($0)}" }.joined(separator: ", "),
+        settings: design.settings)
+      // The second trials of all arms have the same test images.
+      let patients = Set(try results(of: "\(design.mitigations[0])-01", in: "internal").map { $0["patient"] })
+      try design.scans.writeTable(
+        listed.filter { patients.contains($0[2]) }, to: sandbox.root.appending(path: "scans/own.csv"),
+        hasMasks: design.needsMasks)
+      try sandbox.succeed("test", "output", "scans/own.csv")
+      try sandbox.succeed("test", "output", "new/images.csv")
+      for arm in design.mitigations {
+        let own = try results(of: "\(arm)-01", in: "internal")
+        try expectEqual(try results(of: "\(arm)-01", in: "own"), own, "test, \(arm)")
+        try expectAllAgree(["--trial", "scans-\(arm)-01"], on: "scans/own.csv", with: own)
+        try expectAllAgree(["--arm", arm], on: "new/images.csv", with: try results(of: "\(arm)-mean", in: "new"))
+      }
+    }
+
+    private func results(of model: String, in testSet: String) throws -> [Row] {
+      try sandbox.rows("output/images.csv").filter {
+        $0["trial_id"] == "scans-\(model)" && $0["test_set"]?.contains(testSet) == true
+      }
+    }
+
+    private func expectAllAgree(_ choice: [String], on table: String, with expected: [Row]) throws {
+      func predictions(_ model: [String]) throws -> [Row] {
+        let run = try sandbox.start(["predict", model[0], table, "--output", "p.csv"] + model.dropFirst())
+        try #require(try run.waitForExit() == 0, "\(run.errors)")
+        return try sandbox.rows("p.csv")
+      }
+
+      try expectEqual(try predictions(["output"] + choice), expected, "predict \(choice)")
+      for file in ["model.heatsweep", "model.onnx"] {
+        let export = try sandbox.start(["model", "export", "output", "--output", file] + choice)
+        guard try export.waitForExit() == 0 else {
+          #expect(export.errors.contains("onnx cannot hold a model with a second pass"), "\(export.errors)")
+          continue
+        }
+        let hasPatients = !export.errors.contains("classifies single images")
+        try expectEqual(try predictions([file]), expected, "\(file) \(choice)", withPatients: hasPatients)
+      }
+    }
+
+    private func expectEqual(_ found: [Row], _ expected: [Row], _ what: String, withPatients: Bool = true) throws {
+      func name(_ row: Row) -> Substring? {
+        row["file"]?.split(separator: "/").last
+      }
+
+      try #require(found.count == expected.count && expected.count > 4, "\(what)")
+      // Otherwise, a model that ignores the images would pass.
+      #expect(Set(expected.map { $0["probability_malignant"] }).count > expected.count / 2, "\(what)")
+      let columns =
+        ["probability_malignant", "predicted"] + (withPatients ? ["patient_probability", "patient_predicted"] : [])
+      for row in found {
+        let other = try #require(expected.first { name($0) == name(row) }, "\(what): \(row)")
+        for column in columns {
+          guard let text = other[column], !text.isEmpty else { continue }
+          let difference = Double(text).map { abs($0 - (row[column].flatMap(Double.init) ?? .infinity)) }
+          #expect(row[column] == text || difference ?? 1 < 1e-4, "\(what): \(column) \(text), but \(row)")
+        }
+      }
+    }
+  }
+}
