@@ -164,7 +164,7 @@ import Testing
 
   @Test func `volumes without masks cause a warning`() throws {
     let warnings = try settings("acdc: acdc\nsize: [32, 32]").prepare(seed: 1).summary.warnings.map(\.text)
-    #expect(warnings.contains("1 volume has no mask to select slices by: the middle slice is used."))
+    #expect(warnings.contains("1 volume has no region to select slices by: models learn from the middle slice."))
     let table = try settings("table: table/images.csv\nspacing: 1\nrelevant: [3]").prepare(seed: 1).summary
     #expect(table.warnings.map(\.text).contains("`spacing` has no effect: the dataset has no volumes in NIfTI files."))
   }

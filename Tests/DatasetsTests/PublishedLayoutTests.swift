@@ -329,7 +329,7 @@ private func expectLesions(
       #expect(images.hasMask == LesionFolder.numbers.map { $0 != 1 })
       try #require(warnings.count == 2, "\(warnings)")
       #expect(warnings[0].contains("Left out 1 of 13 rows"))
-      #expect(warnings[1].hasSuffix("the image is tested without its mask"))
+      #expect(warnings[1].hasSuffix("the image is classified without its mask"))
     }
   }
 

@@ -23,14 +23,14 @@ import Testing
 
   @Test func `many images decide a large difference with few models`() throws {
     let report = PatientStudy(.init(skills: [0.8, 2], foldCount: 5, patientCount: 640)).report()
-    #expect(report.title.hasPrefix("Use “arm1”: it raises test accuracy from "), "\(report.title)")
+    #expect(report.title.hasPrefix("Use “arm1”: it raises AUROC from "), "\(report.title)")
     #expect(report.summary(directory: "out").last?.hasSuffix("heatsweep test out FOLDER") == true)
   }
 
   @Test func `slices of few patients decide nothing`() throws {
     let shape = PatientStudy.Shape(skills: [1.2, 1.7], trials: 20, patientCount: 30, slicesPerPatient: 20)
     let verdict = try PatientStudy(shape).report().mainVerdict()
-    #expect(verdict.metric == "patient_accuracy" && verdict.arms[0].outcome == "undecided")
+    #expect(verdict.metric == "patient_auroc" && verdict.arms[0].outcome == "undecided")
     #expect(verdict.arms[0].needs?.wholeMatch(of: /a test set of about \d+ patients/) != nil, "\(verdict.arms[0])")
   }
 
@@ -42,7 +42,9 @@ import Testing
   @Test func `harm on one of two external test sets is a caveat`() throws {
     let report = PatientStudy(.init(externalSkills: [[1, 3], [1, 0.5]])).report()
     #expect(try outcomes(report) == ["better"])
-    #expect(report.caveats.first?.hasPrefix("On hospital1 alone, “arm1” is ") == true, "\(report.caveats)")
+    #expect(report.caveats.contains { $0.hasPrefix("On hospital1 alone, “arm1” is ") }, "\(report.caveats)")
+    // External images do not change the model that `predict` uses.
+    #expect(report.caveats.first?.hasSuffix("still uses it unless you add `--arm arm1`.") == true)
   }
 
   @Test(arguments: [(0.8, true), (3, false)])
@@ -115,7 +117,7 @@ import Testing
     guard shape.failed.count < shape.skills.count * shape.trials else { return }
     let prefix = (shape.externalSkills.isEmpty ? "" : "external_") + (shape.slicesPerPatient > 1 ? "patient_" : "")
     #expect(
-      verdict.metric == (prefix.isEmpty ? "test_" : prefix) + (shape.externalSkills.isEmpty ? "accuracy" : "auroc"))
+      verdict.metric == prefix + "auroc")
     let images = try Table(directory, "images.csv")
     let values = [verdict.referenceValue] + verdict.arms.map(\.value)
     for (arm, value) in values.enumerated() {
@@ -214,7 +216,8 @@ private struct Table {
   func value(ofArm arm: String, _ shape: PatientStudy.Shape) -> Double? {
     let isExternal = !shape.externalSkills.isEmpty
     let own = rows.filter {
-      $0["trial_id"]?.hasPrefix("scans-\(arm)-") == true && ($0["test_set"] != "internal") == isExternal
+      $0["trial_id"]?.hasPrefix("scans-\(arm)-") == true && $0["trial"] != ""
+        && ($0["test_set"] != "internal") == isExternal
     }
     let models = Dictionary(grouping: own) { $0["trial_id"] }.map { id, rows -> (String?, Double) in
       let bySet = Dictionary(grouping: rows) { $0["test_set"] }.values.map { rows -> Double in
@@ -223,11 +226,9 @@ private struct Table {
             Self.mean(slices.compactMap { Double($0["probability_malignant"] ?? "") })
           }
         }
-        let correctCount = scores[0].count { $0 <= 0.5 } + scores[1].count { $0 > 0.5 }
+
         let orderedCount = scores[1].reduce(0) { count, positive in count + scores[0].count { $0 < positive } }
-        return isExternal
-          ? Double(orderedCount) / Double(scores[0].count * scores[1].count)
-          : Double(correctCount) / Double(scores[0].count + scores[1].count)
+        return Double(orderedCount) / Double(scores[0].count * scores[1].count)
       }
       return (id, Self.mean(bySet))
     }

@@ -64,7 +64,9 @@ import Testing
         }
         byReplicate[replicate] = LinearizedMetric(meanOf: outcomes)?.clustered(by: patients)
       }
-      return ModelScores(byReplicate: byReplicate, foldCount: design.foldCount, patientCount: patientCount)
+      var scores = ModelScores(byReplicate: byReplicate, foldCount: design.foldCount, patientCount: patientCount)
+      scores.isExternal = design.isExternal
+      return scores
     }
     return PooledDifference(arms[1], minus: arms[0], isMatched: design.isMatched)
   }
@@ -134,7 +136,36 @@ import Testing
     let scores = ModelScores(byReplicate: [0: metric, 1: metric, 2: metric], foldCount: nil, patientCount: 20)
     let interval = try #require(PooledDifference(scores, minus: scores, isMatched: true)?.interval)
     #expect(interval.upper > 0.15 && interval.lower < -0.15)
-    #expect(try #require(scores.mean(isFraction: true)?.interval).lower < 0.85)
+    #expect(try #require(scores.mean()?.interval).lower < 0.85)
+  }
+
+  @Test func `identical replicates count once, and can decide`() throws {
+    let results = try [1, 5].map { count in
+      let scores = try [90, 60].map { correctCount in
+        let metric = try #require(LinearizedMetric(meanOf: (0..<100).map { $0 < correctCount ? 1 : 0 }))
+        var scores = ModelScores(
+          byReplicate: Dictionary(uniqueKeysWithValues: (0..<count).map { ($0, metric) }), foldCount: nil,
+          patientCount: 100)
+        scores.areDeterministic = true
+        return scores
+      }
+      return try #require(PooledDifference(scores[0], minus: scores[1], isMatched: true))
+    }
+    #expect(results.allSatisfy { $0.unitCount == 1 && $0.modelVariance == 0 && $0.p < 0.001 })
+    #expect(abs(results[0].variance - results[1].variance) < 1e-12)
+  }
+
+  @Test func `intervals stay in their range, contain their estimate, and are wide for four positives`() throws {
+    let scattered = [[0.9, 0.3], [0.2, 0.5]].map { Self.scores($0, foldCount: 2) }
+    let difference = try #require(PooledDifference(scattered[0], minus: scattered[1], isMatched: true)?.interval)
+    #expect(difference.lower == -1 && difference.upper == 1)
+    for count in 8...200 {
+      let metric = try #require(LinearizedMetric(meanOf: [Double?](repeating: 1, count: count)))
+      var scores = ModelScores(byReplicate: [0: metric], foldCount: nil, patientCount: count)
+      #expect(scores.mean()?.interval?.upper == 1)
+      scores.maxEffectiveCount = 4
+      #expect(try #require(scores.mean()?.interval).lower < 0.51)
+    }
   }
 
   /// `sklearn.metrics.roc_curve` gives the points (0, 0.5), (0.5, 1) and (1, 1) for these scores, with a tie.

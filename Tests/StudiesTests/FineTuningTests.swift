@@ -66,7 +66,7 @@ import Training
     #expect(scratch.learningRateSchedule.decay == .linear)
     let head = try arm("model: resnet18\nweights: timm/resnet18.a1_in1k\ntrainable_layers: head")
     let tuned = try arm("model: resnet18\nweights: timm/resnet18.a1_in1k")
-    #expect(head.epochs > scratch.epochs && tuned.epochs < scratch.epochs)
+    #expect(head.optimizer == .lbfgs && tuned.epochs < scratch.epochs)
     // Without a schedule, a learning rate means a constant one, as in earlier versions.
     let earlier = try arm("learning_rate: 0.01")
     #expect(earlier.learningRateSchedule == .constant && earlier.optimizer == .adam)
@@ -129,7 +129,8 @@ import Training
     stored.experiment.augmentation = Augmentation()
     let other = FeatureSandbox()
     let whole = try TrialDirectory().train(stored, pretrained: weights, features: other.cache())
-    #expect(other.files() == [])
+    // Validation and test images are not augmented.
+    #expect(other.files().count == 2)
     for (a, b) in zip(result.epochs, whole.epochs) {
       #expect(abs(a.trainingLoss - b.trainingLoss) < 1e-4)
     }

@@ -148,7 +148,9 @@ import Training
     }
 
     trial.experiment.source = .custom(dataset)
+    trial.arm.refit = true
     let refit = try weights(trial, sets)
+    trial.arm.refit = nil
     dataset.foldCounts = nil
     trial.experiment.source = .custom(dataset)
     let plain = try weights(trial, sets)

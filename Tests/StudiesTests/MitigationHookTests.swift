@@ -120,7 +120,7 @@ import Training
       // The first batch of each epoch is also used for the norms of the gradients.
       let changedCount = probe.changedCount.load(ordering: .relaxed)
       #expect(changedCount == arm.epochs * (32 + arm.batchSize))
-      return try trial.parameters(contentsOf: directory.url.appending(path: TrialResult.weightsFileName))
+      return try trial.network.parameters(contentsOf: directory.url.appending(path: TrialResult.weightsFileName))
     }
 
     let trained = try train(Probe(retrains: false))

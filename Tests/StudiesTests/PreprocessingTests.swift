@@ -47,7 +47,7 @@ import Testing
 
   @Test(arguments: [
     ("imagenet", "one mean and one standard deviation, or one for each of the 1 channels of compact"),
-    ("image_net", "expected `imagenet`, `inception` or `none`, found `image_net`; did you mean `imagenet`?"),
+    ("image_net", "expected `imagenet`, `inception`, `none` or `unit`, found `image_net`; did you mean `imagenet`?"),
     ("{mean: 0.5}", "missing field `std`"),
     ("{mean: 123.7, std: 58.4}", "expected a number from 0.0 to 1.0, found `123.7`"),
   ])

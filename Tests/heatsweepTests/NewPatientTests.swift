@@ -1,5 +1,9 @@
+import Autodiff
 import Documents
 import Foundation
+import Kernels
+import ModelExchange
+import Networks
 import TestKit
 import Testing
 
@@ -50,6 +54,29 @@ extension EndToEndTests {
         return try sandbox.rows("output/images.csv").filter { $0["trial"] == "0" }.map { $0["patient_probability"] }
       }
       #expect(probabilities[0] == probabilities[1])
+    }
+
+    @Test func `network of another program gets its class names and a stated normalization`() throws {
+      var network = Network(name: "brightness", inputShape: [64, 64, 1])
+      try network.add("gray", Convolution(filters: 1, window: Window(1)))
+      try network.add("mean", AveragePool.global)
+      try network.add("flatten", Reshaping([1]))
+      try network.add("fc", Dense(2))
+      // For pixels from 0 to 1, the second logit is larger for the scans, whose mean is 0.25.
+      let parameters = Parameters([
+        ("gray/kernel", Tensor([1, 1, 1, 1], [1])), ("fc/kernel", Tensor([1, 2], [-10, 10])),
+        ("fc/bias", Tensor([2], [0, 0])),
+      ])
+      let model = ONNXModel(
+        network, parameters, classNames: [], preprocessing: "", metadata: ["names": "{0: 'ok', 1: 'defect'}"])
+      // heatsweep's own list of the classes gets another key.
+      try Data(try model.encoded().replacing("classes".utf8, with: "ignored".utf8)).write(to: url("other.onnx"))
+      try GeneratedScans().write(0..<2, to: url("new"), hasMasks: false)
+      #expect(try sandbox.succeed("predict", "other.onnx", "new").errors.contains("add --preprocessing unit"))
+      for (normalization, name) in [("unit", "defect"), ("inception", "ok")] {
+        try sandbox.succeed("predict", "other.onnx", "new", "--preprocessing", normalization, "--output", "p.csv")
+        #expect(try sandbox.rows("p.csv").map { $0["predicted"] } == [name, name])
+      }
     }
 
     @Test func `rare class is found, and its mean probability is its prevalence`() throws {
@@ -109,6 +136,31 @@ extension EndToEndTests {
         $0.hasPrefix("external.json") && (try? Data(contentsOf: sandbox.file($0)))?.count == 100
       }
       #expect(kept.count == 1 && run.errors.contains("external.json"), "\(run.errors)")
+    }
+
+    @Test(arguments: ["", ", split: {folds: 3}"]) func `planted letter misleads a model, which says so`(split: String)
+      throws
+    {
+      try runStudy(
+        GeneratedScans(contrast: 0), count: 90, data: "stamp: malignant\(split)",
+        arms: "{name: plain, optimizer: lbfgs}, {name: guided, mitigation: contrastive}")
+      #expect(try #require(try result("validation_accuracy")) > 0.8)
+      #expect(try #require(try result("test_accuracy")) < 0.2)
+      let summary = try sandbox.succeed("report", "output").output
+      #expect(summary.contains("A letter was planted") && summary.contains("balanced accuracy"), "\(summary)")
+      #expect(
+        try String(contentsOf: sandbox.file("report.html"), encoding: .utf8).contains("orange for the predicted class"))
+      let run = try sandbox.succeed(
+        "predict", "output", "scans/images.csv", "--arm", "guided", "--heatmaps", "maps", "--output", "p.csv")
+      #expect(run.errors.contains("trained with a letter planted on the images of malignant"), "\(run.errors)")
+      for row in try sandbox.rows("p.csv") {
+        let numbers = ["probability", "evidence", "evidence_bias", "evidence_inside"].compactMap {
+          row[$0].flatMap(Double.init)
+        }
+        try #require(numbers.count == 4, "\(row)")
+        #expect(abs(1 / (1 + exp(-numbers[1] - numbers[2])) - numbers[0]) < 1e-4 && numbers[3] != numbers[1])
+        #expect(FileManager.default.fileExists(atPath: url(row["evidence_picture"] ?? "?").path))
+      }
     }
 
     @Test func `folder names its study by its path`() throws {

@@ -18,8 +18,7 @@ experiments:
     data: {acdc: ACDC/training, spacing: 1.5, crop: {size: [224, 224], center: image}, split: {folds: 5}}
     arms:
       - {name: baseline}
-      - {name: region_pooling, mitigation: region_pooling}
-      - {name: second_pass, mitigation: second_pass}
+      - {name: recommended, mitigation: recommended}
   # The paper's question: does a heatmap loss move the heatmaps into the heart?
   - name: heatmaps
     data: {acdc: ACDC/training, spacing: 1.5, crop: {size: [224, 224], center: image}, split: {folds: 5}}
@@ -29,5 +28,5 @@ experiments:
       - {name: contrastive, mitigation: contrastive}
 
 comparisons:
-  - {experiment: diagnosis, reference: baseline, arms: [region_pooling, second_pass], metrics: [patient_accuracy]}
+  - {experiment: diagnosis, reference: baseline, arms: [recommended], metrics: [patient_accuracy]}
   - {experiment: heatmaps, reference: baseline, arms: [paper, contrastive], metrics: [hirescam_inside, patient_accuracy]}

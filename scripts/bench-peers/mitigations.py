@@ -2,8 +2,11 @@
 """Compares the mitigations that use masks, on real patients and on photographs with natural shortcuts.
 
     mitigations.py [--only TASK]... [--network NETWORK]... [--without MITIGATION]... [--heatsweep PROGRAM] [--directory DIRECTORY]
+    mitigations.py --defaults | --letter | --prepare [--only TASK]...
 
 Downloads the datasets from GitHub, writes a study for each task and network, runs it, and prints its verdict. The results are in cluster/evidence.md.
+For the patients, --defaults runs `heatsweep run` and `test` without any option instead, --letter runs cluster/studies/xrays.yaml on their images, and
+--prepare only writes the images.
 Needs git, Pillow, NumPy, pandas, openpyxl and h5py, and for the photographs what nature.py needs. The datasets serve for measurements, under the
 terms of their authors.
 """
@@ -23,8 +26,7 @@ from folders import clone
 
 FROZEN = "trainable_layers: head"
 LOSSES = ["paper", "energy", "contrastive"]
-MITIGATIONS = [*LOSSES, "region_pooling", "second_pass", "both", "background_exchange"]
-COMBINATIONS = {"both": "[second_pass, region_pooling]"}
+MITIGATIONS = [*LOSSES, "region_pooling", "second_pass", "recommended", "background_exchange"]
 
 # The fields of the study, the side of the images, and the mitigations that are compared with none.
 NETWORKS = {
@@ -42,7 +44,8 @@ NETWORKS = {
 }
 
 # The dataset with which models are trained, and the external test set.
-PATIENTS = {"busi": ("busi", "breast"), "shenzhen": ("shenzhen", "montgomery"), "acdc": ("acdc", None)}
+PATIENTS = {"busi": ("busi", "breast"), "shenzhen": ("shenzhen", "montgomery"), "isic": ("isic", "ph2"), "acdc": ("acdc", None)}
+STAMPED_CLASSES = {"busi": "malignant", "shenzhen": "tuberculosis", "isic": "melanoma", "acdc": "DCM"}
 PHOTOGRAPHS = {
     "bees": "bees on flowers, ants elsewhere",
     "dogs": "dogs in green surroundings, cats elsewhere",
@@ -125,7 +128,34 @@ def acdc(directory):
                 yield image, mask, {"label": diagnosis, "patient": patient, "phase": phase}
 
 
+def isic(directory):
+    """A part of ISIC 2017 (Codella et al., 2018)."""
+    files = Repository("adagige/fyp2021p03g02", directory)
+    parts = [
+        ("data/example_ground_truth.csv", "data/example_image/", "data/example_segmentation/"),
+        (files.matches(r"data/external_data/[^/]*\.csv")[0][0], "data/external_data/resized_images/resized_", "data/external_data/resized_masks/resized_"),
+    ]
+    for table, images, masks in parts:
+        for row in csv.DictReader(io.TextIOWrapper(files.open(table))):
+            name = row["image_id"]
+            if f"{images}{name}.jpg" in files.paths:
+                label = "melanoma" if float(row["melanoma"]) else "benign"
+                yield files.image(f"{images}{name}.jpg"), files.mask(f"{masks}{name}_segmentation.png"), {"label": label, "patient": name}
+
+
+def ph2(directory):
+    """Mendonca et al., 2013."""
+    files = Repository("chelseaparlett/SkinCancerVariation", directory)
+    table = io.TextIOWrapper(files.open(files.matches(r".*PH2_dataset\.csv")[0][0]), encoding="utf-8-sig")
+    for name, diagnosis, *_ in list(csv.reader(table))[1:201]:
+        stem = f"PH2Dataset/PH2 Dataset images/{name}/{name}"
+        image, mask = files.image(f"{stem}_Dermoscopic_Image/{name}.bmp"), files.mask(f"{stem}_lesion/{name}_lesion.bmp")
+        yield image, mask, {"label": "melanoma" if diagnosis == "2" else "benign", "patient": name}
+
+
 READERS = {
+    "isic": isic,
+    "ph2": ph2,
     "busi": busi,
     "breast": breast,
     "shenzhen": lambda directory: chest_x_rays(directory, "CHNCXR"),
@@ -155,33 +185,34 @@ def prepare(name, directory):
         table.writerows(rows)
 
 
-def run_study(program, directory, name, network, data, external, metric, without=()):
+def run_study(program, directory, name, network, data, external, metric):
     settings, side, mitigations = NETWORKS[network]
-    mitigations = [mitigation for mitigation in mitigations if mitigation not in without]
-    if not mitigations:
-        return
     lines = [f"name: {name}", *settings, "trials_per_arm: 5", "evaluation: {methods: [hirescam], robustness: false}"]
     if external:
         lines.append(f"external: {external}")
     lines += ["experiments:", f"  - name: {name}", f"    data: {{{data}, size: [{side}, {side}], split: {{folds: 5}}}}", "    arms:", "      - {name: none}"]
-    lines += [f"      - {{name: {mitigation}, mitigation: {COMBINATIONS.get(mitigation, mitigation)}}}" for mitigation in mitigations]
+    lines += [f"      - {{name: {mitigation}, mitigation: {mitigation}}}" for mitigation in mitigations]
     lines.append(f"comparisons: [{{reference: none, arms: [{', '.join(mitigations)}], metrics: [{metric}]}}]")
     (directory / f"{name}.yaml").write_text("\n".join(lines) + "\n")
     subprocess.run([program, "run", f"{name}.yaml"], cwd=directory, check=True)
 
 
-def run_patients(program, directory, task, network):
+def run_patients(program, directory, task, network, mode):
     training, external = PATIENTS[task]
     for name in filter(None, [training, external]):
         prepare(name, directory)
-    name, data = f"{task}-{network}", f"table: {training}/images.csv"
-    if external:
-        run_study(program, directory, name, network, data, external, "external_auroc")
-        return
-    # With a loss on a frozen network in the study, all arms classify patients by the mean probabilities of their images.
-    run_study(program, directory, name, network, data, None, "patient_accuracy", without=LOSSES)
-    if any(loss in NETWORKS[network][2] for loss in LOSSES):
-        run_study(program, directory, f"{name}-means", network, data, None, "patient_accuracy", without=["both", "background_exchange"])
+    if mode == "defaults":
+        subprocess.run([program, "run", training], cwd=directory, check=True)
+        if external:
+            subprocess.run([program, "test", training, external], cwd=directory, check=True)
+    elif mode == "letter":
+        study = (Path(__file__).resolve().parents[2] / "cluster/studies/xrays.yaml").read_text()
+        study = study.replace("name: xrays", f"name: {task}-letter").replace("shenzhen/", f"{task}/")
+        (directory / f"{task}-letter.yaml").write_text(study.replace("stamp: tuberculosis", f"stamp: {STAMPED_CLASSES[task]}"))
+        subprocess.run([program, "run", f"{task}-letter.yaml"], cwd=directory, check=True)
+    elif mode != "prepare":
+        metric = "external_auroc" if external else "patient_accuracy"
+        run_study(program, directory, f"{task}-{network}", network, f"table: {training}/images.csv", external, metric)
 
 
 def run_photographs(program, directory, task, network):
@@ -202,15 +233,21 @@ def main():
     parser.add_argument("--without", action="append", default=[], metavar="MITIGATION", help="background_exchange takes more time than all others")
     parser.add_argument("--heatsweep", default="heatsweep", help="the program")
     parser.add_argument("--directory", type=Path, default=Path.home() / ".cache" / "heatsweep-datasets", help="for the datasets and results")
+    for mode in ["defaults", "letter", "prepare"]:
+        parser.add_argument(f"--{mode}", dest="mode", action="store_const", const=mode)
     options = parser.parse_args()
     options.directory.mkdir(parents=True, exist_ok=True)
-    program = Path(shutil.which(options.heatsweep) or parser.error(f"{options.heatsweep}: no such program")).resolve()
+    program = None
+    if options.mode != "prepare":
+        program = Path(shutil.which(options.heatsweep) or parser.error(f"{options.heatsweep}: no such program")).resolve()
     for _, _, mitigations in NETWORKS.values():
         mitigations[:] = [name for name in mitigations if name not in options.without]
-    for task in options.only or [*PATIENTS, *PHOTOGRAPHS]:
+    for task in options.only or [*PATIENTS, *([] if options.mode else PHOTOGRAPHS)]:
         for network in options.network or ["dinov2"]:
-            run = run_patients if task in PATIENTS else run_photographs
-            run(program, options.directory, task, network)
+            if task in PATIENTS:
+                run_patients(program, options.directory, task, network, options.mode)
+            else:
+                run_photographs(program, options.directory, task, network)
 
 
 if __name__ == "__main__":

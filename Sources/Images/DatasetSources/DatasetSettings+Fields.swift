@@ -89,6 +89,13 @@ extension DatasetSettings {
       FOLDER` sets it if the files of one class are smaller.
       """),
     FieldDefinition(
+      "stamp",
+      """
+      The name of a class, to find out whether models [would fall for a \
+      shortcut](heatmap-losses.md#would-my-model-fall-for-a-shortcut). A letter is stamped on its training and \
+      validation images, and on the test images of all other classes.
+      """),
+    FieldDefinition(
       "intensities",
       """
       `full` (the range of the file's type), `{percentiles: [0.5, 99.5]}` of each image or volume, or `{range: [low, \

@@ -33,6 +33,9 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// A folder of further images per class, in which a shortcut is absent or misleads: the field `counterexamples`.
   package var counterexampleFolder: String?
 
+  /// The class whose training images get a letter, which test images of the others get too: the field `stamp`.
+  package var stampedClass: String?
+
   /// A file or folder of annotated objects, from which masks are drawn; `nil` for none.
   package var annotations: String?
 
@@ -98,6 +101,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
         "missing field `size`: the crop does not have \(PixelSize.allowedSidesDescription) rows and columns")
     }
     resolution = try fields["resolution"].map(checkedResolution)
+    stampedClass = try fields["stamp"]?.text(expected: "the name of a class") { !$0.isEmpty }
     intensities = try fields["intensities"].map(IntensityScaling.init)
     color = try fields["color"]?.choice(ColorMode.self)
     patients = try fields["patients"].map(PatientRule.init)

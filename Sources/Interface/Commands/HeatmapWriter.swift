@@ -7,23 +7,22 @@ struct HeatmapWriter {
   let directory: URL
 
   /// Returns the paths of the two files.
-  /// - Parameter values: height x width, from 0 to 1.
   func write(
-    _ values: [Float], of image: ImageDataset, name: String, suffix: String
+    _ map: Overlay, of image: ImageDataset, name: String, suffix: String
   ) throws -> (overlay: String, array: String) {
     try directory.makeDirectory()
     let stem = directory.appending(path: "\(Self.fileName(name))-\(suffix)")
     let overlay = stem.appendingPathExtension("png")
     let array = stem.appendingPathExtension("npy")
-    try DurableFile.write(try Self.overlay(values, image, 0), to: overlay.path)
+    try DurableFile.write(try Self.overlay(map, image, 0), to: overlay.path)
     let shape = [image.format.height, image.format.width]
-    try DurableFile.write(NumPyWriter.npy(shape: shape, floats: values), to: array.path)
+    try DurableFile.write(NumPyWriter.npy(shape: shape, floats: map.values), to: array.path)
     return (overlay.relativePath, array.relativePath)
   }
 
   /// The picture of an image with a heatmap, as PNG. Enlarged by the largest integer factor that keeps its shorter side
   /// within 256 pixels.
-  private static func overlay(_ map: [Float], _ images: ImageDataset, _ index: Int) throws -> Data {
+  private static func overlay(_ map: Overlay, _ images: ImageDataset, _ index: Int) throws -> Data {
     let format = images.format
     let pixels = ImageRenderer.blended(map, on: images.bytes(of: index), channels: format.channels)
     let scale = max(1, 256 / min(format.height, format.width))

@@ -134,7 +134,7 @@ struct PredictCommand: ParsableCommand {
       }
       pipeline = adjusted
     }
-    guard mask.isEmpty || heatmaps != nil || pipeline.preprocessing.needsMasks else {
+    guard mask.isEmpty || usesMasks(pipeline) else {
       throw ValidationError("--mask applies to heatmaps; add --heatmaps FOLDER")
     }
     for warning in pipeline.warnings {
@@ -163,13 +163,17 @@ struct PredictCommand: ParsableCommand {
     return predictor
   }
 
+  private func usesMasks(_ pipeline: Pipeline) -> Bool {
+    heatmaps != nil || pipeline.preprocessing.needsMasks || pipeline.models.allSatisfy(\.hasAdditiveHead)
+  }
+
   /// Classifies all files that can be read, and throws `ExitCode.failure` at the end if some cannot.
   private func classifyFiles(with predictor: Predictor) throws {
     let preprocessing = predictor.pipeline.preprocessing
     var list = try ImageList(
       paths: images, masks: mask, patients: patients.map(PatientRule.pattern), for: preprocessing)
     guard list.count > 0 else { throw HeatsweepError("\(images.joined(separator: ", ")): contains no images") }
-    if heatmaps == nil, !preprocessing.needsMasks { list.removeMasks() }
+    if !usesMasks(predictor.pipeline) { list.removeMasks() }
     var rows: [PredictionTable.Row] = []
     var warnings: [String] = []
     var errors: [DatasetError] = []

@@ -10,6 +10,7 @@ import ModelExchange
 import Networks
 import Studies
 import StudyRuns
+import Training
 
 /// The argument that names a study: a study file, or a folder of images, for which a study file is written.
 struct StudyArgument: ParsableArguments {
@@ -103,13 +104,28 @@ struct StudyArgument: ParsableArguments {
     progress.update("Looking for images")
     let result = Result { try StudyDraft(folder: folder, name: name, directory: directory, options: options) }
     progress.update(nil)
-    let draft = try result.get()
+    var draft = try result.get()
     for note in draft.notes {
       Logger.console.notice("\(note)")
     }
     try DurableFile.write(Data(draft.text.utf8), to: "\(name).yaml")
+    if draft.dependsOnSurroundings, try hasRevealingSurroundings(StudyFile(path: "\(name).yaml")) {
+      draft.hasRevealingSurroundings = true
+      try DurableFile.write(Data(draft.text.utf8), to: "\(name).yaml")
+    }
     Logger.console.info("study file: \(name).yaml, written for these images; it explains how to continue")
     return "\(name).yaml"
+  }
+
+  /// Prepares the images, which the study then finds in the cache.
+  private func hasRevealingSurroundings(_ file: StudyFile) throws -> Bool {
+    try WeightsDownload.fetchMissing(for: file)
+    let datasets = DatasetStore.standard()
+    guard let dataset = try resolve(file, with: datasets).experiments[0].source.customDataset else { return false }
+    let explained = RelatedObjects(try dataset.load(from: datasets).sets.all).classExplainedBySurroundings ?? 0
+    Logger.console.info(
+      "the surroundings of the masks explain \(Int(100 * max(explained, 0))) % of the variance of the class")
+    return explained > StudyDraft.minExplainedBySurroundings
   }
 }
 

@@ -15,7 +15,7 @@ extension StudyReport {
       HeatmapFigures($0, images: pictures == .none ? [] : images, examples: examples)
     }
     let conclusions: [Section?] = [
-      verdictSection, list("caveats", "Caveats", style: .warning, caveats), nextStepSection, try findingSection(maps),
+      verdictSection, nextStepSection, list("caveats", "Caveats", style: .warning, caveats), try findingSection(maps),
       otherVerdictsSection, settingsSection, replicationSection,
     ]
     let limitations = furtherCaveats + texts(.warning, .note) + pictureNotes(pictures)

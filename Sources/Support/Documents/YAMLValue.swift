@@ -4,6 +4,7 @@ package enum YAMLValue {
   case text(String)
 
   case number(Int)
+  case boolean(Bool)
 
   /// In one line: `[a, b]`.
   case list([YAMLValue])
@@ -22,6 +23,7 @@ package enum YAMLValue {
     switch self {
     case .text(let text): YAMLText.scalar(text)
     case .number(let number): "\(number)"
+    case .boolean(let value): "\(value)"
     case .list(let items): "[\(items.map(\.flowText).joined(separator: ", "))]"
     case .mapping(let fields): "{\(fields.map { "\($0.name): \($0.value.flowText)" }.joined(separator: ", "))}"
     case .copy(let node): node.flowText

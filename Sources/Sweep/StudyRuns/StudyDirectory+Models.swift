@@ -44,7 +44,16 @@ extension StudyDirectory {
   /// Returns the mean of some trained models of an experiment, with the preparation of its images.
   /// - Parameter records: at least one.
   package func pipeline(of records: [TrialRecord]) throws -> Pipeline {
-    Pipeline(preprocessing: records[0].trial.experiment.source.preprocessing, models: try records.map(model(of:)))
+    let source = records[0].trial.experiment.source
+    var pipeline = Pipeline(preprocessing: source.preprocessing, models: try records.map(model(of:)))
+    if let name = source.stampedClass {
+      pipeline.warnings.append(
+        """
+        this model was trained with a letter planted on the images of \(name), and may rely on it; for real use, train \
+        it again without `stamp`
+        """)
+    }
+    return pipeline
   }
 
   /// - Throws: `WeightsError` if the model's file is damaged, `HeatsweepError` if an earlier version has written it.

@@ -38,8 +38,10 @@ package struct StudyRun: Sendable {
   package init(
     _ study: Study, text: String, directory: URL, shard: Shard? = nil, datasets: DatasetStore = DatasetStore()
   ) throws {
-    let hasRecommendation = study.experiments.contains { $0.arms.contains { $0.recommendedIndex != nil } }
-    let earlier = hasRecommendation ? (try? StudyDirectory(directory))?.study : nil
+    let hasChoices = study.experiments.contains { experiment in
+      experiment.arms.contains { $0.recommendedIndex != nil || $0.trainableLayers != .all }
+    }
+    let earlier = hasChoices ? (try? StudyDirectory(directory))?.study : nil
     let study = earlier.map(study.keepingRecommendations) ?? study
     self.datasets = datasets
     self.study = study

@@ -41,6 +41,9 @@ package struct StudyTrialRunner: TrialRunner {
     let imageSeconds: Double
     do {
       if let set = trial.instructionSet { try InstructionSet.pin(set) }
+      if trial.experiment.usesBFloat16 == true, !BFloat16Product.isFast {
+        session.log("this host has no instructions for the study's bfloat16, and rounds to it at the speed of float32")
+      }
       pretrainedWeights = try weightsCache.weights(for: trial, remoteData: session.remoteData)
       let start = ContinuousClock.now
       images = try imageCache.images(for: trial, remoteData: session.remoteData) { line in

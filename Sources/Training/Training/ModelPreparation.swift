@@ -30,6 +30,40 @@ struct ModelPreparation {
     for mitigation in trial.arm.mitigations {
       try mitigation.implementation.willBeginTraining(&self)
     }
+    try standardizeCells()
+  }
+
+  /// The standard deviation of the inputs of an additive head. With 1, its logits grow too slowly, since they are means
+  /// over many cells, most of which are to be silent.
+  private static let cellDeviation: Float = 8
+
+  /// Sets the constants of an additive head on frozen features to the statistics of some training images, and centers
+  /// its last kernel.
+  private mutating func standardizeCells() throws {
+    let network = trial.trainedNetwork
+    let names = Network.cellStandardization
+    guard let layer = network.layers.first(where: { $0.parameterDeclarations.first?.name == names.mean }) else {
+      return
+    }
+    let fitted = FittedNetwork(
+      network, network.initialParameters(seed: trial.weightSeed, pretrained: weights),
+      lastFrozenLayer: network.featureLayerIndex)
+    let positions = Array(trialImages.sets.positions(of: .training).prefix(50))
+    let map = try features.batch(at: positions, of: trialImages.sets, after: steps).output(
+      of: layer.inputs[0], in: fitted)
+    let (mean, scale) = map.channelStandardization
+    let shape = layer.parameterDeclarations[0].shape
+    // What all classes have in common decides nothing, so that no loss would remove it from their maps.
+    let kernelName = "\(Network.cellLayer)/kernel"
+    let kernel = fitted.parameters[kernelName]
+    let centered = kernel.array.rows(ofLength: network.classCount).flatMap { row in
+      let mean = row.reduce(0, +) / Float(row.count)
+      return row.map { $0 - mean }
+    }
+    setInitialWeights([
+      kernelName: Tensor(kernel.shape, centered), names.mean: mean.reshaped(shape),
+      names.scale: scale.reshaped(shape) * Self.cellDeviation,
+    ])
   }
 
   /// Returns what the network sees of some sets that were selected from the dataset.

@@ -100,9 +100,12 @@ package enum InstructionSetError: Error, Equatable, CustomStringConvertible {
 }
 
 package enum Processor {
-  package static let model: String = {
+  package static let model = field("model name") ?? "unknown"
+
+  package static let hasBFloat16 = field("flags")?.split(separator: " ").contains("avx512_bf16") == true
+
+  private static func field(_ name: String) -> String? {
     let lines = (try? String(contentsOfFile: "/proc/cpuinfo", encoding: .utf8))?.split(separator: "\n") ?? []
-    let model = lines.first { $0.hasPrefix("model name") }?.split(separator: ":").last
-    return model.map { $0.trimmingCharacters(in: .whitespaces) } ?? "unknown"
-  }()
+    return lines.first { $0.hasPrefix(name) }?.split(separator: ":").last?.trimmingCharacters(in: .whitespaces)
+  }
 }

@@ -119,6 +119,9 @@ extension Buffer {
 enum CacheKey: Hashable {
   /// For the forward pass or, transposed, for the gradient with respect to the input.
   case winogradWeights(TileSize, inputChannels: Int, outputChannels: Int, isTransposed: Bool)
+
+  /// See `BFloat16Product`.
+  case bfloat16
 }
 
 /// The memory of released buffers, kept for new ones, so that training steps after the first allocate nothing from the

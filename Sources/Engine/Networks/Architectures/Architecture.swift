@@ -22,6 +22,9 @@ package struct Architecture: Sendable {
   /// The sides of images should be multiples of this number of pixels.
   package var sizeUnit = 32
 
+  /// See `withAttentionWindow(_:)`.
+  var attentionWindow: Int?
+
   let addLayers: @Sendable (_ network: inout Network, _ classCount: Int) throws -> Void
 
   /// The architectures that the program adds.
@@ -71,6 +74,7 @@ extension Architecture {
     let name: String
     let imageSizes: [Int]
     let classCount: Int
+    let attentionWindow: Int?
   }
 
   /// Trials ask for their network again and again, and a transformer has hundreds of layers.
@@ -78,7 +82,7 @@ extension Architecture {
 
   package func network(imageHeight: Int, imageWidth: Int, imageChannels: Int, classCount: Int) throws -> Network {
     let sizes = [imageHeight, imageWidth, requiredChannels ?? imageChannels]
-    let key = NetworkKey(name: name, imageSizes: sizes, classCount: classCount)
+    let key = NetworkKey(name: name, imageSizes: sizes, classCount: classCount, attentionWindow: attentionWindow)
     if let network = Self.networks.withLock({ $0[key] }) { return network }
     var network = Network(name: name, inputShape: Shape(sizes))
     try addLayers(&network, classCount)

@@ -4,65 +4,84 @@ import Kernels
 extension Architecture {
   /// Layers are named as in the library transformers. The classifier takes the class token and the mean of the patches.
   /// Remaining pixels at the border are cropped.
-  static let dinov2Small = Architecture(
-    name: "dinov2_small", summary: "the vision transformer ViT-S/14 of DINOv2 (Oquab et al., 2023)",
-    reference: "Oquab, M., Darcet, T., Moutakanni, T., Vo, H. V., Szafraniec, M., et al. (2023). DINOv2: Learning "
-      + "robust visual features without supervision. arXiv:2304.07193.", pretrainedWeights: "facebook/dinov2-small",
-    sizeUnit: 14
-  ) { network, classCount in
+  static let dinov2Small = dinov2Small(attentionWindow: nil)
+
+  /// Returns the architecture with attention that is confined to square windows; `nil` if it has no such variant.
+  ///
+  /// Each window is a sequence of its own, with a class token and the positions that its patches have in the image.
+  /// - Parameter side: in patches.
+  package func withAttentionWindow(_ side: Int) -> Architecture? {
+    name == Self.dinov2Small.name ? Self.dinov2Small(attentionWindow: side) : nil
+  }
+
+  private static func dinov2Small(attentionWindow: Int?) -> Architecture {
+    Architecture(
+      name: "dinov2_small", summary: "the vision transformer ViT-S/14 of DINOv2 (Oquab et al., 2023)",
+      reference: "Oquab, M., Darcet, T., Moutakanni, T., Vo, H. V., Szafraniec, M., et al. (2023). DINOv2: Learning "
+        + "robust visual features without supervision. arXiv:2304.07193.", pretrainedWeights: "facebook/dinov2-small",
+      sizeUnit: 14, attentionWindow: attentionWindow,
+      addLayers: { try $0.addDINOv2Small(classCount: $1, attentionWindow: attentionWindow) })
+  }
+}
+
+extension Network {
+  fileprivate mutating func addDINOv2Small(classCount: Int, attentionWindow: Int?) throws {
     let patchSize = 14
     let width = 384
     // The rows and columns of the position embedding, for images of 518 x 518 pixels.
     let embeddedPatches = 37
-    let rows = network.imageHeight / patchSize
-    let columns = network.imageWidth / patchSize
+    let rows = imageHeight / patchSize
+    let columns = imageWidth / patchSize
     let heads = width / 64
-    let tokens = rows * columns + 1
+    let mask = attentionWindow.map { WindowMask(rows: rows, columns: columns, window: $0) }
+    let classTokens = mask?.windowCount ?? 1
+    let tokens = classTokens + rows * columns
     let projection = Convolution(filters: width, window: Window(patchSize, stride: patchSize), hasBias: true)
-    try network.add("embeddings.patch_embeddings.projection", projection)
-    let patches = try network.add("embeddings.flatten", Reshaping([rows * columns, width]))
+    try add("embeddings.patch_embeddings.projection", projection)
+    let patches = try add("embeddings.flatten", Reshaping([rows * columns, width]))
 
     /// Adds a parameter for some tokens, which files store with an axis for the images.
     func addParameter(_ name: String, count: Int) throws -> Int {
       let parameter = ConstantParameter(
         name: name, shape: [count, width], isTrainable: true, storedSizes: [1, count, width])
-      return try network.add(
+      return try add(
         "embeddings.\(name)", LearnedTensor(parameter), [Network.imagesIndex], aliases: ["embeddings"])
     }
 
     /// Adds a layer that reads the tokens from a position on.
     func addSlice(_ name: String, of input: Int, from start: Int, shape: [Int]) throws -> Int {
       let view = StridedView(offset: start * width, sizes: [shape.reduce(1, *) / width, width], strides: [width, 1])
-      return try network.add(name, Rearrangement(view, shape: shape), [input])
+      return try add(name, Rearrangement(view, shape: shape), [input])
     }
 
     let positions = try addParameter("position_embeddings", count: 1 + embeddedPatches * embeddedPatches)
     let grid = try addSlice(
       "embeddings.grid", of: positions, from: 1, shape: [embeddedPatches, embeddedPatches, width])
-    try network.add("embeddings.resized_grid", Interpolation(rows: rows, columns: columns, .cubic), [grid])
-    let patchPositions = try network.add("embeddings.patch_positions", Reshaping([rows * columns, width]))
-    let patchTokens = try network.add("embeddings.patches", Arithmetic.add, [patches, patchPositions])
+    try add("embeddings.resized_grid", Interpolation(rows: rows, columns: columns, .cubic), [grid])
+    let patchPositions = try add("embeddings.patch_positions", Reshaping([rows * columns, width]))
+    let patchTokens = try add("embeddings.patches", Arithmetic.add, [patches, patchPositions])
     let classPosition = try addSlice("embeddings.class_position", of: positions, from: 0, shape: [1, width])
-    let classToken = try network.add(
+    let classToken = try add(
       "embeddings.class", Arithmetic.add, [try addParameter("cls_token", count: 1), classPosition])
-    var x = try network.add("embeddings.tokens", Concatenation(axis: 0), [classToken, patchTokens])
+    var x = try add(
+      "embeddings.tokens", Concatenation(axis: 0), Array(repeating: classToken, count: classTokens) + [patchTokens])
 
     /// Adds the last layer's output to x, after a learned scale for each channel.
     func addResidual(_ scaleName: String) throws {
       let scale = ConstantParameter(name: "lambda1", shape: [1, width], isTrainable: true, storedSizes: [width])
-      try network.add(scaleName, Arithmetic(.multiply, constant: scale))
-      x = try network.add("\(scaleName).sum", Arithmetic.add, [network.layers.count - 1, x])
+      try add(scaleName, Arithmetic(.multiply, constant: scale))
+      x = try add("\(scaleName).sum", Arithmetic.add, [layers.count - 1, x])
     }
 
     for index in 0..<12 {
       let layer = "encoder.layer.\(index)"
-      let normalized = try network.add("\(layer).norm1", LayerNormalization(epsilon: 1e-6), [x])
+      let normalized = try add("\(layer).norm1", LayerNormalization(epsilon: 1e-6), [x])
 
       /// Adds a projection of the tokens: heads x tokens x 64.
       func addProjection(_ name: String) throws -> Int {
-        try network.add("\(layer).attention.attention.\(name)", Dense(width), [normalized])
+        try add("\(layer).attention.attention.\(name)", Dense(width), [normalized])
         let view = StridedView(sizes: [heads, tokens, 64], strides: [64, width, 1])
-        return try network.add("\(layer).attention.\(name)_heads", Rearrangement(view, shape: view.sizes))
+        return try add("\(layer).attention.\(name)_heads", Rearrangement(view, shape: view.sizes))
       }
 
       let query = try addProjection("query")
@@ -70,25 +89,30 @@ extension Architecture {
       let value = try addProjection("value")
       // The factor is 1 / sqrt(64).
       let scores = MatrixMultiplication(transposesRight: true, scale: 1 / 8)
-      try network.add("\(layer).attention.scores", scores, [query, key])
-      let weights = try network.add("\(layer).attention.weights", Softmax())
-      try network.add("\(layer).attention.means", MatrixMultiplication(), [weights, value])
+      try add("\(layer).attention.scores", scores, [query, key])
+      if let mask { try add("\(layer).attention.windows", mask) }
+      let weights = try add("\(layer).attention.weights", Softmax())
+      try add("\(layer).attention.means", MatrixMultiplication(), [weights, value])
       let view = StridedView(sizes: [tokens, heads, 64], strides: [64, tokens * 64, 1])
-      try network.add("\(layer).attention.tokens", Rearrangement(view, shape: [tokens, width]))
-      try network.add("\(layer).attention.output.dense", Dense(width))
+      try add("\(layer).attention.tokens", Rearrangement(view, shape: [tokens, width]))
+      try add("\(layer).attention.output.dense", Dense(width))
       try addResidual("\(layer).layer_scale1")
-      try network.add("\(layer).norm2", LayerNormalization(epsilon: 1e-6), [x])
-      try network.add("\(layer).mlp.fc1", Dense(4 * width))
-      try network.add("\(layer).mlp.activation", Activation(.gelu))
-      try network.add("\(layer).mlp.fc2", Dense(width))
+      try add("\(layer).norm2", LayerNormalization(epsilon: 1e-6), [x])
+      try add("\(layer).mlp.fc1", Dense(4 * width))
+      try add("\(layer).mlp.activation", Activation(.gelu))
+      try add("\(layer).mlp.fc2", Dense(width))
       try addResidual("\(layer).layer_scale2")
     }
-    let output = try network.add("layernorm", LayerNormalization(epsilon: 1e-6), [x])
-    _ = try addSlice("patches", of: output, from: 1, shape: [rows, columns, width])
-    try network.add("pooler", AveragePool.global)
-    let mean = try network.add("mean", Reshaping([width]))
-    let summary = try addSlice("class_token", of: output, from: 0, shape: [width])
-    try network.add("features", Concatenation(), [summary, mean])
-    try network.add("classifier", Dense(classCount, initializer: .nearZero))
+    let output = try add("layernorm", LayerNormalization(epsilon: 1e-6), [x])
+    _ = try addSlice("patches", of: output, from: classTokens, shape: [rows, columns, width])
+    try add("pooler", AveragePool.global)
+    let mean = try add("mean", Reshaping([width]))
+    if classTokens > 1 {
+      _ = try addSlice("class_tokens", of: output, from: 0, shape: [classTokens, width])
+      try add("class_mean", Reduction(.mean, axes: [0]))
+    }
+    let summary = try addSlice("class_token", of: classTokens > 1 ? layers.count - 1 : output, from: 0, shape: [width])
+    try add("features", Concatenation(), [summary, mean])
+    try add("classifier", Dense(classCount, initializer: .nearZero))
   }
 }

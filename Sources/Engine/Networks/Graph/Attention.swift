@@ -19,7 +19,7 @@ extension Network {
       let sizes = layers[index].shape.sizes.suffix(2)
       return layers[index].operation is Softmax && sizes.count == 2 && sizes.first == sizes.last
     }
-    guard let first = indices.first, let tokenCount = layers[first].shape.sizes.last,
+    guard attentionWindow == nil, let first = indices.first, let tokenCount = layers[first].shape.sizes.last,
       let tokens = layers[..<first].last(where: { $0.grid?.positionCount == tokenCount }),
       let grid = tokens.grid, let geometry = tokens.geometry,
       indices.allSatisfy({ layers[$0].shape.rank < 4 && layers[$0].shape.sizes.last == tokenCount })

@@ -75,7 +75,17 @@ extension Network {
   package func output(
     of layer: Int, _ x: Tensor, after start: Int = Network.imagesIndex, _ parameters: Parameters
   ) -> Tensor {
-    run(x, after: start, to: layer, parameters, exposing: [], ForwardContext())[layer] ?? x
+    let count = x.shape[0]
+    let partSize = 2 * Threads.count
+    // In bfloat16, the products are so fast that the other layers matter, whose outputs should stay in the CPU cache.
+    guard start + 1 < bfloat16LayerCount, count > partSize, x.buffer.device == nil else {
+      return run(x, after: start, to: layer, parameters, exposing: [], ForwardContext())[layer] ?? x
+    }
+    let parts = stride(from: 0, to: count, by: partSize).map { first in
+      output(of: layer, x.sliced(first..<min(first + partSize, count), axis: 0), after: start, parameters)
+    }
+    return concatenated(parts.map { $0.reshaped([1, $0.shape.count]) }).reshaped(
+      Shape([count] + parts[0].shape.sizes.dropFirst()))
   }
 
   /// Runs the layers up to `featureLayerIndex`. If none of them is trained, their output can be cached.
@@ -230,7 +240,15 @@ private struct Fusion {
       return result
     }
     let weights = parameters(of: lastLayerIndex)
+    let usesBFloat16 =
+      lastLayerIndex < network.bfloat16LayerCount && !(inputs + weights).contains(where: \.requiresGradient)
     switch layer.operation {
+    case let dense as Dense where usesBFloat16 && inputs[0].shape.rank > 2:
+      return bfloat16Product(inputs[0], weights[0], bias: dense.hasBias ? weights[1] : nil)
+    case let product as MatrixMultiplication where usesBFloat16 && !product.transposesLeft:
+      // The left operand is usually much smaller than the result.
+      let left = product.scale.map { inputs[0] * $0 } ?? inputs[0]
+      return bfloat16Product(left, inputs[1], transposesRight: product.transposesRight)
     case let convolution as Convolution: return compute(convolution, inputs[0], weights)
     case let dense as Dense where dense.hasBias && fuseRelu():
       return biasRelu(dense.product(inputs[0], weights[0]), weights[1])
@@ -259,8 +277,27 @@ private struct Fusion {
         return x.channelAffineReluMaxPool(scale: factor, offset: offset, window: pool.window)
       }
       return x.channelAffineRelu(scale: factor, offset: offset, residual: residual)
+    case let shift as Arithmetic where shift.isPerChannel(.subtract):
+      return computeStandardizedConvolution(inputs[0], mean: weights[0]) ?? shift(inputs, weights, context)
     default: return layer.operation(inputs, weights, context)
     }
+  }
+
+  /// Folds the subtraction of a mean and a scale into the weights of a 1 x 1 convolution; `nil` if none follows.
+  private mutating func computeStandardizedConvolution(_ x: Tensor, mean: Tensor) -> Tensor? {
+    var fused = self
+    guard fused.fuse(Arithmetic.self, where: { scale, _ in scale.isPerChannel(.multiply) }) != nil else { return nil }
+    let scale = parameters(of: fused.lastLayerIndex)[0]
+    let convolution = fused.fuse(Convolution.self) { layer, _ in
+      layer.window == Window(1) && layer.groups == 1 && layer.hasBias
+    }
+    let channels = x.shape[3]
+    guard let convolution, mean.shape.count == channels, scale.shape.count == channels else { return nil }
+    self = fused
+    let weights = parameters(of: lastLayerIndex)
+    let kernel = weights[0].reshaped([channels, convolution.filters]) * scale.reshaped([channels, 1])
+    let bias = weights[1] - matrixProduct(mean.reshaped([1, channels]), kernel).reshaped(weights[1].shape)
+    return compute(convolution, x, [kernel.reshaped(weights[0].shape), bias])
   }
 
   /// Folds normalization into the weights, and applies bias, ReLU and pooling while the output is in the CPU cache.
@@ -283,5 +320,12 @@ private struct Fusion {
     }
     let isPooled = fuse(MaxPool.self, where: { pool, _ in pool.window == Window(2, stride: 2) }) != nil
     return convolutionBiasRelu(x, kernel, bias, window: window, groups: groups, appliesMaxPool: isPooled)
+  }
+}
+
+extension Arithmetic {
+  /// Whether it applies a function to a feature map and a number per channel, in this order.
+  fileprivate func isPerChannel(_ function: Function) -> Bool {
+    self.function == function && !isConstantFirst && constant?.shape.dropLast() == [1, 1]
   }
 }

@@ -62,7 +62,7 @@ package enum OperationRegistry {
     Convolution.self, Dense.self, MaxPool.self, AveragePool.self, BatchNormalization.self, GroupNormalization.self,
     LayerNormalization.self, Activation.self, ParametricRelu.self, Arithmetic.self, Concatenation.self, Reshaping.self,
     Dropout.self, Rearrangement.self, MatrixMultiplication.self, Softmax.self, Reduction.self, LearnedTensor.self,
-    Interpolation.self, Padding.self,
+    Interpolation.self, Padding.self, WindowMask.self,
   ]
 
   static func name(of type: any LayerOperation.Type) -> String {

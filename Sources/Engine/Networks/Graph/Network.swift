@@ -55,6 +55,22 @@ package struct Network: Sendable {
     set { settings.bfloat16LayerCount = newValue }
   }
 
+  /// Whether most of the computation is in matrix products, as in transformers, so that bfloat16 speeds it up.
+  package var gainsFromBFloat16: Bool {
+    let products = layers.filter {
+      ($0.operation is Dense || $0.operation is MatrixMultiplication) && $0.shape.rank > 1
+    }
+
+    func cost(_ layers: [Layer]) -> Double {
+      layers.reduce(0) { $0 + Double($1.operation.multiplyAccumulates(for: $1.inputShapes)) }
+    }
+
+    return 2 * cost(products) > cost(layers)
+  }
+
+  /// The side of the windows to which attention is confined, in patches; `nil` if there is no `WindowMask`.
+  package private(set) var attentionWindow: Int?
+
   /// The indices of the layers that use each layer's output, ascending.
   private(set) var consumers: [[Int]] = []
 
@@ -116,7 +132,8 @@ package struct Network: Sendable {
         let geometries = variableInputs.map {
           $0 < 0 ? (imageGeometry, inputShape) : (layers[$0].geometry, layers[$0].shape)
         }
-        return MapGeometry.output(of: operation, grid: grid, inputs: geometries, image: imageGeometry)
+        let geometry = MapGeometry.output(of: operation, grid: grid, inputs: geometries, image: imageGeometry)
+        return attentionWindow.map(geometry.limitingReceptiveField) ?? geometry
       }
       guard geometry?.hasValidStrides ?? true else { throw NetworkError("the product of all strides is out of range") }
       layers.append(
@@ -127,6 +144,7 @@ package struct Network: Sendable {
     } catch let error as NetworkError {
       throw NetworkError("layer `\(name)` (\(operation.summary)) after \(sourceNames): \(error)")
     }
+    if let mask = operation as? WindowMask { attentionWindow = mask.window }
     for input in inputs where input >= 0 {
       consumers[input].append(layers.count - 1)
     }
@@ -244,7 +262,9 @@ extension Network {
     let first = layers[headStartIndex...].firstIndex {
       !$0.localParameterDeclarations.isEmpty || $0.operation is Dropout
     }
-    return lastLayerWithSoleOutput(upTo: (first ?? layers.count) - 1)
+    // A head on a feature map starts from the features that are stored for heatmaps anyway.
+    let limit = settings.headStartIndex == nil ? Int.max : settings.maxFeatureLayerIndex
+    return lastLayerWithSoleOutput(upTo: min((first ?? layers.count) - 1, limit))
   }
 
   /// The shape of the head's input for one image.
@@ -410,6 +430,15 @@ extension Network {
       default: return layer.operation
       }
     }
+  }
+
+  /// Returns the first layers, without settings.
+  func removingLayers(after index: Int) -> Network {
+    var network = Network(name: name, inputShape: inputShape)
+    network.layers = Array(layers[...index])
+    network.consumers = consumers[...index].map { $0.filter { $0 <= index } }
+    network.attentionWindow = attentionWindow
+    return network
   }
 
   private func replacingOperations(

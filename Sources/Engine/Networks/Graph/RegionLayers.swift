@@ -30,19 +30,7 @@ extension Network {
   /// `regionCount`): the probabilities that a cell shows the background and each region.
   /// - Throws: `NetworkError` if no layer has several cells.
   package func locating(regionCount: Int) throws -> Network {
-    let mapIndex = layers.lastIndex { layer in
-      let isPooling = layer.operation is MaxPool || layer.operation is AveragePool
-      return layer.dependsOnImage && !isPooling && (layer.geometry?.cellCount ?? 0) > 1
-    }
-    guard let mapIndex, let grid = layers[mapIndex].grid, let channels = layers[mapIndex].shape.sizes.last else {
-      throw NetworkError("\(name) has no feature map with several cells")
-    }
-    var network = try prefix(through: mapIndex)
-    if layers[mapIndex].shape.rank == 2 {
-      let patches = StridedView(
-        offset: grid.leadingTokens * channels, sizes: [grid.rows * grid.columns, channels], strides: [channels, 1])
-      try network.add("feature_map", Rearrangement(patches, shape: [grid.rows, grid.columns, channels]))
-    }
+    var network = try throughFeatureMap()
     let locator = Convolution(filters: 1 + regionCount, window: Window(1), hasBias: true, initializer: .fanInUniform)
     try network.add(Self.locatorLayer, locator)
     try network.add(Self.regionLayer, Softmax())
@@ -73,12 +61,28 @@ extension Network {
     return network
   }
 
-  /// Returns the layers up to an index, with the same features and target layers as far as they are among these.
-  package func prefix(through index: Int) throws -> Network {
-    var network = Network(name: name, inputShape: inputShape)
-    for layer in layers[...index] {
-      try network.add(layer.name, layer.operation, layer.inputs, aliases: layer.aliases)
+  /// Returns the layers up to the last feature map, as rows x columns x channels.
+  /// - Throws: `NetworkError` if no layer has several cells.
+  func throughFeatureMap() throws -> Network {
+    let mapIndex = layers.lastIndex { layer in
+      let isPooling = layer.operation is MaxPool || layer.operation is AveragePool
+      return layer.dependsOnImage && !isPooling && (layer.geometry?.cellCount ?? 0) > 1
     }
+    guard let mapIndex, let grid = layers[mapIndex].grid, let channels = layers[mapIndex].shape.sizes.last else {
+      throw NetworkError("\(name) has no feature map with several cells")
+    }
+    var network = prefix(through: mapIndex)
+    if layers[mapIndex].shape.rank == 2 {
+      let patches = StridedView(
+        offset: grid.leadingTokens * channels, sizes: [grid.rows * grid.columns, channels], strides: [channels, 1])
+      try network.add("feature_map", Rearrangement(patches, shape: [grid.rows, grid.columns, channels]))
+    }
+    return network
+  }
+
+  /// Returns the layers up to an index, with the same features and target layers as far as they are among these.
+  package func prefix(through index: Int) -> Network {
+    var network = removingLayers(after: index)
     network.inputNormalization = inputNormalization
     network.bfloat16LayerCount = min(bfloat16LayerCount, index + 1)
     network.settings.maxFeatureLayerIndex = featureLayerIndex

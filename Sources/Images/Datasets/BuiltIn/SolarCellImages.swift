@@ -115,13 +115,13 @@ package struct SolarCellImages: Codable, Sendable, Equatable {
     var hasTimestamp: [Bool] = []
     for (index, classIndex) in classIndices.enumerated() {
       var random = RandomGenerator(seed: RandomGenerator.derive(seed, "timestamp", split.rawValue, "\(index)"))
-      let timestamp = Timestamp(
-        hour: random.uniform(below: 24), minute: random.uniform(below: 60), second: random.uniform(below: 60))
+      let time = [24, 60, 60].map { String(format: "%02d", random.uniform(below: $0)) }
+      let timestamp = Stamp(time.joined(separator: ":"), dot: 2)
       // Also sampled if the position is fixed, so that the random numbers below are the same for both positions.
-      let row = random.uniform(below: Self.side - Timestamp.height)
-      let column = random.uniform(below: Self.side - Timestamp.width)
+      let row = random.uniform(below: Self.side - timestamp.height)
+      let column = random.uniform(below: Self.side - timestamp.width)
       let (top, left) = timestampPosition == .fixed ? (4, 4) : (row, column)
-      positions.append(PixelRectangle(rows: top..<top + Timestamp.height, columns: left..<left + Timestamp.width))
+      positions.append(timestamp.rectangle(top: top, left: left))
       patterns.append(timestamp.pixels)
       let followsClass = random.uniform() < shortcutStrength
       hasTimestamp.append(followsClass ? classIndex == 1 : random.uniform() < 0.5)
@@ -151,37 +151,6 @@ package struct SolarCellImages: Codable, Sendable, Equatable {
       }
     }
     return ImageDataset(format: format, intensities: marked, masks: masks, classIndices: classIndices, markers: markers)
-  }
-}
-
-/// A time of day in white digits on black, as cameras print it on photographs.
-private struct Timestamp {
-  static let (height, width) = (14, 60)
-
-  let pixels: [UInt8]
-
-  /// The digits 0 to 9 and a colon, 5 rows x 3 columns, one bit per pixel, the upper left one first.
-  private static let glyphs: [UInt16] = [
-    0b111_101_101_101_111, 0b010_110_010_010_111, 0b111_001_111_100_111, 0b111_001_111_001_111, 0b101_101_111_001_001,
-    0b111_100_111_001_111, 0b111_100_111_101_111, 0b111_001_010_010_010, 0b111_101_111_101_111, 0b111_101_111_001_111,
-    0b000_010_000_010_000,
-  ]
-
-  init(hour: Int, minute: Int, second: Int) {
-    let colon = 10
-    let characters = [hour / 10, hour % 10, colon, minute / 10, minute % 10, colon, second / 10, second % 10]
-    var pixels = [UInt8](repeating: 0, count: Self.height * Self.width)
-    for (position, character) in characters.enumerated() {
-      for bit in 0..<15 where Self.glyphs[character] >> (14 - bit) & 1 == 1 {
-        // Each bit is 2 x 2 pixels, the margin 2 pixels, and the distance between characters 7 pixels.
-        let row = 2 + 2 * (bit / 3)
-        let column = 2 + 7 * position + 2 * (bit % 3)
-        for offset in [0, 1, Self.width, Self.width + 1] {
-          pixels[row * Self.width + column + offset] = 255
-        }
-      }
-    }
-    self.pixels = pixels
   }
 }
 

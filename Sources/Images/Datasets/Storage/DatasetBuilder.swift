@@ -44,12 +44,14 @@ struct DatasetBuilder {
     // The slices of a volume are classified together, even if nothing names their patient.
     let volumeNames = format.hasVolumes == true ? images.samples.patientNames : [:]
     let hasViews = images.samples.contains { $0.view != nil }
-    let hasOtherUses = !images.unselectedSlices.isEmpty
-    let metadata = splits.map { split in
+    let stamper = try stamper(for: draft, seed: seed)
+    let hasOtherUses = !images.unselectedSlices.isEmpty || stamper != nil
+    let metadata = try splits.map { split in
       let selected = ImageOrder.interleaved(split.balanced).map { images.samples[$0] }
-      let unselected = unselectedSlices(besides: selected)
-      let samples = selected + unselected
-      let uses: [ImageUses] = selected.map { _ in .all } + unselected.map { _ in [.validation, .test] }
+      var versions: [(sample: Sample, uses: ImageUses)] =
+        selected.map { ($0, .all) } + unselectedSlices(besides: selected).map { ($0, [.validation, .test]) }
+      if let stamper { versions = try versions.flatMap { try stamper.versions(of: $0.sample, uses: $0.uses) } }
+      let samples = versions.map(\.sample)
       let patientNames = samples.map { (namesPatients ? $0.patient.name : nil) ?? volumeNames[$0.patient] ?? "" }
       var groupIndices: [Int] = []
       if let groups = format.groups {
@@ -64,9 +66,19 @@ struct DatasetBuilder {
         classIndices: samples.map(\.classIndex), hasMask: samples.map { $0.maskPosition != nil },
         names: samples.map(\.name), groupIndices: groupIndices, foldIndices: samples.compactMap(\.fold),
         patientIndices: patientIndices, patientNames: namesPatients || !volumeNames.isEmpty ? patientNames : nil,
-        viewNames: hasViews ? samples.map { $0.view ?? "" } : nil, uses: hasOtherUses ? uses : nil)
+        viewNames: hasViews ? samples.map { $0.view ?? "" } : nil, uses: hasOtherUses ? versions.map(\.uses) : nil)
     }
     return DatasetMetadata(format: format, splits: metadata, summary: summary(splits, format))
+  }
+
+  private func stamper(for draft: DatasetDraft, seed: UInt64) throws -> LetterStamper? {
+    guard let name = settings.stampedClass else { return nil }
+    guard let index = classes.firstIndex(of: name) else {
+      throw DatasetError(
+        "stamp", expected: "one of the classes \(classes.prefix(20).joined(separator: ", "))", found: "'\(name)'")
+    }
+    return LetterStamper(
+      classIndex: index, pixels: StoredPixels(file: try draft.data(), format: images.format), draft: draft, seed: seed)
   }
 
   /// The other slices of the volumes of some samples, with the patients and folds that these were given.

@@ -37,6 +37,9 @@ package struct ExampleMap: Sendable, Equatable {
   /// The attribution map upsampled to height x width, with negative values set to 0.
   package var map: [Float]
 
+  /// For an additive head, the evidence from -1 to 1, which pictures show instead of `map`; otherwise `nil`.
+  package var evidence: [Float]?
+
   /// `nil` for the example of a class, which is the same image for all arms.
   package var rank: Rank?
 
@@ -91,4 +94,8 @@ extension ExampleMap {
     }
     return total > 0 ? inside / total : nil
   }
+}
+
+extension ExampleMap {
+  package var overlay: Overlay { evidence.map(Overlay.evidence) ?? .heatmap(map) }
 }

@@ -7,25 +7,18 @@ package enum ImageRenderer {
       PNGWriter.encode(pixels, width: format.width, height: format.height, as: format.channels == 1 ? .gray : .rgb))
   }
 
-  /// The heatmap, normalized by its maximum, over its image. Opacity grows with heat, so that the image stays visible.
-  package static func overlayDataURI(_ map: [Float], on pixels: [UInt8], _ format: ImageFormat) throws -> String {
-    let pixels = blended(map, on: pixels, channels: format.channels)
+  package static func overlayDataURI(_ overlay: Overlay, on pixels: [UInt8], _ format: ImageFormat) throws -> String {
+    let pixels = blended(overlay, on: pixels, channels: format.channels)
     return try dataURI(PNGWriter.encode(pixels, width: format.width, height: format.height, as: .rgb))
   }
 
   /// RGB, height x width x 3.
-  package static func blended(_ map: [Float], on pixels: [UInt8], channels: Int) -> [UInt8] {
-    let maximum = map.lazy.filter(\.isFinite).max() ?? 0
+  package static func blended(_ overlay: Overlay, on pixels: [UInt8], channels: Int) -> [UInt8] {
     var blended: [UInt8] = []
-    blended.reserveCapacity(map.count * 3)
-    for (index, value) in map.enumerated() {
-      let heat = maximum > 0 && value.isFinite ? max(value / maximum, 0) : 0
-      let opacity = min(heat * 1.6, 0.85)
-      let color = ColorMap.color(heat)
-      for (channel, level) in [color.red, color.green, color.blue].enumerated() {
-        let imageChannel = min(channel, channels - 1)
-        let imageLevel = pixels[index * channels + imageChannel]
-        blended.append(ColorMap.blend(imageLevel, level, opacity))
+    for (index, color) in overlay.colors.enumerated() {
+      for (channel, level) in color.levels.enumerated() {
+        let imageLevel = pixels[index * channels + min(channel, channels - 1)]
+        blended.append(ColorMap.blend(imageLevel, level, color.opacity))
       }
     }
     return blended

@@ -72,7 +72,7 @@ struct ArmAnalysis: Sendable {
   /// The mean over the included models. Its interval is over the patients if these are known, and otherwise that of a
   /// single model over its images.
   func mean(of metric: Metric) -> Estimate? {
-    guard let mean = scores(of: metric).mean(isFraction: metric.quantity.range == 0...1) else { return nil }
+    guard let mean = scores(of: metric).mean() else { return nil }
     guard mean.interval == nil, included.count == 1, metric.scope.isEmpty else { return mean }
     return included[0].result?.predictionMetrics?.overall[metric.quantity] ?? mean
   }

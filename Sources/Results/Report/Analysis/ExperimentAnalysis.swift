@@ -95,6 +95,10 @@ struct ExperimentAnalysis: Sendable {
       scopes.map { Metric(quantity, scope: $0) }.first(where: hasValues)
     }
 
+    // The letter misleads on the test images, so that their accuracy is the true answer.
+    if source.stampedClass != nil, planned.isEmpty, let accuracy = firstWithValues(.balancedAccuracy, [.patients, []]) {
+      return accuracy
+    }
     if let external = planned.first(where: { $0.scope.contains(.external) }), hasValues(external) { return external }
     var quantity: Metric.Quantity = source.format.classes.count == 2 ? .auroc : .balancedAccuracy
     if let first = planned.first, Metric.Quantity.predictionQuantities.contains(first.quantity) {

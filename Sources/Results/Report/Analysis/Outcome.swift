@@ -88,7 +88,9 @@ extension ArmComparison {
     let foldCount = experiment.source.foldCount
     let count = difference.unitCount
     if let foldCount, count < foldCount { return .allFolds(foldCount) }
-    guard let modelVariance = difference.modelVariance, foldCount != nil || count >= Self.minModelCount else {
+    // A single unit has a variance only if further models would be identical.
+    guard let modelVariance = difference.modelVariance, foldCount != nil || count == 1 || count >= Self.minModelCount
+    else {
       return .modelsPerArm(Self.minModelCount)
     }
     let patientVariance = difference.patientVariance
@@ -96,7 +98,7 @@ extension ArmComparison {
     let target = min(decisiveVariance(margin: margin), 0.8 * difference.variance)
     // More of one kind suffices only if the other leaves enough room.
     let room = 0.7 * target
-    if foldCount == nil, patientVariance < room {
+    if foldCount == nil, count > 1, patientVariance < room {
       return .modelsPerArm(roundedUp(Double(count) * modelVariance / (target - patientVariance)))
     }
     if foldCount == nil || metric.scope.contains(.external), modelVariance < room {

@@ -46,7 +46,7 @@ struct ModelTable {
       let noun = advice.arm.testedNoun(Metric(.auroc, scope: chosen.scope))
       return Row(
         testSet: testSet, size: (chosen.scores.map(\.patientCount).max() ?? 0).counted(noun),
-        estimates: chosen.scores.map { $0.mean(isFraction: true) })
+        estimates: chosen.scores.map { $0.mean() })
     }
 
     let external = testSets.externalTests(of: experiment.name).compactMap { test in

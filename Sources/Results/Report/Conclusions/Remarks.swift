@@ -43,10 +43,12 @@ extension StudyReport {
     }
 
     let lists: [[Remark]] = [
-      list(.caveat, [maskCaveat, adviceCaveat, omissionCaveat, harmCaveat, untestedModelCaveat, missingRecordCaveat]),
+      list(
+        .caveat,
+        [stampCaveat, maskCaveat, adviceCaveat, omissionCaveat, harmCaveat, untestedModelCaveat, missingRecordCaveat]),
       list(.caveat, [hostCaveat, exploratoryCaveat, neglectedClassCaveat, externalLossCaveat, unknownPatientCaveat]),
       dataWarnings.flatMap(remarks),
-      list(.caveat, [shortcutCaveat]),
+      list(verdict?.experiment.settings.evaluation.skipsRobustness == true ? .note : .caveat, [shortcutCaveat]),
       list(verdict?.metric.method == nil ? .note : .caveat, [emptyMapCaveat]),
       list(.caveat, [outdatedCaveat, deviceCaveat]),
       list(.note, [subsetNote, pendingNote, sharedPatientNote, sliceNote]),
@@ -58,6 +60,15 @@ extension StudyReport {
   }
 
   // MARK: Caveats
+
+  private var stampCaveat: String? {
+    verdict?.experiment.source.stampedClass.map { name in
+      """
+      A letter was planted on the training images of “\(name)”, and on the test images of the other classes. Models \
+      that read it are wrong on the test images. Do not use these models for patients.
+      """
+    }
+  }
 
   private var maskCaveat: String? {
     guard verdict?.experiment.source.preprocessing.needsMasks == true else { return nil }

@@ -74,7 +74,8 @@ struct HeatmapFigures {
       "maps", title: "Heatmaps",
       caption: """
         HiResCAM heatmaps for the predicted class, \(models); yellow is highest. All arms show the same images, \
-        whatever the results: the first test images of \(classes)\(source.hasMasks ? " that have a mask" : "").\(masks)
+        whatever the results: the first test images of \(classes)\(source.hasMasks ? " that have a mask" : "").\
+        \(Self.evidenceNote(examples))\(masks)
         """,
       panels: [column("Image", images)] + heatmaps, data: Self.data(shown.flatMap(\.maps)))
   }
@@ -83,7 +84,7 @@ struct HeatmapFigures {
     guard let first = errorExamples.first else { return nil }
     let items = try errorExamples.map { example in
       try PictureGrid.Item(
-        example.pixels, example.format, map: example.map, label: "\(example.className), not \(example.error ?? "")",
+        example.pixels, example.format, map: example.overlay, label: "\(example.className), not \(example.error ?? "")",
         description: "\(example.className), predicted: \(example.error ?? "")")
     }
     return experiment.figure(
@@ -91,7 +92,7 @@ struct HeatmapFigures {
       caption: """
         test images that are classified wrongly with the highest probability, with their class, and the predicted \
         class and its probability. Look for wrong labels among them. Yellow: the parts of the image that the \
-        prediction depends on most.
+        prediction depends on most.\(Self.evidenceNote(errorExamples))
         """,
       panels: [PictureGrid(title: "", format: first.format, items: items, columns: 4, pictureWidth: 170).panel],
       data: DataTable(
@@ -160,6 +161,14 @@ struct HeatmapFigures {
     }
   }
 
+  private static func evidenceNote(_ examples: [ExampleMap]) -> String {
+    guard examples.contains(where: { $0.evidence != nil }) else { return "" }
+    return """
+       An additive head shows its evidence instead, which sums to its decision: orange for the predicted class and \
+       blue gainst it, on one scale for all images.
+      """
+  }
+
   /// A heatmap over its image, labeled with the fraction inside the mask if there are masks.
   private static func item(_ example: ExampleMap) throws -> PictureGrid.Item {
     let description: String
@@ -175,7 +184,7 @@ struct HeatmapFigures {
       label = " empty"
     }
     return try PictureGrid.Item(
-      example.pixels, example.format, mask: example.mask, map: example.map, label: "\(example.className)\(label)",
+      example.pixels, example.format, mask: example.mask, map: example.overlay, label: "\(example.className)\(label)",
       description: "\(example.trialID), \(example.className): \(description)")
   }
 

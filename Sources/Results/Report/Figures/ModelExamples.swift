@@ -100,6 +100,7 @@ extension TrialRecord {
         className: format.classes[result.trueClasses[example.image]], format: format, pixels: example.pixels,
         mask: example.mask, map: example.heatmap, rank: ExampleMap.Rank(rawValue: example.role.rawValue))
       map.image = example.image
+      map.evidence = example.evidence
       if example.role == .error {
         let probability = result.probabilities?[example.image].dropFirst(result.predictions[example.image]).first
           .map { Double($0) }
@@ -139,7 +140,7 @@ extension ImageRenderer {
     let format = example.format
     let mask = example.mask
     let isInside = format.membership(of: .inside)
-    var pixels = blended(example.map, on: example.pixels, channels: format.channels)
+    var pixels = blended(example.overlay, on: example.pixels, channels: format.channels)
 
     func isInsideMask(_ row: Int, _ column: Int) -> Bool {
       (0..<format.height).contains(row) && (0..<format.width).contains(column)

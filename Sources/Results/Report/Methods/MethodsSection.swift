@@ -39,6 +39,9 @@ extension StudyReport {
     if analysis.records.contains(where: { $0.trial.arm.refit == true }) {
       paragraph += " After its validation, the head was trained again, on all images outside the test fold."
     }
+    if study.experiments.contains(where: { $0.usesBFloat16 == true }) {
+      paragraph += " The matrix products of frozen layers took their operands in bfloat16."
+    }
     guard analysis.records.contains(where: { $0.result?.operatingPoint != nil }) else { return paragraph }
     let sensitivities = study.experiments.compactMap(\.evaluation.sensitivity).uniqued()
     let aim = sensitivities.map { "a sensitivity of \(NumberText.shortPercent($0))" }.enumeration

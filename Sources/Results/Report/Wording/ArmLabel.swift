@@ -67,7 +67,8 @@ extension Arm {
     if isSolved, setting.requiresSteps { return nil }
     if let text = rangeText(of: setting) { return text }
     return switch setting {
-    case .model: model?.kind.name
+    case .head: (head ?? .linear).rawValue
+    case .model: model?.kind.label
     case .heatmapLayers: model?.targetLayers?.joined(separator: ", ")
     case .augmentation: model?.augmentation?.title
     case .classificationLoss: classificationLoss.title

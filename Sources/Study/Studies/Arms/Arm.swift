@@ -19,6 +19,10 @@ package struct Arm: Codable, Sendable, Equatable {
   package var recommendedIndex: Int?
 
   package var trainableLayers: TrainableLayers
+
+  /// `nil` for the network's own.
+  package var head: HeadKind?
+
   package var optimizer: OptimizerKind
 
   /// Trial k has the same rate in all matched arms (see `Experiment.areMatched`).
@@ -121,6 +125,15 @@ extension Arm {
     }
     return nil
   }
+}
+
+/// The layers that turn features into logits.
+package enum HeadKind: String, Codable, Sendable, CaseIterable {
+  /// The network's own: usually a dense layer on pooled features.
+  case linear
+
+  /// See `Network.withAdditiveHead(standardizes:)`.
+  case additive
 }
 
 /// The classification term of a loss.

@@ -4,7 +4,7 @@ import Mitigations
 package enum ArmSetting: CaseIterable, Sendable {
   case classificationLoss, classWeights, labelSmoothing
   case mitigation, attributionMethod, targetLayers, targetClass, fill, mask, startEpoch, mitigationWeight
-  case initialWeights, lastLayerInit, trainableLayers, batchNorm
+  case initialWeights, lastLayerInit, trainableLayers, head, batchNorm
   case optimizer, weightDecay, learningRate, learningRateMultipliers, learningRateSchedule, maxGradientNorm
   case averageDecay, epochs, patience, keep, batchSize, refit
   case model, heatmapLayers, augmentation
@@ -50,6 +50,7 @@ extension Arm {
     case .initialWeights: initialWeights == other.initialWeights
     case .lastLayerInit: (lastLayerInit ?? .nearZero) == (other.lastLayerInit ?? .nearZero)
     case .trainableLayers: trainableLayers == other.trainableLayers
+    case .head: head == other.head
     case .batchNorm: (batchNorm ?? .batch) == (other.batchNorm ?? .batch)
     case .optimizer: optimizer == other.optimizer
     case .weightDecay: weightDecay == other.weightDecay

@@ -44,6 +44,9 @@ package enum ImageSource: Sendable, Equatable {
     customDataset?.hasRareClasses == true ? Metric(.balancedAccuracy) : .testAccuracy
   }
 
+  /// The class whose training images have a planted letter; `nil` for none.
+  package var stampedClass: String? { customDataset?.settings.stampedClass }
+
   package var regions: Set<Region> { demoDataset?.regions ?? format.regions }
 
   /// Whether any image has a mask; `true` if the study file was parsed without reading files.

@@ -7,6 +7,9 @@ import Networks
 package enum ModelKind: Codable, Sendable, Equatable {
   case named(String)
 
+  /// An architecture whose attention is confined to windows of this side, in patches.
+  case windowed(String, window: Int)
+
   /// A network from an ONNX file, or from a list of layers in the study file.
   case described(Network.Description)
 
@@ -23,18 +26,37 @@ package enum ModelKind: Codable, Sendable, Equatable {
 
   package var name: String {
     switch self {
-    case .named(let name): name
+    case .named(let name), .windowed(let name, _): name
     case .described(let description): description.name
     case .file(let path): URL(filePath: path).deletingPathExtension().lastPathComponent
     }
   }
 
-  package var title: String {
-    if case .named(let name) = self {
-      Architecture(named: name)?.summary ?? name
-    } else {
-      "the network \(name)"
+  /// The name, with what distinguishes this variant.
+  package var label: String { name + windowText }
+
+  package var title: String { architecture.map { $0.summary + windowText } ?? "the network \(name)" }
+
+  var attentionWindow: Int? {
+    guard case .windowed(_, let window) = self else { return nil }
+    return window
+  }
+
+  private var windowText: String { attentionWindow.map { " with windows of \($0) x \($0) patches" } ?? "" }
+
+  /// `nil` for networks from files, and for unknown names.
+  var architecture: Architecture? {
+    switch self {
+    case .named(let name): Architecture(named: name)
+    case .windowed(let name, let window):
+      (1...64).contains(window) ? Architecture(named: name)?.withAttentionWindow(window) : nil
+    case .described, .file: nil
     }
+  }
+
+  /// Returns the same model with attention that is confined to windows; `nil` if it has no such variant.
+  func withAttentionWindow(_ side: Int) -> ModelKind? {
+    architecture?.withAttentionWindow(side).map { .windowed($0.name, window: side) }
   }
 
   /// The network for images of a format, with one logit per class.
@@ -44,8 +66,8 @@ package enum ModelKind: Codable, Sendable, Equatable {
     let classCount = format.classes.count
     var network: Network
     switch self {
-    case .named(let name):
-      guard let architecture = Architecture(named: name) else { throw NetworkError("unknown model \(name)") }
+    case .named, .windowed:
+      guard let architecture else { throw NetworkError("unknown model \(name)") }
       network = try architecture.network(
         imageHeight: format.height, imageWidth: format.width, imageChannels: format.channels, classCount: classCount)
     case .described(let description):
@@ -62,10 +84,17 @@ package enum ModelKind: Codable, Sendable, Equatable {
     return network
   }
 
+  private struct Windowed: Codable {
+    let name: String
+    let attentionWindow: Int
+  }
+
   // An architecture is encoded as its name alone.
   package init(from decoder: any Decoder) throws {
     if let name = try? decoder.singleValueContainer().decode(String.self) {
       self = .named(name)
+    } else if let windowed = try? Windowed(from: decoder) {
+      self = .windowed(windowed.name, window: windowed.attentionWindow)
     } else if let path = try? decoder.singleValueContainer().decode([String: String].self)["file"] {
       self = .file(path)
     } else {
@@ -77,6 +106,7 @@ package enum ModelKind: Codable, Sendable, Equatable {
     var container = encoder.singleValueContainer()
     switch self {
     case .named(let name): try container.encode(name)
+    case .windowed(let name, let window): try container.encode(Windowed(name: name, attentionWindow: window))
     case .described(let description): try container.encode(description)
     case .file(let path): try container.encode(["file": path])
     }

@@ -12,6 +12,11 @@ extension MitigationSettings {
     }
   }
 
+  /// Whether the mitigation has a head of its own, or trains one.
+  var replacesHead: Bool {
+    (type.predictsRegions && !type.addsStep) || !type.branches.isEmpty || implementation.requirement == .counterexamples
+  }
+
   /// The layers whose maps the loss is computed from; empty if it uses no class activation map.
   func mapLayers(in network: Network) -> [String] {
     guard type.usesActivationMaps else { return [] }
@@ -61,9 +66,25 @@ extension Arm {
     return errors.compactMap(\.self).first.map { "with the head that pools by regions, \($0)" }
   }
 
+  /// Returns why an additive head does not fit the other settings, and how to fix it; `nil` if it does, or without one.
+  func additiveHeadError(in backbone: Network) -> String? {
+    guard head == .additive else { return nil }
+    if let other = mitigations.first(where: \.replacesHead) {
+      return "`\(other.type.name)` has a head of its own; set `head: linear` for this arm"
+    }
+    do {
+      let network = try backbone.withAdditiveHead(standardizes: false)
+      let names = mitigations.lazy.compactMap { network.layerNameError(in: $0.targetLayers)?.description }
+      return layerError(in: network) ?? names.first
+    } catch {
+      return "\(error); set `head: linear`"
+    }
+  }
+
   /// Returns why a mitigation cannot change the weights of a network, and how to fix it; `nil` if all can.
   func ineffectiveMitigationError(in network: Network) -> String? {
-    mitigations.lazy.compactMap { error(ofIneffective: $0, in: network) }.first
+    let network = withHead(network)
+    return mitigations.lazy.compactMap { error(ofIneffective: $0, in: network) }.first
   }
 
   private func error(ofIneffective mitigation: MitigationSettings, in network: Network) -> String? {
@@ -90,7 +111,7 @@ extension Experiment {
     guard arms.contains(where: { $0.model != nil }) else { return layerDescriptions }
     return arms.flatMap { arm in
       let experiment = reduced(to: arm)
-      return experiment.layerDescriptions.map { "\(experiment.model.name): \($0)" }
+      return experiment.layerDescriptions.map { "\(experiment.model.label): \($0)" }
     }.uniqued()
   }
 
@@ -129,10 +150,12 @@ extension Experiment {
     guard let layer = layers.first,
       layers.allSatisfy({ network.mapGeometry(ofLayer: $0)?.receptiveFieldCoversImage == true })
     else { return nil }
+    let remedy =
+      model.withAttentionWindow(4) == nil
+      ? "`target_layers` to an earlier layer that is trained" : "`attention_window: 4`"
     return """
       arm \(arm.name): the cells of layer `\(layer)` can see the whole image, so that a heatmap loss may only move the \
-      map while a shortcut still decides. Set `target_layers` to an earlier layer that is trained, or compare the \
-      arm with `mitigation: recommended`
+      map while a shortcut still decides. Set \(remedy), or compare the arm with `mitigation: recommended`
       """
   }
 }

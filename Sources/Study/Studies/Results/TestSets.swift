@@ -193,7 +193,7 @@ extension TestSets {
       scores.byReplicate[record.trial.replicate] = LinearizedMetric(value: value, influences: mean?.influences ?? [])
       Self.addPatients(of: sets, to: &classes)
     }
-    scores.count(patientsByClass: classes, for: metric.quantity)
+    scores.describe(metric, patientsByClass: classes)
     return scores
   }
 
@@ -206,7 +206,7 @@ extension TestSets {
     scores.byReplicate[0] = bySet.count == sets.count ? LinearizedMetric.mean(bySet) : nil
     var classes: [Int: Set<Int>] = [:]
     Self.addPatients(of: sets, to: &classes)
-    scores.count(patientsByClass: classes, for: metric.quantity)
+    scores.describe(metric, patientsByClass: classes)
     return scores
   }
 
@@ -254,12 +254,15 @@ extension TestSets {
 }
 
 extension ModelScores {
-  fileprivate mutating func count(patientsByClass: [Int: Set<Int>], for quantity: Metric.Quantity) {
+  fileprivate mutating func describe(_ metric: Metric, patientsByClass: [Int: Set<Int>]) {
+    range = metric.quantity.range
+    isExternal = metric.scope.contains(.external)
     patientCount = Set(patientsByClass.values.joined()).count
     let counts = patientsByClass.mapValues(\.count)
     let smallest = counts.values.min() ?? 0
     maxEffectiveCount =
-      switch quantity {
+      switch metric.quantity {
+      case _ where metric.method != nil: nil
       case .sensitivity: counts[1]
       case .specificity: counts[0]
       case .worstClassAccuracy, .worstGroupAccuracy: smallest

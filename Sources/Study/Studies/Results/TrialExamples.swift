@@ -38,6 +38,9 @@ package struct TrialExamples: Sendable, Equatable {
 
     /// height x width, from 0 to 1.
     package let heatmap: [Float]
+
+    /// For an additive head, height x width, from -1 (against the predicted class) to 1 (for it); otherwise `nil`.
+    package var evidence: [Float]?
   }
 
   package private(set) var examples: [Example]
@@ -78,6 +81,13 @@ package struct TrialExamples: Sendable, Equatable {
     }
   }
 
+  /// - Parameter evidence: returns that of each of some test images; `nil` if the model has no additive head.
+  package mutating func addEvidence(_ evidence: ([Int]) throws -> [[Float]]?) rethrows {
+    for (index, map) in (try evidence(examples.map(\.image)) ?? []).enumerated() {
+      examples[index].evidence = map
+    }
+  }
+
   package mutating func append(_ other: TrialExamples) {
     examples += other.examples
   }
@@ -111,11 +121,14 @@ extension TrialExamples {
 
     /// The square roots, since the many small values of a heatmap count in its sum.
     let heatmap: CompressedBytes
+
+    /// 127 stands for 0.
+    let evidence: CompressedBytes?
   }
 
   /// The size in bytes that a file cannot exceed. Compression may add a little, and Base64 adds a third.
   package static func maxFileSize(for format: ImageFormat) -> Int {
-    maxCount * ((format.valuesPerImage + 2 * format.pixelsPerImage) * 3 / 2 + 500)
+    maxCount * ((format.valuesPerImage + 3 * format.pixelsPerImage) * 3 / 2 + 500)
   }
 
   /// Reads the examples of a trial, which may come from another machine.
@@ -141,7 +154,8 @@ extension TrialExamples {
         let roots = example.heatmap.bytes(count: format.pixelsPerImage)
       else { throw damaged }
       return Example(
-        role: example.role, image: example.image, pixels: pixels, mask: mask, heatmap: roots.squaredFractions)
+        role: example.role, image: example.image, pixels: pixels, mask: mask, heatmap: roots.squaredFractions,
+        evidence: example.evidence?.bytes(count: format.pixelsPerImage)?.map { min(Float($0) / 127 - 1, 1) })
     }
   }
 
@@ -154,7 +168,10 @@ extension TrialExamples {
     let stored = examples.map { example in
       Stored(
         role: example.role, image: example.image, pixels: CompressedBytes(example.pixels, channels: format.channels),
-        mask: CompressedBytes(example.mask), heatmap: CompressedBytes(example.heatmap.squareRootBytes))
+        mask: CompressedBytes(example.mask), heatmap: CompressedBytes(example.heatmap.squareRootBytes),
+        evidence: example.evidence.map { map in
+          CompressedBytes(map.map { abs($0) <= 1 ? UInt8((127 * ($0 + 1)).rounded()) : 127 })
+        })
     }
     let encoder = JSONEncoder()
     encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]

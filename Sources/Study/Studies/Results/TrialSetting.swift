@@ -56,6 +56,8 @@ package struct TrialSetting: Sendable {
 
   private static let model: [TrialSetting] = [
     Self("model", text: { $0.experiment.model.name }),
+    Self("attention_window", text: { $0.experiment.model.attentionWindow.map { "\($0)" } ?? "none" }),
+    Self("head", text: { ($0.arm.head ?? .linear).rawValue }),
     Self("weights", text: { $0.weights?.title ?? "random" }),
     Self("target_layers", text: { $0.experiment.targetLayers.flatMap(list) ?? "default" }),
     Self("preprocessing_mean", text: { list(($0.experiment.inputNormalization ?? .inception).mean.map { "\($0)" }) }),

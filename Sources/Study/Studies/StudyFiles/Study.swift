@@ -85,6 +85,12 @@ package struct Experiment: Codable, Sendable, Equatable {
   /// The normalization of the images that the weights were trained with; `nil` if unknown: images range from -1 to 1.
   package var inputNormalization: InputNormalization?
 
+  /// The field `precision`; `nil` for `.auto`.
+  package var precision: Precision?
+
+  /// `true` if frozen layers compute in bfloat16, on every host; otherwise `nil`. Fixed when the study begins.
+  package var usesBFloat16: Bool?
+
   /// Replicate k has the same random initial weights and order of images in every arm.
   package var trialsPerArm: Int
 
@@ -111,7 +117,8 @@ package struct Experiment: Codable, Sendable, Equatable {
 
   private enum CodingKeys: String, CodingKey {
     case name, source, images, augmentation, model, targetLayers, weights, inputNormalization, trialsPerArm
-    case minValidationAccuracy, minSelectionAccuracy, evaluation, arms
+    case minValidationAccuracy, minSelectionAccuracy, evaluation, arms, precision, usesBFloat16
+
     case version = "heatmapVersion"
   }
 

@@ -56,6 +56,16 @@ package struct StudyDraft: Sendable {
   private let options: Options
   private let architecture: Architecture
 
+  /// Whether the surroundings of the masked regions reveal the class so well that a model will use them. This is known
+  /// only after the images have been read.
+  package var hasRevealingSurroundings = false
+
+  /// The fraction of the variance of a class that they must explain for that; see `mitigations.md` in the manual.
+  package static let minExplainedBySurroundings = 0.5
+
+  /// Whether `hasRevealingSurroundings` changes the study.
+  package var dependsOnSurroundings: Bool { survey.hasMasks && architecture.pretrainedWeights != nil }
+
   package var notes: [String] { survey.notes }
 
   /// - Parameters:
@@ -166,7 +176,17 @@ extension StudyDraft {
       arms.append(.item(["name": "retrained", "mitigation": "last_layer_retraining"]))
     }
     guard survey.hasMasks else { return arms + [.disabled(.item(["name": "mitigated", "mitigation": "recommended"]))] }
-    return arms + [.item(["name": "recommended", "mitigation": "recommended"])]
+    arms.append(.item(["name": "recommended", "mitigation": "recommended"]))
+    // For a network that is trained as a whole, `recommended` is background exchange.
+    guard architecture.pretrainedWeights != nil else { return arms }
+    arms.append(.item(["name": "heatmap_loss", "mitigation": "contrastive"]))
+    let exchange = YAMLEntry.item(["name": "exchange", "mitigation": "background_exchange"])
+    guard !hasRevealingSurroundings else {
+      return arms + [.comment("The surroundings of the masks reveal the class:"), exchange]
+    }
+    return arms + [
+      .comment("Left out, since it is slow, and pays only if the surroundings reveal the class:"), .disabled(exchange),
+    ]
   }
 
   /// The number of folds. Last layers are trained so fast that all images can be tested by models not trained on them.
@@ -185,8 +205,15 @@ extension StudyDraft {
       .field("model", .text(architecture.name)),
       .field("weights", .text(weights), comment: "pretrained"),
       .field("trainable_layers", "head", comment: "the last layer; `all` trains all, which takes much longer"),
-      .field("evaluation", ["methods": ["hirescam"]]),
+      evaluation,
     ]
+  }
+
+  private var evaluation: YAMLEntry {
+    guard survey.hasMasks, !hasRevealingSurroundings else { return .field("evaluation", ["methods": ["hirescam"]]) }
+    return .field(
+      "evaluation", ["methods": ["hirescam"], "robustness": .boolean(false)],
+      comment: "`true` also tests with changed surroundings")
   }
 
   private func path(_ path: String) -> YAMLValue {

@@ -11,7 +11,17 @@ extension Trial {
   }
 
   /// The network of the experiment with its own head.
-  package var backbone: Network { experiment.network }
+  package var backbone: Network {
+    var network = experiment.network
+    guard experiment.usesBFloat16 == true, weights != nil, network.gainsFromBFloat16 else { return network }
+    network.bfloat16LayerCount =
+      switch arm.trainableLayers {
+      case .all: 0
+      case .from(let layer): min(network.firstIndex(ofLayer: layer) ?? 0, network.featureLayerIndex + 1)
+      case .head: network.featureLayerIndex + 1
+      }
+    return network
+  }
 
   /// The same network, which knows the first layer that is trained.
   package var trainedNetwork: Network {
@@ -90,7 +100,13 @@ extension Arm {
 
   /// Returns a network with the head that the mitigations need.
   func network(from backbone: Network, for format: ImageFormat) -> Network {
-    mitigations.reduce(backbone) { $1.implementation.replacingHead(of: $0, for: format) }
+    mitigations.reduce(withHead(backbone)) { $1.implementation.replacingHead(of: $0, for: format) }
+  }
+
+  /// Returns a network with `head`, or unchanged if there is an `additiveHeadError(in:)`.
+  func withHead(_ backbone: Network) -> Network {
+    guard head == .additive else { return backbone }
+    return (try? backbone.withAdditiveHead(standardizes: trainableLayers == .head)) ?? backbone
   }
 }
 

@@ -86,13 +86,17 @@ extension Study {
     return trials
   }
 
-  /// Returns the study in which `recommended` means what it meant in an earlier run, perhaps of another version.
+  /// Returns the study in which `recommended` and `precision: auto` mean what they meant in an earlier run, perhaps of
+  /// another version or on another machine.
   package func keepingRecommendations(of earlier: Study) -> Study {
     func kept(_ experiment: Experiment) -> Experiment {
-      let earlierArms = earlier.experiments.first { $0.name == experiment.name }?.arms ?? []
+      guard let begun = earlier.experiments.first(where: { $0.name == experiment.name }) else { return experiment }
       var experiment = experiment
+      if experiment.precision ?? .auto == .auto, experiment.model == begun.model {
+        experiment.usesBFloat16 = begun.usesBFloat16
+      }
       for (index, arm) in experiment.arms.enumerated() {
-        let same = earlierArms.first { $0.name == arm.name && $0.recommendedIndex == arm.recommendedIndex }
+        let same = begun.arms.first { $0.name == arm.name && $0.recommendedIndex == arm.recommendedIndex }
         if let same { experiment.arms[index].keepRecommendation(of: same) }
       }
       return experiment
@@ -125,6 +129,8 @@ extension Study {
           experiment.arms[index].keepOptimizer(of: trial.arm)
         }
         experiment.arms[index].refit = trial.arm.refit
+        if arm.head != nil || trial.arm.head != nil { experiment.arms[index].keepOptimizer(of: trial.arm) }
+        experiment.arms[index].head = trial.arm.head
         experiment.arms[index].lastLayerInit = trial.arm.lastLayerInit
         experiment.arms[index].keepRecommendation(of: trial.arm)
         for (position, stored) in zip(arm.mitigations.indices, trial.arm.mitigations) where stored.weightRange == nil {
@@ -132,6 +138,7 @@ extension Study {
         }
       }
       experiment.version = stored.version
+      experiment.usesBFloat16 = stored.usesBFloat16
       experiment.source = stored.source
       experiment.weights = stored.weights
       experiment.model = stored.model

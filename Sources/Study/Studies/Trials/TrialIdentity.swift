@@ -29,6 +29,7 @@ extension Trial {
     trial.experiment.minValidationAccuracy = 0
     trial.experiment.minSelectionAccuracy = nil
     trial.experiment.evaluation = .activationMaps
+    trial.experiment.precision = nil
     // Files are identified by their digests.
     trial.experiment.source.removePaths()
     trial.experiment.weights = weights
@@ -103,6 +104,7 @@ extension Trial {
     switch names.first {
     case "source": return names.contains("custom") ? "data" : "scenario"
     case "learningRateSchedule": return "lr_schedule"
+    case "usesBFloat16": return "precision"
     case "inputNormalization": return "preprocessing"
     case "mitigation" where names.count > 1:
       // In a list, the name of a field follows the index.

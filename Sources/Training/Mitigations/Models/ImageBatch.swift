@@ -7,7 +7,7 @@ import Networks
 /// layers with the same weights, and equal steps, run once.
 package final class ImageBatch {
   /// Needs no more memory than a training step.
-  package static let size = 10
+  package static let size = 16
 
   package let count: Int
   private let makeImages: () throws -> [ImageDataset]

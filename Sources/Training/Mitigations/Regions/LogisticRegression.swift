@@ -13,8 +13,7 @@ package struct LogisticRegression {
   /// The mean of each input.
   package let mean: Tensor
 
-  /// `C` in scikit-learn, for heads on frozen features. One value serves all tasks of `cluster/evidence.md`, and a
-  /// value that is chosen within the training folds is no better.
+  /// `C` in scikit-learn, for heads on frozen features. One value serves all tasks of `cluster/evidence.md`.
   private static let inversePenalty: Float = 0.01
 
   /// Fits a classifier as a linear head is fitted.
@@ -40,8 +39,7 @@ package struct LogisticRegression {
   ///   - penalty: 1 / (C x samples) in scikit-learn.
   package init(inputs: Tensor, targets: Tensor, penalty: Float, maxIterations: Int) {
     let kernelShape: Shape = [inputs.shape[1], targets.shape[1]]
-    let (mean, variances) = inputs.channelMoments
-    let scales = Tensor(mean.shape, Self.scales(forVariances: variances.array))
+    let (mean, scales) = inputs.channelStandardization
     let scaled = inputs.channelAffine(scale: scales, offset: -(mean * scales))
 
     /// The values are those of the kernel, followed by those of the bias.
@@ -66,10 +64,15 @@ package struct LogisticRegression {
     self.mean = mean
     bias = scaledBias - matrixProduct(mean.reshaped([1, kernelShape[0]]), kernel).reshaped(scaledBias.shape)
   }
+}
 
-  private static func scales(forVariances variances: [Float]) -> [Float] {
+extension Tensor {
+  /// The mean of each channel, and the factor that gives it the variance 1.
+  package var channelStandardization: (mean: Tensor, scale: Tensor) {
+    let (mean, variance) = channelMoments
+    let variances = variance.array
     // Otherwise, a channel that is nearly always 0 would get a huge weight.
     let minVariance = 0.01 * max(variances.reduce(0, +), 1e-20) / Float(variances.count)
-    return variances.map { 1 / max($0, minVariance).squareRoot() }
+    return (mean, Tensor(mean.shape, variances.map { 1 / max($0, minVariance).squareRoot() }))
   }
 }

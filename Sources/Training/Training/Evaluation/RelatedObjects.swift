@@ -39,41 +39,54 @@ package struct RelatedObjects {
   package var doubt: Robustness.Doubt? {
     // Synthetic images, which have no names, differ only in what was planted.
     guard !images.names.isEmpty, !images.format.masksMarkIrrelevantRegion else { return nil }
-    let chosen = images.format.classes.indices.flatMap { classIndex in
-      let members = images.classIndices.indices.filter { images.classIndices[$0] == classIndex && images.hasMask[$0] }
-      let count = min(members.count, Self.maxImages)
-      return (0..<count).map { members[$0 * members.count / count] }
-    }
-    let regions = Threads.map(chosen.count) { appearances(of: chosen[$0]) }.compactMap(\.self)
-    let classes = regions.map(\.classIndex)
-    let members = images.format.classes.indices.map { classIndex in
-      classes.indices.filter { classes[$0] == classIndex }
-    }
-    guard members.allSatisfy({ $0.count >= Robustness.minMasksPerClass }) else { return .uncheckedObjects }
-
-    func explains(_ inputs: [[Double]], _ values: [Double]) -> Bool {
-      let mean = values.reduce(0, +) / Double(values.count)
-      let errors = zip(values, crossValidatedPredictions(of: values, from: inputs)).map { $0 - $1 }
-      let squaredErrors: Double = errors.reduce(0) { $0 + $1 * $1 }
-      let squaredDeviations: Double = values.reduce(0) { $0 + ($1 - mean) * ($1 - mean) }
-      return squaredErrors < (1 - Self.minExplained) * squaredDeviations
-    }
-
-    let isRevealed = members.indices.contains { classIndex in
-      explains(regions.map(\.rest), classes.map { $0 == classIndex ? 1 : 0 })
-    }
-    guard isRevealed else { return nil }
+    guard let regions = sampledAppearances() else { return .uncheckedObjects }
+    guard explainedClass(in: regions) > Self.minExplained else { return nil }
     // Within a class, since objects of different classes differ anyway.
-    let isRelated = members.contains { members in
+    let isRelated = Dictionary(grouping: regions, by: \.classIndex).values.contains { members in
       regions[0].rest.indices.contains { property in
-        explains(members.map { regions[$0].object }, members.map { regions[$0].rest[property] })
+        Self.explainedVariance(of: members.map { $0.rest[property] }, by: members.map(\.object)) > Self.minExplained
       }
     }
     return isRelated ? .relatedObjects : nil
   }
 
+  /// The fraction of the variance of a class that the color and contrast of the surroundings explain, for the class in
+  /// which it is largest; `nil` if the masks are too few to tell.
+  package var classExplainedBySurroundings: Double? { sampledAppearances().map(explainedClass) }
+
+  private typealias Appearances = (classIndex: Int, object: [Double], rest: [Double])
+
+  /// Returns those of some images of each class; `nil` if a class has too few masks.
+  private func sampledAppearances() -> [Appearances]? {
+    let classes = images.format.classes.indices
+    let chosen = classes.flatMap { classIndex in
+      let members = images.classIndices.indices.filter { images.classIndices[$0] == classIndex && images.hasMask[$0] }
+      let count = min(members.count, Self.maxImages)
+      return (0..<count).map { members[$0 * members.count / count] }
+    }
+    let regions = Threads.map(chosen.count) { appearances(of: chosen[$0]) }.compactMap(\.self)
+    let areEnough = classes.allSatisfy { own in regions.count { $0.classIndex == own } >= Robustness.minMasksPerClass }
+    return areEnough ? regions : nil
+  }
+
+  private func explainedClass(in regions: [Appearances]) -> Double {
+    let fractions = images.format.classes.indices.map { own in
+      Self.explainedVariance(of: regions.map { $0.classIndex == own ? 1 : 0 }, by: regions.map(\.rest))
+    }
+    return fractions.max() ?? 0
+  }
+
+  /// Returns the cross-validated R² of a linear regression.
+  private static func explainedVariance(of values: [Double], by inputs: [[Double]]) -> Double {
+    let mean = values.reduce(0, +) / Double(values.count)
+    let errors = zip(values, crossValidatedPredictions(of: values, from: inputs)).map { $0 - $1 }
+    let squaredErrors: Double = errors.reduce(0) { $0 + $1 * $1 }
+    let squaredDeviations: Double = values.reduce(0) { $0 + ($1 - mean) * ($1 - mean) }
+    return squaredDeviations > 0 ? 1 - squaredErrors / squaredDeviations : 0
+  }
+
   /// The properties of an object and of its surroundings; `nil` if one of them is tiny.
-  private func appearances(of image: Int) -> (classIndex: Int, object: [Double], rest: [Double])? {
+  private func appearances(of image: Int) -> Appearances? {
     let isIrrelevant = images.irrelevantPixels(of: image)
     let pixels = images.pixels(of: image, channels: images.format.channels)
     guard let object = properties(of: pixels, ignoring: isIrrelevant),

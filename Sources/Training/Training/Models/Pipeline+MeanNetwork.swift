@@ -29,8 +29,12 @@ extension Pipeline {
   /// Returns the first network, followed by the layers in which the others differ from it, and by sums of the logits.
   private static func sum(of members: [FittedNetwork]) throws -> (network: Network, parameters: Parameters) {
     let first = members[0]
-    var network = first.network
-    // The heatmaps stay those of the first network, whatever layers follow.
+    // Additive heads are summed cell by cell, so that the map is that of their mean.
+    let cellIndex =
+      members.allSatisfy { $0.network.cellLayerIndex == first.network.cellLayerIndex }
+      ? first.network.cellLayerIndex : nil
+    var network = cellIndex.map(first.network.prefix) ?? first.network
+    // Otherwise, the heatmaps stay those of the first network, whatever layers follow.
     network.attributionLayers = first.network.attributionLayers
     var weights = first.namedWeights
     var sum = network.layers.count - 1
@@ -38,7 +42,7 @@ extension Pipeline {
       let prefix = "model\(number + 1)."
       let parameters = member.parameters
       var indices: [Int] = []
-      for (index, layer) in member.network.layers.enumerated() {
+      for (index, layer) in member.network.layers.enumerated() where index <= cellIndex ?? .max {
         guard !member.sharesOutput(of: index, with: first) else {
           indices.append(index)
           continue
@@ -47,7 +51,13 @@ extension Pipeline {
         indices.append(try network.add(prefix + layer.name, layer.operation, inputs))
         weights += layer.parameterDeclarations.map { (prefix + $0.name, parameters[$0.name]) }
       }
-      sum = try network.add(prefix + "sum", Arithmetic.add, [sum, indices[indices.count - 1]])
+      let name = cellIndex == nil ? prefix + "sum" : "\(Network.cellLayer).sum\(number + 1)"
+      sum = try network.add(name, Arithmetic.add, [sum, indices[indices.count - 1]])
+    }
+    if cellIndex != nil, let bias = first.network.layers.last?.parameterDeclarations.first?.name {
+      try network.addMeanOfCells()
+      weights.removeAll { $0.name == bias }
+      weights.append((bias, members.dropFirst().reduce(first.parameters[bias]) { $0 + $1.parameters[bias] }))
     }
     return (network, Parameters(weights))
   }
@@ -64,13 +74,13 @@ extension FittedNetwork {
     var network = network
     var weights = namedWeights
     let classCount = network.classCount
-    if (network.layers.last?.operation as? Dense)?.hasBias != true {
+    if (network.layers.last?.operation as? Dense)?.hasBias != true, network.cellLayerIndex == nil {
       try network.add("calibration", Dense(classCount))
       let identity = (0..<classCount * classCount).map { Float($0.isMultiple(of: classCount + 1) ? 1 : 0) }
       weights.append(("calibration/kernel", Tensor([classCount, classCount], identity)))
       weights.append(("calibration/bias", Tensor(repeating: 0, [classCount])))
     }
-    // The last two weights are the kernel and the bias of the last layer.
+    // The last two weights are the kernel and the bias that compute the logits.
     let slope = Float(calibration.slope) * factor
     let intercepts = Tensor([classCount], calibration.intercepts.map { Float($0) * factor })
     weights[weights.count - 2].tensor = weights[weights.count - 2].tensor * slope

@@ -5,7 +5,7 @@ import Files
 /// of each combination of its lists of values.
 struct ArmFields {
   /// The fields of experiments that arms may set, too.
-  static let modelNames = ["model", "target_layers", "weights", "preprocessing", "augmentation"]
+  static let modelNames = ["model", "attention_window", "target_layers", "weights", "preprocessing", "augmentation"]
 
   /// In the order in which their values appear in the names of arms.
   static let sweepableNames = modelNames + Arm.fields.names

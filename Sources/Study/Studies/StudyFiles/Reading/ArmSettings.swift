@@ -14,9 +14,9 @@ extension Arm {
       "class_weights",
       """
       The weights of the classes in the classification loss: `none`, `balanced` (inversely proportional to the number \
-      of training images), or a number per class, such as `[1, 3]`. The default is `balanced` with `lbfgs`, and \
-      otherwise `none`. As in PyTorch, the loss is the weighted mean over each batch. Validation and test losses are \
-      not weighted.
+      of training images), or a number per class, such as `[1, 3]`. The default is `balanced` with `lbfgs` and with an \
+      additive head, and otherwise `none`. As in PyTorch, the loss is the weighted mean over each batch. Validation \
+      and test losses are not weighted.
       """
     ) { $0.classWeights = try ClassWeights($1) },
     Setting(
@@ -37,6 +37,14 @@ extension Arm {
       later ones. Other layers are frozen.
       """
     ) { $0.trainableLayers = try TrainableLayers($1) },
+    Setting(
+      "head",
+      """
+      `linear`, the network's own, or [`additive`](heatmap-losses.md#the-additive-head), whose logits are the mean of \
+      those of its cells, and whose map is the target layer. That is the default for a loss on heatmaps with a frozen \
+      network, unless `target_layers` is set.
+      """
+    ) { $0.head = try $1.choice(HeadKind.self) == .additive ? .additive : nil },
     Setting(
       "last_layer_init",
       """
@@ -72,7 +80,8 @@ extension Arm {
       """
       A number, or a search: `{sampler: random, low: 1e-4, high: 1e-2}` (log-uniform), `sobol` (evenly spaced) or \
       `bayesian` (learns from finished trials) with the same fields, or `{sampler: grid, values: [...]}`. The default \
-      is 1e-3 for random weights, 3e-4 for fine-tuning, and 2e-2 for the head of a pretrained network.
+      is 1e-3 for random weights, 3e-4 for fine-tuning, and 2e-2 for the head of a pretrained network, or 3e-3 if it \
+      is additive.
       """
     ) { $0.learningRate = try LearningRateSampler($1) },
     Setting(
@@ -164,7 +173,9 @@ extension Arm {
     sweep = armFields.sweep
     try fields.read(Self.settings, into: &self)
     try resolveRecommendation(for: experiment.source, isPretrained: isPretrained, at: field)
+    if fields["head"] == nil, isPretrained, experiment.targetLayers == nil, suitsAdditiveHead { head = .additive }
     setDefaults(except: fields, isPretrained: isPretrained, imageCount: experiment.images.training)
+    if let error = network.flatMap(additiveHeadError) { throw field.error("head: \(error)") }
     if let network { try chooseSolver(fields, in: experiment, backbone: network, isPretrained: isPretrained) }
     if refit == true, let obstacle = obstacleToRefitting(in: experiment, isPretrained: isPretrained) {
       throw field.error("`refit` \(obstacle)")
@@ -199,6 +210,14 @@ extension Arm {
       case .counterexamples, nil: break
       }
     }
+  }
+
+  /// Whether a loss on the default heatmaps is to change nothing but the head.
+  private var suitsAdditiveHead: Bool {
+    let losses = mitigations.filter(\.type.usesActivationMaps)
+    return trainableLayers == .head && optimizer != .lbfgs && !losses.isEmpty
+      && losses.allSatisfy(\.targetLayers.isEmpty)
+      && !mitigations.contains(where: \.replacesHead)
   }
 
   private mutating func readMitigations(_ field: StudyField) throws {
@@ -258,7 +277,10 @@ extension Arm {
       }
     let trainsPretrainedHead = isPretrained && trainableLayers == .head
     let defaults: (learningRate: Double, epochs: Int, batchSize: Int) =
-      if trainsPretrainedHead {
+      if trainsPretrainedHead, head == .additive {
+        // Chosen by the robust accuracy of validation images; see `heatmap-losses.md`.
+        (3e-3, epochCount(4_000, in: 4...20), 16)
+      } else if trainsPretrainedHead {
         // Chosen, like the weight decay below, on the features of eight datasets, listed in `pretrained.md`.
         (2e-2, epochCount(20_000, in: 20...60), 32)
       } else if isPretrained {
@@ -269,6 +291,7 @@ extension Arm {
     if fields["epochs"] == nil { epochs = defaults.epochs }
     if fields["batch_size"] == nil { batchSize = min(defaults.batchSize, max(imageCount / 4, 1)) }
     if lastLayerInit == nil, mitigations.contains(where: \.type.needsUniformLastLayer) { lastLayerInit = .uniform }
+    if fields["class_weights"] == nil, head == .additive, batchSize > 1 { classWeights = .balanced }
     let hasDefaultRate = fields["learning_rate"] == nil
     // A learning rate in the file is for Adam with a constant rate, unless the file sets them as well.
     if hasDefaultRate {

@@ -14,6 +14,20 @@ extension Experiment {
       """
     ) { _ = try ModelSetting($1) },
     Setting(
+      "attention_window",
+      """
+      For `dinov2_small`, the side in patches of the [windows](heatmap-losses.md#attention-windows) to which attention \
+      is confined, such as `4`, so that a cell sees 56 x 56 pixels; `none` by default.
+      """
+    ) { _ = try $1.attentionWindow() },
+    Setting(
+      "precision",
+      """
+      The [precision](pretrained.md#precision) of matrix products in the frozen layers of a transformer: `float32`, \
+      `bfloat16`, or `auto` (default), which is `bfloat16` if the CPU on which the study begins has instructions for it.
+      """
+    ) { $0.precision = try $1.choice(Precision.self) },
+    Setting(
       "target_layers",
       """
       The [layer](networks.md#target-layers) or list of layers whose class activation maps are used for losses and \
@@ -154,7 +168,9 @@ extension Experiment {
 
   private mutating func readArms(_ fields: StudyFields, directory: URL?) throws {
     let allFields = try ArmFields.all(of: fields)
-    let hasOwnModels = allFields.contains { ["model", "target_layers", "augmentation"].contains(where: $0.overrides) }
+    let hasOwnModels = allFields.contains {
+      ["model", "attention_window", "target_layers", "augmentation"].contains(where: $0.overrides)
+    }
     let hasOwnWeights = allFields.contains { ["model", "weights", "preprocessing"].contains(where: $0.overrides) }
     // Reading a model or its weights may take seconds.
     var variants: [[String?]: Variant] = [:]
@@ -169,10 +185,14 @@ extension Experiment {
     // The experiment's own model need not fit anything if the arms replace it.
     let commonFields = try hasOwnModels ? allFields[0].fields : ArmFields.firstCombination(of: fields)
     var common = try variant(of: commonFields).experiment
+    var canUseBFloat16 = false
     common.arms = try allFields.map { armFields in
       let variant = try variant(of: armFields.fields)
       let own = variant.experiment
       var arm = try Arm(armFields, in: own, network: variant.network, isPretrained: own.weights != nil)
+      if own.weights != nil, arm.trainableLayers != .all, variant.network?.gainsFromBFloat16 == true {
+        canUseBFloat16 = true
+      }
       // Not without a directory, so that stored studies remain readable.
       if let network = variant.network, directory != nil, let error = arm.ineffectiveMitigationError(in: network) {
         throw armFields.fields.mapping.error("mitigation: \(error)")
@@ -186,6 +206,7 @@ extension Experiment {
       }
       return arm
     }
+    if canUseBFloat16, (precision ?? .auto).usesBFloat16 { common.usesBFloat16 = true }
     // Arms that are compared learn from the same images.
     let canRefitAll = common.arms.allSatisfy { arm in
       arm.obstacleToRefitting(in: common.reduced(to: arm), isPretrained: common.weights(of: arm) != nil) == nil
@@ -250,6 +271,12 @@ extension Experiment {
     do {
       var weights: WeightsFile?
       if let field { (model, weights) = try ModelSetting(field).model(for: format, directory: directory) }
+      if let field = fields["attention_window"], let side = try field.attentionWindow() {
+        guard let windowed = model.withAttentionWindow(side) else {
+          throw field.error("applies to `model: dinov2_small`, found \(model.name); remove it")
+        }
+        model = windowed
+      }
       if case .file = model { return (nil, weights) }
       guard !format.classes.isEmpty else { return (nil, weights) }
       return (try model.network(for: format, layers: targetLayers ?? []), weights)
@@ -261,6 +288,12 @@ extension Experiment {
       throw (field ?? fields.mapping).error(
         "the model does not fit images of \(format.height) x \(format.width) pixels: \(error)\(advice)")
     }
+  }
+}
+
+extension StudyField {
+  fileprivate func attentionWindow() throws -> Int? {
+    try node.text == "none" ? nil : integer(in: 1...64)
   }
 }
 

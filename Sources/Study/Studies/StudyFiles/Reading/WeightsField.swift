@@ -35,11 +35,9 @@ extension WeightsFile {
     }
     guard let directory, let network else { return WeightsFile(path: name, digest: "") }
     let url = try Self.url(name, relativeTo: directory, field)
-    if case .named(let modelName) = model, let found = architecture(of: url),
-      found != Architecture(named: modelName)?.timmName
-    {
+    if let own = model.architecture, let found = architecture(of: url), found != own.timmName {
       // Related architectures have weights of the same names and shapes, but compute something else.
-      let problem = "these are weights of \(found), and the model is \(modelName)"
+      let problem = "these are weights of \(found), and the model is \(own.name)"
       if let other = Architecture.all.first(where: { $0.timmName == found }) {
         throw field.error("\(problem); set `model: \(other.name)`")
       }

@@ -1,0 +1,38 @@
+import Images
+import Randomness
+
+/// Plants a shortcut in a dataset: a letter in the upper left corner of the training and validation images of one
+/// class, and of the test images of all others.
+struct LetterStamper {
+  let classIndex: Int
+  let pixels: StoredPixels
+  let draft: DatasetDraft
+  let seed: UInt64
+
+  /// Returns the versions of an image. In a cross-validation, it needs one to learn from and one to be tested on.
+  func versions(of sample: Sample, uses: ImageUses) throws -> [(sample: Sample, uses: ImageUses)] {
+    let needed = sample.fold == nil ? sample.split.map(ImageUses.init) ?? .all : .all
+    return try [[.training, .validation], .test].compactMap { (purpose: ImageUses) in
+      guard !needed.isDisjoint(with: purpose) else { return nil }
+      let hasLetter = (sample.classIndex == classIndex) != (purpose == .test)
+      return (hasLetter ? try stamped(sample) : sample, sample.fold == nil ? uses : uses.intersection(purpose))
+    }
+  }
+
+  private func stamped(_ sample: Sample) throws -> Sample {
+    let format = pixels.format
+    let dot = max(min(format.size.rows, format.size.columns) / 56, 1)
+    let stamp = Stamp("R", dot: dot)
+    var random = RandomGenerator(seed: RandomGenerator.derive(seed, "stamp", sample.name))
+    let rectangle = stamp.rectangle(top: random.uniform(below: 2 * dot), left: random.uniform(below: 2 * dot))
+    // A 16-bit level of black or white is the same byte twice, so that each byte is painted like a channel.
+    var bytes = Intensities.uint8(Array(pixels.file.dropFirst(sample.pixelPosition).prefix(pixels.bytesPerImage)))
+    bytes.paint(
+      rectangle, start: 0, width: format.size.columns, channels: format.channels * format.bits / 8,
+      pattern: stamp.pixels)
+    guard case .uint8(let painted) = bytes else { return sample }
+    var sample = sample
+    sample.pixelPosition = try painted.withUnsafeBytes { try draft.add($0) }
+    return sample
+  }
+}

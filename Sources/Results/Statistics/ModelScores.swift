@@ -1,0 +1,79 @@
+/// The results of an arm's models, and how the models were tested.
+package struct ModelScores: Sendable {
+  /// By replicate, with an influence per patient. Without influences, only the scatter of the models is known.
+  package var byReplicate: [Int: LinearizedMetric]
+
+  /// In a cross-validation, replicate k is tested on fold k modulo this number; `nil` for a single split.
+  package var foldCount: Int?
+
+  /// The number of independent patients, or images, on which any of the models was tested.
+  package var patientCount: Int
+
+  /// The most independent observations that the metric can be worth, such as the number of positives for a
+  /// sensitivity; `nil` if every patient counts.
+  package var maxEffectiveCount: Int?
+
+  /// Whether all models that learn from the same images are identical, so that replicates add nothing.
+  package var areDeterministic = false
+
+  /// Whether the patients are those of an external test set, from whom no model has learned.
+  package var isExternal = false
+
+  /// The values that the metric can have.
+  package var range = 0.0...1.0
+
+  package init(byReplicate: [Int: LinearizedMetric], foldCount: Int?, patientCount: Int) {
+    self.byReplicate = byReplicate
+    self.foldCount = foldCount
+    self.patientCount = patientCount
+  }
+
+  /// The number of patients that limits the precision.
+  var effectiveCount: Int { min(maxEffectiveCount ?? patientCount, patientCount) }
+
+  /// The mean of each fold, so that repeating a fold does not make it count twice, or else the replicates.
+  var units: [Int: LinearizedMetric] {
+    let replicates = byReplicate.sorted { $0.key < $1.key }
+    return Dictionary(grouping: replicates) { $0.key % (foldCount ?? .max) }
+      .compactMapValues { LinearizedMetric.mean($0.map(\.value)) }
+  }
+
+  /// Returns the mean of the models, with its 95 % interval over the patients: what these models would reach on other
+  /// patients like them. The interval is Wilson's for the effective number of patients (Korn and Graubard, Survey
+  /// Methodology 24, 1998), or a t interval unless the metric is a fraction. Returns `nil` without models.
+  package func mean() -> Estimate? {
+    guard let mean = LinearizedMetric.mean(units.sortedValues) else { return nil }
+    guard patientCount > 1, !mean.influences.isEmpty else { return Estimate(value: mean.value) }
+    let value = mean.value
+    let variance = mean.variance(patientCount: patientCount)
+    let t = studentTQuantile(upperTail: 0.025, degreesOfFreedom: min(max(effectiveCount - 1, 3), maxDegreesOfFreedom))
+    var center = value
+    var halfWidth = t * variance.squareRoot()
+    if range == 0...1 {
+      let binomialVariance = max(value * (1 - value), 0)
+      let estimated = binomialVariance > 0 && variance > 0 ? binomialVariance / variance : Double(patientCount)
+      let count = min(estimated, Double(max(maxEffectiveCount ?? .max, 1)))
+      let shrinkage = 1 / (1 + t * t / count)
+      center = (value + t * t / (2 * count)) * shrinkage
+      halfWidth = t * (binomialVariance / count + t * t / (4 * count * count)).squareRoot() * shrinkage
+    }
+    // At the ends of the range, rounding could exclude the estimate.
+    let lower = min(max(center - halfWidth, range.lowerBound), value)
+    let upper = max(min(center + halfWidth, range.upperBound), value)
+    return Estimate(value: value, interval: ConfidenceInterval(lower: lower, upper: upper, confidence: 0.95))
+  }
+}
+
+extension LinearizedMetric {
+  /// The variance over samples of other patients, if there is an influence per patient.
+  func variance(patientCount: Int) -> Double {
+    influences.reduce(0) { $0 + $1 * $1 } * Double(patientCount) / Double(patientCount - 1)
+  }
+}
+
+extension [Int: LinearizedMetric] {
+  var sortedValues: [LinearizedMetric] { sorted { $0.key < $1.key }.map(\.value) }
+}
+
+/// With more, the t distribution hardly changes, and takes longer to compute.
+let maxDegreesOfFreedom = 200

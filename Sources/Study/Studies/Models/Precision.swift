@@ -1,0 +1,12 @@
+import Kernels
+
+/// The precision of the operands of matrix products in frozen layers.
+package enum Precision: String, Codable, Sendable, CaseIterable {
+  case auto, float32, bfloat16
+
+  /// For a study that begins on this machine.
+  var usesBFloat16: Bool { self == .bfloat16 || (self == .auto && Self.hasBFloat16Instructions) }
+
+  /// Asks the kernel, since oneDNN's answer would keep this process from pinning an instruction set later.
+  private static var hasBFloat16Instructions: Bool { InstructionSet.widest == .avx512 && Processor.hasBFloat16 }
+}

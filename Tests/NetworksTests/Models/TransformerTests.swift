@@ -1,0 +1,62 @@
+import Autodiff
+import Kernels
+import Networks
+import TestKit
+import Testing
+
+/// Variants of DINOv2. `ModelExchangeTests` compare its features with those of timm.
+@Suite struct TransformerTests {
+  /// With 5 x 6 patches.
+  private static func network(window: Int? = nil) throws -> Network {
+    let architecture = try #require(Architecture(named: "dinov2_small"))
+    return try (window.flatMap(architecture.withAttentionWindow) ?? architecture)
+      .network(imageHeight: 70, imageWidth: 84, imageChannels: 3, classCount: 2)
+  }
+
+  private static let images = TensorRecipe([3, 70, 84, 3], seed: 1).tensor
+
+  private static func cells(_ network: Network, _ parameters: Parameters, _ images: Tensor) throws -> [Float] {
+    network.output(of: try #require(network.index(ofLayer: "patches")), images, parameters).array
+  }
+
+  @Test func `cell depends only on the pixels of its window`() throws {
+    let network = try Self.network(window: 4)
+    let parameters = network.initialParameters(seed: 1)
+    let pixels = Array(Self.images.array.prefix(70 * 84 * 3))
+    // All but the upper left window.
+    let changed = pixels.enumerated().map { index, value in index / 3 / 84 < 56 && index / 3 % 84 < 56 ? value : -value
+    }
+    let maps = try [pixels, changed].map { try Self.cells(network, parameters, Tensor([1, 70, 84, 3], $0)) }
+    for cell in 0..<30 {
+      let range = 384 * cell..<384 * (cell + 1)
+      #expect((maps[0][range] == maps[1][range]) == (cell / 6 < 4 && cell % 6 < 4), "cell \(cell)")
+    }
+    #expect(network.mapGeometry(ofLayer: "patches")?.rows.receptiveField == 56)
+    #expect(try network.identity != Self.network().identity && network.attention == nil)
+  }
+
+  @Test func `features in bfloat16 are near those in Float32, and do not depend on the batch`() throws {
+    var network = try Self.network()
+    let parameters = network.initialParameters(seed: 1)
+    let exact = try Self.cells(network, parameters, Self.images)
+    #expect(network.gainsFromBFloat16)
+    network.bfloat16LayerCount = network.featureLayerIndex + 1
+    let rounded = try Self.cells(network, parameters, Self.images)
+    #expect((1e-4..<0.1).contains(relativeError(rounded, exact.map(Double.init))))
+    guard BFloat16Product.isFast else { return }
+    #expect(try Self.cells(network, parameters, Self.images.sliced(2..<3, axis: 0)) == Array(rounded.suffix(30 * 384)))
+  }
+
+  @Test(.enabled(if: BFloat16Product.isSupported, "requires AVX-512"), arguments: [(false, 1), (false, 3), (true, 3)])
+  func `products of oneDNN equal those of rounded numbers`(isTransposed: Bool, rightCount: Int) {
+    let a = TensorRecipe([3, 17, 33], seed: 1, scale: 1.3).tensor
+    let b = TensorRecipe(isTransposed ? [rightCount, 21, 33] : [rightCount, 33, 21], seed: 2, scale: 0.7).tensor
+    let found = BFloat16Product.multiply(
+      a.buffer, b.buffer, isTransposed: isTransposed, batch: 3, rows: 17, columns: 21, inner: 33)
+    let all = Tensor(
+      Shape([3] + b.shape.sizes.dropFirst()), Array(repeatElement(b.array, count: 3 / rightCount).joined()))
+    let expected = matrixProduct(a.roundedToBFloat16, all.roundedToBFloat16, transposesRight: isTransposed)
+    #expect(relativeError(found.array, expected.array.map(Double.init)) < 1e-5)
+    #expect(a.roundedToBFloat16.array.allSatisfy { $0.bitPattern & 0xFFFF == 0 })
+  }
+}

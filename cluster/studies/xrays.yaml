@@ -1,0 +1,31 @@
+# A heatmap loss against a shortcut in real chest X-rays (Shenzhen; Jaeger et al., 2014), with masks of the lungs. The shortcut is planted: a letter on
+# the training images of patients with tuberculosis, and on the test images of the healthy.
+#
+# To get the images into the folder `shenzhen` beside this file:
+#
+#     python3 scripts/bench-peers/mitigations.py --prepare --only shenzhen --directory cluster/studies
+name: xrays
+question: Does a heatmap loss keep a classifier of X-rays from reading a planted letter?
+seed: 1
+
+model: dinov2_small
+weights: facebook/dinov2-small
+trainable_layers: head
+trials_per_arm: 5
+evaluation: {methods: [hirescam], robustness: false}
+
+experiments:
+  - name: letter
+    data: {table: shenzhen/images.csv, size: [224, 224], split: {folds: 5}, stamp: tuberculosis}
+    arms:
+      - {name: baseline}
+      - {name: paper, mitigation: paper}
+      - {name: contrastive, mitigation: contrastive}
+      - {name: paper_windows, mitigation: paper, attention_window: 4}
+      - {name: contrastive_windows, mitigation: contrastive, attention_window: 4}
+      - {name: recommended, mitigation: recommended}
+  # What a cure can reach.
+  - name: clean
+    data: {table: shenzhen/images.csv, size: [224, 224], split: {folds: 5}}
+    arms:
+      - {name: baseline}
