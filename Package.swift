@@ -65,8 +65,8 @@ let images = group(
   [
     .target(name: "Images", dependencies: ["CImageFormats", "CNIfTI", "CZlib", "Files", "Processes", "Randomness"]),
     .target(
-      name: "DatasetSources", dependencies: ["CExpat", "Documents", "Files", "Images"], swiftSettings: fastBuildSettings
-    ),
+      name: "DatasetSources", dependencies: ["CExpat", "Documents", "Files", "Images", "Parallelism", "Processes"],
+      swiftSettings: fastBuildSettings),
     .target(
       name: "Datasets",
       dependencies: [

@@ -4,6 +4,8 @@
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
+#include <limits>
+#include <memory>
 #include <new>
 #include <sstream>
 #include <string>
@@ -23,6 +25,7 @@
 #include <gdcmImageReader.h>
 #include <gdcmTrace.h>
 
+#include "elements.h"
 #include "image_formats.h"
 
 /*
@@ -30,31 +33,31 @@
  *
  *   heatsweep-dicom MAX_SAMPLES
  *
- * Reads paths from standard input, each followed by a zero byte. Answers each on standard output by a
- * `heatsweep_image`, followed by the samples unless their address is NULL. Ends when standard input is closed, or with
- * exit code 1 when a file makes GDCM crash.
+ * Reads requests from standard input: `P` for pixels or `E` for elements only, a path, and a zero byte. Answers each on
+ * standard output by a `heatsweep_image`, the samples unless their address is NULL, and `elements_as_json` after its
+ * length in 64 bits, which is 0 if the file cannot be parsed. Gray values are as stored: heatsweep rescales them. Ends
+ * when standard input is closed, or with exit code 1 when a file makes GDCM crash.
  */
 
 namespace {
 
-/* Reads the first number of an element of group 0028. Returns false if there is none. */
-bool read_number(const gdcm::DataSet &dataset, uint16_t element, double &number) {
-  const gdcm::Tag tag(0x0028, element);
-  const gdcm::ByteValue *bytes = dataset.FindDataElement(tag) ? dataset.GetDataElement(tag).GetByteValue() : nullptr;
-  if (!bytes || bytes->GetLength() == 0) return false;
-  /* Several numbers are separated by backslashes. */
-  std::istringstream text(std::string(bytes->GetPointer(), bytes->GetLength()));
-  double found;
-  if (!(text >> found) || !std::isfinite(found)) return false;
-  number = found;
-  return true;
+/* The bytes of an element; NULL if there are none. */
+const gdcm::ByteValue *find_bytes(const gdcm::DataSet &dataset, const gdcm::Tag &tag) {
+  return dataset.FindDataElement(tag) ? dataset.GetDataElement(tag).GetByteValue() : nullptr;
+}
+
+/* An element of group 0028 that has 16 bits; 0 if there is none. */
+uint16_t read_word(const gdcm::DataSet &dataset, uint16_t element) {
+  const gdcm::ByteValue *bytes = find_bytes(dataset, gdcm::Tag(0x0028, element));
+  uint16_t word = 0;
+  if (bytes && bytes->GetLength() >= sizeof word) std::memcpy(&word, bytes->GetPointer(), sizeof word);
+  return word;
 }
 
 /* Copies an element's text, without the spaces that fill it up, behind what `text` contains. */
 template <size_t size>
 void read_text(const gdcm::DataSet &dataset, uint16_t group, uint16_t element, char (&text)[size]) {
-  const gdcm::Tag tag(group, element);
-  const gdcm::ByteValue *bytes = dataset.FindDataElement(tag) ? dataset.GetDataElement(tag).GetByteValue() : nullptr;
+  const gdcm::ByteValue *bytes = find_bytes(dataset, gdcm::Tag(group, element));
   if (!bytes) return;
   std::string value(bytes->GetPointer(), bytes->GetLength());
   value = value.substr(0, value.find('\0'));
@@ -63,49 +66,21 @@ void read_text(const gdcm::DataSet &dataset, uint16_t group, uint16_t element, c
   std::snprintf(text + length, size - length, length > 0 && !value.empty() ? " %s" : "%s", value.c_str());
 }
 
-/* A lookup table: inputs up to `first` have the first entry. */
-struct lookup_table {
-  double first = 0;
-  std::vector<uint16_t> entries;
-};
-
-/* Reads the first item of Modality LUT Sequence (0028,3000) or VOI LUT Sequence (0028,3010). */
-bool read_table(const gdcm::DataSet &dataset, uint16_t element, bool is_signed, lookup_table &table) {
-  const gdcm::Tag tag(0x0028, element), descriptor_tag(0x0028, 0x3002), data_tag(0x0028, 0x3006);
-  gdcm::SmartPointer<gdcm::SequenceOfItems> items = dataset.GetDataElement(tag).GetValueAsSQ();
-  if (!items || items->GetNumberOfItems() == 0) return false;
-  const gdcm::DataSet &item = items->GetItem(1).GetNestedDataSet();
-  if (!item.FindDataElement(descriptor_tag) || !item.FindDataElement(data_tag)) return false;
-  const gdcm::ByteValue *descriptor = item.GetDataElement(descriptor_tag).GetByteValue();
-  const gdcm::ByteValue *data = item.GetDataElement(data_tag).GetByteValue();
-  if (!descriptor || !data || descriptor->GetLength() < 6) return false;
-  /* The number of entries, the first input and the bits per entry. */
-  uint16_t values[3];
-  std::memcpy(values, descriptor->GetPointer(), sizeof values);
-  size_t count = values[0] == 0 ? 65536 : values[0];
-  if (data->GetLength() < 2 * count) return false;
-  table.first = is_signed ? (double)(int16_t)values[1] : values[1];
-  table.entries.resize(count);
-  std::memcpy(table.entries.data(), data->GetPointer(), 2 * count);
-  return true;
-}
-
 /*
  * Whether the file ends within the pixel data. GDCM replaces what is missing by zeros.
  * Big-endian and deflated datasets are not checked.
  */
-bool is_truncated(const std::string &file, const gdcm::Image &image) {
+bool is_truncated(const std::string &file, const gdcm::TransferSyntax &syntax, const gdcm::DataElement &pixels) {
   const char *const bytes = file.data();
   const size_t count = file.size();
-  const gdcm::TransferSyntax &syntax = image.GetTransferSyntax();
   if (syntax == gdcm::TransferSyntax::DeflatedExplicitVRLittleEndian || syntax.GetSwapCode() == gdcm::SwapCode::BigEndian) return false;
-  const uint8_t tag[] = {0xE0, 0x7F, 0x10, 0x00}, end_of_sequence[] = {0xFE, 0xFF, 0xDD, 0xE0};
+  const uint8_t tag[] = {0xE0, 0x7F, (uint8_t)pixels.GetTag().GetElement(), 0x00}, end_of_sequence[] = {0xFE, 0xFF, 0xDD, 0xE0};
   auto number = [&](size_t position) {
     uint32_t value;
     std::memcpy(&value, bytes + position, sizeof value);
     return value;
   };
-  const uint32_t length = image.GetDataElement().GetVL();
+  const uint32_t length = pixels.GetVL();
   for (size_t start = 0; start + 12 <= count; start++) {
     if (std::memcmp(bytes + start, tag, sizeof tag) != 0) continue;
     /* The length is at byte 4, or at byte 8 if the tag is followed by the type and two zeros. */
@@ -150,7 +125,7 @@ bool decode(const gdcm::Image &image, stored_samples &samples) {
 
 /* Converts samples to numbers. Bits above those stored are cleared, since they can contain overlays. */
 template <typename Stored>
-void convert(const stored_samples &from, float *to, size_t count, double slope, double intercept) {
+void convert(const stored_samples &from, float *to, size_t count) {
   const unsigned int unused = 8 * sizeof(Stored) - from.format.GetBitsStored();
   const bool is_signed = from.format.GetPixelRepresentation() == 1;
   for (size_t index = 0; index < count; index++) {
@@ -159,7 +134,7 @@ void convert(const stored_samples &from, float *to, size_t count, double slope, 
     /* Shifting back extends the sign. */
     stored = (Stored)(stored << unused);
     double value = is_signed ? (double)((std::make_signed_t<Stored>)stored >> unused) : (double)(stored >> unused);
-    to[index] = (float)(value * slope + intercept);
+    to[index] = (float)value;
   }
 }
 
@@ -180,53 +155,57 @@ bool is_ybr(const gdcm::Image &image) {
   return colors == gdcm::PhotometricInterpretation::YBR_FULL || colors == gdcm::PhotometricInterpretation::YBR_FULL_422;
 }
 
-int read_color(const gdcm::Image &image, size_t max_samples, heatsweep_image *result) {
-  result->channels = 3;
-  result->type = HEATSWEEP_UINT8;
-  if (!heatsweep_image_allocate(result, max_samples)) return 0;
-  stored_samples stored;
-  if (!decode(image, stored)) return heatsweep_image_fail(result, "its pixels cannot be decoded");
+/* Joins the colors of each pixel, and scales them to the range of their type. */
+template <typename Sample>
+void convert_colors(const gdcm::Image &image, const stored_samples &stored, heatsweep_image *result) {
   const size_t pixels = (size_t)result->width * result->height;
-  if (stored.format.GetBitsAllocated() != 8 || stored.bytes.size() < 3 * pixels * result->frames) {
-    return heatsweep_image_fail(result, "expected colors of 8 bits, found %d bits", stored.format.GetBitsAllocated());
-  }
   const bool converts = is_ybr(image);
   /* GDCM joins the colors of compressed images, whatever the tag says. */
   const bool is_planar = image.GetPlanarConfiguration() == 1 && !image.GetTransferSyntax().IsEncapsulated();
   const size_t step = is_planar ? 1 : 3, distance = is_planar ? pixels : 1;
-  uint8_t *to = (uint8_t *)result->samples;
+  const unsigned int bits = stored.format.GetBitsStored();
+  const uint32_t stored_white = (1u << bits) - 1, white = std::numeric_limits<Sample>::max();
+  Sample *to = (Sample *)result->samples;
   for (size_t frame = 0; frame < result->frames; frame++) {
-    const uint8_t *from = (const uint8_t *)stored.bytes.data() + 3 * pixels * frame;
+    const Sample *from = (const Sample *)stored.bytes.data() + 3 * pixels * frame;
     for (size_t pixel = 0; pixel < pixels; pixel++, from += step, to += 3) {
-      const uint8_t color[3] = {from[0], from[distance], from[2 * distance]};
+      const Sample color[3] = {from[0], from[distance], from[2 * distance]};
       if (converts) {
-        gdcm::ImageChangePhotometricInterpretation::YBR2RGB(to, color);
+        gdcm::ImageChangePhotometricInterpretation::YBR2RGB(to, color, bits);
       } else {
         std::memcpy(to, color, sizeof color);
       }
+      if (stored_white == white) continue;
+      for (int channel = 0; channel < 3; channel++) {
+        to[channel] = (Sample)(((to[channel] & stored_white) * white + stored_white / 2) / stored_white);
+      }
     }
+  }
+}
+
+int read_color(const gdcm::Image &image, size_t max_samples, heatsweep_image *result) {
+  const int bits = image.GetPixelFormat().GetBitsAllocated();
+  if (bits != 8 && bits != 16) return heatsweep_image_fail(result, "expected colors of 8 or 16 bits, found %d bits", bits);
+  /* GDCM mixes up their bytes. */
+  if (bits == 16 && image.GetTransferSyntax() == gdcm::TransferSyntax::RLELossless) {
+    return heatsweep_image_fail(result, "expected colors of 8 bits in run lengths, found 16 bits");
+  }
+  result->channels = 3;
+  result->type = bits == 8 ? HEATSWEEP_UINT8 : HEATSWEEP_UINT16;
+  if (!heatsweep_image_allocate(result, max_samples)) return 0;
+  stored_samples stored;
+  if (!decode(image, stored) || stored.format.GetBitsAllocated() != bits || stored.bytes.size() < heatsweep_image_size(result)) {
+    return heatsweep_image_fail(result, "its pixels cannot be decoded");
+  }
+  if (bits == 8) {
+    convert_colors<uint8_t>(image, stored, result);
+  } else {
+    convert_colors<uint16_t>(image, stored, result);
   }
   return 1;
 }
 
-/* Reads the intensities that are displayed as black and white, by the linear function of DICOM PS3.3, C.11.2.1.2. */
-void read_window(const gdcm::DataSet &dataset, bool is_signed, heatsweep_image *result) {
-  double center, width;
-  lookup_table table;
-  if (read_number(dataset, 0x1050, center) && read_number(dataset, 0x1051, width) && width >= 1) {
-    result->black = center - 0.5 - (width - 1) / 2;
-    result->white = center - 0.5 + (width - 1) / 2;
-  } else if (dataset.FindDataElement(gdcm::Tag(0x0028, 0x3010)) && read_table(dataset, 0x3010, is_signed, table)) {
-    /* The range of a table is approximated by a linear function. */
-    result->black = table.first;
-    result->white = table.first + (double)table.entries.size() - 1;
-  } else {
-    return;
-  }
-  result->has_window = 1;
-}
-
-int read_gray(const gdcm::Image &image, const gdcm::DataSet &dataset, size_t max_samples, heatsweep_image *result) {
+int read_gray(const gdcm::Image &image, size_t max_samples, heatsweep_image *result) {
   result->channels = 1;
   result->type = HEATSWEEP_FLOAT;
   if (!heatsweep_image_allocate(result, max_samples)) return 0;
@@ -235,59 +214,60 @@ int read_gray(const gdcm::Image &image, const gdcm::DataSet &dataset, size_t max
   const size_t pixels = (size_t)result->width * result->height * result->frames;
   const int bits = stored.format.GetBitsAllocated();
   if (stored.bytes.size() < pixels * bits / 8) return heatsweep_image_fail(result, "its pixels cannot be decoded");
-  const bool is_signed = stored.format.GetPixelRepresentation() == 1;
-
-  lookup_table table;
-  const bool has_table = dataset.FindDataElement(gdcm::Tag(0x0028, 0x3000));
-  if (has_table && !read_table(dataset, 0x3000, is_signed, table)) return heatsweep_image_fail(result, "its lookup table is invalid");
-  /* GDCM also finds slope and intercept in functional groups, but ignores them for some kinds of images. */
-  double slope = image.GetSlope(), intercept = image.GetIntercept();
-  read_number(dataset, 0x1053, slope);
-  read_number(dataset, 0x1052, intercept);
-  if (has_table || slope == 0) slope = 1;
-  if (has_table) intercept = 0;
   float *samples = (float *)result->samples;
   switch (bits) {
-    case 8: convert<uint8_t>(stored, samples, pixels, slope, intercept); break;
-    case 16: convert<uint16_t>(stored, samples, pixels, slope, intercept); break;
-    case 32: convert<uint32_t>(stored, samples, pixels, slope, intercept); break;
+    case 8: convert<uint8_t>(stored, samples, pixels); return 1;
+    case 16: convert<uint16_t>(stored, samples, pixels); return 1;
+    case 32: convert<uint32_t>(stored, samples, pixels); return 1;
     default: return heatsweep_image_fail(result, "expected 8, 16 or 32 bits per pixel, found %d", bits);
   }
-  /* The sum of the smallest and the largest possible value. */
-  double sum = ((double)stored.format.GetMin() + (double)stored.format.GetMax()) * slope + 2 * intercept;
-  if (has_table) {
-    for (size_t pixel = 0; pixel < pixels; pixel++) {
-      double index = std::clamp((double)samples[pixel] - table.first, 0.0, (double)table.entries.size() - 1);
-      samples[pixel] = table.entries[(size_t)index];
-    }
-    sum = *std::max_element(table.entries.begin(), table.entries.end());
+}
+
+/* Reads single bits, as in segmentations, or floating-point numbers. GDCM's reader of images supports neither. */
+int read_plain(const std::string &file, const gdcm::File &parsed, const gdcm::Tag &tag, size_t max_samples, heatsweep_image *result) {
+  const gdcm::DataSet &dataset = parsed.GetDataSet();
+  const gdcm::ByteValue *bytes = find_bytes(dataset, tag);
+  if (!bytes) return heatsweep_image_fail(result, "expected uncompressed pixels, since they have a single bit");
+  if (is_truncated(file, parsed.GetHeader().GetDataSetTransferSyntax(), dataset.GetDataElement(tag))) {
+    return heatsweep_image_fail(result, "the file ends too early");
   }
-  read_window(dataset, is_signed, result);
-  if (image.GetPhotometricInterpretation() == gdcm::PhotometricInterpretation::MONOCHROME1) {
-    /* The smallest value is displayed as white. Values are mirrored within their possible range. */
-    for (size_t pixel = 0; pixel < pixels; pixel++) samples[pixel] = (float)(sum - samples[pixel]);
-    double black = result->black;
-    result->black = sum - result->white;
-    result->white = sum - black;
+  char frames[16] = {};
+  read_text(dataset, 0x0028, 0x0008, frames);
+  result->frames = std::max(std::atoi(frames), 1);
+  result->height = result->full_height = read_word(dataset, 0x0010);
+  result->width = result->full_width = read_word(dataset, 0x0011);
+  result->channels = 1;
+  result->type = HEATSWEEP_FLOAT;
+  if (!heatsweep_image_allocate(result, max_samples)) return 0;
+  const size_t count = (size_t)result->width * result->height * result->frames;
+  const size_t bits = tag.GetElement() == 0x0008 ? 32 : tag.GetElement() == 0x0009 ? 64 : 1;
+  if (bytes->GetLength() < (count * bits + 7) / 8) return heatsweep_image_fail(result, "its pixel data are shorter than the image");
+  const char *from = bytes->GetPointer();
+  float *samples = (float *)result->samples;
+  for (size_t index = 0; index < count; index++) {
+    if (bits == 1) {
+      /* Neither rows nor frames begin with a new byte. */
+      samples[index] = (from[index / 8] >> (index % 8)) & 1;
+    } else if (bits == 32) {
+      std::memcpy(samples + index, from + 4 * index, sizeof(float));
+    } else {
+      double value;
+      std::memcpy(&value, from + 8 * index, sizeof value);
+      samples[index] = (float)value;
+    }
   }
   return 1;
 }
 
-int read_file(const char *path, size_t max_samples, heatsweep_image *result) {
-  std::stringstream file;
-  file << std::ifstream(path, std::ios::binary).rdbuf();
+int read_pixels(const std::string &file, size_t max_samples, heatsweep_image *result) {
+  std::istringstream stream(file);
   gdcm::ImageReader reader;
-  reader.SetStream(file);
+  reader.SetStream(stream);
   if (!reader.Read()) return heatsweep_image_fail(result, "it contains no image that can be decoded");
   const gdcm::Image &image = reader.GetImage();
   result->frames = image.GetNumberOfDimensions() > 2 ? std::max(image.GetDimension(2), 1u) : 1;
-  if (is_truncated(file.str(), image)) return heatsweep_image_fail(result, "the file ends too early");
+  if (is_truncated(file, image.GetTransferSyntax(), image.GetDataElement())) return heatsweep_image_fail(result, "the file ends too early");
   if (is_incomplete(image)) return heatsweep_image_fail(result, "its pixel data are shorter than the image");
-  const gdcm::DataSet &dataset = reader.GetFile().GetDataSet();
-  read_text(dataset, 0x0010, 0x0020, result->patient);
-  read_text(dataset, 0x0020, 0x000D, result->study);
-  for (uint16_t element : {0x0070, 0x1090}) read_text(dataset, 0x0008, element, result->device);
-  read_text(dataset, 0x0008, 0x0020, result->date);
   result->width = result->full_width = image.GetDimension(0);
   result->height = result->full_height = image.GetDimension(1);
   if (image.GetPhotometricInterpretation() == gdcm::PhotometricInterpretation::PALETTE_COLOR) {
@@ -297,18 +277,90 @@ int read_file(const char *path, size_t max_samples, heatsweep_image *result) {
     return read_color(static_cast<const gdcm::Image &>(apply.GetOutput()), max_samples, result);
   }
   if (image.GetPixelFormat().GetSamplesPerPixel() == 3) return read_color(image, max_samples, result);
-  return read_gray(image, dataset, max_samples, result);
+  return read_gray(image, max_samples, result);
 }
 
-/*
- * Gray values are rescaled to the file's unit, such as Hounsfield units, and inverted if the file displays the smallest
- * value as white. After an error, `samples` is NULL, and `message` describes the error.
- */
-void read_image(const char *path, size_t max_samples, heatsweep_image *image) {
+/* Overwrites a text of a file by one of the same length, wherever it occurs. Returns whether it does. */
+bool overwrite(std::string &file, const std::string &text, const std::string &replacement) {
+  bool occurs = false;
+  for (size_t start = file.find(text); start != std::string::npos; start = file.find(text, start + text.size())) {
+    file.replace(start, text.size(), replacement);
+    occurs = true;
+  }
+  return occurs;
+}
+
+/* Replaces gray values by the colors of a palette (DICOM PS3.3, C.7.6.3.1.5), in 8 bits. */
+int apply_palette(const gdcm::DataSet &dataset, size_t max_samples, heatsweep_image *result) {
+  if (result->channels != 1) return heatsweep_image_fail(result, "its palette cannot be applied");
+  const std::unique_ptr<float, decltype(&free)> indices((float *)result->samples, free);
+  result->samples = nullptr;
+  result->channels = 3;
+  result->type = HEATSWEEP_UINT8;
+  if (!heatsweep_image_allocate(result, max_samples)) return 0;
+  for (uint16_t channel = 0; channel < 3; channel++) {
+    const gdcm::ByteValue *descriptor = find_bytes(dataset, gdcm::Tag(0x0028, 0x1101 + channel));
+    const gdcm::ByteValue *data = find_bytes(dataset, gdcm::Tag(0x0028, 0x1201 + channel));
+    /* The number of entries, the first index and the bits per entry. */
+    uint16_t values[3] = {};
+    if (descriptor && descriptor->GetLength() >= sizeof values) std::memcpy(values, descriptor->GetPointer(), sizeof values);
+    const size_t count = values[0] == 0 ? 65536 : values[0];
+    if (values[2] == 0 || !data || data->GetLength() < count) return heatsweep_image_fail(result, "its palette cannot be applied");
+    /* Entries of 8 bits may take a word each. */
+    const size_t size = data->GetLength() >= 2 * count ? 2 : 1;
+    std::vector<uint16_t> entries(count);
+    for (size_t entry = 0; entry < count; entry++) std::memcpy(&entries[entry], data->GetPointer() + size * entry, size);
+    const bool has_words = size == 2 && (values[2] > 8 || *std::max_element(entries.begin(), entries.end()) > 255);
+    const float first = read_word(dataset, 0x0103) == 1 ? (int16_t)values[1] : values[1];
+    for (size_t pixel = 0; 3 * pixel < heatsweep_image_size(result); pixel++) {
+      const uint16_t entry = entries[(size_t)std::clamp(indices.get()[pixel] - first, 0.0f, (float)(count - 1))];
+      ((uint8_t *)result->samples)[3 * pixel + channel] = (uint8_t)(has_words ? (entry + 128) / 257 : entry);
+    }
+  }
+  return 1;
+}
+
+int read_file(const char *path, bool needs_pixels, size_t max_samples, heatsweep_image *result, std::string &elements) {
+  const gdcm::Tag pixel_tag(0x7FE0, 0x0010);
+  gdcm::Reader reader;
+  if (!needs_pixels) {
+    reader.SetFileName(path);
+    if (reader.ReadUpToTag(pixel_tag, {pixel_tag})) elements = elements_as_json(reader.GetFile().GetDataSet());
+    return 1;
+  }
+  std::stringstream stream;
+  stream << std::ifstream(path, std::ios::binary).rdbuf();
+  reader.SetStream(stream);
+  if (!reader.Read()) return heatsweep_image_fail(result, "it contains no image that can be decoded");
+  const gdcm::DataSet &dataset = reader.GetFile().GetDataSet();
+  elements = elements_as_json(dataset);
+  read_text(dataset, 0x0010, 0x0020, result->patient);
+  read_text(dataset, 0x0020, 0x000D, result->study);
+  for (uint16_t element : {0x0070, 0x1090}) read_text(dataset, 0x0008, element, result->device);
+  read_text(dataset, 0x0008, 0x0020, result->date);
+  for (uint16_t element : {0x0008, 0x0009}) {
+    const gdcm::Tag tag(0x7FE0, element);
+    if (dataset.FindDataElement(tag)) return read_plain(stream.str(), reader.GetFile(), tag, max_samples, result);
+  }
+  if (read_word(dataset, 0x0100) == 1) return read_plain(stream.str(), reader.GetFile(), pixel_tag, max_samples, result);
+  std::string file = stream.str();
+  /* GDCM does not know the class of label maps, which are like other segmentations. Their palettes only show them. */
+  const bool is_label_map = overwrite(file, "1.2.840.10008.5.1.4.1.1.66.7", "1.2.840.10008.5.1.4.1.1.66.4");
+  /* GDCM crashes for palettes with unusual numbers of entries, and so applies only those that are in segments. */
+  const bool has_palette = dataset.FindDataElement(gdcm::Tag(0x0028, 0x1201)) && overwrite(file, "PALETTE COLOR", "MONOCHROME2  ");
+  if (!read_pixels(file, max_samples, result)) return 0;
+  char colors[20] = {};
+  read_text(dataset, 0x0028, 0x0004, colors);
+  const bool needs_palette = has_palette && !is_label_map && std::strcmp(colors, "PALETTE COLOR") == 0;
+  return needs_palette ? apply_palette(dataset, max_samples, result) : 1;
+}
+
+/* After an error, `samples` is NULL, and `message` describes the error. */
+void read_request(const char *request, size_t max_samples, heatsweep_image *image, std::string &elements) {
   gdcm::Trace::WarningOff();
   gdcm::Trace::ErrorOff();
   try {
-    read_file(path, max_samples, image);
+    read_file(request + 1, request[0] == 'P', max_samples, image, elements);
   } catch (const std::bad_alloc &) {
     heatsweep_image_fail(image, "not enough memory");
   } catch (const std::exception &error) {
@@ -323,14 +375,18 @@ void read_image(const char *path, size_t max_samples, heatsweep_image *image) {
 constexpr rlim_t max_memory = (rlim_t)2 << 30;
 constexpr unsigned int max_seconds = 100;
 
-void answer(const char *path, size_t max_samples, FILE *output) {
+void answer(const char *request, size_t max_samples, FILE *output) {
   heatsweep_image image = {};
+  std::string elements;
   alarm(max_seconds);
-  read_image(path, max_samples, &image);
+  read_request(request, max_samples, &image, elements);
   /* Writing takes longer if the caller is suspended. */
   alarm(0);
   fwrite(&image, sizeof image, 1, output);
   if (image.samples) fwrite(image.samples, 1, heatsweep_image_size(&image), output);
+  const uint64_t length = elements.size();
+  fwrite(&length, sizeof length, 1, output);
+  fwrite(elements.data(), 1, length, output);
   fflush(output);
 }
 
@@ -351,16 +407,21 @@ int main(int count, char **arguments) {
   setrlimit(RLIMIT_CORE, &no_core);
   setrlimit(RLIMIT_DATA, &memory);
 
-  char *path = nullptr;
+  char *request = nullptr;
   size_t capacity = 0;
-  while (getdelim(&path, &capacity, '\0', stdin) > 0) {
+  while (getdelim(&request, &capacity, '\0', stdin) > 0) {
+    /* A fork takes longer than reading the elements. The caller never asks the same process for pixels. */
+    if (request[0] == 'E') {
+      answer(request, max_samples, output);
+      continue;
+    }
     /*
      * GDCM writes beyond its buffers if some fields of a file contradict each other, as in CVE-2024-22373 and CVE-2024-22391. Each file is decoded in
      * a process of its own, so that such an error cannot change the next image. The process is a fork, which need not load GDCM again.
      */
     const pid_t child = fork();
     if (child == 0) {
-      answer(path, max_samples, output);
+      answer(request, max_samples, output);
       _exit(0);
     }
     int status = 0;

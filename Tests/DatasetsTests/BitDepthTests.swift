@@ -37,7 +37,7 @@ import Testing
       for number in 0..<2 {
         let file = folder.appending(path: "i\(number).npy")
         let images = try preprocessing.images(files: [file], masks: [])
-        #expect(images.intensities == prepared.byName["i\(number).npy"]?.intensities)
+        #expect(images.intensities.slice(images.valueRange(of: 0)) == prepared.byName["i\(number).npy"]?.intensities)
       }
     }
   }

@@ -119,8 +119,16 @@ import Testing
       validation     1      1      2         1             0           0
       test           1      1      2         1             0           0
 
+      Label in the table  became       files
+      rare                class rare       3
+      usual               class usual      9
+
       Image size  images
       32 x 40         12
+
+      Mask value  became         area
+      0           background  70.45 %
+      1           relevant    29.55 %
 
       Relevant area     min  median      max
       rare           25.0 %  25.0 %   25.0 %
@@ -164,9 +172,11 @@ import Testing
 
   @Test func `volumes without masks cause a warning`() throws {
     let warnings = try settings("acdc: acdc\nsize: [32, 32]").prepare(seed: 1).summary.warnings.map(\.text)
-    #expect(warnings.contains("1 volume has no mask to select slices by: the middle slice is used."))
+    #expect(warnings.contains("1 volume has no region to select slices by: models learn from the middle slice."))
     let table = try settings("table: table/images.csv\nspacing: 1\nrelevant: [3]").prepare(seed: 1).summary
-    #expect(table.warnings.map(\.text).contains("`spacing` has no effect: the dataset has no volumes in NIfTI files."))
+    #expect(
+      table.warnings.map(\.text).contains(
+        "`spacing` has no effect: the dataset has no NIfTI or DICOM files with positions."))
   }
 
   @Test func `images of excluded classes are counted`() throws {

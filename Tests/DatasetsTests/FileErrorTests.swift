@@ -200,10 +200,6 @@ import Testing
   @Test func `invalid volumes are rejected`() throws {
     let frame = "patient001/patient001_frame01"
     let path = "acdc/\(frame).nii.gz"
-    // Patient 2 has 20 columns and 24 rows, patient 1 the other way round.
-    #expect(
-      try errorMessage(after: move("patient002/patient002_frame01_gt.nii.gz", "\(frame)_gt.nii.gz"))
-        == "\(path): mask `patient001_frame01_gt.nii.gz`: expected a mask of the image's size, 20 x 24, found 24 x 20")
     let truncated = try errorMessage { folder in
       let file = folder.appendingPathComponent("\(frame).nii.gz")
       try Data(contentsOf: file).prefix(300).write(to: file)

@@ -268,7 +268,7 @@ import Testing
       (
         ["0.jpg", "1.jpg"],
         """
-        images that are not in folders. Move them, list them in a `table`, or set `labels` or `annotations` if names \
+        images that are not in folders. Move them, list them in a `table`, or set `images` or `annotations` if names \
         or objects define the classes
         """
       ),

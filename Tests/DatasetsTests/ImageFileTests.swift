@@ -260,7 +260,7 @@ private func colorMask(_ colors: [[UInt8]], noise: Bool = false) throws -> Data 
         #expect(image.mask == regions.map { UInt8($0) })
         // `explain` prepares files in the same way.
         let single = try preprocessing.images(files: [url.appending(path: "IM0\(number)")], masks: [])
-        #expect(single.intensities == image.intensities)
+        #expect(single.intensities.slice(single.valueRange(of: 0)) == image.intensities)
       }
       // A range in the study file is in the unit of the file.
       let full = try folder.prepare("intensities: {range: [0, 4095]}")
@@ -328,7 +328,7 @@ private func colorMask(_ colors: [[UInt8]], noise: Bool = false) throws -> Data 
       let missing = message {
         _ = try Preprocessing(nil, format: format).images(files: [folder.appending(path: "none.png")], masks: [])
       }
-      #expect(missing?.hasSuffix("none.png: file not found") == true)
+      #expect(missing?.hasSuffix("none.png: file not found") == true, "\(missing ?? "")")
     }
   }
 }

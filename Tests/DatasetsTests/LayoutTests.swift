@@ -118,7 +118,8 @@ private struct Expected: Decodable {
   @Test func `slices and frames can be selected`() throws {
     func count(_ yaml: String) throws -> Int {
       let prepared = try settings("acdc: acdc\nsize: [32, 32]\n\(yaml)").prepare(seed: 1)
-      return prepared.splits.reduce(0) { $0 + $1.images.count }
+      let all = prepared.sets.all
+      return (0..<all.count).count { all.isUsed($0, for: .training) }
     }
 
     #expect(try count("slices: all") == 90)

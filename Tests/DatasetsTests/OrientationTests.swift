@@ -145,14 +145,41 @@ private struct SmallVolume {
     #expect(warning?.canOverturnConclusion == true)
   }
 
-  @Test func `rotated mask is rejected`() throws {
+  /// A larger mask with finer voxels, which is rotated by 37 degrees around the first voxel of the image.
+  @Test func `rotated and resampled mask is placed by world coordinates`() throws {
+    let steps: [SIMD3<Float>] = [[0.4, 0.3, 0], [-0.3, 0.4, 0], [0, 0, 8]]
+    let origin = Self.affine[3] - 60 * steps[0] - 60 * steps[1]
+    var mask = SmallVolume(extents: [120, 120, 3], values: [], affine: steps + [origin])
+    for voxel in 0..<120 * 120 * 3 {
+      let indices = [voxel % 120, voxel / 120 % 120, voxel / 14_400]
+      let offset = zip(steps, indices).reduce(origin - Self.affine[3]) { $0 + $1.0 * Float($1.1) }
+      let inImage = (0..<3).map { Int((offset[$0] / Self.affine[$0][$0]).rounded()) }
+      mask.values.append(inImage.allSatisfy { $0 >= 0 } ? Self.maskValue(inImage) : 0)
+    }
+    let prepared = try prepare([SmallVolume](repeating: mask, count: 6))
+    checkMasks(prepared, count: 6)
+    #expect(prepared.hasWarning("placed by world coordinates") && !prepared.hasWarning("beyond the image"))
+  }
+
+  /// The image has the identity, which is a position since the mask agrees with it.
+  @Test func `mask of the image's size with another origin is shifted`() throws {
+    var image = Self.image
+    image.affine = [[1, 0, 0], [0, 1, 0], [0, 0, 1], [0, 0, 0]]
+    var mask = image
+    mask.affine?[3] = [-20, 0, 0]
+    mask.values = (0..<31 * 29 * 3).map { $0 % 31 < 20 ? 0 : Self.maskValue([$0 % 31 - 20, $0 / 31 % 29, $0 / 899]) }
+    let prepared = try prepare(
+      [SmallVolume](repeating: mask, count: 6), images: [SmallVolume](repeating: image, count: 6))
+    checkMasks(prepared, count: 6)
+  }
+
+  @Test func `mask outside of its image is rejected with both origins`() throws {
     var mask = Self.mask(axes: [0, 1, 2], isReversed: [false, false, false])
-    mask.affine = [[1, 0.6, 0], [-0.6, 1, 0], [0, 0, 8], [0, 0, 0]]
+    mask.affine?[3].z = 38
+    #expect(try prepare([SmallVolume](repeating: mask, count: 6)).hasWarning("6 masks reach beyond the image"))
+    mask.affine?[3].z = 300
     let message = message { _ = try prepare([SmallVolume](repeating: mask, count: 6)) }
-    #expect(
-      message?.hasSuffix(
-        "images.csv line 2: mask `m0.nii`: the mask is rotated relative to its image. "
-          + "Resample the mask to the image's voxels") == true, "\(message ?? "")")
+    #expect(message?.contains("mask begins at (-90, 12, 300) mm, and the image at (-90, 12, 30) mm") == true)
   }
 
   @Test func `scaled mask values are rounded`() throws {

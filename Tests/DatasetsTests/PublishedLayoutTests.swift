@@ -83,7 +83,7 @@ private func expectLesions(
   @Test func `listed class is not taken for masks`() throws {
     try LesionFolder.with { set in
       try set.write(images: "photo/N.png", masks: "sketch/N.png")
-      #expect(set.surveyError().first?.hasSuffix("list all classes in `classes`") == true)
+      #expect(set.folder.message("folder: .")?.hasSuffix("list all classes in `classes`") == true)
       #expect(try set.folder.prepare("folder: .\nclasses: [photo, sketch]").byName.count == 24)
     }
   }
@@ -124,30 +124,33 @@ private func expectLesions(
 
 /// Classes and patients in the names of files.
 @Suite struct NamePatternTests {
-  @Test func `error shows the folder and the line that takes the class from the name`() throws {
+  @Test func `error offers the line that takes the class from the name`() throws {
     try LesionFolder.with { set in
       try set.write(images: "cxr/x_N_D.png", masks: "masks/x_N_D.png")
-      let line = #"labels: '_([^/_]+)\.\w+$'"#
+      let line = #"images: "cxr/x_{id}_{label}.png""#
+      let masks = #"masks: "masks/x_{id}_{field1}.png""#
       let expected = [
-        "The folder was understood as:",
-        "  cxr/: 12 images, such as x_100_0.png",
-        "  masks/: 12 masks, such as x_100_0.png",
-        "If the names of the files contain the classes, `data` in a study file needs one line:",
-        "  \(line)    # the classes 0, 1",
-        #"Without a study file, add the option: --labels '_([^/_]+)\.\w+$'"#,
+        "set: the class is not clear: no field is `label`",
+        #"images: "cxr/x_{id}_{field1}.png""#,
+        masks,
+        "12 images, 12 with a mask:",
+        "  {id}      12 values from 100 to 111 (1 each)",
+        "  {field1}  0 (6), 1 (6)",
+        "Each of these could be the class. To choose one, put its lines into `data` of the study file:",
+        "  {field1}: 0 (6), 1 (6)",
+        "      \(line)",
       ]
-      #expect(Array(set.surveyError().dropFirst()) == expected)
-      expectLesions(try set.folder.prepare("folder: .\n\(line)"), images: "cxr/x_N_D.png", label: "D")
+      #expect(set.surveyError() == expected)
+      expectLesions(try set.folder.prepare("\(line)\n\(masks)"), images: "cxr/x_N_D.png", label: "D")
     }
   }
 
-  @Test func `suggested pattern finds the patients`() throws {
+  @Test func `regular expression of an earlier version finds the patients`() throws {
     try LesionFolder.with { set in
       for number in LesionFolder.numbers {
         try set.writeImage(number, to: "ab\(number / 2)-\(number)-\(number < 6 ? "ill" : "well").png")
       }
-      let lines = set.surveyError().filter { $0.hasPrefix("  labels:") || $0.hasPrefix("  patients:") }
-      let prepared = try set.folder.prepare("folder: .\n" + lines.map { $0.dropFirst(2) }.joined(separator: "\n"))
+      let prepared = try set.folder.prepare("folder: .\nlabels: '-([a-z]+)\\.png'\npatients: 'ab\\d'")
       #expect(prepared.training.format.classes == ["well", "ill"])
       #expect(prepared.training.patientNames == prepared.training.names.map { String($0.prefix(3)) })
     }
@@ -231,7 +234,7 @@ private func expectLesions(
       try set.write(images: "dN/dN_Image/dN.bmp", masks: "dN/dN_lesion/dN_lesion.bmp")
       try set.folder.write("", to: "cases.xlsx")
       let lines = set.surveyError()
-      #expect(lines.contains("  d100/d100_lesion/ and 11 similar folders: 12 masks, such as d100_lesion.bmp"))
+      #expect(lines.contains(#"masks: "{patient}/{patient}_lesion/{patient}_lesion.bmp""#), "\(lines)")
       #expect(lines.last == "If the workbook `cases.xlsx` has the classes, save it as CSV in the same folder.")
       try set.writeTable(header: "Name,Diagnosis", row: "dN,C", more: [","], to: "cases.csv")
       expectLesions(try set.survey(), images: "dN/dN_Image/dN.bmp")
@@ -275,7 +278,8 @@ private func expectLesions(
         set/findings.csv line 3: the image has the labels `Edema` and `Mass`, but several labels per image are not \
         supported. To train one label against its absence, name its column: `columns: {label: Edema}`
         """
-      #expect(set.surveyError() == [expected])
+      #expect(set.folder.message("table: findings.csv\ncolumns: {image: scan}") == String(expected.dropFirst(4)))
+      #expect(set.surveyError().last == "      columns: {id: scan, label: Edema}")
     }
   }
 
@@ -329,7 +333,7 @@ private func expectLesions(
       #expect(images.hasMask == LesionFolder.numbers.map { $0 != 1 })
       try #require(warnings.count == 2, "\(warnings)")
       #expect(warnings[0].contains("Left out 1 of 13 rows"))
-      #expect(warnings[1].hasSuffix("the image is tested without its mask"))
+      #expect(warnings[1].hasSuffix("the image is classified without its mask"))
     }
   }
 

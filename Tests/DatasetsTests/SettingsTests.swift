@@ -77,11 +77,14 @@ import Testing
 
   @Test(arguments: [
     (
-      "{}", "study.yaml:1: data: expected one of `folder`, `table`, `npz`, `npy` and `acdc`, found none"
+      "{}", "study.yaml:1: data: expected one of `images`, `folder`, `table`, `npz`, `npy` and `acdc`, found none"
     ),
     (
       "{table: table/images.csv, npz: arrays/all.npz}",
-      "study.yaml:1: data: expected one of `folder`, `table`, `npz`, `npy` and `acdc`, found `table` and `npz`"
+      """
+      study.yaml:1: data: expected one of `images`, `folder`, `table`, `npz`, `npy` and `acdc`, found `table` and \
+      `npz`
+      """
     ),
     ("tables: x", "study.yaml:2: data.tables: unknown field; did you mean `table`?"),
     ("table: [a]", "study.yaml:2: data.table: expected the path of a CSV file, found a list"),
@@ -97,7 +100,7 @@ import Testing
       "TABLE\ncolumns: {picture: a}",
       """
       study.yaml:3: data.columns.picture: unknown field; known are image, label, mask, box, split, patient, slice, \
-      group, view
+      group, view, site
       """
     ),
     (

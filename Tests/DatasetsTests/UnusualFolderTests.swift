@@ -36,7 +36,9 @@ import Testing
       try folder.write("8BPS", to: "cat/4.psd")
       let warnings = try folder.prepare("folder: .").summary.warnings.map(\.text)
       #expect(
-        warnings.contains("Ignored images of formats that cannot be read: 1, such as `cat/4.psd`."), "\(warnings)")
+        warnings.contains(
+          "Left out 1 file: `cat/4.psd` is a file of the format PSD, which cannot be read. Convert such files to PNG."),
+        "\(warnings)")
       try folder.write("8BPS", to: "bird/1.PSD")
       let problem = "`bird/1.PSD` is a file of the format PSD, which cannot be read. Convert such files to PNG"
       #expect(folder.message("folder: .")?.hasSuffix(problem) == true)

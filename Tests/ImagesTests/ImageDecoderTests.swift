@@ -71,7 +71,8 @@ private struct GoldenImage: Decodable, Sendable {
       #expect(image.channels == golden.channels && image.whiteLevel == golden.white, "\(golden.file)")
       #expect(image.frameCount == golden.frames ?? 1, "\(golden.file)")
       #expect(golden.difference(image.values) <= golden.tolerance ?? 0, "\(golden.file)")
-      #expect(image.displayWindow == golden.window.map { $0[0]...$0[1] }, "\(golden.file)")
+      #expect(
+        image.dicom?.frames[0].window == golden.window.map { .linear(black: $0[0], white: $0[1]) }, "\(golden.file)")
       #expect([image.fullHeight, image.fullWidth] == golden.full ?? [image.height, image.width], "\(golden.file)")
     }
   }
@@ -149,8 +150,8 @@ private struct GoldenImage: Decodable, Sendable {
   @Test func `DICOM files are recognized without an extension`() throws {
     try withFile(Golden.data("formats/ct.dcm")) { file in
       #expect(ImageDecoder.isDICOM(file))
-      let window = try ImageDecoder.read(file).displayWindow
-      #expect(window == -160...239)
+      let window = try ImageDecoder.read(file).dicom?.frames[0].window
+      #expect(window == .linear(black: -160, white: 239))
     }
     let png = try Golden.url("L.png")
     #expect(!ImageDecoder.isDICOM(png))

@@ -135,15 +135,20 @@ import Testing
 
   @Test func `patterns are written into the study file, and select external images`() throws {
     try withPhotos { directory in
-      var options = Self.options
-      options.filePattern = PathPattern(#"/\d\."#)
-      options.labelPattern = PathPattern(#"^(\w)"#)
-      let draft = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory, options: options)
-      #expect(draft.text.contains(#" --files '/\d\.' --labels '^(\w)'` for 10 images"#), "\(draft.text)")
-      let text = draft.text + "external: {folder: photos, files: '/1\\d'}\n"
+      let photos = directory.appending(path: "photos")
+      for number in 0..<12 {
+        let name = "\(number)_\(number % 2 == 0 ? "cat" : "dog").png"
+        try write([UInt8](repeating: UInt8(number), count: 120 * 160), to: directory.appending(path: "flat/\(name)"))
+      }
+      let draft = try StudyDraft(folder: directory.appending(path: "flat"), directory: directory, options: Self.options)
+      #expect(draft.text.contains("\n      root: flat\n      images: \"*_{field1}.png\"\n"), "\(draft.text)")
+      let error = #expect(throws: (any Error).self) { try self.study(draft, directory) }
+      #expect(error.map { "\($0)" }?.contains(#"images: "*_{label}.png""#) == true)
+      let external = "external: {root: \(photos.lastPathComponent), images: '{label}/{id,1.}.png'}\n"
+      let text = draft.text.replacing("{field1}", with: "{label}") + external
       let study = try StudyFile.parse(text: text, name: "photos.yaml", directory: directory)
       let source = study.experiments[0].source
-      #expect(source.format.classes == ["c", "d"])
+      #expect(source.format.classes == ["cat", "dog"])
       let list = try ImageList(study.external[0], for: source.preprocessing)
       #expect(try source.preprocessing.read(list).images.names == ["cat/10.png", "dog/11.png"])
     }
@@ -158,7 +163,7 @@ import Testing
         try write((0..<120 * 160).map { $0 < 5000 ? 255 : 0 }, to: photos.appending(path: "gt/\(number)_gt.png"))
       }
       let draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
-      #expect(draft.text.contains("\n      masks: auto "), "\(draft.text)")
+      #expect(draft.text.contains("\n      masks: \"gt/{id}_gt.png\"\n"), "\(draft.text)")
       #expect(try study(draft, directory).experiments[0].source.format.regions == [.inside])
     }
   }

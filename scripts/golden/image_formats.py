@@ -390,16 +390,12 @@ def dicom_cases():
 
 
 def save_damaged_dicom():
-    """Writes an image with a palette that has 65,535 entries according to its header. GDCM 3.0 writes all of them into a buffer for 256."""
-    dataset = dicom(np.zeros((HEIGHT, WIDTH), np.uint8), PhotometricInterpretation="PALETTE COLOR")
-    for color in ("Red", "Green", "Blue"):
-        name = f"{color}PaletteColorLookupTable"
-        setattr(dataset, f"{name}Descriptor", [65535, 0, 16])
-        dataset[f"{name}Descriptor"].VR = "US"
-        setattr(dataset, f"{name}Data", b"\xff\xff")
+    """Writes a single image with the positions of several frames, for which an assertion in GDCM 3.0 fails."""
+    dataset = dicom(np.zeros((HEIGHT, WIDTH), np.uint16), SOPClassUID=pydicom.uid.RTDoseStorage, PixelSpacing=[1, 1])
+    dataset.FrameIncrementPointer, dataset.GridFrameOffsetVector = 0x3004000C, [0, 5, 10]
     file = io.BytesIO()
     dataset.save_as(file, enforce_file_format=True)
-    # Without the last pixels, so that versions that check the palette also reject the file.
+    # Without the last pixels, so that versions without the assertion also reject the file.
     (FOLDER / "damaged.dcm").write_bytes(file.getvalue()[:-2])
 
 

@@ -12,6 +12,9 @@ package struct DatasetError: Error, Equatable, Sendable, CustomStringConvertible
   /// The path of an image file that cannot be read. Reading then continues, so that an error can name all such files.
   package private(set) var damagedFile: String?
 
+  /// Whether the problem is that the folders of a dataset do not define its classes.
+  package private(set) var lacksClasses = false
+
   /// Further lines, such as how a folder was understood.
   package private(set) var details: [String] = []
 
@@ -35,10 +38,18 @@ package struct DatasetError: Error, Equatable, Sendable, CustomStringConvertible
     case let error as ImageFileError where location.hasPrefix(error.file): self.init(location, error.reason)
     default: self.init(location, "\(error)")
     }
-    if let error = error as? ImageFileError { damagedFile = DocumentField.sanitized(error.file.unicodeScalars) }
+    if let error = error as? ImageFileError, error.isDamaged {
+      damagedFile = DocumentField.sanitized(error.file.unicodeScalars)
+    }
   }
 
-  func adding(details lines: [String]) -> DatasetError {
+  var lackingClasses: DatasetError {
+    var error = self
+    error.lacksClasses = true
+    return error
+  }
+
+  package func adding(details lines: [String]) -> DatasetError {
     var error = self
     error.details += lines.map { DocumentField.sanitized($0.unicodeScalars) }
     return error

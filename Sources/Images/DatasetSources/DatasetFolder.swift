@@ -61,6 +61,27 @@ struct DatasetFolder {
     return file
   }
 
+  /// The volume in a folder of DICOM files; `nil` if the path is not that of a folder with a series.
+  func series(_ path: String, location: String) throws -> PixelSource? {
+    guard ImageFileName(path).fileExtension == nil,
+      let names = try? FileManager.default.contentsOfDirectory(atPath: url.appending(path: relativePath(path)).path)
+    else { return nil }
+    let files = names.sorted().compactMap { name -> Scans.File? in
+      guard let file = try? file("\(path)/\(name)", location: location), let pixels = PixelSource(file: file) else {
+        return nil
+      }
+      return pixels.isDICOM ? Scans.File(path: name, pixels: pixels) : nil
+    }
+    let volumes = Scans(files).images
+    guard volumes.contains(where: \.pixels.isVolume) else { return nil }
+    guard volumes.count == 1 else {
+      throw DatasetError(
+        location, expected: "one DICOM series in \(quoted(path))",
+        found: "\(volumes.count) series or images. Describe the files by a pattern in `images`")
+    }
+    return volumes[0].pixels
+  }
+
   /// The path relative to the folder. Absolute paths outside the folder are returned unchanged.
   func relativePath(_ path: String) -> String {
     guard path.hasPrefix("/") else { return path }
@@ -77,5 +98,15 @@ struct DatasetFolder {
     guard let pointer = realpath(path, nil) else { return nil }
     defer { free(pointer) }
     return String(cString: pointer)
+  }
+}
+
+extension PixelSource {
+  /// The volume in a folder of DICOM files; `nil` if the path is not that of a folder with a series.
+  package init?(seriesIn path: String) throws {
+    let url = URL(fileURLWithPath: path)
+    let parent = DatasetFolder(url.deletingLastPathComponent(), followsLinks: true)
+    guard let series = try parent.series(url.lastPathComponent, location: path) else { return nil }
+    self = series
   }
 }

@@ -21,6 +21,12 @@ package struct DatasetManifest {
   /// The one of `notes` that counts the rows of a table whose images are absent; `nil` if there are none.
   package var absenceNote: String?
 
+  /// The patterns and the values of their fields, in several lines; `nil` for other sources.
+  package var layout: String?
+
+  /// Each spelling in the column of labels, also of images that are left out; empty without such a column.
+  package var labelSpellings: [LabelSpelling] = []
+
   /// The `notes` that count images that were not listed.
   package var omissionNotes: [String] {
     notes.filter { $0.hasPrefix("Left out ") || $0.hasPrefix("Ignored images ") }
@@ -50,6 +56,12 @@ package struct ManifestEntry {
 
   /// The view or phase in which the image shows its patient; `nil` if it is unknown.
   package var view: String?
+
+  /// The hospital or other source of the image; `nil` if it is unknown.
+  package var site: String?
+
+  /// The label as a table has it; `nil` if it is not from a table.
+  var labelSpelling: String?
 
   /// The file, line or entry that lists the image, for errors.
   package var location: String
@@ -83,6 +95,9 @@ package enum PixelSource: Hashable {
 
   case volume(URL)
 
+  /// At least two DICOM files, which are the slices of a volume in this order.
+  case series([URL])
+
   /// An entry along the first axis of an array of images.
   case arrayEntry(ImageArray, index: Int)
 
@@ -96,7 +111,35 @@ package enum PixelSource: Hashable {
     }
   }
 
-  package var isVolume: Bool { if case .volume = self { true } else { false } }
+  package var isVolume: Bool {
+    switch self {
+    case .volume, .series: true
+    case .image, .array, .arrayEntry: false
+    }
+  }
+
+  /// Empty for an entry of an array.
+  package var files: [URL] {
+    switch self {
+    case .image(let url), .array(let url), .volume(let url): [url]
+    case .series(let urls): urls
+    case .arrayEntry: []
+    }
+  }
+
+  /// By the name of the file: those without a known extension are images only if they are DICOM files.
+  package var isDICOM: Bool {
+    switch self {
+    case .image(let url): [nil, "dcm", "dicom"].contains(ImageFileName(url.lastPathComponent).fileExtension)
+    case .series: true
+    case .array, .volume, .arrayEntry: false
+    }
+  }
+
+  /// Whether both are volumes or both are images, as far as their names show. A DICOM file can be either.
+  func canBeMask(of image: PixelSource) -> Bool {
+    isVolume == image.isVolume || [self, image].contains { $0.isDICOM && !$0.isVolume }
+  }
 }
 
 /// The patient whom an image shows.

@@ -5,18 +5,8 @@ extension DatasetSettings {
   package static let fields = DatasetSource.fields + ownFields
 
   private static let ownFields = [
-    FieldDefinition(
-      "files",
-      """
-      A regular expression such as `CHNCXR`: only images whose paths match it are read. Paths begin in the dataset's \
-      folder.
-      """),
-    FieldDefinition(
-      "labels",
-      """
-      For a `folder`, a regular expression whose first group is the class in the path of an image, such as \
-      `'_(\\d)\\.png'` for `X_0001_0.png`. Images without a match are left out and counted.
-      """),
+    FieldDefinition("files", "Only read for study files of earlier versions; `images` selects files."),
+    FieldDefinition("labels", "Only read for study files of earlier versions; `{label}` in `images` is the class."),
     FieldDefinition(
       "slices", "For volumes, also those in DICOM and TIFF files: `masked` (default), `all` or `middle`."),
     FieldDefinition("frames", "For `acdc`, the phases to read; `[ED, ES]` by default."),
@@ -30,8 +20,9 @@ extension DatasetSettings {
     FieldDefinition(
       "masks",
       """
-      `auto` for the masks that are [recognized](masks.md#how-masks-are-found) in the dataset's folder, `none` for no \
-      masks, or a folder with a mask per image.
+      Beside `images`, a [pattern](datasets.md#patterns) of the paths of the masks. Or `auto` for the masks that are \
+      [recognized](masks.md#how-masks-are-found) in the dataset's folder, `none` for no masks, or a folder with a mask \
+      per image.
       """),
     FieldDefinition(
       "soft_masks",
@@ -68,7 +59,8 @@ extension DatasetSettings {
       Everything else is relevant, including images without a mask.
       """),
     FieldDefinition("regions", "The mask values of other regions: `{fat: [15], marker: [16]}`."),
-    FieldDefinition("spacing", "Millimeters per pixel, to which NIfTI volumes are resampled before they are resized."),
+    FieldDefinition(
+      "spacing", "Millimeters per pixel, to which NIfTI and DICOM volumes are resampled before they are resized."),
     FieldDefinition(
       "crop",
       """
@@ -92,22 +84,23 @@ extension DatasetSettings {
       "intensities",
       """
       `full` (the range of the file's type), `{percentiles: [0.5, 99.5]}` of each image or volume, or `{range: [low, \
-      high]}`. The default is `full` for 8 bits, the display window of a DICOM file that states one, and otherwise \
-      these percentiles.
+      high]}`. The default is `full` for 8 bits, the [window](datasets.md#dicom) of a DICOM file that states one, and \
+      otherwise these percentiles.
       """),
     FieldDefinition("color", "`gray` or `rgb`; by default that of the images."),
     FieldDefinition(
       "patients",
       """
-      How [images of the same patient](testing.md#what-is-checked) are recognized if the dataset does not name them: \
-      `none`, or a regular expression that finds the patient in the path of an image, such as `'p\\d+'`.
+      `none` if each file is a patient. By default, [images of the same patient](testing.md#what-is-checked) are \
+      recognized unless the dataset names them, by `{patient}` or a column.
       """),
     FieldDefinition(
       "split",
       """
       `{training: 0.7, validation: 0.15, test: 0.15}` by default: a random split by patient, stratified by class. If \
       the dataset defines splits, missing validation images are taken from the training images, and missing test \
-      images from the validation images. Or `{folds: 10}` for a [cross-validation](testing.md#cross-validation).
+      images from the validation images. Or `{folds: 10}` for a [cross-validation](testing.md#cross-validation), or \
+      `{folds: site}` to test each [site](testing.md#sites) by models that have not seen it.
       """),
     FieldDefinition(
       "balance",

@@ -51,14 +51,17 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// `nil` for the window that a DICOM file states, else `full` for files of 8 bits, else percentiles 0.5 and 99.5.
   package var intensities: IntensityScaling?
 
+  /// See `ImageFormat.ctWindow`; `nil` until the images are known.
+  package var ctWindow: DisplayWindow?
+
   /// `nil` for RGB if any image has three channels, else gray.
   package var color: ColorMode?
 
   /// The fractions of splits that the files do not define; `nil` for the default.
   package var splitFractions: SplitFractions?
 
-  /// The number of folds of a cross-validation, in which each model is tested on another one; `nil` for one test set.
-  package var folds: Int?
+  /// The folds of a cross-validation, in which each model is tested on another one; `nil` for one test set.
+  package var folds: Folds?
 
   /// How patients are recognized if the dataset does not name them; `nil` for the names and contents of files.
   package var patients: PatientRule?
@@ -110,6 +113,10 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
 
   private mutating func readMasks(_ fields: DocumentFields, directory: URL?) throws {
     guard let field = fields["masks"] else { return }
+    if field.isPattern {
+      if fields["annotations"] != nil { try field.reject("`annotations` already defines the masks") }
+      return
+    }
     maskSearch = field.node.text.flatMap(MaskSearch.init)
     guard maskSearch != nil else {
       maskFolder = try field.path(directory, expected: "a folder of masks", isDirectory: true)
@@ -138,7 +145,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
     for split in DatasetSplit.allCases {
       try fields?[split.rawValue]?.reject("all folds have the same size")
     }
-    self.folds = try folds.integer(in: SplitFractions.minFolds...20)
+    self.folds = try Folds(folds)
   }
 
   private func rejectInapplicableFields(_ fields: DocumentFields) throws {
@@ -158,11 +165,15 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
       for name in ["slices", "spacing"] {
         try fields[name]?.reject("arrays have no volumes")
       }
-    case .folder, .table, .acdc: break
+    case .folder, .table, .patterns, .acdc: break
     }
     switch source {
     case .folder: break
     case .table: try fields["labels"]?.reject("the table defines the classes")
+    case .patterns:
+      for name in ["files", "labels"] {
+        try fields[name]?.reject("the pattern in `images` selects the files, and its field `{label}` is the class")
+      }
     case .archive, .arrays, .acdc:
       for name in ["files", "labels"] {
         try fields[name]?.reject("it applies to the paths of image files in a `folder`")

@@ -9,6 +9,7 @@ package enum DatasetSource: Codable, Sendable, Equatable {
   case folder(path: String)
 
   case table(path: String, format: TableFormat)
+  case patterns(PatternSource)
 
   /// A NumPy archive, and the names of its arrays if they differ from the default names.
   case archive(path: String, names: ArrayNames)
@@ -20,6 +21,7 @@ package enum DatasetSource: Codable, Sendable, Equatable {
   package var path: String {
     switch self {
     case .folder(let path), .table(let path, _), .archive(let path, _), .acdc(let path): path
+    case .patterns(let source): source.root
     case .arrays(let names): names.images ?? "images"
     }
   }
@@ -27,22 +29,26 @@ package enum DatasetSource: Codable, Sendable, Equatable {
   /// The last path component, without the extension of a file.
   package var name: String {
     let url = URL(fileURLWithPath: path)
-    if case .folder = self { return url.lastPathComponent }
-    return url.deletingPathExtension().lastPathComponent
+    switch self {
+    case .folder, .patterns: return url.lastPathComponent
+    case .table, .archive, .arrays, .acdc: return url.deletingPathExtension().lastPathComponent
+    }
   }
 
-  /// Exactly one of these fields is required.
+  /// Exactly one of these fields is required. A table can also add to `images`.
   private static let sourceFields = [
     FieldDefinition(
-      "folder",
+      "images",
       """
-      A [folder](datasets.md#folders) with a folder per class. Set one of `folder`, `table`, `npz`, `npy` and `acdc`.
+      A [pattern](datasets.md#patterns) of the paths of the images, such as `"scans/{label}/{patient}_*.png"`. Set one \
+      of `images`, `folder`, `table`, `npz`, `npy` and `acdc`.
       """),
+    FieldDefinition("folder", "A [folder](datasets.md#folders) with a folder per class."),
     FieldDefinition(
       "table",
       """
       A [table](datasets.md#tables) with the columns `image` and `label`, and optionally others such as `mask` and \
-      `patient`.
+      `patient`. Beside `images`, a table with further fields, such as a row per patient.
       """),
     FieldDefinition(
       "npz",
@@ -65,7 +71,7 @@ package enum DatasetSource: Codable, Sendable, Equatable {
     + TableFormat.fields
 
   package init(_ fields: DocumentFields, directory: URL?) throws {
-    let sources = Self.sourceFields.names.filter { fields[$0] != nil }
+    let sources = Self.sourceFields.names.filter { fields[$0] != nil && ($0 != "table" || fields["images"] == nil) }
     guard sources.count == 1, let name = sources.first else {
       throw fields.mapping.error(
         expected: "one of \(Self.sourceFields.names.map { "`\($0)`" }.list("and"))",
@@ -73,12 +79,16 @@ package enum DatasetSource: Codable, Sendable, Equatable {
     }
     let field = try fields.required(name)
     if name != "npz" { try fields["arrays"]?.reject("only `npz` has array names") }
-    if name != "table" {
+    if name != "images", let masks = fields["masks"], masks.isPattern {
+      try masks.reject("a pattern of masks needs one in `images`, with which it shares fields")
+    }
+    if name != "table", name != "images" {
       for tableField in TableFormat.fields.names {
         try fields[tableField]?.reject("it describes a `table`")
       }
     }
     switch name {
+    case "images": self = .patterns(try PatternSource(fields, directory: directory))
     case "folder": self = .folder(path: try field.path(directory, expected: "a directory", isDirectory: true))
     case "table":
       self = .table(
@@ -107,11 +117,13 @@ extension DatasetSettings {
     case .folder(let path): manifest = try FolderLayout.manifest(path: path, self)
     case .table(let path, let format):
       manifest = try TableLayout.manifest(path: path, format: format, filePattern: filePattern)
+    case .patterns(let source): manifest = try PatternLayout(source).manifest()
     case .archive(let path, let names): manifest = try NumPyLayout.manifest(archive: path, names: names)
     case .arrays(let names): manifest = try NumPyLayout.manifest(files: names)
     case .acdc(let directory): return try ACDCLayout.manifest(directory: directory, phases: phases)
     }
     removeUnlabeledImages(from: &manifest)
+    if folds == .sites { manifest.removeSplits() }
     manifest.assignMissingSplits()
     if let counterexampleFolder { try addCounterexamples(in: counterexampleFolder, to: &manifest) }
     return manifest

@@ -35,6 +35,12 @@ extension DatasetSplit {
 }
 
 extension DatasetManifest {
+  mutating func removeSplits() {
+    for index in entries.indices {
+      entries[index].split = nil
+    }
+  }
+
   /// Randomly assigns images to the splits that the files do not define. Missing test images are taken from the
   /// validation images, on which models are not trained. If several splits are missing, all images are assigned anew.
   mutating func assignMissingSplits() {
@@ -45,9 +51,7 @@ extension DatasetManifest {
       return
     }
     guard missing.count == 1 else {
-      for index in entries.indices {
-        entries[index].split = nil
-      }
+      removeSplits()
       randomSplits = DatasetSplit.allCases
       return
     }

@@ -120,5 +120,6 @@ package struct ImageFileName {
     }
     return "\(quoted(path)) is a file of the format \(fileExtension.uppercased()), which cannot be read. "
       + "Convert such files to \(target)"
+      + (target == "NIfTI" ? ", for example with `plastimatch convert --input IN --output-img OUT.nii.gz`" : "")
   }
 }

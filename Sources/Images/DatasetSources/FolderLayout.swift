@@ -15,8 +15,8 @@ struct FolderLayout {
   private let unsupportedImages: [Image]
   private let masks: FoundMasks
 
-  /// The paths of the files that are no images.
-  private let otherFiles: [String]
+  /// By the path of their first file.
+  private let scans: [String: Scans.Scan]
 
   /// The classes that files such as `val/val_annotations.txt` in Tiny ImageNet list, by the path without `images`.
   private var listedClasses: [String: String] = [:]
@@ -70,10 +70,10 @@ struct FolderLayout {
     layout.note(ignored: layout.unsupportedImages.map(\.path), "images of formats that cannot be read")
     var manifest = DatasetManifest(entries: try layout.unlabeledEntries(), randomSplits: [], notes: layout.notes)
     layout.addRecognizedMasks(to: &manifest)
-    let listed = Set(manifest.entries.map(\.name))
-    let masks = try FileTree(below: layout.folder.url).files.filter {
-      ImageFileName.isVisibleImage($0) && !listed.contains($0)
-    }
+    let listed = Set(layout.images.map(\.path))
+    let masks = layout.scans.values.flatMap { scan in
+      (listed.contains(scan.path) ? [] : [scan.name]) + scan.segmentations.map(\.path)
+    }.uniqued.sorted()
     if let example = masks.first {
       manifest.notes.append("Left out \(masks.count.counted("mask")), such as \(quoted(example)).")
     }
@@ -109,10 +109,13 @@ struct FolderLayout {
         others.append(file)
       }
     }
-    let masks = MaskFinder.masks(
-      among: MaskFinder.files(allImages.map(\.path), in: folder.url), classes: settings.classes ?? [])
+    let found = Scans(allImages.map(\.path), in: folder.url)
+    let scans = Dictionary(uniqueKeysWithValues: found.images.map { ($0.path, $0) })
+    self.scans = scans
+    notes = found.notes
+    allImages.removeAll { scans[$0.path] == nil }
+    let masks = MaskFinder.masks(among: found.images.map(\.file), classes: settings.classes ?? [])
     self.masks = masks
-    otherFiles = others
     // Folders such as `masks` beside `images` contain no images.
     let parents = Set(allImages.compactMap { $0.parents(of: ImagePath.imageFolders) })
 
@@ -124,7 +127,8 @@ struct FolderLayout {
     unsupported.removeAll(where: isMask)
     let maskFolders = Self.maskFolders(allImages)
     allImages.removeAll { image in
-      masks.paths.contains(image.path) || image.folders.prefix(1).contains(where: maskFolders.contains)
+      masks.paths.contains(scans[image.path]?.name ?? "")
+        || image.folders.prefix(1).contains(where: maskFolders.contains)
     }
     if let pattern = settings.filePattern { allImages = try pattern.select(allImages, by: \.path, location: path) }
     let outerFolders = Self.outerFolders(of: allImages + unsupported, settings)
@@ -215,14 +219,17 @@ struct FolderLayout {
     // Names such as `D007` can also be classes, but not with fewer images than there are splits.
     let isNumbered = classes.allSatisfy { ImageNameParts.isPatient(folder: $0[...]) }
     let hasFewImages = images.count < DatasetSplit.allCases.count * classes.count
-    guard namesPatients || (isNumbered && hasFewImages), let name = classes.min() else { return }
+    // Names such as `TCGA_4941_19960909` are those of visits. Of volumes, a single number suffices.
+    let minNumbers = scans.values.contains(where: \.pixels.isVolume) ? 1 : 2
+    let areVisits = classes.count > 10 && classes.allSatisfy { $0.split { !$0.isNumber }.count >= minNumbers }
+    guard namesPatients || areVisits || (isNumbered && hasFewImages), let name = classes.min() else { return }
     throw DatasetError(
       path,
       """
       the folders, such as \(quoted(name)), seem to be patients or series, not classes. Put them into a folder per \
-      class, or list the images in a `table`. If they are the classes, name them in `classes`
+      class, or name the parts of the paths in `images`. If they are the classes, name them in `classes`
       """
-    ).adding(details: outline)
+    ).lackingClasses
   }
 
   private mutating func manifest() throws -> DatasetManifest {
@@ -235,7 +242,9 @@ struct FolderLayout {
     } else {
       entries = try entriesOfFolders()
     }
-    note(ignored: unsupportedImages.map(\.path), "images of formats that cannot be read")
+    if let problem = unsupportedImages.first.flatMap({ ImageFileName.unsupportedFormatProblem($0.path) }) {
+      notes.append("Left out \(unsupportedImages.count.counted("file")): \(problem).")
+    }
     var manifest = DatasetManifest(entries: entries, randomSplits: [], notes: notes)
     if let mask = maskBesideImage {
       try manifest.addMasks(in: path)
@@ -262,11 +271,6 @@ struct FolderLayout {
       manifest.notes.append(
         "Ignored masks that belong to no single image: \(masks.unpairedPaths.count), such as \(quoted(example)).")
     }
-  }
-
-  /// The lines for errors about the classes.
-  private var outline: [String] {
-    FolderOutline(images: images.map(\.path), masks: Array(masks.paths), otherFiles: otherFiles).lines
   }
 
   /// The entries of all images without their classes, in the splits of their folders.
@@ -297,7 +301,7 @@ struct FolderLayout {
     guard classes.count > 1 else {
       let found = classes.first.map { "only \(quoted($0))" } ?? "none"
       let problem = "`labels`: expected that \(quoted(pattern.text)) finds 2 or more classes, found \(found)"
-      throw DatasetError(path, problem).adding(details: outline)
+      throw DatasetError(path, problem)
     }
     note(ignored: ignored, "images in whose paths `labels` finds no class")
     return entries
@@ -387,7 +391,8 @@ struct FolderLayout {
         """
         \(list(outer)) contain the same folders, \(list(inner)). If these are the classes, name the outer folders \
         `train`, `val` and `test`, and move others elsewhere
-        """)
+        """
+      ).lackingClasses
     }
     notes.append(
       """
@@ -456,12 +461,12 @@ struct FolderLayout {
     if let label, !ClassName.isValid(label) {
       throw DatasetError(location, expected: "a folder with \(ClassName.requirement)", found: quoted(label))
     }
-    guard let pixels = PixelSource(file: try folder.file(file, location: location)) else {
-      throw DatasetError(location, "expected a \(ImageFileName.formats) file")
-    }
+    // This rejects broken links and devices.
+    _ = try folder.file(file, location: location)
+    guard let scan = scans[file] else { throw DatasetError(location, "expected a \(ImageFileName.formats) file") }
     return ManifestEntry(
-      pixels: pixels, mask: nil, label: label ?? "", patient: .unknown(file: file), split: split, location: location,
-      name: file)
+      pixels: scan.pixels, mask: MaskSource(scan.segmentations.map(\.pixels)), label: label ?? "",
+      patient: .unknown(file: scan.name), split: split, location: "\(path)/\(scan.name)", name: scan.name)
   }
 
   private func checkClasses(_ classes: Set<String>, hasOtherImages: Bool) throws {
@@ -473,13 +478,13 @@ struct FolderLayout {
       found = "only \(quoted(name))\(advice)"
     } else if hasOtherImages {
       found = """
-        images that are not in folders. Move them, list them in a `table`, or set `labels` or `annotations` if names \
+        images that are not in folders. Move them, list them in a `table`, or set `images` or `annotations` if names \
         or objects define the classes
         """
     } else {
       found = "no images"
     }
-    throw DatasetError(path, expected: expected, found: found).adding(details: outline)
+    throw DatasetError(path, expected: expected, found: found).lackingClasses
   }
 }
 

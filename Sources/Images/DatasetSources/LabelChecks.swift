@@ -14,7 +14,7 @@ extension DatasetSettings {
     try rejectLists(labels, manifest)
     try rejectSpellings(labels)
     let numbers = labels.compactMap(decimalNumber)
-    guard case .table = source, labels.count >= Self.minMeasurements, numbers.count == labels.count,
+    guard !manifest.labelSpellings.isEmpty, labels.count >= Self.minMeasurements, numbers.count == labels.count,
       let fraction = labels.filter({ decimalNumber($0).map { $0 != $0.rounded() } == true }).min()
     else { return }
     throw DatasetError(
@@ -36,6 +36,7 @@ extension DatasetSettings {
       let isUncertain = decimalNumber(label) == -1 && numbers.isSuperset(of: [0, 1])
       return Self.missingValues.contains(label.lowercased()) || isUncertain
     }
+    manifest.labelSpellings = LabelSpelling.all(in: manifest.entries, missing: missing, classes: classes)
     let images = manifest.entries.filter { missing.contains($0.label) }
     guard let first = images.first else { return }
     manifest.entries.removeAll { missing.contains($0.label) }
@@ -74,7 +75,7 @@ extension DatasetSettings {
     guard let entry = manifest.entries.first(where: { isList($0.label) }) else { return }
     let classes = ClassName.sorted(labels.filter { !isList($0) }).prefix(2).map(YAMLText.scalar)
     var advice = ""
-    if case .table = source, let label = SeveralLabels.labels(in: entry.label).first {
+    if !manifest.labelSpellings.isEmpty, let label = SeveralLabels.labels(in: entry.label).first {
       advice = "\(SeveralLabels.advice(label: label)). "
     }
     throw DatasetError(

@@ -9,6 +9,12 @@ package enum MaskSource: Hashable {
   case files([PixelSource])
 
   case shapes([MaskShape])
+
+  /// Fails without files.
+  package init?(_ files: [PixelSource]) {
+    guard let first = files.first else { return nil }
+    self = files.count == 1 ? .pixels(first) : .files(files)
+  }
 }
 
 /// An annotated object and its value in masks.

@@ -29,11 +29,7 @@ package struct TableColumns {
     self.names = names
     for column in TableFormat.Column.allCases {
       guard let name = format.columns[column] else { continue }
-      // A number counts the columns from 1.
-      guard let index = index(of: name) ?? names.indices.first(where: { $0 + 1 == Int(name) }) else {
-        throw DatasetError(path, "no column \(quoted(name)), which `columns` names; the table has \(Self.list(names))")
-      }
-      indices[column] = index
+      indices[column] = try Self.index(ofStated: name, among: names, path: path)
     }
     let assigned = Set(indices.values)
     for column in TableFormat.Column.allCases where indices[column] == nil {
@@ -67,9 +63,25 @@ package struct TableColumns {
     return indices.values.contains(index) ? nil : index
   }
 
-  /// The index of the column with exactly this name, or else of the first whose name differs only in case.
   private func index(of name: String) -> Int? {
+    Self.index(of: name, among: names)
+  }
+
+  /// The index of the column with exactly this name, or else of the first whose name differs only in case.
+  static func index(of name: String, among names: [String]) -> Int? {
     names.firstIndex(of: name) ?? names.firstIndex { $0.lowercased() == name.lowercased() }
+  }
+
+  /// The index of a column that `columns` gives by its name, or by its number from 1.
+  static func index(ofStated name: String, among names: [String], path: String) throws -> Int {
+    guard let index = index(of: name, among: names) ?? names.indices.first(where: { $0 + 1 == Int(name) }) else {
+      throw DatasetError(path, "no column \(quoted(name)), which `columns` names; the table has \(list(names))")
+    }
+    return index
+  }
+
+  static func isCommon(_ name: String, for column: TableFormat.Column) -> Bool {
+    suggestion(for: column, among: [name]) != nil
   }
 
   /// The index of the column with the most likely common name.
@@ -200,6 +212,9 @@ package struct TableFormat: Codable, Sendable, Equatable {
 
     /// The view or phase in which an image shows its patient.
     case view
+
+    /// The hospital or other source of an image.
+    case site
   }
 
   /// The names of columns in the table, or their numbers from 1. Contains only columns without the default name.
@@ -222,13 +237,14 @@ package struct TableFormat: Codable, Sendable, Equatable {
       "columns",
       """
       The names of a table's columns, if they differ from the usual ones: `{image: img_filename, label: y, group: \
-      place}`. Columns without a header have numbers: `{image: 1, label: 2}`.
+      place}`. Columns without a header have numbers: `{image: 1, label: 2}`. Beside `images`, the column of each \
+      field: `{patient: Id, label: Category}`.
       """),
     FieldDefinition(
       "root",
       """
-      The folder where a table's paths begin. They may then be absolute, and links may lead to other folders. Nothing \
-      is written there.
+      The folder where patterns or a table's paths begin. They may then be absolute, and links may lead to other \
+      folders. Nothing is written there.
       """),
     FieldDefinition(
       "label_threshold",
@@ -256,5 +272,30 @@ package struct TableFormat: Codable, Sendable, Equatable {
     labelThreshold = try fields["label_threshold"]?.number(in: -1e30...1e30)
     singleLabel = try fields["single_label"]?.text(expected: ClassName.requirement, where: ClassName.isValid)
     if labelThreshold != nil { try fields["single_label"]?.reject("`label_threshold` already defines the classes") }
+  }
+}
+
+extension TableFormat {
+  /// Returns the class of an image: its label, or one of two classes if there is a threshold or a single label.
+  /// - Parameter labels: its own cell, which is empty if it has no label, and then those of its other rows.
+  func className(labels: [String], location: String) throws -> String {
+    if let singleLabel {
+      let hasLabel = labels.contains { SeveralLabels.labels(in: $0).contains(singleLabel) }
+      return SeveralLabels.classes(ofSingleLabel: singleLabel)[hasLabel ? 1 : 0]
+    }
+    // Images without a label are left out later.
+    guard let label = labels.first, !label.isEmpty else { return "" }
+    guard ClassName.isValid(label) else {
+      // Lists of labels are often too long for a class.
+      guard label.contains("|"), let first = SeveralLabels.labels(in: label).first else {
+        throw DatasetError(location, expected: ClassName.requirement, found: quoted(label))
+      }
+      throw DatasetError(location, "\(SeveralLabels.problem). \(SeveralLabels.advice(label: first))")
+    }
+    guard let labelThreshold else { return label }
+    guard let number = decimalNumber(label) else {
+      throw DatasetError(location, expected: "a number, as `label_threshold` is set", found: quoted(label))
+    }
+    return "\(number < labelThreshold ? "below" : "from") \(String(format: "%g", labelThreshold))"
   }
 }

@@ -128,10 +128,7 @@ package struct TableLayout {
       entries: sorted.map(\.element), randomSplits: [], suspectedPatientColumn: suspectedPatientColumn)
     manifest.classOrder = format.singleLabel.map(SeveralLabels.classes)
     if let first = absentRows.first {
-      let note = """
-        Left out \(absentRows.count) of \(table.rows.count.counted("row")) of the table, whose images are absent, such \
-        as \(quoted(first[.image] ?? "")) in line \(first.line).
-        """
+      let note = Self.absenceNote(absentRows.count, of: table, example: first[.image] ?? "", line: first.line)
       manifest.absenceNote = note
       manifest.notes.append(note)
     }
@@ -142,6 +139,14 @@ package struct TableLayout {
       manifest.notes.append("The table is not in UTF-8. It was read as \(table.encoding.rawValue).")
     }
     return manifest
+  }
+
+  /// The note for rows whose images are absent.
+  static func absenceNote(_ count: Int, of table: CSVTable, example: String, line: Int) -> String {
+    """
+    Left out \(count) of \(table.rows.count.counted("row")) of the table, whose images are absent, such as \
+    \(quoted(example)) in line \(line).
+    """
   }
 
   /// The column that probably contains the patient, if several images have the same value in this column.
@@ -191,7 +196,10 @@ package struct TableLayout {
       absentRows.append(row)
       return
     }
-    let label = try className(of: row)
+    let spelling = row[.label] ?? ""
+    // An image has a single label if any of its rows has it.
+    let others = imagesWithLabel.contains(row[.image] ?? "") ? [format.singleLabel ?? ""] : []
+    let label = try format.className(labels: [spelling] + others, location: row.location(of: .label))
     var slice: Int?
     if let text = row[.slice] {
       guard let number = Int(text), number >= 0 else { throw row.error(.slice, expected: "a slice number from 0") }
@@ -203,19 +211,27 @@ package struct TableLayout {
       guard split != nil else { throw row.error(.split, expected: DatasetSplit.expectedNames) }
     }
     let patient = row[.patient].map(Patient.named) ?? .unknown(file: name)
-    try append(
-      ManifestEntry(
-        pixels: pixels, mask: mask(of: row, image: pixels), slice: slice, label: label,
-        patient: patient, split: split, group: row[.group], view: row[.view], location: row.location, name: name),
-      line: row.line)
+    var entry = ManifestEntry(
+      pixels: pixels, mask: try mask(of: row, image: pixels), slice: slice, label: label, patient: patient,
+      split: split,
+      group: row[.group], view: row[.view], location: row.location, name: name)
+    entry.site = row[.site]
+    entry.labelSpelling = spelling
+    try append(entry, line: row.line)
   }
 
   /// Returns `nil` if the file is absent.
   private mutating func file(_ column: TableFormat.Column, of row: Row) throws -> (pixels: PixelSource, path: String)? {
     guard let path = row[column] else { throw row.error(column, expected: "a path") }
     let role: TableFileFinder.Role = column == .mask ? .mask : .image
+    if let series = try files.folder.series(path, location: row.location(of: column)) {
+      return (series, files.folder.relativePath(path))
+    }
     guard let file = try files.file(path, role: role, location: row.location(of: column)) else { return nil }
     guard let pixels = PixelSource(file: file.url) else {
+      if let problem = ImageFileName.unsupportedFormatProblem(file.path) {
+        throw DatasetError(row.location(of: column), problem)
+      }
       throw row.error(column, expected: "a \(ImageFileName.formats) file")
     }
     return (pixels, file.path)
@@ -236,32 +252,10 @@ package struct TableLayout {
     }
     // If there is no file at the mask's path, a file with the same name is used, which can be the image.
     guard mask != image else { throw row.error(.mask, expected: "another file than the image") }
-    guard mask.isVolume == image.isVolume else {
+    guard mask.canBeMask(of: image) else {
       throw row.error(.mask, expected: image.isVolume ? "a volume like the image" : "an image file like the image")
     }
     return .pixels(mask)
-  }
-
-  /// The label, or one of two classes if there is a threshold or a single label.
-  private func className(of row: Row) throws -> String {
-    if let singleLabel = format.singleLabel {
-      let classes = SeveralLabels.classes(ofSingleLabel: singleLabel)
-      return imagesWithLabel.contains(row[.image] ?? "") ? classes[1] : classes[0]
-    }
-    // Images without a label are left out later.
-    guard let label = row[.label] else { return "" }
-    guard ClassName.isValid(label) else {
-      // Lists of labels are often too long for a class.
-      guard label.contains("|"), let first = SeveralLabels.labels(in: label).first else {
-        throw row.error(.label, expected: ClassName.requirement)
-      }
-      throw DatasetError(row.location(of: .label), "\(SeveralLabels.problem). \(SeveralLabels.advice(label: first))")
-    }
-    guard let threshold = format.labelThreshold else { return label }
-    guard let number = decimalNumber(label) else {
-      throw row.error(.label, expected: "a number, as `label_threshold` is set")
-    }
-    return "\(number < threshold ? "below" : "from") \(String(format: "%g", threshold))"
   }
 
   /// Adds an entry, or its objects to that of the same image. Rejects images with different entries, which would count

@@ -29,8 +29,12 @@ extension DatasetSettings {
     selected.groupAugmentedCopies()
     if let note = noteOnUnusedMasks(manifest) { selected.notes.append(note) }
     let entries = selected.entries
+    let windows = CTWindows(intensities == nil ? entries : [])
+    if let note = windows.note { selected.notes.append(note) }
+    var settings = self
+    settings.ctWindow = windows.common
     var images = try ImageDecoder.withReusedMemory {
-      try DatasetReader(settings: self, classes: classes, entries: entries, draft: draft).read(progress: progress)
+      try DatasetReader(settings: settings, classes: classes, entries: entries, draft: draft).read(progress: progress)
     }
     if !images.damagedFiles.isEmpty {
       selected.notes.append(
@@ -43,14 +47,19 @@ extension DatasetSettings {
     var related = RelatedImages(images.samples, classes: classes, rule: patients, pixels: pixels)
     related.group(&images.samples, splitCount: selected.randomSplits.count, classes: classes)
     let seed = RandomGenerator.derive(seed, "dataset")
-    try SplitAssigner(settings: self, classes: classes)
-      .assign(&images.samples, randomSplits: selected.randomSplits, seed: seed)
+    do {
+      try SplitAssigner(settings: self, classes: classes)
+        .assign(&images.samples, randomSplits: selected.randomSplits, seed: seed)
+    } catch let error as DatasetError {
+      // The cause may be a wrong pattern.
+      throw error.adding(details: manifest.layout?.components(separatedBy: "\n") ?? [])
+    }
     related.describe(images.samples, isRandom: !selected.randomSplits.isEmpty)
     let properties = PropertyTest(
       samples: images.samples, classCount: classes.count, pixels: pixels,
       maskValues: resolving(images.maskEncoding).maskValues)
     let builder = DatasetBuilder(
-      settings: self, classes: classes, manifest: selected, excludedCount: manifest.entries.count - entries.count,
+      settings: settings, classes: classes, manifest: selected, excludedCount: manifest.entries.count - entries.count,
       images: images, related: related, properties: properties.results())
     try draft.finish(builder.metadata(of: draft, seed: seed))
   }
@@ -92,6 +101,12 @@ extension DatasetSettings {
   package func imageFiles() throws -> [String: URL]? {
     switch source {
     case .folder, .table: break
+    case .patterns(var source):
+      // New masks replace the old ones, whose paths may define the classes.
+      var unmasked = self
+      source.masks = nil
+      unmasked.source = .patterns(source)
+      guard (try? unmasked.manifest().entries.map(\.name)) == (try manifest().entries.map(\.name)) else { return nil }
     case .archive, .arrays, .acdc: return nil
     }
     guard crop == nil else { return nil }

@@ -1,3 +1,4 @@
+import DatasetSources
 import Documents
 import Foundation
 import Images
@@ -97,6 +98,17 @@ package struct DatasetSummary: Codable, Sendable, Equatable {
   package var properties: [PropertyAccuracy]
 
   package var warnings: [DatasetWarning]
+
+  /// See `DatasetManifest.layout`.
+  package var layout: String?
+
+  /// Empty unless a table has the labels.
+  package var labels: [LabelSpelling]?
+
+  /// Empty without masks.
+  package var maskValues: [MaskValueArea]?
+
+  package var sites: SiteSummary?
 }
 
 /// A problem with a dataset that does not prevent training.
@@ -121,7 +133,8 @@ extension DatasetSummary {
   /// For the command line: aligned tables, then warnings.
   package var text: String {
     let blocks = [
-      imagesText, foldsText, countsText, grouping ?? "", sizesText, propertiesText, areasText, duplicatesText,
+      layout ?? "", imagesText, foldsText, countsText, grouping ?? "", labelsText, sites?.text(classes: classes) ?? "",
+      sizesText, propertiesText, maskValuesText, areasText, duplicatesText,
       warnings.map { "Warning: \($0.text)" }.joined(separator: "\n"),
     ]
     return blocks.filter { !$0.isEmpty }.joined(separator: "\n\n") + "\n"
@@ -140,7 +153,8 @@ extension DatasetSummary {
 
   private var foldsText: String {
     guard let count = foldCount else { return "" }
-    return "\(count) folds of the same size. Each model is tested on another one. For the first model:"
+    let folds = sites?.areFolds == true ? "folds, one per site" : "folds of the same size"
+    return "\(count) \(folds). Each model is tested on another one. For the first model:"
   }
 
   /// A row per split, a column per class or, for many classes, for the smallest and the largest one.
@@ -165,6 +179,29 @@ extension DatasetSummary {
       ]
     }
     return TextTable([columns] + rows).description
+  }
+
+  private var labelsText: String {
+    guard let labels, !labels.isEmpty else { return "" }
+    let maxCount = 30
+    let rows = labels.prefix(maxCount).map { label in
+      let fate =
+        switch label.fate {
+        case .className(let name): "class \(name)"
+        case .missing: "left out: no label"
+        case .unlisted: "left out: not in `classes`"
+        }
+      return [label.text.isEmpty ? "(empty)" : DocumentField.truncated(label.text), fate, "\(label.count)"]
+    }
+    let others = labels.dropFirst(maxCount)
+    let last = others.isEmpty ? [] : [["\(others.count) others", "", "\(others.reduce(0) { $0 + $1.count })"]]
+    return TextTable([["Label in the table", "became", "files"]] + rows + last, textColumns: 2).description
+  }
+
+  private var maskValuesText: String {
+    guard let maskValues, !maskValues.isEmpty else { return "" }
+    let rows = maskValues.map { [$0.name, $0.meaning, String(format: "%.2f %%", 100 * $0.fraction)] }
+    return TextTable([["Mask value", "became", "area"]] + rows, textColumns: 2).description
   }
 
   private var sizesText: String {

@@ -10,7 +10,9 @@ package struct DatasetSurvey: Sendable {
   /// The images, and the masks or annotations if there are any beside them.
   package let settings: DatasetSettings
 
+  /// Empty if the patterns of `settings` leave open which field is the class.
   package let classes: [String]
+
   package let imageCount: Int
 
   /// Whether the files define the splits.
@@ -23,6 +25,7 @@ package struct DatasetSurvey: Sendable {
   package let sides: (smallest: Int, largest: Int)
 
   package let hasMasks: Bool
+  package let hasSites: Bool
 
   /// Why masks or annotations beside the images cannot be used.
   package let notes: [String]
@@ -30,24 +33,22 @@ package struct DatasetSurvey: Sendable {
   /// The size of the sample of all images.
   private static let sampleSize = 60
 
+  /// Larger files take long to read, and so only `minClassSample` of them are read per class.
+  private static let maxQuickBytes = 500_000
+
   /// The smallest sample of a class for `sides`.
   private static let minClassSample = 5
 
-  /// Looks at the images that a table in the folder lists or, without such a table, at those in a folder per class.
-  /// - Parameters:
-  ///   - filePattern: see `DatasetSettings.filePattern`.
-  ///   - labelPattern: see `DatasetSettings.labelPattern`. Tables are then ignored.
-  package init(folder: String, filePattern: PathPattern? = nil, labelPattern: PathPattern? = nil) throws {
-    var plain = DatasetSettings(source: .folder(path: folder))
-    plain.filePattern = filePattern
-    plain.labelPattern = labelPattern
-    let (settings, manifest, notes) = try Self.layout(of: folder, plain)
-    let classes = try settings.classNames(manifest)
-    let entries = manifest.entries.filter { classes.contains($0.label) }
-    let sample = stride(from: 0, to: entries.count, by: max(1, entries.count / Self.sampleSize)).map { entries[$0] }
+  package init(folder: String) throws {
+    let (settings, manifest, notes) = try Self.layout(of: folder)
+    let hasClasses = manifest.entries.contains { !$0.label.isEmpty }
+    let classes = hasClasses ? try settings.classNames(manifest) : []
+    let entries = manifest.entries.filter { !hasClasses || classes.contains($0.label) }
+    let sample = Self.sample(of: entries)
     let results = concurrentMap(sample.count, threads: AvailableCores.count) { index in
       var entry = sample[index]
       entry.mask = nil
+      if case .series(let files) = entry.pixels { entry.pixels = .image(files[0]) }
       // Photographs are decoded as small as possible, since only their size matters.
       return Result { (entry.label, try StackReader.read(entry, reducingTo: PixelSize(rows: 1, columns: 1)).fullSize) }
     }
@@ -64,6 +65,7 @@ package struct DatasetSurvey: Sendable {
       .map { median($0.map { max($0.1.rows, $0.1.columns) }) }
     sides = (medians.min() ?? 0, medians.max() ?? 0)
     hasMasks = entries.contains { $0.mask != nil }
+    hasSites = entries.contains { $0.site != nil }
     definesSplits = manifest.randomSplits.count < DatasetSplit.allCases.count
     self.settings = settings
     self.classes = classes
@@ -71,29 +73,81 @@ package struct DatasetSurvey: Sendable {
     self.notes = notes
   }
 
+  private static func sample(of entries: [ManifestEntry]) -> [ManifestEntry] {
+    var largeCounts: [String: Int] = [:]
+    return stride(from: 0, to: entries.count, by: max(1, entries.count / sampleSize)).map { entries[$0] }.filter {
+      let byteCount = (try? $0.pixels.files.first?.resourceValues(forKeys: [.fileSizeKey]))?.fileSize ?? 0
+      guard byteCount > maxQuickBytes else { return true }
+      largeCounts[$0.label, default: 0] += 1
+      return largeCounts[$0.label, default: 0] <= minClassSample
+    }
+  }
+
   /// Settings that describe a folder, the images that they list, and why other masks cannot be used.
   private typealias Layout = (settings: DatasetSettings, manifest: DatasetManifest, notes: [String])
 
-  /// Tries a table with common column names, folders of classes, and any other table that names images.
-  /// - Parameter plain: the settings for folders of classes.
-  private static func layout(of folder: String, _ plain: DatasetSettings) throws -> Layout {
-    guard plain.labelPattern == nil else { return try addingMasks(to: plain, folder: folder) }
-    var settings = plain
-    if let table = try DatasetTables.withCommonNames(in: folder) {
-      settings.source = table
-      return try addingMasks(to: settings, folder: folder)
+  /// The patterns that describe a folder with its classes; `nil` if there are none, or if it needs none.
+  static func patterns(for folder: String) -> PatternSource? {
+    guard let layout = try? layout(of: folder), case .patterns(let source) = layout.settings.source else { return nil }
+    return layout.manifest.entries.contains { !$0.label.isEmpty } ? source : nil
+  }
+
+  /// The patterns that are proposed for the folder, unless a table or a folder per class describes it as well.
+  private static func layout(of folder: String) throws -> Layout {
+    let table = Result { try DatasetTables.withCommonNames(in: folder).map { try addingMasks(to: $0, folder: folder) } }
+    if let layout = try? table.get(), layout.settings.maskSearch == nil, layout.settings.maskFolder == nil {
+      return layout
     }
+    guard let proposal = PatternProposal(folder: folder) else {
+      return try table.get() ?? layoutWithoutPatterns(of: folder)
+    }
+    let proposed = DatasetSettings(source: .patterns(proposal.source))
+    guard proposal.hasClass, let manifest = try? proposed.manifest() else {
+      if let layout = try? table.get() { return layout }
+      guard let unlabeled = try? proposal.source.unlabeledManifest() else {
+        return try table.get() ?? layoutWithoutPatterns(of: folder)
+      }
+      // The study file gets the patterns, and reading it lists what could be the class.
+      let open: Layout = (proposed, unlabeled, [])
+      guard !proposal.doubtsFolders, proposal.source.table == nil else { return open }
+      do {
+        return try table.get() ?? layoutWithoutPatterns(of: folder)
+      } catch let error as DatasetError where error.lacksClasses {
+        return open
+      }
+    }
+    let patterns: Layout = (proposed, manifest, [])
+    guard let other = (try? table.get()) ?? (try? addingMasks(to: .folder(path: folder), folder: folder)) else {
+      return patterns
+    }
+    return isBetter(other, than: manifest, of: proposal.source) ? other : patterns
+  }
+
+  /// Whether another layout has the classes of some patterns, and has more images or masks, or is as good and simpler.
+  private static func isBetter(_ other: Layout, than manifest: DatasetManifest, of source: PatternSource) -> Bool {
+    let entries = other.manifest.entries
+    let isPlain = manifest.entries.allSatisfy { $0.mask == nil && !$0.patient.isNamed && $0.site == nil }
+    if isPlain, source.table == nil { return true }
+    let labels = Dictionary(entries.map { ($0.name, $0.label) }) { first, _ in first }
+    guard manifest.entries.allSatisfy({ labels[$0.name] == $0.label }) else { return false }
+    return entries.count > manifest.entries.count
+      || entries.count { $0.mask != nil } > manifest.entries.count { $0.mask != nil }
+      || other.settings.maskFolder.map { FileManager.default.fileExists(atPath: "\($0)/../labelmap.txt") } == true
+  }
+
+  /// Tries folders of classes, and any table that names images.
+  private static func layoutWithoutPatterns(of folder: String) throws -> Layout {
     do {
-      return try addingMasks(to: plain, folder: folder)
+      return try addingMasks(to: .folder(path: folder), folder: folder)
     } catch {
       guard let table = try DatasetTables.namingImages(in: folder) else { throw error }
-      settings.source = table
-      return try addingMasks(to: settings, folder: folder)
+      return try addingMasks(to: table, folder: folder)
     }
   }
 
   /// Lists the images and, unless they have masks already, adds the first masks or annotations that fit them.
-  private static func addingMasks(to settings: DatasetSettings, folder: String) throws -> Layout {
+  private static func addingMasks(to source: DatasetSource, folder: String) throws -> Layout {
+    let settings = DatasetSettings(source: source)
     let plain = Result { try settings.manifest() }
     let found = try? plain.get()
     if let found, found.entries.contains(where: { $0.mask != nil }) { return (settings, found, []) }

@@ -11,13 +11,13 @@ enum DatasetTables {
   /// folders of classes.
   static func withCommonNames(in folder: String) throws -> DatasetSource? {
     let names = ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).sorted()
-    return try single(among: names.filter(isTable), in: folder, format: TableLayout.suggestedFormat)
+    return try single(among: names.filter(TableSuggestion.isTable), in: folder, format: TableLayout.suggestedFormat)
   }
 
   /// The table anywhere below the folder with a column that names images; `nil` if there is none. Since it may describe
   /// anything, such as the ages of patients, it is only for images without folders of classes.
   static func namingImages(in folder: String) throws -> DatasetSource? {
-    let paths = (try? FileTree(below: URL(fileURLWithPath: folder)).files.filter(isTable)) ?? []
+    let paths = (try? FileTree(below: URL(fileURLWithPath: folder)).files.filter(TableSuggestion.isTable)) ?? []
     guard paths.count <= maxTables else { return nil }
     return try single(among: paths, in: folder, format: format)
   }
@@ -27,12 +27,6 @@ enum DatasetTables {
     if let format = TableLayout.suggestedFormat(path: path) { return format }
     var suggestion = TableSuggestion(path: path)
     return suggestion?.format()
-  }
-
-  private static func isTable(_ path: String) -> Bool {
-    let name = NSString(string: path)
-    return !name.lastPathComponent.hasPrefix(".")
-      && TableSuggestion.fileExtensions.contains(name.pathExtension.lowercased())
   }
 
   private static func single(

@@ -19,6 +19,9 @@ package struct ExternalDataset: Sendable, Equatable {
   /// `nil` for the masks that the table lists, or that are recognized beside the images.
   package var maskFolder: String?
 
+  /// `nil` to recognize the layout. Their root is `path`.
+  package var patterns: PatternSource?
+
   package init(path: String, filePattern: PathPattern? = nil, labelPattern: PathPattern? = nil) {
     self.path = path
     self.filePattern = filePattern
@@ -32,9 +35,10 @@ package struct ExternalDataset: Sendable, Equatable {
       self.init(path: try field.path(directory, expected: "a folder of images", isDirectory: nil))
       return
     }
-    let fields = try field.fields(known: ["folder", "table", "files", "labels", "masks"] + TableFormat.fields.names)
-    guard fields["folder"] != nil || fields["table"] != nil else {
-      throw field.error("missing field `folder` or `table`")
+    let sources = ["images", "folder", "table"]
+    let fields = try field.fields(known: sources + ["files", "labels", "masks"] + TableFormat.fields.names)
+    guard sources.contains(where: { fields[$0] != nil }) else {
+      throw field.error("missing field `images`, `folder` or `table`")
     }
     let source = try DatasetSource(fields, directory: directory)
     self.init(
@@ -44,7 +48,13 @@ package struct ExternalDataset: Sendable, Equatable {
       try fields["labels"]?.reject("the table defines the classes")
       if format != TableFormat() { tableFormat = format }
     }
-    if let masks = fields["masks"], masks.node.text != MaskSearch.automatic.rawValue {
+    if case .patterns(let source) = source {
+      for name in ["files", "labels"] {
+        try fields[name]?.reject("the pattern in `images` selects the files, and its field `{label}` is the class")
+      }
+      patterns = source
+    }
+    if let masks = fields["masks"], !masks.isPattern, masks.node.text != MaskSearch.automatic.rawValue {
       maskFolder = try masks.path(directory, expected: "a folder of masks", isDirectory: true)
     }
   }
@@ -53,18 +63,28 @@ package struct ExternalDataset: Sendable, Equatable {
   package var withAbsolutePath: ExternalDataset {
     var dataset = self
     dataset.path = URL(fileURLWithPath: path).standardizedFileURL.path
+    dataset.patterns?.root = dataset.path
     return dataset
+  }
+
+  /// The classes that the dataset defines itself, for a network that names none.
+  package func classes() throws -> [String] {
+    var settings = DatasetSettings(source: patterns.map(DatasetSource.patterns) ?? .folder(path: path))
+    if patterns == nil, labelPattern == nil { settings = try DatasetSurvey(folder: path).settings }
+    settings.filePattern = filePattern
+    settings.labelPattern = labelPattern
+    return try settings.classNames(settings.manifest())
   }
 
   /// Whether both select the same files of the same folder or table, however they find classes and masks.
   package func hasSameImages(as other: ExternalDataset) -> Bool {
-    path == other.path && filePattern == other.filePattern
+    path == other.path && filePattern == other.filePattern && patterns?.images == other.patterns?.images
   }
 }
 
 extension ExternalDataset: Codable {
   private enum CodingKeys: CodingKey {
-    case path, filePattern, labelPattern, tableFormat, maskFolder
+    case path, filePattern, labelPattern, tableFormat, maskFolder, patterns
   }
 
   package init(from decoder: any Decoder) throws {
@@ -80,5 +100,6 @@ extension ExternalDataset: Codable {
       labelPattern: try container.decodeIfPresent(PathPattern.self, forKey: .labelPattern))
     tableFormat = try container.decodeIfPresent(TableFormat.self, forKey: .tableFormat)
     maskFolder = try container.decodeIfPresent(String.self, forKey: .maskFolder)
+    patterns = try container.decodeIfPresent(PatternSource.self, forKey: .patterns)
   }
 }

@@ -24,6 +24,9 @@ package struct ImageFormat: Codable, Sendable, Equatable {
   /// otherwise `nil`. The region `inside` then consists of the pixels with at least `minSoftMaskValue`.
   package var hasSoftMasks: Bool?
 
+  /// The window in which all CT files are displayed, since those of the dataset differ; `nil` if each file has its own.
+  package var ctWindow: DisplayWindow?
+
   /// `true` if the images are slices of volumes, all of which are tested; otherwise `nil`.
   package var hasVolumes: Bool?
 
@@ -147,6 +150,9 @@ package struct ImageDataset: Sendable {
 
   /// The view or phase of each image, such as `ED`, or an empty text if it is unknown; empty if the dataset has none.
   package var viewNames: [String] { metadata.viewNames ?? [] }
+
+  /// The site of each image, such as its hospital; empty if the dataset has none.
+  package var siteNames: [String] { metadata.siteNames ?? [] }
 
   /// The indices of each patient's images, in the order of the patients' numbers.
   package var imagesByPatient: [[Int]] {

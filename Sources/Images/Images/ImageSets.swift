@@ -6,11 +6,12 @@ package enum DatasetSplit: String, Codable, Sendable, CaseIterable {
   case training, validation, test
 
   /// In a cross-validation that begins with this fold.
-  package init(fold number: Int) {
-    switch number {
-    case 0: self = .test
-    case 1: self = .validation
-    default: self = .training
+  /// - Parameter isForValidation: see `SplitMetadata.isForValidation`; `nil` to validate on the second fold.
+  package init(fold number: Int, isForValidation: Bool? = nil) {
+    if number == 0 {
+      self = .test
+    } else {
+      self = isForValidation ?? (number == 1) ? .validation : .training
     }
   }
 }
@@ -54,12 +55,16 @@ package struct ImageSets: Sendable {
   }
 
   /// The sets for a fold of a cross-validation: its images are tested, and those of the next fold are the validation
-  /// set. A dataset with a single split has only fold 0. Each set has only the images that are used for its split.
+  /// set, or some of all other folds if these are sites. A dataset with a single split has only fold 0. Each set has
+  /// only the images that are used for its split.
   /// - Precondition: these are the sets of a dataset's file.
   package func fold(_ number: Int, of count: Int) -> ImageSets {
     guard number > 0 || training.metadata.uses != nil else { return self }
     let stored = DatasetSplit.allCases.flatMap { repeatElement($0, count: self[$0].count) }
-    let rotated = all.foldIndices.map { DatasetSplit(fold: ($0 - number + count) % count) }
+    let metadata = all.metadata
+    let rotated = metadata.foldIndices.enumerated().map { index, fold in
+      DatasetSplit(fold: (fold - number + count) % count, isForValidation: metadata.isForValidation?[index])
+    }
     return assigning(number == 0 ? stored : rotated, fold: number)
   }
 
@@ -67,6 +72,8 @@ package struct ImageSets: Sendable {
   /// - Parameter maxCount: folds are joined until there are at most this many.
   /// - Precondition: these are the sets of a fold.
   package func innerFolds(maxCount: Int) -> [ImageSets] {
+    // A single site may remain, or one that lacks a class.
+    guard test.metadata.isForValidation == nil else { return [self] }
     let folds = original.all.foldIndices
     let testFold = test.fold(of: 0)
     let others = Set(folds).subtracting([testFold]).sorted()

@@ -22,6 +22,12 @@ package struct SplitMetadata: Codable, Sendable {
   /// `nil` if the dataset has no views. Empty texts stand for unknown views.
   package var viewNames: [String]?
 
+  /// `nil` if the dataset has no sites.
+  package var siteNames: [String]?
+
+  /// If the folds are sites, whether an image is for validation while another site is tested; otherwise `nil`.
+  package var isForValidation: [Bool]?
+
   /// `nil` if all images are used for every split.
   package var uses: [ImageUses]?
 
@@ -31,7 +37,7 @@ package struct SplitMetadata: Codable, Sendable {
   package init(
     intensityPositions: [Int], maskPositions: [Int], classIndices: [Int], hasMask: [Bool], names: [String],
     groupIndices: [Int], foldIndices: [Int] = [], patientIndices: [Int] = [], patientNames: [String]? = nil,
-    viewNames: [String]? = nil, uses: [ImageUses]? = nil
+    viewNames: [String]? = nil, uses: [ImageUses]? = nil, siteNames: [String]? = nil, isForValidation: [Bool]? = nil
   ) {
     self.intensityPositions = intensityPositions
     self.maskPositions = maskPositions
@@ -43,6 +49,8 @@ package struct SplitMetadata: Codable, Sendable {
     self.patientIndices = patientIndices
     self.patientNames = patientNames
     self.viewNames = viewNames
+    self.siteNames = siteNames
+    self.isForValidation = isForValidation
     self.uses = uses
   }
 
@@ -56,7 +64,8 @@ package struct SplitMetadata: Codable, Sendable {
       classIndices: selected(classIndices), hasMask: selected(hasMask), names: selected(names),
       groupIndices: selected(groupIndices), foldIndices: selected(foldIndices),
       patientIndices: selected(patientIndices), patientNames: patientNames.map(selected),
-      viewNames: viewNames.map(selected), uses: uses.map(selected))
+      viewNames: viewNames.map(selected), uses: uses.map(selected), siteNames: siteNames.map(selected),
+      isForValidation: isForValidation.map(selected))
   }
 
   func appending(_ other: SplitMetadata) -> SplitMetadata {
@@ -66,7 +75,9 @@ package struct SplitMetadata: Codable, Sendable {
       hasMask: hasMask + other.hasMask, names: names + other.names, groupIndices: groupIndices + other.groupIndices,
       foldIndices: foldIndices + other.foldIndices, patientIndices: patientIndices + other.patientIndices,
       patientNames: patientNames.map { $0 + (other.patientNames ?? []) },
-      viewNames: viewNames.map { $0 + (other.viewNames ?? []) }, uses: uses.map { $0 + (other.uses ?? []) })
+      viewNames: viewNames.map { $0 + (other.viewNames ?? []) }, uses: uses.map { $0 + (other.uses ?? []) },
+      siteNames: siteNames.map { $0 + (other.siteNames ?? []) },
+      isForValidation: isForValidation.map { $0 + (other.isForValidation ?? []) })
   }
 
   /// - Parameter pixelsEnd: the position in the file before which all pixels must be.
@@ -80,7 +91,8 @@ package struct SplitMetadata: Codable, Sendable {
     else { return false }
     let count = classIndices.count
     guard hasMask.count == count, names.count == count, (uses?.count ?? count) == count,
-      [patientNames, viewNames].allSatisfy({ ($0?.count ?? count) == count }),
+      [patientNames, viewNames, siteNames].allSatisfy({ ($0?.count ?? count) == count }),
+      (isForValidation?.count ?? count) == count,
       groupIndices.count == (format.groups == nil ? 0 : count),
       [foldIndices, patientIndices].allSatisfy({ $0.isEmpty || $0.count == count })
     else { return false }

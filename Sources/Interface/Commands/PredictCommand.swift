@@ -26,7 +26,7 @@ struct PredictCommand: ParsableCommand {
       if they are like the study's. The predicted class is the one above its threshold, which for a rare class is far \
       below 0.5. 'disagreement' is the standard deviation of the probability among the models.
       The slices of a volume are classified together, and so are the images of a patient who is known from a table's \
-      column `patient` or from --patients. Give the table a column `view` or `phase` if that of the training images \
+      column `patient` or from --pattern. Give the table a column `view` or `phase` if that of the training images \
       had one. Models that look for a region also print its area, and --heatmaps draws it.
       Examples: heatsweep predict photos new/ --output predictions.csv
                 heatsweep predict results a.png --mask a-mask.png --heatmaps maps --method gradcam
@@ -72,8 +72,14 @@ struct PredictCommand: ParsableCommand {
     completion: .file())
   var mask: [String] = []
 
-  @Option(help: .value("regex", "Finds the patient in the path of an image (default: the study's field `patients`)."))
-  var patients: String?
+  @Option(
+    help: .value(
+      "pattern", "Finds {patient} and {view} at the end of each path (default: the study's field `images`)."),
+    transform: WildcardPattern.init)
+  var pattern: WildcardPattern?
+
+  /// The regular expression of earlier versions.
+  @Option(help: .private) var patients: String?
 
   @Option(help: .value("fraction", "For two classes: use the threshold for this sensitivity, such as 0.95."))
   var sensitivity: Double?
@@ -167,8 +173,9 @@ struct PredictCommand: ParsableCommand {
   private func classifyFiles(with predictor: Predictor) throws {
     let preprocessing = predictor.pipeline.preprocessing
     var list = try ImageList(
-      paths: images, masks: mask, patients: patients.map(PatientRule.pattern), for: preprocessing)
+      paths: images, masks: mask, pattern: pattern, patients: patients.map(PatientRule.pattern), for: preprocessing)
     guard list.count > 0 else { throw HeatsweepError("\(images.joined(separator: ", ")): contains no images") }
+    if let pattern = list.pattern { Logger.console.info("patients and views by the pattern \(pattern.text)") }
     if heatmaps == nil, !preprocessing.needsMasks { list.removeMasks() }
     var rows: [PredictionTable.Row] = []
     var warnings: [String] = []

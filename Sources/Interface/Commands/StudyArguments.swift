@@ -68,8 +68,7 @@ struct StudyArgument: ParsableArguments {
       default:
         guard options == StudyDraft.Options() else {
           throw HeatsweepError(
-            "--files, --labels, --model, --epochs and --counterexamples are for folders of images; set these fields in "
-              + study)
+            "--model, --epochs and --counterexamples are for folders of images; set these fields in \(study)")
         }
         return study
       }
@@ -131,8 +130,6 @@ struct DraftOptions: ParsableArguments {
     help: .value("folder", "For a folder of images: others in which a shortcut misleads."), completion: .directory)
   var counterexamples: String?
 
-  @OptionGroup var patterns: PatternOptions
-
   func validate() throws {
     if let counterexamples, !FileManager.default.fileExists(atPath: counterexamples) {
       throw ValidationError("--counterexamples: \(counterexamples) does not exist")
@@ -146,10 +143,7 @@ struct DraftOptions: ParsableArguments {
   }
 
   var options: StudyDraft.Options {
-    var options = StudyDraft.Options(model: model, epochs: epochs, counterexamples: counterexamples)
-    options.filePattern = patterns.files
-    options.labelPattern = patterns.labels
-    return options
+    StudyDraft.Options(model: model, epochs: epochs, counterexamples: counterexamples)
   }
 }
 

@@ -32,15 +32,11 @@ struct TestCommand: ParsableCommand {
   @OptionGroup var patterns: PatternOptions
   @OptionGroup var file: ModelFileOptions
 
-  private var dataset: ExternalDataset {
-    ExternalDataset(path: folder, filePattern: patterns.files, labelPattern: patterns.labels)
-  }
+  private var dataset: ExternalDataset { patterns.dataset(at: folder) }
 
   func run() throws {
     Threads.setCount(AvailableCores.count)
-    let pipeline = try file.pipeline(
-      at: study,
-      defaultClasses: DatasetSurvey(folder: folder, filePattern: patterns.files, labelPattern: patterns.labels).classes)
+    let pipeline = try file.pipeline(at: study, defaultClasses: dataset.classes())
     if let pipeline {
       try printMetrics(of: pipeline)
       return
@@ -53,9 +49,8 @@ struct TestCommand: ParsableCommand {
   }
 
   private func printMetrics(of pipeline: Pipeline) throws {
-    let external = try ExternalImages(dataset, preprocessing: pipeline.preprocessing, progress: { _ in }) {
-      Logger.console.warning("\($0)")
-    }
+    let external = try ExternalImages(
+      dataset, preprocessing: pipeline.preprocessing, progress: { _ in }, warn: { Logger.console.warning("\($0)") })
     for line in pipeline.warnings + external.omissions.map({ "\(folder): \($0)" }) {
       Logger.console.warning("\(line)")
     }

@@ -20,7 +20,8 @@ extension StudyReport {
     ]
     let limitations = furtherCaveats + texts(.warning, .note) + pictureNotes(pictures)
     let evidence: [Section?] = [
-      try regionSection(showsPictures: pictures != .none), predictionSection, shortcutSection, evidenceSection,
+      try regionSection(showsPictures: pictures != .none), siteSection, predictionSection, shortcutSection,
+      evidenceSection,
       list("limitations", "Limitations", style: .expandedInPrint, limitations),
       list("dataset-notes", "Dataset notes", style: .expandedInPrint, texts(.datasetNote)),
     ]

@@ -48,11 +48,11 @@ extension DatasetManifest {
     for (imageIndex, masks) in masksByImage.sorted(by: { $0.key < $1.key }) {
       for entryIndex in matcher.images[imageIndex].entryIndices {
         let isVolume = entries[entryIndex].pixels.isVolume
-        guard masks.allSatisfy({ $0.source.isVolume == isVolume }) else {
+        guard masks.allSatisfy({ $0.source.canBeMask(of: entries[entryIndex].pixels) }) else {
           let expected = isVolume ? "a volume like the image" : "an image file like the image"
           throw DatasetError(folder, expected: expected, found: quoted(masks[0].path))
         }
-        entries[entryIndex].mask = masks.count == 1 ? .pixels(masks[0].source) : .files(masks.map(\.source))
+        entries[entryIndex].mask = MaskSource(masks.map(\.source))
       }
     }
     // If masks are next to the images, the manifest also lists the masks as images.

@@ -14,7 +14,11 @@ struct FileAppearance {
   /// Large files are reduced to about this number of rows and columns.
   private static let side = 256
 
-  private static let maxSlices = 16
+  private static let maxSlices = 8
+
+  /// Of more pixels, only some rows are examined.
+  private static let maxPixels = 30_000
+
   private static let maxLabels = 32
 
   /// Values up to this fraction of the maximum are background, and smaller changes are noise.
@@ -91,28 +95,36 @@ struct FileAppearance {
     return count
   }
 
-  /// One value per pixel, row by row, of an image or of some slices of a volume; `nil` for other arrays.
+  /// One value per pixel of some rows of an image, or of some slices of a volume; `nil` for other arrays.
   private static func read(_ source: PixelSource) throws -> (values: [Float], size: PixelSize)? {
     switch source {
     case .image(let url):
       let image = try ImageDecoder.readMask(url, minSize: (side, side))
-      let brightest = stride(from: 0, to: image.values.count, by: image.channels).map { start in
-        image.values[start..<start + image.channels].max() ?? 0
+      let values = someRows(of: [image.values], length: image.width * image.channels)
+      let brightest = stride(from: 0, to: values.count, by: image.channels).map { start in
+        image.channels == 1 ? values[start] : max(values[start], values[start + 1], values[start + 2])
       }
       return (brightest, PixelSize(rows: image.height, columns: image.width))
+    case .series(let urls): return try read(.image(urls[urls.count / 2]))
     case .array(let url):
       let array = try NumPyArray(contentsOf: url)
       guard !array.isString, array.shape.count >= 2, array.shape.count <= 3, !array.shape.contains(0) else {
         return nil
       }
-      return (try array.numbers().map { Float($0) }, PixelSize(rows: array.shape[0], columns: array.shape[1]))
+      let values = someRows(of: [try array.numbers()], length: array.shape[1]).map { Float($0) }
+      return (values, PixelSize(rows: array.shape[0], columns: array.shape[1]))
     case .volume(let url):
       let volume = try Volume(contentsOf: url)
       guard volume.frameCount > 0 else { return nil }
-      let slices = Array(0..<volume.sliceCount).evenSample(of: maxSlices)
-      return (slices.flatMap { volume.slice($0, frame: 0) }, PixelSize(rows: volume.height, columns: volume.width))
+      let slices = Array(0..<volume.sliceCount).evenSample(of: maxSlices).map { volume.slice($0, frame: 0) }
+      return (someRows(of: slices, length: volume.width), PixelSize(rows: volume.height, columns: volume.width))
     case .arrayEntry: return nil
     }
+  }
+
+  private static func someRows<Value>(of slices: [[Value]], length: Int) -> [Value] {
+    let rows = slices.flatMap { slice in stride(from: 0, to: slice.count, by: length).map { slice[$0..<$0 + length] } }
+    return rows.evenSample(of: max(maxPixels / length, 32)).reduce(into: []) { $0 += $1 }
   }
 }
 

@@ -19,7 +19,7 @@ struct FoundMasks {
     for (mask, image) in masks {
       paths.insert(mask.path)
       seriesByPath[mask.path] = series
-      if let image, image.source.isVolume == mask.source.isVolume {
+      if let image, mask.source.canBeMask(of: image.source) {
         masksByImage[image.source, default: []].append(mask)
       } else {
         unpairedPaths.insert(mask.path)
@@ -40,7 +40,7 @@ struct FoundMasks {
     for index in manifest.entries.indices where manifest.entries[index].mask == nil {
       let masks = masks(of: manifest.entries[index].pixels)
       guard !masks.isEmpty else { continue }
-      manifest.entries[index].mask = masks.count == 1 ? .pixels(masks[0].source) : .files(masks.map(\.source))
+      manifest.entries[index].mask = MaskSource(masks.map(\.source))
       if masks.count > 1 { unitedCount += 1 }
       for mask in masks {
         guard let series = seriesByPath[mask.path], examples[series] == nil else { continue }

@@ -29,6 +29,12 @@ struct MaskFinder {
 
   private static let sampleSize = 8
 
+  /// If there are many series, fewer files of each are read, so that about this number is read in all.
+  private static let totalSampleSize = 48
+
+  /// Folders with more different names than this are those of patients, and do not divide series.
+  private static let maxKindsOfFolders = 12
+
   /// Without a word such as `mask`, this fraction of a series must belong to images.
   private static let minPairedFraction = 0.8
 
@@ -53,10 +59,13 @@ struct MaskFinder {
   private func maskSeries() -> [[Int]] {
     var named: [[Int]] = []
     var unnamed: [(indices: [Int], isBlank: Bool)] = []
-    for series in allSeries() {
+    let candidates = allSeries().filter {
+      paths[$0.indices[0]].mentionsMask || 2 * $0.namesakeCount >= $0.indices.count
+    }
+    let sampleSize = min(max(Self.totalSampleSize / max(candidates.count, 1), 1), Self.sampleSize)
+    for series in candidates {
       let mentionsMask = paths[series.indices[0]].mentionsMask
-      guard mentionsMask || 2 * series.namesakeCount >= series.indices.count else { continue }
-      let content = content(of: series.indices)
+      let content = content(of: series.indices.evenSample(of: sampleSize))
       guard content != .photograph else { continue }
       if mentionsMask {
         named.append(series.indices)
@@ -84,23 +93,41 @@ struct MaskFinder {
       return path.key.dropFirst(shorter.count).last { !PathWords.isNumber($0) } ?? ""
     }
     let knownEndings = Set(endings.compactMap(\.self))
+    let folders = folderPatterns
     var series: [SeriesKey: Series] = [:]
     for (index, path) in paths.enumerated() {
       // `8_tumor` is in the series of `7_tumor`, even if the image `8` is missing.
       let lastWord = path.key.dropFirst().last { !PathWords.isNumber($0) }
       let ending = endings[index] ?? lastWord.flatMap { knownEndings.contains($0) ? $0 : nil }
       let key = SeriesKey(
-        folders: path.folderPattern, roles: path.roles, ending: ending, fileExtension: path.fileExtension)
+        folders: folders[index], roles: path.roles, ending: ending, fileExtension: path.fileExtension)
       series[key, default: Series(indices: [], namesakeCount: 0)].indices.append(index)
       if endings[index] != nil || keyCounts[path.key] != 1 { series[key]?.namesakeCount += 1 }
     }
     return series.values.sorted { $0.indices[0] < $1.indices[0] }
   }
 
+  /// For each path, the folders without the names of patients: of those, only words such as `mask` remain.
+  private var folderPatterns: [[[String]]] {
+    let patterns = paths.map(\.folderPattern)
+    var names: [[[String]]: Set<[String]>] = [:]
+    for pattern in patterns {
+      for level in pattern.indices {
+        names[Array(pattern[..<level]), default: []].insert(pattern[level])
+      }
+    }
+    return patterns.map { pattern in
+      pattern.indices.map { level in
+        let isPatient = names[Array(pattern[..<level]), default: []].count > Self.maxKindsOfFolders
+        return isPatient ? pattern[level].filter(PathWords.isRole) : pattern[level]
+      }
+    }
+  }
+
   /// What a sample of files shows. A single photograph decides, as does the lack of any readable file.
   private func content(of indices: [Int]) -> FileAppearance.Content {
     var contents: Set<FileAppearance.Content> = []
-    for index in indices.evenSample(of: Self.sampleSize) {
+    for index in indices {
       guard let content = FileAppearance(files[index].source)?.content else { continue }
       guard content != .photograph else { return .photograph }
       contents.insert(content)

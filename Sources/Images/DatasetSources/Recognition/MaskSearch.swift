@@ -53,9 +53,12 @@ extension DatasetSettings {
 }
 
 extension DatasetSource {
-  /// The folder in which the paths of a table begin; `nil` for other sources.
+  /// The folder in which the paths of a table, or patterns without masks, begin; `nil` for other sources.
   fileprivate var tableFolder: String? {
-    guard case .table(let path, let format) = self else { return nil }
-    return format.root ?? URL(fileURLWithPath: path).deletingLastPathComponent().path
+    switch self {
+    case .table(let path, let format): format.root ?? URL(fileURLWithPath: path).deletingLastPathComponent().path
+    case .patterns(let source): source.masks == nil ? source.root : nil
+    case .folder, .archive, .arrays, .acdc: nil
+    }
   }
 }

@@ -75,7 +75,7 @@ struct PathWords {
     maskWords.contains(word) || word.hasSuffix("mask") || word.hasSuffix("masks")
   }
 
-  private static func isRole(_ word: String) -> Bool {
+  static func isRole(_ word: String) -> Bool {
     isMaskWord(word) || otherRoleWords.contains(word)
   }
 

@@ -3,8 +3,6 @@ import Foundation
 
 /// Finds the columns of a table that name files, by their cells.
 package struct TableSuggestion {
-  package static let fileExtensions: Set = ["csv", "tab", "tsv"]
-
   /// Many, since only a few of the listed images may have been downloaded.
   private static let sampleSize = 200
 
@@ -23,6 +21,12 @@ package struct TableSuggestion {
     self.path = path
     self.table = table
     files = TableFileFinder(DatasetFolder(URL(fileURLWithPath: path).deletingLastPathComponent()))
+  }
+
+  /// Whether a path has the extension of a table, and is not hidden.
+  package static func isTable(_ path: String) -> Bool {
+    let name = NSString(string: path)
+    return !name.lastPathComponent.hasPrefix(".") && ["csv", "tab", "tsv"].contains(name.pathExtension.lowercased())
   }
 
   /// The cells of the first row.

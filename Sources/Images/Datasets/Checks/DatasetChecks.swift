@@ -33,7 +33,7 @@ final class DatasetChecks {
     let checks = [
       checkClassSizes, checkDuplicates, checkMaskCoverage, checkMissingMasks, checkVolumes, checkIntensities, checkCrop,
       checkPatients, checkProperties, checkMaskValues, checkMaskChanges, checkMaskEncoding, checkIgnoredBoxes,
-      checkLabels, checkFoldCount,
+      checkLabels, checkFoldCount, checkSites, checkConventions,
     ]
     for check in checks {
       check()
@@ -57,10 +57,10 @@ extension DatasetChecks {
     let files = images.files.filter(\.stack.isVolume)
     let volumes = files.map(\.stack)
     warn(
-      isSerious: true, volumes.count { !$0.hasConsistentMaskPosition }, "volume has", "volumes have",
+      isSerious: true, images.files.count { !$0.stack.hasConsistentMaskPosition }, "volume has", "volumes have",
       "a position in space while the mask has none, or vice versa: their voxels are matched in file order. Check the "
         + "pictures in the report.")
-    let affines = volumes.compactMap(\.affine)
+    let affines = volumes.compactMap(\.grid?.affine)
     let orders = affines.compactMap { VoxelOrder(aligning: $0, to: affines[0]) }
     warn(
       isSerious: true, orders.count { $0 != .asStored }, "volume is", "volumes are",
@@ -71,8 +71,8 @@ extension DatasetChecks {
       let count = files.count { !withRegion.contains(ObjectIdentifier($0)) }
       warn(count, "volume has", "volumes have", "no region to select slices by: models learn from the middle slice.")
     }
-    if settings.spacing != nil, volumes.allSatisfy({ $0.spacing == nil }) {
-      warn("`spacing` has no effect: the dataset has no volumes in NIfTI files.")
+    if settings.spacing != nil, images.files.allSatisfy({ $0.stack.spacing == nil }) {
+      warn("`spacing` has no effect: the dataset has no NIfTI or DICOM files with positions.")
     }
   }
 

@@ -173,6 +173,10 @@ extension DatasetChecks {
     warn(
       count(.noisyColors), "mask has", "masks have",
       "colors that lossy compression has changed: they count as the nearest of black and the colors in the study file.")
+    warn(
+      count(.placed), "mask has", "masks have",
+      "other voxels than the image, being cropped, shifted or resampled: placed by world coordinates.")
+    warn(isSerious: true, count(.placedOutside), "mask reaches", "masks reach", "beyond the image in space. \(advice)")
     if count(.exchangedSides) > 0 {
       warn(
         isSerious: true,

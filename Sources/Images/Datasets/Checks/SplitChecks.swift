@@ -19,7 +19,9 @@ extension DatasetChecks {
   }
 
   func checkFoldCount() {
-    guard let requested = settings.folds, let count = summary.foldCount, count < requested else { return }
+    guard case .random(let requested)? = settings.folds, let count = summary.foldCount, count < requested else {
+      return
+    }
     let patientCounts = summary.classes.indices.map { index in
       Set(samples.filter { $0.classIndex == index }.map(\.patient)).count
     }
@@ -45,7 +47,7 @@ extension DatasetChecks {
   func checkLabels() {
     let pairs = zip(samples, related.originals).compactMap { sample, original in
       original.map { (sample, samples[$0]) }
-    }.filter { $0.classIndex != $1.classIndex }
+    }.filter { $0.classIndex != $1.classIndex && !$0.isNeighbor(of: $1) }
     guard let (second, first) = pairs.first else { return }
 
     func description(_ sample: Sample) -> String {

@@ -47,7 +47,7 @@ struct ImagePreparation {
     // 8-bit images that are only cropped stay exactly as they are.
     let keepsSize = resampled == stack.size && reducedSize == cropWindow.size && preparedSize == cropWindow.size
     let keepsIntensities = fitsIn8Bits && keepsSize && !convertsToGray
-    intensityWindow = keepsIntensities ? nil : IntensityWindow(settings.intensities, stack)
+    intensityWindow = keepsIntensities ? nil : IntensityWindow(settings, stack)
   }
 
   /// The slices that models learn from.
@@ -74,7 +74,7 @@ struct ImagePreparation {
   func image(of slice: Int) -> PreparedImage {
     var values = stack.slices[slice]
     var channels = stack.channels
-    if let intensityWindow { values = intensityWindow.apply(to: values) }
+    if let intensityWindow { values = intensityWindow.apply(to: values, ofSlice: slice) }
     if convertsToGray {
       values = Self.luma(values)
       channels = 1

@@ -1,47 +1,34 @@
 import DatasetSources
+import Images
 
-/// The intensities that are mapped to black and to white.
-struct IntensityWindow: Equatable {
-  var black: Double
-  var white: Double
+/// Maps the intensities of an image or a volume to levels from 0, black, to 1, white.
+struct IntensityWindow {
+  /// For each slice.
+  private let windows: [DisplayWindow]
 
-  /// - Parameter scaling: `nil` for the window that a DICOM file states, or else the default of the bit depth.
-  init(_ scaling: IntensityScaling?, _ stack: PixelStack) {
-    if scaling == nil, let window = stack.displayWindow {
-      black = window.lowerBound
-      white = window.upperBound
+  /// Without `intensities`, the windows are those of DICOM files, or else the default of the bit depth.
+  init(_ settings: DatasetSettings, _ stack: PixelStack) {
+    var stated = stack.dicomFrames.compactMap(\.window)
+    if stack.isCT, let common = settings.ctWindow { stated = stack.slices.map { _ in common } }
+    if settings.intensities == nil, stack.channels == 1, stated.count == stack.slices.count {
+      windows = stated
       return
     }
-    switch IntensityScaling.resolved(scaling, for: stack.bitDepth) {
+    let window: DisplayWindow
+    switch IntensityScaling.resolved(settings.intensities, for: stack.bitDepth) {
     case .full:
       let bounds = Self.bounds(stack)
-      black = Double(bounds.lowest)
-      white = Double(bounds.highest)
+      window = .linear(black: Double(bounds.lowest), white: Double(bounds.highest))
     case .percentiles(let low, let high):
       let histogram = PercentileHistogram(stack.slices)
-      black = histogram.percentile(low)
-      white = histogram.percentile(high)
-    case .range(let low, let high):
-      black = low
-      white = high
+      window = .linear(black: histogram.percentile(low), white: histogram.percentile(high))
+    case .range(let low, let high): window = .linear(black: low, white: high)
     }
+    windows = stack.slices.map { _ in window }
   }
 
-  /// Maps intensities to 0...1, from black to white. If both are equal, larger values become 1 and all others 0.
-  func apply(to values: [Float]) -> [Float] {
-    let black = black
-    let range = white - black
-    guard range > 0 else { return values.map { Double($0) > black ? 1 : 0 } }
-    // The compiler vectorizes this loop over unsafe buffers, but not `map`. Photographs have millions of values.
-    return [Float](unsafeUninitializedCapacity: values.count) { result, resultCount in
-      values.withUnsafeBufferPointer { values in
-        for index in 0..<values.count {
-          let value = (Double(values[index]) - black) / range
-          result[index] = Float(value < 0 ? 0 : value > 1 ? 1 : value)
-        }
-      }
-      resultCount = values.count
-    }
+  func apply(to values: [Float], ofSlice slice: Int) -> [Float] {
+    windows[slice].apply(to: values)
   }
 
   static func bounds(_ stack: PixelStack) -> (lowest: Float, highest: Float) {

@@ -16,6 +16,7 @@ package struct Preprocessing: Codable, Sendable {
 
   /// The name of a column in the table of the training images, or its default name.
   func name(of column: TableFormat.Column) -> String {
+    if case .patterns(let source) = settings.source { return source.columns[column.rawValue] ?? column.rawValue }
     guard case .table(_, let table) = settings.source else { return column.rawValue }
     return table.columns[column] ?? column.rawValue
   }
@@ -24,6 +25,10 @@ package struct Preprocessing: Codable, Sendable {
   package var withoutPaths: Preprocessing {
     var preprocessing = self
     preprocessing.settings.source = .folder(path: "")
+    if case .patterns(let source) = settings.source {
+      // The rest of the pattern finds the patients and views of new images.
+      preprocessing.settings.source = .patterns(PatternSource(root: "", images: source.images.withoutFolder))
+    }
     preprocessing.settings.filePattern = nil
     preprocessing.settings.maskFolder = nil
     preprocessing.settings.annotations = nil
@@ -38,12 +43,14 @@ package struct Preprocessing: Codable, Sendable {
     if settings == nil { fileSettings.intensities = .full }
     fileSettings.size = PixelSize(rows: format.height, columns: format.width)
     if format.channels == 1 { fileSettings.color = .gray }
+    fileSettings.ctWindow = format.ctWindow
     self.settings = fileSettings
     self.format = format
   }
 
   /// A NumPy expression that normalizes `pixels`, the values of a file or volume. It may use `is_8_bit`, `is_16_bit`
-  /// and `window`, which is `None` or the intensities of black and white that a DICOM file states.
+  /// and `window`, which is `None` or the intensities of black and white that a DICOM file states. For CT files, it
+  /// may have the one window that serves all of them.
   package var intensityExpression: String {
     guard format.bits == 16 else { return "pixels / 127.5 - 1" }
     let bitDepths = settings.source.possibleBitDepths
@@ -54,6 +61,9 @@ package struct Preprocessing: Codable, Sendable {
       // bounds get the same text, so that the loop below can merge them.
       let last = bounds[bounds.count - 1]
       bounds = bounds.map { $0 == last ? "window or \($0)" : $0 }
+      if case .linear(let black, let white)? = format.ctWindow {
+        bounds[bounds.count - 1] = IntensityScaling.range(low: black, high: white).numPyBounds
+      }
     }
     // Builds an expression such as `[0, 255] if is_8_bit else [pixels.min(), pixels.max()]` from its end.
     var choice = bounds[bounds.count - 1]
@@ -148,7 +158,7 @@ package struct NewImages {
 extension DatasetSource {
   fileprivate var possibleBitDepths: [PixelStack.BitDepth] {
     switch self {
-    case .folder, .table: [.uint8, .uint16, .unknown]
+    case .folder, .table, .patterns: [.uint8, .uint16, .unknown]
     case .archive, .arrays: [.uint8, .unknown]
     case .acdc: [.unknown]
     }

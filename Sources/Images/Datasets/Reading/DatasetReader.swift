@@ -205,7 +205,8 @@ extension DatasetReader {
       maskContent: image.maskContent, insideFraction: image.insideFraction,
       // Only new images can lack a class.
       classIndex: classes.firstIndex(of: entry.label) ?? 0, patient: entry.patient, split: entry.split,
-      group: entry.group, view: entry.view, name: file.stack.name(of: entry, slice: slice), digests: digests,
+      group: entry.group, view: entry.view, site: entry.site, name: file.stack.name(of: entry, slice: slice),
+      digests: digests,
       file: file)
   }
 }

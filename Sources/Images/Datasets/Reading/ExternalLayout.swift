@@ -40,7 +40,15 @@ struct ExternalLayout {
       if let format = dataset.tableFormat { return try layout(.table(path: path, format: format)) }
       return try layout(guessed: .table(path: path, format: DatasetTables.format(path: path) ?? TableFormat()))
     }
+    if let source = dataset.patterns { return try layout(.patterns(source)) }
     if let pattern = dataset.labelPattern { return try layout(.folder(path: path), labelPattern: pattern) }
+    if dataset.filePattern == nil {
+      // The patterns of the training images have been checked by a person, unlike a proposal.
+      if case .patterns(let source) = training.source, let found = try? layout(.patterns(source.moved(to: path))) {
+        return found
+      }
+      if let source = DatasetSurvey.patterns(for: path), let found = try? layout(.patterns(source)) { return found }
+    }
     if let table = try DatasetTables.withCommonNames(in: path) { return try layout(guessed: table) }
     do {
       return try layout(.folder(path: path))

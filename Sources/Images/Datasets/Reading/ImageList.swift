@@ -11,6 +11,9 @@ package struct ImageList {
   /// A sentence for each reason for which images were not listed, with their number.
   package private(set) var omissions: [String] = []
 
+  /// The pattern that has found patients or views in the paths; `nil` if none has.
+  package private(set) var pattern: WildcardPattern?
+
   /// Whether the entries have their true classes.
   let hasLabels: Bool
 
@@ -48,9 +51,12 @@ package struct ImageList {
   /// - Parameters:
   ///   - paths: files of any format that a dataset can have, folders, and tables.
   ///   - masks: a file per image, or none. They replace the masks that tables list and folders contain.
+  ///   - pattern: finds patients and views at the ends of the paths; `nil` for that of the training images, if it fits
+  ///     all paths below the given folders.
   ///   - patients: finds the patients in the paths, whatever a table says; `nil` for the rule of the training images.
   package init(
-    paths: [String], masks: [String] = [], patients: PatientRule? = nil, for preprocessing: Preprocessing
+    paths: [String], masks: [String] = [], pattern: WildcardPattern? = nil, patients: PatientRule? = nil,
+    for preprocessing: Preprocessing
   ) throws {
     entries = []
     hasLabels = false
@@ -58,7 +64,7 @@ package struct ImageList {
       var isFolder: ObjCBool = false
       if FileManager.default.fileExists(atPath: path, isDirectory: &isFolder), isFolder.boolValue {
         try addFolder(path)
-      } else if TableSuggestion.fileExtensions.contains(URL(filePath: path).pathExtension.lowercased()) {
+      } else if TableSuggestion.isTable(path) {
         try addTable(path, preprocessing)
       } else {
         entries.append(Self.entry(path))
@@ -72,6 +78,17 @@ package struct ImageList {
     }
     let arrayNames = preprocessing.settings.source.arrayNames
     entries = try entries.flatMap { try Self.images(in: $0, arrayNames) }
+    if let pattern {
+      if let path = assignFields(by: pattern, paths: entries.map(Self.path)) {
+        throw HeatsweepError("--pattern: \(quoted(pattern.text)) does not match the end of \(quoted(path))")
+      }
+    } else if case .patterns(let source) = preprocessing.settings.source, !entries.contains(where: \.patient.isNamed) {
+      let folders = paths.map { $0.hasSuffix("/") ? $0 : $0 + "/" }
+      let relative = entries.map(Self.path).map { path in
+        folders.first(where: path.hasPrefix).map { String(path.dropFirst($0.count)) } ?? path
+      }
+      _ = assignFields(by: source.images.withoutFolder, paths: relative)
+    }
     if patients != nil || !entries.contains(where: \.patient.isNamed) {
       assignPatients(by: patients ?? preprocessing.settings.patients)
     }
@@ -142,6 +159,7 @@ package struct ImageList {
       }
 
       var entry = Self.entry(located(cell(imageColumn) ?? ""))
+      entry.pixels = try PixelSource(seriesIn: entry.name) ?? entry.pixels
       entry.mask = cell(maskColumn).map { .pixels(Self.source(located($0))) }
       entry.patient = cell(patientColumn).map(Patient.named) ?? entry.patient
       entry.view = cell(viewColumn)
@@ -199,6 +217,26 @@ package struct ImageList {
     guard let array = try? NumPyArray(contentsOf: file), array.shape.count >= 3 else { return nil }
     let hasChannels = array.shape.count == 3 && allowsColor && [1, 3].contains(array.shape[2])
     return hasChannels ? nil : try ImageArray(array, location: file.path, allowsColor: allowsColor)
+  }
+
+  /// The path of an entry's file, or of the first file of its series.
+  private static func path(of entry: ManifestEntry) -> String {
+    guard case .series(let files) = entry.pixels, !entry.name.hasSuffix(files[0].lastPathComponent) else {
+      return entry.name
+    }
+    return "\(entry.name)/\(files[0].lastPathComponent)"
+  }
+
+  /// Sets patients and views, unless a path does not match. Returns that path.
+  private mutating func assignFields(by pattern: WildcardPattern, paths: [String]) -> String? {
+    let all = pattern.values(atEndOf: paths)
+    if let index = all.firstIndex(of: nil) { return paths[index] }
+    for (index, values) in all.enumerated() {
+      if let patient = values?["patient"] { entries[index].patient = .named(patient) }
+      entries[index].view = values?["view"] ?? entries[index].view
+      if values?["patient"] ?? values?["view"] != nil { self.pattern = pattern }
+    }
+    return nil
   }
 
   /// Finds the patients of files in their paths: by a rule, or else by names such as `patient07`.

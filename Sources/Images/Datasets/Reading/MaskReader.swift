@@ -18,6 +18,12 @@ enum MaskRemark: Hashable, Sendable {
 
   /// An annotated object extends far beyond the image.
   case exceedsImage
+
+  /// The mask had other voxels than its image, and was placed by their positions in space.
+  case placed
+
+  /// The same, and a part of what the mask marks is outside of the image.
+  case placedOutside
 }
 
 extension PixelStack {
@@ -81,6 +87,11 @@ extension PixelStack {
       let mask = try withErrorLocation(location) {
         try ImageDecoder.readMask(url, minSize: (size.rows, size.columns))
       }
+      if let segmentation = DICOMSegmentation(mask) { return try masks(of: segmentation, location) }
+      if mask.dicom != nil, grid != nil, mask.channels == 1 {
+        let volume = try StackReader.stack([mask], location)
+        if volume.grid != nil { return try masks(of: volume, colors, location) }
+      }
       let values = try colors.values(of: mask, location: location, remarks: &maskRemarks)
       let maskSize = PixelSize(rows: mask.height, columns: mask.width)
       let fileSize = PixelSize(rows: mask.fullHeight, columns: mask.fullWidth)
@@ -99,7 +110,10 @@ extension PixelStack {
       let location = "\(array.location)[\(index)]"
       let values = try colors.values(of: [array.values(at: index)], width: array.size.columns) { _ in location }[0]
       return [try fitted(values, array.size, location)]
-    case .volume(let url): return try readSlices(url, colors, maskLocation(url))
+    case .volume(let url): return try masks(of: StackReader.volume(url, maskLocation(url)), colors, maskLocation(url))
+    case .series(let urls):
+      let location = maskLocation(urls[0])
+      return try masks(of: StackReader.series(urls, location), colors, location)
     }
   }
 
@@ -123,22 +137,5 @@ extension PixelStack {
     }
     // The image may have been reduced while it was decoded.
     return NearestResize.resize(mask, from: maskSize, to: size)
-  }
-
-  private mutating func readSlices(_ url: URL, _ colors: MaskColors, _ location: String) throws -> [[UInt8]] {
-    let volume = try StackReader.volume(url, location)
-    let stored = try colors.values(of: volume.slices, width: volume.size.columns) { "\(location): slice \($0)" }
-    let extents = [volume.size.columns, volume.size.rows, volume.slices.count]
-    let (order, isKnown) = VoxelAffine.order(aligning: volume.affine, extents: extents, to: affine)
-    guard let order else {
-      throw DatasetError(location, "the mask is rotated relative to its image. Resample the mask to the image's voxels")
-    }
-    hasConsistentMaskPosition = isKnown
-    let ordered = order.apply(to: stored, extents: extents)
-    let size = PixelSize(rows: ordered.extents[1], columns: ordered.extents[0])
-    guard size == fullSize else {
-      throw DatasetError(location, expected: "a mask of the image's size, \(fullSize)", found: "\(size)")
-    }
-    return ordered.slices
   }
 }

@@ -18,8 +18,10 @@ struct PixelStack {
 
   var bitDepth: BitDepth
 
-  /// The intensities to display as black and as white, if a DICOM file states them.
-  var displayWindow: ClosedRange<Double>?
+  /// One per slice of a DICOM file or series; empty for other files.
+  var dicomFrames: [DICOMHeader.Frame] = []
+
+  var isCT = false
 
   var size: PixelSize
 
@@ -40,11 +42,11 @@ struct PixelStack {
   /// Whether these are the slices of a volume, even if there is only one.
   var isVolume = false
 
-  /// Millimeters per pixel; `nil` for files other than NIfTI.
+  /// Millimeters per pixel; `nil` unless a NIfTI or DICOM file states them.
   var spacing: (rows: Double, columns: Double)?
 
   /// The position of a volume's voxels in space; `nil` if its file states none.
-  var affine: VoxelAffine?
+  var grid: VoxelGrid?
 
   /// `false` if only the image or only the mask states a position in space.
   var hasConsistentMaskPosition = true
@@ -98,19 +100,12 @@ enum StackReader {
       let image = try withErrorLocation(location) {
         try ImageDecoder.read(url, reducingTo: target.map { ($0.rows, $0.columns) })
       }
-      let bitDepth: PixelStack.BitDepth =
-        switch image.whiteLevel {
-        case 255: .uint8
-        case 65_535: .uint16
-        default: .unknown
-        }
-      let size = PixelSize(rows: image.height, columns: image.width)
-      var stack = try stack(
-        bitDepth, size, image.channels, image.frames(of: image.values), location, isVolume: image.frameCount > 1)
-      stack.fullSize = PixelSize(rows: image.fullHeight, columns: image.fullWidth)
-      stack.displayWindow = image.displayWindow
-      stack.origin = image.origin
-      return stack
+      guard image.dicom?.kind != .segmentation else {
+        throw DatasetError(
+          location, "the file is a DICOM segmentation, not an image. Name it as the mask of its series")
+      }
+      return try stack([image], location)
+    case .series(let urls): return try series(urls, location)
     case .array(let url):
       let array = try withErrorLocation(location) { try NumPyArray(contentsOf: url) }
       let shape = array.shape
@@ -128,6 +123,35 @@ enum StackReader {
       return try stack(array.isUInt8 ? .uint8 : .unknown, array.size, array.channels, [values], location)
     case .volume(let url): return try volume(url, location)
     }
+  }
+
+  static func series(_ urls: [URL], _ location: String) throws -> PixelStack {
+    try stack(urls.map { url in try withErrorLocation(location) { try ImageDecoder.read(url) } }, location)
+  }
+
+  /// - Parameter images: one, or the slices of a series.
+  static func stack(_ images: [DecodedImage], _ location: String) throws -> PixelStack {
+    let image = images[0]
+    let formats = Set(images.map { [$0.height, $0.width, $0.channels, $0.whiteLevel] })
+    guard formats.count == 1 else { throw DatasetError(location, "the slices of the series differ in size or color") }
+    let bitDepth: PixelStack.BitDepth =
+      switch image.whiteLevel {
+      case 255: .uint8
+      case 65_535: .uint16
+      default: .unknown
+      }
+    let size = PixelSize(rows: image.height, columns: image.width)
+    let slices = images.flatMap { $0.frames(of: $0.values) }
+    var stack = try stack(bitDepth, size, image.channels, slices, location, isVolume: slices.count > 1)
+    stack.fullSize = PixelSize(rows: image.fullHeight, columns: image.fullWidth)
+    stack.origin = image.origin
+    stack.dicomFrames = images.flatMap { $0.dicom?.frames ?? [] }
+    stack.isCT = image.dicom?.isCT == true
+    let planes = stack.dicomFrames.compactMap(\.plane)
+    guard planes.count == slices.count else { return stack }
+    stack.grid = VoxelGrid(planes: planes, rows: size.rows, columns: size.columns)
+    stack.spacing = planes[0].spacing
+    return stack
   }
 
   private static func stack(
@@ -158,7 +182,9 @@ enum StackReader {
     let size = PixelSize(rows: volume.height, columns: volume.width)
     var stack = try stack(.unknown, size, 1, slices, location, isVolume: true)
     stack.spacing = (volume.spacing.y, volume.spacing.x)
-    stack.affine = volume.affine
+    stack.grid = volume.affine.flatMap {
+      VoxelGrid($0, sliceCount: slices.count, rows: size.rows, columns: size.columns)
+    }
     return stack
   }
 

@@ -65,8 +65,13 @@ struct Sample {
   var split: DatasetSplit?
 
   var fold: Int?
+
+  /// See `SplitMetadata.isForValidation`.
+  var isForValidation: Bool?
+
   var group: String?
   var view: String?
+  var site: String?
 
   /// The file and, for volumes, the slice.
   var name: String

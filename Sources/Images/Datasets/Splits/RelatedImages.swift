@@ -92,7 +92,9 @@ struct RelatedImages {
   /// Describes how images were grouped, after all of them were assigned to splits, at random if `isRandom` is set.
   mutating func describe(_ samples: [Sample], isRandom: Bool) {
     guard let naming, samples.contains(where: \.patient.isNamed) else {
-      let copyCount = originals.count { $0 != nil }
+      let copyCount = zip(samples, originals).count { sample, original in
+        original.map { !sample.isNeighbor(of: samples[$0]) } ?? false
+      }
       guard isRandom, Double(copyCount) > Self.minCopies * Double(samples.count) else { return }
       // Patients that the dataset names decide the splits, even if they divide copies. Another check reports those.
       let areGrouped = zip(samples, originals).allSatisfy { sample, original in
@@ -134,7 +136,15 @@ struct RelatedImages {
   private static let minCopies = 0.01
 
   private static let remedy =
-    "To change this, set `patients` in `data` to `none`, or to a regular expression that finds the patient in a path."
+    "To change this, set `patients` in `data` to `none`, or name the patient in a pattern of `images`: `{patient}`."
+}
+
+extension Sample {
+  /// Whether two different images are slices of one volume, or show a patient whom the dataset names.
+  func isNeighbor(of other: Sample) -> Bool {
+    guard case .named = patient else { return file === other.file }
+    return patient == other.patient && (file === other.file || pixelPosition != other.pixelPosition)
+  }
 }
 
 /// Sets of numbers that can be united.

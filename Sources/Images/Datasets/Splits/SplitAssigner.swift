@@ -1,4 +1,5 @@
 import DatasetSources
+import Documents
 import Images
 import Randomness
 
@@ -16,7 +17,8 @@ struct SplitAssigner {
       guard randomSplits.count == DatasetSplit.allCases.count else {
         throw DatasetError(location, "remove `split.folds` from the study file: the dataset defines the splits")
       }
-      try assignFolds(&samples, maxCount: folds, seed: seed)
+      guard case .random(let count) = folds else { return try assignSites(&samples, seed: seed) }
+      try assignFolds(&samples, maxCount: count, seed: seed)
     } else {
       try assignCounterexamples(&samples, seed: seed)
       let fractions = try fractions(randomSplits)
@@ -86,6 +88,56 @@ struct SplitAssigner {
     }
   }
 
+  /// Makes each site a fold. A fifth of its patients are for validation while other sites are tested, so that models
+  /// are trained on all other sites, and two sites suffice.
+  private func assignSites(_ samples: inout [Sample], seed: UInt64) throws {
+    let names = samples.siteNames
+    if let sample = samples.first(where: { $0.site == nil }) {
+      throw DatasetError(
+        location,
+        "`split.folds`: \(quoted(sample.name)) has no site. Name it by `{site}` in `images`, or by a column `site`")
+    }
+    guard (2...Folds.maxCount).contains(names.count) else {
+      throw DatasetError(location, expected: "2 to \(Folds.maxCount) sites for `split.folds`", found: "\(names.count)")
+    }
+    let first = Dictionary(samples.map { ($0.patient, $0) }) { first, _ in first }
+    if let sample = samples.first(where: { first[$0.patient]?.site != $0.site }) {
+      throw DatasetError(
+        location,
+        """
+        `split.folds`: \(quoted(sample.name)) and \(quoted(first[sample.patient]?.name ?? "")) are from different \
+        sites, but show one patient or are copies. If each site has its own numbers, make the site a part of the \
+        patient's name
+        """)
+    }
+    var random = RandomGenerator(seed: RandomGenerator.derive(seed, "sites"))
+    var isForValidation: [Patient: Bool] = [:]
+    var counts: [[String]: Int] = [:]
+    for sample in random.permutation(of: samples.count).map({ samples[$0] })
+    where isForValidation[sample.patient] == nil {
+      let stratum = [sample.siteName, "\(sample.classIndex)"]
+      // The first patient is for training.
+      isForValidation[sample.patient] = counts[stratum, default: 0] % 5 == 1
+      counts[stratum, default: 0] += 1
+    }
+    for index in samples.indices {
+      let fold = names.firstIndex(of: samples[index].siteName) ?? 0
+      samples[index].fold = fold
+      samples[index].isForValidation = isForValidation[samples[index].patient]
+      samples[index].split = DatasetSplit(fold: fold, isForValidation: samples[index].isForValidation)
+    }
+    for (name, isValidation) in names.flatMap({ [($0, false), ($0, true)] }) {
+      let found = Set(samples.lazy.filter { $0.site != name && $0.isForValidation == isValidation }.map(\.classIndex))
+      guard let missing = classes.indices.first(where: { !found.contains($0) }) else { continue }
+      throw DatasetError(
+        location,
+        """
+        `split.folds`: without the site \(quoted(name)), too few patients of class \(quoted(classes[missing])) remain \
+        for training and validation. Use random folds, such as `folds: 5`
+        """)
+    }
+  }
+
   /// Assigns half of the counterexamples to the training images, and the others to the test images.
   private func assignCounterexamples(_ samples: inout [Sample], seed: UInt64) throws {
     let indices = samples.indices.filter { stratum(of: samples[$0]) >= classes.count }
@@ -124,11 +176,14 @@ struct SplitAssigner {
     for (name, patientCount) in zip(classes, patientCounts) {
       guard patientCount >= names.count else {
         let noun = samples.contains { $0.patient.isNamed } ? "patients" : "images"
+        let others = zip(classes, patientCounts).filter { $1 >= names.count }.map { YAMLText.scalar($0.0) }
+        let advice =
+          (2...20).contains(others.count) ? ". To leave it out, set `classes: [\(others.joined(separator: ", "))]`" : ""
         throw DatasetError(
           location,
           """
           class \(quoted(name)) has too few \(noun): \(patientCount). At least \(names.count) are needed, one each for \
-          \(names.joined(separator: ", "))
+          \(names.joined(separator: ", "))\(advice)
           """)
       }
     }

@@ -31,6 +31,7 @@ struct DatasetBuilder {
       height: stored.size.rows, width: stored.size.columns, channels: stored.channels, bits: stored.bits,
       classes: classes, segments: segments, groups: try groups())
     format.hasSoftMasks = images.maskEncoding == .weights ? true : nil
+    format.ctWindow = settings.ctWindow
     format.hasVolumes = settings.slices != .middle && images.files.contains(where: \.stack.isVolume) ? true : nil
     // All images without a mask share a mask of zeros.
     let emptyMaskPosition = try [UInt8](repeating: 0, count: format.pixelsPerImage).withUnsafeBytes {
@@ -44,6 +45,7 @@ struct DatasetBuilder {
     // The slices of a volume are classified together, even if nothing names their patient.
     let volumeNames = format.hasVolumes == true ? images.samples.patientNames : [:]
     let hasViews = images.samples.contains { $0.view != nil }
+    let hasSites = images.samples.contains { $0.site != nil }
     let hasOtherUses = !images.unselectedSlices.isEmpty
     let metadata = splits.map { split in
       let selected = ImageOrder.interleaved(split.balanced).map { images.samples[$0] }
@@ -64,7 +66,9 @@ struct DatasetBuilder {
         classIndices: samples.map(\.classIndex), hasMask: samples.map { $0.maskPosition != nil },
         names: samples.map(\.name), groupIndices: groupIndices, foldIndices: samples.compactMap(\.fold),
         patientIndices: patientIndices, patientNames: namesPatients || !volumeNames.isEmpty ? patientNames : nil,
-        viewNames: hasViews ? samples.map { $0.view ?? "" } : nil, uses: hasOtherUses ? uses : nil)
+        viewNames: hasViews ? samples.map { $0.view ?? "" } : nil, uses: hasOtherUses ? uses : nil,
+        siteNames: hasSites ? samples.map(\.siteName) : nil,
+        isForValidation: settings.folds == .sites ? samples.compactMap(\.isForValidation) : nil)
     }
     return DatasetMetadata(format: format, splits: metadata, summary: summary(splits, format))
   }
@@ -78,6 +82,7 @@ struct DatasetBuilder {
       slice.patient = selected.patient
       slice.split = selected.split
       slice.fold = selected.fold
+      slice.isForValidation = selected.isForValidation
       return slice
     }
   }
@@ -126,6 +131,10 @@ struct DatasetBuilder {
       channels: format.channels, bits: format.bits, duplicateCount: duplicates.count,
       duplicates: Array(duplicates.prefix(Self.maxListedDuplicates)), grouping: related.grouping,
       foldCount: images.samples.lazy.compactMap(\.fold).max().map { $0 + 1 }, properties: properties, warnings: [])
+    summary.layout = manifest.layout
+    summary.labels = manifest.labelSpellings
+    summary.maskValues = MaskValueArea.all(in: images, settings)
+    summary.sites = SiteSummary(images.samples, classCount: classes.count, areFolds: settings.folds == .sites)
     summary.warnings = DatasetChecks(settings, manifest, images, related, summary).run()
     return summary
   }

@@ -27,7 +27,7 @@ package struct PreparedDataset: Sendable {
     self.path = path
   }
 
-  package var foldCount: Int? { sets.training.foldIndices.max().map { $0 + 1 } }
+  package var foldCount: Int? { summary.foldCount }
 
   package subscript<Value>(dynamicMember path: KeyPath<ImageSets, Value>) -> Value { sets[keyPath: path] }
 }

@@ -53,6 +53,7 @@ private struct DatasetKeyHash {
 
   mutating func add(_ entry: ManifestEntry) {
     add(entry.pixels)
+    if let site = entry.site { add("site \(site)") }
     switch entry.mask {
     case nil: add("no mask")
     case .pixels(let pixels): add(pixels)
@@ -73,6 +74,10 @@ private struct DatasetKeyHash {
   private mutating func add(_ pixels: PixelSource) {
     switch pixels {
     case .image(let url), .array(let url), .volume(let url): add(file: url.path)
+    case .series(let urls):
+      for url in urls {
+        add(file: url.path)
+      }
     case .arrayEntry(let array, let index):
       add(file: array.location)
       add("\(index)")

@@ -7,7 +7,11 @@ package struct ImageFileError: Error, CustomStringConvertible, Equatable, Sendab
 
   package let reason: String
 
-  package init(file: String, reason: String) {
+  /// `false` if the file may be intact, but is of a kind that cannot be read.
+  package let isDamaged: Bool
+
+  package init(file: String, reason: String, isDamaged: Bool = true) {
+    self.isDamaged = isDamaged
     self.file = file
     self.reason = reason
   }
@@ -80,6 +84,11 @@ struct FileBytes: Sendable {
 
   func failure(_ reason: String) -> ImageFileError {
     ImageFileError(file: file, reason: reason)
+  }
+
+  /// The error for a file that may be intact, but is of a kind that cannot be read.
+  func unsupported(_ reason: String) -> ImageFileError {
+    ImageFileError(file: file, reason: reason, isDamaged: false)
   }
 
   /// Shares the memory of the whole; `file` replaces its name in errors.

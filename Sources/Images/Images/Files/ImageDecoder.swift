@@ -15,8 +15,8 @@ package struct DecodedImage: Sendable {
   /// The value of white, 255 or 65,535, if the file's type defines it; `nil` for measurements, as in gray DICOM files.
   package var whiteLevel: Int?
 
-  /// Black and white, if a DICOM file states them.
-  package var displayWindow: ClosedRange<Double>?
+  /// `nil` for other formats.
+  package internal(set) var dicom: DICOMHeader?
 
   package var origin = FileOrigin()
 
@@ -189,8 +189,6 @@ extension DecodedImage {
     fullWidth = Int(image.full_width)
     origin = FileOrigin(image)
     orientation = Int(image.orientation)
-    // The decoder returns finite numbers in ascending order.
-    displayWindow = image.has_window == 1 ? image.black...image.white : nil
     guard image.palette_count > 0 else { return }
     palette = withUnsafeBytes(of: image.palette) { Array($0.prefix(3 * Int(image.palette_count))) }
   }

@@ -11,6 +11,8 @@ struct NIfTIHeader {
 
   private static let nifti2Size = 540
 
+  private static let advice = ". Convert it, for example with `nib-convert --image-type Nifti1Image IN OUT.nii.gz`"
+
   /// Of the voxels, in bytes.
   private static let minOffset = 352
 
@@ -28,13 +30,15 @@ struct NIfTIHeader {
     // The first field is the header's size, in the file's byte order.
     let sizes = [fields.sizeof_hdr.littleEndian, fields.sizeof_hdr.bigEndian].map { Int($0) }
     guard sizes.contains(Self.size) else {
-      throw bytes.failure(
-        "expected a NIfTI-1 file, found \(sizes.contains(Self.nifti2Size) ? "NIfTI-2" : "other contents")")
+      if sizes.contains(Self.nifti2Size) {
+        throw bytes.unsupported("expected a NIfTI-1 file, found NIfTI-2\(Self.advice)")
+      }
+      throw bytes.failure("expected a NIfTI-1 file, found other contents")
     }
     let magic = String(cArray: fields.magic)
     guard magic == "n+1" else {
-      let found = magic == "ni1" ? "one half of a pair .hdr, .img" : "other contents"
-      throw bytes.failure("expected a NIfTI-1 file, found \(found)")
+      guard magic == "ni1" else { throw bytes.failure("expected a NIfTI-1 file, found other contents") }
+      throw bytes.unsupported("expected a NIfTI-1 file, found one half of a pair .hdr, .img\(Self.advice)")
     }
     isBigEndian = sizes[1] == Self.size
     if fields.sizeof_hdr != Self.size { heatsweep_nifti_swap(&fields) }
@@ -95,7 +99,7 @@ struct NIfTIHeader {
     ]
     let type = Int32(fields.datatype)
     guard let kind = kinds[type] else {
-      throw bytes.failure("expected integers of 8 to 64 bits or floats of 32 or 64 bits (datatype), found \(type)")
+      throw bytes.unsupported("expected integers of 8 to 64 bits or floats of 32 or 64 bits (datatype), found \(type)")
     }
     return kind
   }

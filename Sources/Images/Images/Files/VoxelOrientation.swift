@@ -17,10 +17,49 @@ package struct VoxelAffine: Sendable, Equatable {
   }
 
   /// Whether this is the identity, which programs write if they know no position.
-  var isIdentity: Bool { steps == [[1, 0, 0], [0, 1, 0], [0, 0, 1]] && origin == .zero }
+  package var isIdentity: Bool { steps == [[1, 0, 0], [0, 1, 0], [0, 0, 1]] && origin == .zero }
+
+  /// The distances of rows and of columns in millimeters.
+  package var spacing: (rows: Double, columns: Double) { (steps[1].length, steps[0].length) }
+
+  /// Returns the position of another volume's origin along the normal of these slices, in millimeters.
+  package func height(of other: VoxelAffine) -> Double {
+    other.origin.dot(normal)
+  }
+
+  /// The distance within which positions count as equal, since files round them: a hundredth of a pixel.
+  package var tolerance: Double { min(spacing.rows, spacing.columns) / 100 }
+
+  /// Of the slices, with length 1.
+  var normal: SIMD3<Double> {
+    let product = steps[0].cross(steps[1])
+    return product / product.length
+  }
+
+  /// Whether the slices of both are parallel, and have equal pixels in equal directions.
+  package func hasSteps(of other: VoxelAffine) -> Bool {
+    (0..<2).allSatisfy { (steps[$0] - other.steps[$0]).length < tolerance / 10 }
+  }
+
+  /// Whether the pixels of the first slices of both are at the same positions.
+  func hasPixels(of other: VoxelAffine) -> Bool {
+    (origin - other.origin).length < 10 * tolerance && hasSteps(of: other)
+  }
 
   fileprivate static func cosine(_ first: SIMD3<Double>, _ second: SIMD3<Double>) -> Double {
-    (first * second).sum() / ((first * first).sum() * (second * second).sum()).squareRoot()
+    first.dot(second) / (first.length * second.length)
+  }
+}
+
+extension SIMD3<Double> {
+  var length: Double { dot(self).squareRoot() }
+
+  func dot(_ other: Self) -> Double {
+    (self * other).sum()
+  }
+
+  func cross(_ other: Self) -> Self {
+    Self(y * other.z - z * other.y, z * other.x - x * other.z, x * other.y - y * other.x)
   }
 }
 
@@ -51,57 +90,5 @@ package struct VoxelOrder: Sendable, Equatable {
   private init(axes: [Int], isReversed: [Bool]) {
     self.axes = axes
     self.isReversed = isReversed
-  }
-
-  /// - Parameters:
-  ///   - slices: along k, each with rows j and columns i.
-  ///   - extents: voxels along i, j and k.
-  package func apply<Value>(to slices: [[Value]], extents: [Int]) -> (slices: [[Value]], extents: [Int]) {
-    guard self != .asStored else { return (slices, extents) }
-    // The stored voxel that becomes the first one, and the steps between stored voxels along i, j and k.
-    var first = SIMD3<Int>.zero
-    var steps = [SIMD3<Int>](repeating: .zero, count: 3)
-    for (axis, storedAxis) in axes.enumerated() {
-      steps[axis][storedAxis] = isReversed[axis] ? -1 : 1
-      if isReversed[axis] { first[storedAxis] = extents[storedAxis] - 1 }
-    }
-    let orderedExtents = axes.map { extents[$0] }
-    let ordered = (0..<orderedExtents[2]).map { k in
-      var values: [Value] = []
-      values.reserveCapacity(orderedExtents[0] * orderedExtents[1])
-      for j in 0..<orderedExtents[1] {
-        var voxel = first &+ steps[2] &* k &+ steps[1] &* j
-        for _ in 0..<orderedExtents[0] {
-          values.append(slices[voxel.z][voxel.y * extents[0] + voxel.x])
-          voxel &+= steps[0]
-        }
-      }
-      return values
-    }
-    return (ordered, orderedExtents)
-  }
-}
-
-extension VoxelAffine {
-  /// The order that aligns a volume with another volume. Voxels stay as stored if one of them has no position.
-  ///
-  /// Some programs write the identity if they know no position. It counts as one only if the aligned volumes begin at
-  /// the same point.
-  /// - Returns: `order` is `nil` if flips and permutations of axes cannot align the volumes. `isKnown` is `false` if
-  ///   only one volume has a position.
-  package static func order(
-    aligning affine: VoxelAffine?, extents: [Int], to other: VoxelAffine?
-  ) -> (order: VoxelOrder?, isKnown: Bool) {
-    guard let affine, let other else { return (.asStored, affine == nil && other == nil) }
-    let order = VoxelOrder(aligning: affine, to: other)
-    guard order != .asStored, affine.isIdentity || other.isIdentity else { return (order, true) }
-    guard let order else { return (.asStored, false) }
-    var corner = affine.origin
-    for (axis, isReversed) in zip(order.axes, order.isReversed) where isReversed {
-      corner += affine.steps[axis] * Double(extents[axis] - 1)
-    }
-    let distance = corner - other.origin
-    // The same point, to within half a millimeter.
-    return (distance * distance).sum() < 0.25 ? (order, true) : (.asStored, false)
   }
 }

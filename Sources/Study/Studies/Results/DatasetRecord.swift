@@ -33,6 +33,9 @@ package struct TestImages: Codable, Sendable, Equatable {
   /// See `ImageDataset.patientNames`.
   package var patientNames: [String]
 
+  /// See `ImageDataset.siteNames`; `nil` if the dataset has none.
+  package var sites: [String]?
+
   package init(files: [String], groups: [String] = [], patients: [Int] = [], patientNames: [String] = []) {
     self.patientNames = patientNames
     self.files = files
@@ -44,6 +47,7 @@ package struct TestImages: Codable, Sendable, Equatable {
     self.init(
       files: images.names, groups: images.format.groups == nil ? [] : images.groupNames,
       patients: images.patientIndices, patientNames: images.patientNames)
+    sites = images.siteNames.isEmpty ? nil : images.siteNames
   }
 }
 

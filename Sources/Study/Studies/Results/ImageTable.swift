@@ -11,6 +11,7 @@ package struct ImageTable: Sendable {
   private let classes: [String]
   private let methods: [AttributionMethodKind]
   private let hasPatients: Bool
+  private let hasSites: Bool
 
   package init(_ records: some Sequence<TrialRecord>, testSets: TestSets = TestSets()) {
     let sorted = records.sorted { $0.trial.number < $1.trial.number }
@@ -27,7 +28,10 @@ package struct ImageTable: Sendable {
     let mapMetrics = methods.flatMap { method in
       Metric.Quantity.mapQuantities.map { "\(method.rawValue)_\($0.rawValue)" }
     }
-    let imageColumns = ["trial", "trial_id", "test_set", "image", "file", "patient", "group", "class", "predicted"]
+    hasSites = testSets.datasets.contains { $0.folds.first?.sites != nil }
+    let imageColumns =
+      ["trial", "trial_id", "test_set", "image", "file", "patient", "group"] + (hasSites ? ["site"] : [])
+      + ["class", "predicted"]
     hasPatients =
       sorted.contains { $0.result?.patientProbabilities != nil }
       || testSets.external.contains {
@@ -89,7 +93,8 @@ package struct ImageTable: Sendable {
   }
 
   private func imageFields(testSet: String, _ images: TestImages?, _ index: Int) -> [String] {
-    let texts = [images?.files, images?.patientNames, images?.groups].map { texts -> String in
+    let columns = [images?.files, images?.patientNames, images?.groups] + (hasSites ? [images?.sites] : [])
+    let texts = columns.map { texts -> String in
       guard let texts, texts.indices.contains(index) else { return "" }
       return texts[index]
     }

@@ -18,12 +18,6 @@ package struct StudyDraft: Sendable {
     /// A folder for the field `counterexamples`; `nil` for none.
     package var counterexamples: String?
 
-    /// The field `files`; `nil` for none.
-    package var filePattern: PathPattern?
-
-    /// The field `labels`; `nil` for none.
-    package var labelPattern: PathPattern?
-
     package init(model: String? = nil, epochs: Int? = nil, counterexamples: String? = nil) {
       self.model = model
       self.epochs = epochs
@@ -35,8 +29,6 @@ package struct StudyDraft: Sendable {
       if let model { text += " --model \(model)" }
       if let epochs { text += " --epochs \(epochs)" }
       if let counterexamples { text += " --counterexamples \(counterexamples.shellWord)" }
-      if let filePattern { text += " --files \(filePattern.text.shellWord)" }
-      if let labelPattern { text += " --labels \(labelPattern.text.shellWord)" }
       return text
     }
   }
@@ -67,8 +59,7 @@ package struct StudyDraft: Sendable {
     guard let architecture = Self.architecture(named: options.model ?? "best") else {
       preconditionFailure("unknown model \(options.model ?? "")")
     }
-    survey = try DatasetSurvey(
-      folder: folder.standardizedFileURL.path, filePattern: options.filePattern, labelPattern: options.labelPattern)
+    survey = try DatasetSurvey(folder: folder.standardizedFileURL.path)
     self.name = name ?? Self.name(of: folder)
     self.folder = folder
     self.directory = directory
@@ -111,7 +102,8 @@ extension StudyDraft {
   private static let maxFoldedImages = 5_000
 
   package var text: String {
-    let images = "\(survey.imageCount) images of \(survey.classes.count) classes"
+    let classes = survey.classes.isEmpty ? "whose class is not clear" : "of \(survey.classes.count) classes"
+    let images = "\(survey.imageCount) images \(classes)"
     let heading = [
       "\(Self.origin(of: folder, directory, options)) for \(images).",
       "For the next study, change the name and other settings, and run the command again.",
@@ -138,12 +130,6 @@ extension StudyDraft {
 
   private var data: [YAMLEntry] {
     var fields = source
-    if let pattern = options.filePattern {
-      fields.append(.field("files", .text(pattern.text), comment: "only images whose paths match"))
-    }
-    if let pattern = options.labelPattern {
-      fields.append(.field("labels", .text(pattern.text), comment: "finds the class in the path of an image"))
-    }
     if let folder = options.counterexamples {
       fields.append(.field("counterexamples", path(folder), comment: "images in which the shortcut misleads"))
     }
@@ -156,6 +142,9 @@ extension StudyDraft {
     if let folds {
       let reason = "cross-validation: each model is tested on other images"
       fields.append(.field("split", ["folds": .number(folds)], comment: reason))
+    }
+    if survey.hasSites {
+      fields.append(.comment("To test each site by models that have not seen it, set instead: split: {folds: site}"))
     }
     return fields + masks
   }
@@ -232,6 +221,18 @@ extension StudyDraft {
       let guess = YAMLEntry.field("columns", .mapping(columns), comment: "a guess by their names")
       return [.field("table", path(table))] + (columns.isEmpty ? [] : [guess])
     case .folder(let folder): return [.field("folder", path(folder))]
+    case .patterns(let source):
+      let columns = source.sortedColumns.map { (name: $0.field, value: YAMLValue.text($0.column)) }
+      let fields: [YAMLEntry?] = [
+        .comment(
+          "A proposal. {label}, {patient}, {view}, {slice}, {split} and {site} have a meaning; others pair files."),
+        .field("root", path(source.root)),
+        .field("images", .text(source.images.text)),
+        source.masks.map { .field("masks", .text($0.text)) },
+        source.table.map { .field("table", path($0)) },
+        columns.isEmpty ? nil : .field("columns", .mapping(columns)),
+      ]
+      return fields.compactMap(\.self)
     // A survey has no other sources.
     default: return []
     }

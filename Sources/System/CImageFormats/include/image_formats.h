@@ -48,10 +48,6 @@ typedef struct {
   heatsweep_sample_type type;
   /* How rows and columns are turned for display, 1 to 8, as EXIF and TIFF define it; 0 if the file does not state it. */
   uint8_t orientation;
-  /* DICOM: the intensities to be displayed as black and white, if `has_window` is 1. */
-  uint8_t has_window;
-  double black;
-  double white;
   /* The sum of the quantization table for brightness, which is larger for stronger compression; 0 for formats other than JPEG. */
   uint32_t quantization;
   /* PNG: red, green and blue of each index, blended with black; without a palette, the count is 0. */

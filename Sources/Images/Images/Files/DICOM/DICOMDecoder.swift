@@ -4,76 +4,54 @@ import Foundation
 import Processes
 import Synchronization
 
-/// DICOM files, whose frames are the slices of a volume. Scanners often write names without an extension.
-enum DICOM: DecodableImageFormat {
-  static let name = "DICOM"
-  static let fileExtensions = ["dcm", "dicom"]
-
-  /// The usual prefix, after 128 bytes of any contents.
-  static func hasPrefix(_ bytes: FileBytes) -> Bool {
-    bytes.hasBytes(Array("DICM".utf8), at: 128)
-  }
-
-  static func matches(_ bytes: FileBytes) -> Bool {
-    // Files without the prefix begin with an element of group 2 or 8.
-    hasPrefix(bytes) || bytes.hasBytes([8, 0]) || bytes.hasBytes([2, 0])
-  }
-
-  /// - Parameter bytes: of a file, not in memory, since another process reads it.
-  static func decode(_ bytes: FileBytes, _ options: heatsweep_options) throws(ImageFileError) -> DecodedImage {
-    let image = try DICOMDecoder.shared.read(bytes.file)
-    return try DecodedImage(image, of: bytes, problem: "the DICOM file cannot be read: ")
-  }
-}
-
-extension ImageDecoder {
-  /// Whether a file has the usual prefix of DICOM files, with any name.
-  package static func isDICOM(_ url: URL) -> Bool {
-    (try? FileBytes(contentsOf: url)).map(DICOM.hasPrefix) ?? false
-  }
-}
-
 /// Decodes DICOM files in processes of `heatsweep-dicom`, since its library takes long to load, and some damaged files
 /// crash it. Concurrent callers use separate processes, which are reused for later files and end with this program.
 package final class DICOMDecoder: Sendable {
   static let shared = DICOMDecoder(program: CurrentExecutable.siblingPath("heatsweep-dicom"))
   private let program: String
-  private let idle = Mutex<[DecoderProcess]>([])
+
+  /// By whether they read pixels. The others do not isolate files from each other, and so must never read any.
+  private let idle = Mutex<[Bool: [DecoderProcess]]>([:])
 
   package init(program: String) {
     self.program = program
   }
 
   deinit {
-    for process in idle.withLock({ $0 }) {
+    for process in idle.withLock({ $0 }).values.joined() {
       process.end()
     }
   }
 
+  /// - Parameter includesPixels: `false` to read only the elements, which is faster.
   /// - Returns: the image, whose samples must be released by `free`: `nil` with a `message` if it cannot be decoded.
+  ///   The elements are `nil` if the file cannot be parsed.
   /// - Throws: `ImageFileError` if the program is missing or crashes.
-  package func read(_ path: String) throws(ImageFileError) -> heatsweep_image {
+  package func read(
+    _ path: String, includesPixels: Bool = true
+  ) throws(ImageFileError) -> (image: heatsweep_image, elements: DICOMElements?) {
     let process: DecoderProcess
     do {
-      process = try startDecoding(path)
+      process = try startDecoding(path, includesPixels: includesPixels)
     } catch {
       throw ImageFileError(file: path, reason: "\(error)")
     }
-    guard let image = process.receiveImage() else {
+    guard let answer = process.receiveAnswer() else {
       // For a damaged file, the exit code is 1, or 0 after a signal. Higher codes mean that the program cannot run.
       let exitCode = process.end()
       if exitCode <= 1 { throw ImageFileError(file: path, reason: "the DICOM file is damaged: the decoder crashed") }
       throw ImageFileError(
         file: path, reason: "`\(program)` failed with exit code \(exitCode); run it in a terminal to see the reason")
     }
-    idle.withLock { $0.append(process) }
-    return image
+    idle.withLock { $0[includesPixels, default: []].append(process) }
+    return answer
   }
 
   /// Uses a new process if none is idle.
-  private func startDecoding(_ path: String) throws -> DecoderProcess {
-    while let process = idle.withLock({ $0.popLast() }) {
-      if process.requestImage(of: path) { return process }
+  private func startDecoding(_ path: String, includesPixels: Bool) throws -> DecoderProcess {
+    let request = (includesPixels ? "P" : "E") + path
+    while let process = idle.withLock({ $0[includesPixels]?.popLast() }) {
+      if process.send(request) { return process }
       // It was killed while it was idle.
       process.end()
     }
@@ -82,7 +60,7 @@ package final class DICOMDecoder: Sendable {
     }
     let process = try DecoderProcess(program)
     // If this fails, the process has ended, and the caller receives no image.
-    _ = process.requestImage(of: path)
+    _ = process.send(request)
     return process
   }
 }
@@ -115,13 +93,29 @@ private struct DecoderProcess {
   }
 
   /// Returns `false` if the process has ended.
-  func requestImage(of path: String) -> Bool {
+  func send(_ request: String) -> Bool {
     // With the zero byte at the end. Paths are shorter than the socket's buffer.
-    path.withCString { send(connection, $0, strlen($0) + 1, Int32(MSG_NOSIGNAL)) > 0 }
+    request.withCString { Glibc.send(connection, $0, strlen($0) + 1, Int32(MSG_NOSIGNAL)) > 0 }
   }
 
   /// `nil` if the process has ended, or has sent something else.
-  func receiveImage() -> heatsweep_image? {
+  func receiveAnswer() -> (image: heatsweep_image, elements: DICOMElements?)? {
+    guard let image = receiveImage() else { return nil }
+    guard let json = receiveElements() else {
+      free(image.samples)
+      return nil
+    }
+    return (image, try? JSONDecoder().decode(DICOMElements.self, from: json))
+  }
+
+  private func receiveElements() -> Data? {
+    var length: UInt64 = 0
+    guard withUnsafeMutableBytes(of: &length, receive), length <= Limits.elements else { return nil }
+    var json = Data(count: Int(length))
+    return json.withUnsafeMutableBytes(receive) ? json : nil
+  }
+
+  private func receiveImage() -> heatsweep_image? {
     var image = heatsweep_image()
     guard withUnsafeMutableBytes(of: &image, receive) else { return nil }
     let hasSamples = image.samples != nil
@@ -129,8 +123,8 @@ private struct DecoderProcess {
     image.samples = nil
     guard hasSamples else { return image }
     // A damaged file can make the decoder overwrite its memory, and thereby the description of the image.
-    guard [1, 3].contains(image.channels), [HEATSWEEP_UINT8, HEATSWEEP_FLOAT].contains(image.type),
-      image.has_window == 0 || image.black <= image.white, image.palette_count == 0, image.frames > 0,
+    guard [1, 3].contains(image.channels), [HEATSWEEP_UINT8, HEATSWEEP_UINT16, HEATSWEEP_FLOAT].contains(image.type),
+      image.palette_count == 0, image.frames > 0,
       heatsweep_image_allocate(&image, Limits.elements) == 1
     else { return nil }
     guard receive(UnsafeMutableRawBufferPointer(start: image.samples, count: heatsweep_image_size(&image))) else {

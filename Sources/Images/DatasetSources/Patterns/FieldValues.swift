@@ -1,0 +1,124 @@
+import Documents
+import Foundation
+
+/// The values that a field or a column has in the images of a dataset.
+struct FieldValues {
+  private static let maxListed = 8
+
+  /// More numbers than this are measurements or counters.
+  private static let maxNumberedClasses = 10
+
+  /// For each image; `nil` if it has none.
+  let values: [String?]
+
+  /// Sorted by value.
+  var counts: [(value: String, count: Int)] {
+    let counts = Dictionary(grouping: values.compactMap(\.self), by: \.self).mapValues(\.count)
+    return ClassName.sorted(Set(counts.keys)).map { ($0, counts[$0, default: 0]) }
+  }
+
+  /// Whether the values can be classes: there are several, and most have enough patients for three splits.
+  /// - Parameters:
+  ///   - patients: for each image; `nil` if it is unknown.
+  ///   - allowsManyNumbers: for folders, and columns whose names mean the class.
+  func canBeClass(patients: [String?], allowsManyNumbers: Bool = false) -> Bool {
+    var patientsByValue: [String: Set<String>] = [:]
+    for (index, value) in values.enumerated() {
+      guard let value, !value.isEmpty else { continue }
+      patientsByValue[value, default: []].insert(patients[index] ?? "image \(index)")
+    }
+    let count = patientsByValue.count
+    let areNumbers = patientsByValue.keys.allSatisfy { decimalNumber($0) != nil }
+    guard ClassName.allowedCount.contains(count), allowsManyNumbers || !areNumbers || count <= Self.maxNumberedClasses
+    else { return false }
+    let frequentCount = patientsByValue.values.count { $0.count >= SplitFractions.minFolds }
+    return frequentCount > 1 && 2 * frequentCount >= count
+  }
+
+  /// Such as `benign (20), malignant (22)`, or the number and the range of many values.
+  var description: String {
+    let counts = counts.map { (value: $0.value.isEmpty ? "empty" : DocumentField.truncated($0.value), count: $0.count) }
+    guard counts.count > Self.maxListed else { return counts.map { "\($0) (\($1))" }.joined(separator: ", ") }
+    let sizes = [counts.map(\.count).min(), counts.map(\.count).max()].compactMap(\.self).uniqued
+    return """
+      \(counts.count) values from \(counts[0].value) to \(counts[counts.count - 1].value) \
+      (\(sizes.map(String.init).joined(separator: " to ")) each)
+      """
+  }
+}
+
+/// Describes a dataset by the values of its fields.
+extension PatternLayout {
+  /// The patterns, and the values of each field with their numbers of files.
+  var description: [String] {
+    let volumeCount = records.count(where: \.scan.pixels.isVolume)
+    let counts = [(records.count - volumeCount, "image"), (volumeCount, "volume")].filter { $0.0 > 0 }
+    let files = counts.map { $0.counted($1) }.joined(separator: " and ")
+    let maskedCount = records.count { !$0.masks.isEmpty }
+    let fields = (source.pathFields + PatternSource.roles).uniqued.compactMap { field -> [String]? in
+      let values = values(of: field)
+      return values.counts.isEmpty ? nil : ["  {\(field)}", values.description]
+    }
+    return source.lines + ["\(files), \(maskedCount) with a mask:"] + TextTable(fields, textColumns: 2).lines
+  }
+
+  private func values(of field: String) -> FieldValues {
+    FieldValues(values: records.map { $0.values[field] })
+  }
+
+  /// Lists every field and column that can be the class, each with the lines that make it the class.
+  var missingClassError: DatasetError {
+    let patients = records.map { $0.values["patient"] }
+    var candidates: [(name: String, values: FieldValues, source: PatternSource)] = []
+    for field in source.pathFields where !PatternSource.roles.contains(field) {
+      let values = values(of: field)
+      guard values.canBeClass(patients: patients, allowsManyNumbers: isFolder(field)) else { continue }
+      candidates.append(("{\(field)}", values, source(withLabel: field)))
+    }
+    for column in table?.unusedColumns ?? [] {
+      let name = table?.table.columns[column] ?? ""
+      let values = FieldValues(values: records.map { $0.rows.first.map { trimmed($0.cells[column]) } })
+      guard values.canBeClass(patients: patients, allowsManyNumbers: TableColumns.isCommon(name, for: .label)) else {
+        continue
+      }
+      var labeled = source
+      labeled.columns["label"] = name
+      candidates.append(("column \(quoted(name))", values, labeled))
+    }
+    let choices = candidates.flatMap { name, values, labeled in
+      ["  \(name): \(values.description)"] + labeled.lines.filter { !source.lines.contains($0) }.map { "      \($0)" }
+    }
+    let advice =
+      choices.isEmpty
+      ? """
+      No field has values like classes. Name a part of the path `{label}`, or add a CSV file that has the classes, \
+      with `table: FILE` and `columns: {\(source.pathFields.first ?? "id"): COLUMN, label: COLUMN}`.
+      """
+      : "Each of these could be the class. To choose one, put its lines into `data` of the study file:"
+    return DatasetError(source.root, "the class is not clear: no field is `label`")
+      .adding(details: description + [advice] + choices + workbookAdvice)
+  }
+
+  private var workbookAdvice: [String] {
+    let files = table == nil ? (try? FileTree(below: URL(fileURLWithPath: source.root)).visibleFiles) ?? [] : []
+    let workbook = files.first { ["ods", "xls", "xlsx"].contains(NSString(string: $0).pathExtension.lowercased()) }
+    return workbook.map { ["If the workbook \(quoted($0)) has the classes, save it as CSV in the same folder."] } ?? []
+  }
+
+  private func isFolder(_ field: String) -> Bool {
+    [source.images, source.masks].contains { $0?.text.contains("{\(field)}/") == true }
+  }
+
+  /// The source in which a field is the class. The masks keep their pattern if the other fields pair them.
+  private func source(withLabel field: String) -> PatternSource {
+    var labeled = source
+    labeled.images = source.images.renaming(field, to: "label")
+    labeled.columns["label"] = labeled.columns.removeValue(forKey: field)
+    let others = source.images.fields.filter { $0 != field && source.masks?.fields.contains($0) == true }
+    let keys = Set(records.map { record in others.map { record.values[$0].map(FieldTable.key) } })
+    if keys.count < records.count || labeled.images == source.images {
+      labeled.masks = source.masks?.renaming(field, to: "label")
+    }
+    return labeled
+  }
+}

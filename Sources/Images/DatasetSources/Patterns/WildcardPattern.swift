@@ -1,0 +1,176 @@
+import Documents
+import Foundation
+
+/// A path with named fields, such as `{label}/{patient}_*.png`, as in Snakemake.
+///
+/// A field matches a part of a name, or what the regular expression in `{name,REGEX}` matches. If it occurs twice, it
+/// has the same value. `*` matches anything, and `.*` at the end any extension. `{{` and `}}` stand for braces.
+package struct WildcardPattern: Sendable, Equatable {
+  enum Part: Equatable {
+    case literal(String)
+    case field(String, constraint: String?)
+    case anything
+  }
+
+  /// A reason why a text is no pattern.
+  package struct SyntaxError: Error, CustomStringConvertible {
+    package let description: String
+  }
+
+  let parts: [Part]
+
+  /// Joins adjacent literals, and adjacent `*`.
+  init(parts: [Part]) {
+    var joined: [Part] = []
+    for part in parts {
+      switch (joined.last, part) {
+      case (_, .literal("")), (.anything?, .anything): break
+      case (.literal(let first)?, .literal(let second)): joined[joined.count - 1] = .literal(first + second)
+      default: joined.append(part)
+      }
+    }
+    self.parts = joined
+  }
+
+  package init(_ text: String) throws(SyntaxError) {
+    var parts: [Part] = []
+    var rest = text[...]
+    while let character = rest.first {
+      if rest.hasPrefix("{{") || rest.hasPrefix("}}") {
+        parts.append(.literal(String(character)))
+        rest = rest.dropFirst(2)
+      } else if let match = rest.prefixMatch(of: /\{([A-Za-z_][A-Za-z0-9_]*)(?:,\s*((?:[^{}]|\{[0-9,]+\})+))?\}/) {
+        parts.append(.field(String(match.1), constraint: match.2.map(String.init)))
+        rest = rest[match.range.upperBound...]
+      } else if "{}".contains(character) {
+        throw SyntaxError(description: "expected a field such as `{label}` at \(quoted(String(rest)))")
+      } else {
+        parts.append(character == "*" ? .anything : .literal(String(character)))
+        rest = rest.dropFirst()
+      }
+    }
+    self.init(parts: parts)
+    guard expression(anything: ".*") != nil else {
+      throw SyntaxError(description: "a field has an invalid regular expression after its comma")
+    }
+  }
+
+  /// Whether a text has fields or `*`, and so is no plain path.
+  static func isPattern(_ text: String) -> Bool {
+    text.contains { "{*".contains($0) }
+  }
+
+  package var text: String {
+    parts.map { part in
+      switch part {
+      case .literal(let text): text.replacing("{", with: "{{").replacing("}", with: "}}")
+      case .field(let name, let constraint): "{\(name)\(constraint.map { ",\($0)" } ?? "")}"
+      case .anything: "*"
+      }
+    }.joined()
+  }
+
+  /// The names of the fields, in the order of their first occurrence.
+  var fields: [String] {
+    parts.compactMap { if case .field(let name, _) = $0 { name } else { nil } }.uniqued
+  }
+
+  /// The folders before the first wildcard, each with its slash.
+  var folder: String {
+    guard case .literal(let text)? = parts.first, let slash = text.lastIndex(of: "/") else { return "" }
+    return String(text[...slash])
+  }
+
+  /// The pattern without the folders before its first wildcard.
+  package var withoutFolder: WildcardPattern { replacingFolder(count: folder.count) }
+
+  /// Returns the pattern with another beginning in place of the first `count` characters of `folder`.
+  func replacingFolder(count: Int, by beginning: String = "") -> WildcardPattern {
+    guard case .literal(let text)? = parts.first else { return WildcardPattern(parts: [.literal(beginning)] + parts) }
+    return WildcardPattern(parts: [.literal(beginning + text.dropFirst(count))] + parts.dropFirst())
+  }
+
+  func renaming(_ field: String, to newName: String) -> WildcardPattern {
+    WildcardPattern(
+      parts: parts.map { part in
+        guard case .field(field, let constraint) = part else { return part }
+        return .field(newName, constraint: constraint)
+      })
+  }
+
+  /// Returns the values of the fields in each path; `nil` for paths that do not match.
+  package func values(in paths: [String]) -> [[String: String]?] {
+    // `*` spans folders only if the path does not match otherwise.
+    let expressions = (parts.contains(.anything) ? ["[^/]*", ".*"] : [""]).compactMap(expression)
+    let fields = fields
+    let ignoresExtension = partsWithoutExtension != nil
+    return paths.map { original in
+      let path = Self.composed(ignoresExtension ? String(ImageFileName(original).stem) : original)
+      let text = NSString(string: path)
+      let range = NSRange(location: 0, length: text.length)
+      guard let match = expressions.lazy.compactMap({ $0.firstMatch(in: path, range: range) }).first else { return nil }
+      let values = fields.indices.map { text.substring(with: match.range(withName: "f\($0)")) }
+      return Dictionary(uniqueKeysWithValues: zip(fields, values))
+    }
+  }
+
+  /// Returns the same for as many of the last folders of each path as the pattern has.
+  package func values(atEndOf paths: [String]) -> [[String: String]?] {
+    let count = parts.reduce(1) { count, part in
+      if case .literal(let text) = part { count + text.count { $0 == "/" } } else { count }
+    }
+    return values(in: paths.map { $0.split(separator: "/").suffix(count).joined(separator: "/") })
+  }
+
+  /// The parts before a final `.*`; `nil` if the pattern has another end.
+  private var partsWithoutExtension: [Part]? {
+    guard parts.last == .anything, case .literal(let text)? = parts.dropLast().last, text.hasSuffix(".") else {
+      return nil
+    }
+    return parts.dropLast(2) + [.literal(String(text.dropLast()))]
+  }
+
+  private func expression(anything: String) -> NSRegularExpression? {
+    let parts = partsWithoutExtension ?? parts
+    let fields = fields
+    var defined: Set<String> = []
+    let pieces = parts.indices.map { index -> String in
+      switch parts[index] {
+      case .literal(let text): return NSRegularExpression.escapedPattern(for: Self.composed(text))
+      case .anything: return anything
+      case .field(let name, let constraint):
+        let group = "f\(fields.firstIndex(of: name) ?? 0)"
+        guard defined.insert(name).inserted else { return "\\k<\(group)>" }
+        // In `{label}_*`, the field ends at the first underscore.
+        let restOfName = parts[index...].prefix {
+          if case .literal(let text) = $0 { !text.contains("/") } else { true }
+        }
+        return "(?<\(group)>\(constraint ?? (restOfName.contains(.anything) ? "[^/]+?" : "[^/]+")))"
+      }
+    }
+    return try? NSRegularExpression(pattern: "\\A\(pieces.joined())\\z")
+  }
+
+  /// macOS stores accents as characters of their own.
+  private static func composed(_ text: String) -> String {
+    text.utf8.allSatisfy { $0 < 128 } ? text : text.precomposedStringWithCanonicalMapping
+  }
+}
+
+extension WildcardPattern: Codable {
+  package init(from decoder: any Decoder) throws {
+    try self.init(String(from: decoder))
+  }
+
+  package func encode(to encoder: any Encoder) throws {
+    try text.encode(to: encoder)
+  }
+}
+
+extension Sequence where Element: Hashable {
+  /// The first occurrence of each element.
+  var uniqued: [Element] {
+    var seen: Set<Element> = []
+    return filter { seen.insert($0).inserted }
+  }
+}

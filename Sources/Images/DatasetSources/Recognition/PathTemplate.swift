@@ -1,0 +1,163 @@
+import Images
+
+/// What some paths of the same depth have in common, and the fields in which they differ.
+struct PathTemplate {
+  /// A part of the paths that differs between them.
+  struct Field {
+    /// For each path.
+    var values: [String]
+
+    /// The text before the field in its name or folder, in lower case.
+    var prefix = ""
+
+    /// Whether it first occurs in the name of a folder.
+    var isInFolder = false
+
+    /// A regular expression, if the text after the field does not show where it ends.
+    var constraint: String?
+  }
+
+  enum Part: Equatable {
+    case literal(String)
+
+    /// An index in `fields`.
+    case field(Int)
+
+    case anything
+  }
+
+  private static let separators = Set("_-. ()[]+,")
+
+  /// The fields that were known before, then the new ones.
+  private(set) var fields: [Field]
+
+  private(set) var parts: [Part] = []
+
+  /// - Parameters:
+  ///   - paths: at least one, all with the same number of folders. A final `*` stands for the files of a series.
+  ///   - known: fields that are used wherever the paths have their values.
+  init(_ paths: [String], known: [Field] = []) {
+    fields = known
+    let names = paths.map(ImageFileName.init)
+    let hasSeries = paths.contains { $0.hasSuffix("*") }
+    let components = names.map { $0.stem.split(separator: "/", omittingEmptySubsequences: false) }
+    for level in components[0].indices.dropLast() {
+      add(components.map { $0[level] }, isFolder: true)
+      parts.append(.literal("/"))
+    }
+    add(components.map { ($0.last ?? "").prefix { $0 != "*" } }, isFolder: false)
+    let endings = Set(zip(paths, names).map { String($0[$1.stem.endIndex...]) })
+    if hasSeries {
+      parts.append(.anything)
+    } else {
+      parts += endings.count == 1 ? endings.map(Part.literal) : [.literal("."), .anything]
+    }
+  }
+
+  /// Returns the pattern in which fields without a name are `*`.
+  func pattern(names: [Int: String]) -> WildcardPattern {
+    var defined: Set<Int> = []
+    return WildcardPattern(
+      parts: parts.map { part in
+        switch part {
+        case .literal(let text): return .literal(text)
+        case .anything: return .anything
+        case .field(let index):
+          guard let name = names[index] else { return .anything }
+          return .field(name, constraint: defined.insert(index).inserted ? fields[index].constraint : nil)
+        }
+      })
+  }
+
+  /// Adds the parts of a name or a folder, from left to right.
+  private mutating func add(_ names: [Substring], isFolder: Bool) {
+    var rests = names
+    var prefix = ""
+
+    func consume(_ texts: [some StringProtocol]) {
+      rests = zip(rests, texts).map { $0.dropFirst($1.count) }
+    }
+
+    let keepsWhole = isFolder && !fields.contains { field in zip(names, field.values).allSatisfy { $0.contains($1) } }
+    while !rests.allSatisfy(\.isEmpty) {
+      guard !rests.contains(where: \.isEmpty) else { return parts.append(.anything) }
+      if let index = knownField(beginning: rests) {
+        if !parts.contains(.field(index)) {
+          fields[index].prefix = prefix
+          fields[index].isInFolder = isFolder
+        }
+        parts.append(.field(index))
+        consume(fields[index].values)
+        prefix = ""
+        continue
+      }
+      let isWhole = keepsWhole && rests[0] == names[0]
+      let (texts, constraint) = isWhole ? (Self.withoutRole(rests), nil) : Self.nextPart(of: rests)
+      if texts.allSatisfy({ $0 == texts[0] }) {
+        parts.append(.literal(String(texts[0])))
+        prefix += texts[0].lowercased()
+      } else {
+        parts.append(.field(fields.count))
+        fields.append(
+          Field(values: texts.map(String.init), prefix: prefix, isInFolder: isFolder, constraint: constraint))
+        prefix = ""
+      }
+      consume(texts)
+    }
+  }
+
+  /// The index of the longest field with whose values the texts begin.
+  private func knownField(beginning texts: [Substring]) -> Int? {
+    fields.indices.filter { index in
+      zip(texts, fields[index].values).allSatisfy { text, value in
+        guard text.hasPrefix(value), let last = value.last else { return false }
+        return text.dropFirst(value.count).first.map { Self.isBoundary(last, $0) } ?? true
+      }
+    }.max { fields[$0].values[0].count < fields[$1].values[0].count }
+  }
+
+  /// Whether a word, a number or a separator ends between two characters.
+  static func isBoundary(_ first: Character, _ second: Character) -> Bool {
+    separators.contains(first) || separators.contains(second) || first.isNumber != second.isNumber
+  }
+
+  /// The names of folders without a common ending such as `_images`.
+  private static func withoutRole(_ names: [Substring]) -> [Substring] {
+    guard let index = names[0].lastIndex(where: separators.contains) else { return names }
+    let ending = names[0][index...]
+    let isRole = PathWords.isRole(ending.dropFirst().lowercased())
+    guard isRole, names.allSatisfy({ $0.hasSuffix(ending) && $0 != ending }) else { return names }
+    return names.map { $0.dropLast(ending.count) }
+  }
+
+  /// The beginnings of some texts that form a literal or a field. None of them is empty.
+  private static func nextPart(of texts: [Substring]) -> (texts: [Substring], constraint: String?) {
+    let tokens = texts.map { text in text.prefix(1 + zip(text, text.dropFirst()).prefix { !isBoundary($0, $1) }.count) }
+    let words = texts.map { $0.prefix { !separators.contains($0) } }
+    if tokens.allSatisfy({ $0 == tokens[0] }) {
+      // The name of a patient is `case07`, since another dataset may have `patient07`.
+      return (FieldNames.patientWords.contains(tokens[0].lowercased()) ? words : tokens, nil)
+    }
+    guard !words.contains(where: \.isEmpty) else { return (texts, nil) }
+    // As in `cat01` and `dog01`.
+    let areLetters = zip(words, tokens).allSatisfy { word, token in
+      word != token && token.allSatisfy(\.isLetter) && word.dropFirst(token.count).allSatisfy(\.isNumber)
+    }
+    if areLetters, hasFewValues(tokens) { return (tokens, "[^0-9/]+") }
+    // As in `01mask`.
+    if Set(zip(words, tokens).map { $0.dropFirst($1.count) }).count == 1, words[0] != tokens[0] { return (tokens, nil) }
+    let forms = Set(texts.map { $0.filter(separators.contains) })
+    guard forms.count > 1 else { return (words, nil) }
+    // The texts have different numbers of words. Only the first and the last one can be told apart.
+    guard let form = forms.first, let first = form.first, let last = form.last else { return (texts, nil) }
+    if forms.allSatisfy({ $0.count > 1 && $0.first == first }), hasFewValues(words) {
+      return (words, "[^/\(first == "_" || first == " " ? "" : "\\")\(first)]+")
+    }
+    guard forms.allSatisfy({ $0.last == last }) else { return (texts, nil) }
+    return (texts.map { $0[..<($0.lastIndex(of: last) ?? $0.endIndex)] }, nil)
+  }
+
+  private static func hasFewValues(_ texts: [Substring]) -> Bool {
+    FieldValues(values: texts.map(String.init)).canBeClass(patients: texts.map { _ in nil })
+  }
+}

@@ -1,0 +1,182 @@
+import Documents
+import Foundation
+import Images
+import Parallelism
+import Processes
+
+/// The images and volumes that some files form. DICOM files of one series become a volume, ordered by position, and a
+/// DICOM segmentation goes to the images to which it refers. Each other file stands for itself.
+package struct Scans {
+  package struct File {
+    package var path: String
+    package var pixels: PixelSource
+
+    /// Files with different keys are never in one volume.
+    var key: [String]
+
+    package init(path: String, pixels: PixelSource, key: [String] = []) {
+      self.path = path
+      self.pixels = pixels
+      self.key = key
+    }
+  }
+
+  package struct Scan {
+    package var pixels: PixelSource
+
+    /// Of its files, in the order of the slices.
+    var paths: [String]
+
+    /// The path of the file or, for the only series in a folder, of that folder.
+    package var name: String
+
+    package var segmentations: [File] = []
+    var isSegmentation = false
+
+    var path: String { paths[0] }
+
+    var file: MaskFinder.File { MaskFinder.File(path: name, source: pixels) }
+  }
+
+  private struct SeriesKey: Hashable {
+    var key: [String]
+    var folder: String
+    var series: String
+    var size: [Int]
+  }
+
+  /// In the order of their first files.
+  package private(set) var images: [Scan] = []
+
+  /// Those that refer to none of the images.
+  private(set) var unpairedSegmentations: [Scan] = []
+
+  /// DICOM files that are no images.
+  private(set) var otherObjects: [(path: String, problem: String)] = []
+
+  package private(set) var notes: [String] = []
+  private let files: [File]
+  private let headers: [DICOMHeader?]
+
+  package init(_ allFiles: [File]) {
+    // This file lists the contents of a disc.
+    files = allFiles.filter { NSString(string: $0.path).lastPathComponent != "DICOMDIR" }
+    headers = Self.headers(of: files.map { $0.pixels.isDICOM ? $0.pixels.files.first : nil })
+    var groups: [[Int]] = []
+    var series: [SeriesKey: [Int]] = [:]
+    for (index, header) in headers.enumerated() where header?.kind != .segmentation {
+      if let problem = header?.kind.problem {
+        otherObjects.append((files[index].path, problem))
+      } else if let header, header.frames.count == 1, header.frames[0].plane != nil, !header.series.isEmpty {
+        let key = SeriesKey(
+          key: files[index].key, folder: folder(index), series: header.series, size: [header.rows, header.columns])
+        series[key, default: []].append(index)
+      } else {
+        // Damaged files are reported when they are read.
+        groups.append([index])
+      }
+    }
+    groups = removingLocalizers(from: groups + series.values.flatMap(volumes)).sorted { $0[0] < $1[0] }
+    let folderCounts = Dictionary(grouping: groups.filter { $0.count > 1 }) { folder($0[0]) }.mapValues(\.count)
+    images = groups.map { scan($0, hasOwnFolder: folderCounts[folder($0[0])] == 1) }
+    addSegmentations(to: groups)
+    let byProblem = Dictionary(grouping: otherObjects, by: \.problem).values.sorted { $0[0].path < $1[0].path }
+    notes += byProblem.map { "Left out \($0.count.counted("file")) such as \(quoted($0[0].path)): \($0[0].problem)." }
+  }
+
+  /// Reads the headers of DICOM files on all cores; `nil` for files that cannot be parsed.
+  package static func headers(of files: [URL?]) -> [DICOMHeader?] {
+    concurrentMap(files.count, threads: AvailableCores.count) { files[$0].flatMap { DICOMHeader(contentsOf: $0) } }
+  }
+
+  private func folder(_ index: Int) -> String {
+    let path = files[index].path
+    return path.lastIndex(of: "/").map { String(path[..<$0]) } ?? ""
+  }
+
+  private func scan(_ group: [Int], hasOwnFolder: Bool) -> Scan {
+    let first = files[group[0]]
+    guard group.count > 1 else { return Scan(pixels: first.pixels, paths: [first.path], name: first.path) }
+    let folder = folder(group[0])
+    return Scan(
+      pixels: .series(group.flatMap { files[$0].pixels.files }), paths: group.map { files[$0].path },
+      name: hasOwnFolder && !folder.isEmpty ? folder : first.path)
+  }
+
+  /// Divides the files of a series into volumes: one per orientation, and per repetition if all positions recur.
+  private func volumes(ofSeries indices: [Int]) -> [[Int]] {
+    typealias Slice = (index: Int, number: Int, plane: VoxelAffine)
+    var stacks: [[Slice]] = []
+    for index in indices {
+      guard let header = headers[index], let plane = header.frames[0].plane else { continue }
+      let stack = stacks.firstIndex { $0[0].plane.hasSteps(of: plane) } ?? stacks.count
+      if stack == stacks.count { stacks.append([]) }
+      stacks[stack].append((index, header.instanceNumber, plane))
+    }
+    return stacks.flatMap { stack -> [[Int]] in
+      let plane = stack[0].plane
+      var positions: [[Slice]] = []
+      for slice in stack.sorted(by: { plane.height(of: $0.plane) < plane.height(of: $1.plane) }) {
+        let last = positions.last?.last?.plane
+        if last.map({ plane.height(of: slice.plane) - plane.height(of: $0) > plane.tolerance }) ?? true {
+          positions.append([])
+        }
+        positions[positions.count - 1].append(slice)
+      }
+      guard Set(positions.map(\.count)).count == 1 else { return stack.map { [$0.index] } }
+      let ordered = positions.map { $0.sorted { ($0.number, $0.index) < ($1.number, $1.index) } }
+      return ordered[0].indices.map { repetition in ordered.map { $0[repetition].index } }
+    }
+  }
+
+  private mutating func removingLocalizers(from groups: [[Int]]) -> [[Int]] {
+    let others = groups.filter { headers[$0[0]]?.isLocalizer != true }
+    let localizers = groups.joined().filter { headers[$0]?.isLocalizer == true }
+    guard !others.isEmpty, let first = localizers.min() else { return groups }
+    notes.append(
+      "Left out localizers, which serve to plan scans: \(localizers.count), such as \(quoted(files[first].path)).")
+    return others
+  }
+
+  private mutating func addSegmentations(to groups: [[Int]]) {
+    var imagesByID: [String: Set<Int>] = [:]
+    for (image, group) in groups.enumerated() {
+      for header in group.compactMap({ headers[$0] }) {
+        for identifier in [header.series, header.frames[0].id.instance] where !identifier.isEmpty {
+          imagesByID[identifier, default: []].insert(image)
+        }
+      }
+    }
+    for (index, header) in headers.enumerated() {
+      guard let header, header.kind == .segmentation else { continue }
+      let references = [header.frames.compactMap { $0.source?.instance }, header.referencedSeries]
+      let targets = references.map { Set($0.flatMap { imagesByID[$0] ?? [] }) }.first { !$0.isEmpty } ?? []
+      for image in targets {
+        images[image].segmentations.append(files[index])
+      }
+      guard targets.isEmpty else { continue }
+      var scan = scan([index], hasOwnFolder: false)
+      scan.isSegmentation = true
+      unpairedSegmentations.append(scan)
+    }
+    guard let first = unpairedSegmentations.first else { return }
+    notes.append(
+      """
+      DICOM segmentations that refer to none of the images: \(unpairedSegmentations.count), such as \
+      \(quoted(first.path)).
+      """
+    )
+  }
+}
+
+extension Scans {
+  /// - Parameter paths: of any files in the folder, of which those of images are used.
+  package init(_ paths: [String], in folder: URL) {
+    self.init(
+      paths.compactMap { path in
+        guard !NSString(string: path).lastPathComponent.hasPrefix(".") else { return nil }
+        let url = folder.appendingPathComponent(path, isDirectory: false).standardizedFileURL
+        return PixelSource(file: url).map { File(path: path, pixels: $0) }
+      })
+  }
+}

@@ -1,0 +1,99 @@
+import DatasetSources
+import Documents
+import Foundation
+import Images
+
+/// A value in the files of masks, or a range of many values, and what became of it.
+package struct MaskValueArea: Codable, Sendable, Equatable {
+  /// Of more values, ranges are listed.
+  static let maxValues = 20
+
+  package let name: String
+
+  /// Of the pixels of all masks, 0 to 1.
+  package let fraction: Double
+
+  package let meaning: String
+
+  static func all(in images: StoredImages, _ settings: DatasetSettings) -> [MaskValueArea] {
+    let counts = images.masks.counts
+    let values = images.masks.presentValues
+    let regions = settings.resolving(images.maskEncoding).maskValues.regions
+
+    func meaning(_ value: UInt8) -> String {
+      if images.maskEncoding == .weights, value > 0 { return "weight" }
+      let stored = images.maskEncoding == .noisyBinary ? images.maskEncoding.normalized([[value]])[0][0] : value
+      return switch regions[Int(stored)] {
+      case .inside?: "relevant"
+      case .marker? where settings.maskValues.marksIrrelevantRegion == true: "irrelevant"
+      case let region?: region.rawValue
+      case nil: "background"
+      }
+    }
+
+    var runs: [[UInt8]] = []
+    for value in values {
+      if values.count > maxValues, let last = runs.last?.last, meaning(last) == meaning(value) {
+        runs[runs.count - 1].append(value)
+      } else {
+        runs.append([value])
+      }
+    }
+    let total = Double(counts.reduce(0, +))
+    return runs.map { run in
+      let name = settings.maskValues.name(of: run[0]) ?? "\(run[0])"
+      return MaskValueArea(
+        name: run.count == 1 ? name : "\(run[0]) to \(run[run.count - 1])",
+        fraction: Double(run.reduce(0) { $0 + counts[Int($1)] }) / total, meaning: meaning(run[0]))
+    }
+  }
+}
+
+extension DatasetChecks {
+  /// Says which mask values and labels commonly mean something else than what became of them.
+  func checkConventions() {
+    for remark in LabelSpelling.conventions(among: manifest.labelSpellings) {
+      warn(remark)
+    }
+    let values = images.masks.presentValues
+    let counts = images.masks.counts
+    guard settings.maskValues.assignedValues.isEmpty, settings.maskValues.labels == nil, images.maskEncoding == .labels,
+      (2...MaskValueArea.maxValues).contains(values.count)
+    else { return }
+
+    func relevant(without others: UInt8...) -> String {
+      "`relevant: [\(values.filter { $0 != 0 && !others.contains($0) }.map(String.init).joined(separator: ", "))]`"
+    }
+
+    let commonest = values.max { counts[Int($0)] < counts[Int($1)] } ?? 0
+    if values == [1, 2, 3] {
+      warn(
+        isSerious: true,
+        """
+        Masks have the values 1, 2 and 3, and all count as relevant. In trimaps, 2 is the background and 3 the border: \
+        then set \(relevant(without: 2)).
+        """)
+    } else if values[0] != 0 || 3 * counts[Int(commonest)] > 2 * counts.reduce(0, +), commonest != 0 {
+      let line = values[0] == 0 ? "`irrelevant: [\(commonest)]`" : relevant(without: commonest)
+      warn(
+        isSerious: true,
+        """
+        The mask value \(commonest) covers the largest area, and counts as relevant. Such a value is commonly the \
+        background, as in inverted masks: then set \(line).
+        """)
+    } else if values.count > 2, values.last == 255, values.dropLast().allSatisfy({ $0 < 64 }) {
+      warn(
+        """
+        The mask value 255 counts as relevant. Beside small values, it commonly marks pixels without a label, as in \
+        Pascal VOC: then set \(relevant(without: 255)).
+        """)
+    } else if values.count > 2 {
+      warn(
+        """
+        All of the mask values \(values.dropFirst().map(String.init).list("and")) count as relevant. They commonly \
+        mark different structures, such as an organ and its lesion. To use only some, set for example `relevant: \
+        [\(values[values.count - 1])]`.
+        """)
+    }
+  }
+}

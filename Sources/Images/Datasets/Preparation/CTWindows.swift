@@ -1,0 +1,37 @@
+import DatasetSources
+import Documents
+import Foundation
+import Images
+
+/// The windows that the CT files of a dataset state.
+///
+/// Hounsfield units mean the same in every file, whereas a window shows what a radiologist looked for. If the windows
+/// differ, they would reveal that, and so one of them serves all files.
+struct CTWindows {
+  /// The number of files per window, most frequent first; `nil` for files that state none.
+  private let counts: [(window: DisplayWindow?, count: Int)]
+
+  init(_ entries: [ManifestEntry]) {
+    let files = Set(entries.map(\.pixels)).filter(\.isDICOM).flatMap(\.files)
+    let headers = Scans.headers(of: files).compactMap(\.self).filter(\.isCT)
+    let windows = headers.flatMap { Set($0.frames.map(\.window)) }
+    counts = Dictionary(grouping: windows, by: \.self).map { (window: $0, count: $1.count) }.sorted { first, second in
+      (second.count, String(reflecting: first.window)) < (first.count, String(reflecting: second.window))
+    }
+  }
+
+  /// The most frequent window; `nil` unless the windows differ.
+  var common: DisplayWindow? {
+    counts.count > 1 ? counts.lazy.compactMap(\.window).first : nil
+  }
+
+  var note: String? {
+    guard let common else { return nil }
+    let others = counts.filter { $0.window != common }
+    return """
+      The CT files state \(counts.count) different windows, which could reveal the class. All are displayed in the \
+      most frequent one, \(common), also for predictions; \(others[0].count.counted("file")) would have \
+      \(others[0].window.map { "\($0)" } ?? "none"). To choose another, set `intensities: {range: [LOW, HIGH]}`.
+      """
+  }
+}

@@ -1,0 +1,146 @@
+import Foundation
+
+/// What a DICOM file states apart from its pixels.
+package struct DICOMHeader: Sendable {
+  package enum Kind: Sendable, Equatable {
+    case image
+    case segmentation
+
+    /// An object that is no image, such as a report.
+    case other(modality: String)
+
+    /// What the file is, and how it can be converted; `nil` if it can be read.
+    package var problem: String? {
+      switch self {
+      case .image, .segmentation: nil
+      case .other("RTSTRUCT"):
+        """
+        the file is a DICOM RTSTRUCT, whose contours are not read. Convert it to a mask, for example with \
+        `plastimatch convert --input RTSTRUCT.dcm --referenced-ct SERIES --output-labelmap mask.nii.gz`
+        """
+      case .other(let modality): "the file is a DICOM object of the modality \(modality) that is no image"
+      }
+    }
+  }
+
+  /// Identifies a frame among all DICOM files.
+  package struct FrameID: Sendable, Hashable {
+    package let instance: String
+
+    /// From 0.
+    let index: Int
+  }
+
+  package struct Frame: Sendable {
+    package let id: FrameID
+
+    /// Its third step is the stated distance of slices, or 1 mm; `nil` if the file states no position.
+    package let plane: VoxelAffine?
+
+    let transform: GrayTransform
+
+    /// In a segmentation, the number of the segment that the frame shows.
+    let segment: Int?
+
+    /// In a segmentation, the frame of the image on which this one was drawn.
+    package let source: FrameID?
+
+    package var window: DisplayWindow? { transform.window }
+  }
+
+  /// Far more than any scanner writes.
+  private static let maxFrames = 100_000
+
+  package let kind: Kind
+  package let isCT: Bool
+
+  /// Whether the image served to plan the scan.
+  package let isLocalizer: Bool
+
+  /// Empty if the file states none.
+  package let series: String
+
+  /// The series on which a segmentation was drawn.
+  package let referencedSeries: [String]
+
+  package let instanceNumber: Int
+  package let rows: Int
+  package let columns: Int
+
+  /// At least one.
+  package let frames: [Frame]
+
+  /// In a segmentation, the smallest value that is inside a segment; `nil` if the values are the numbers of segments.
+  let minSegmentValue: Float?
+
+  /// Fails if the file cannot be parsed.
+  package init?(contentsOf url: URL) {
+    guard let elements = try? DICOMDecoder.shared.read(url.path, includesPixels: false).elements else { return nil }
+    self.init(elements)
+  }
+
+  init?(_ elements: DICOMElements) {
+    self.init(elements, frameCount: min(max(elements.integer("NumberOfFrames") ?? 1, 1), Self.maxFrames))
+  }
+
+  /// Fails if a lookup table is invalid.
+  init?(_ elements: DICOMElements, frameCount: Int) {
+    let modality = elements.texts["Modality"] ?? ""
+    rows = elements.integer("Rows") ?? 0
+    columns = elements.integer("Columns") ?? 0
+    kind = Self.kind(modality: modality, hasRows: rows > 0, elements)
+    isCT = modality == "CT"
+    isLocalizer = elements.texts["ImageType"]?.contains("LOCALIZER") == true
+    series = elements.texts["SeriesInstanceUID"] ?? ""
+    referencedSeries = (elements.items["ReferencedSeriesSequence"] ?? []).compactMap { $0.texts["SeriesInstanceUID"] }
+    instanceNumber = elements.integer("InstanceNumber") ?? 0
+    minSegmentValue =
+      switch elements.texts["SegmentationType"] {
+      case "LABELMAP": nil
+      case "FRACTIONAL": Float(max(elements.number("MaximumFractionalValue") ?? 255, 1)) / 2
+      default: 1
+      }
+    // Without functional groups, the position is only that of the first frame.
+    let hasPlanes = frameCount == 1 || elements.items["PerFrameFunctionalGroupsSequence"] != nil
+    frames = (0..<frameCount).compactMap { index in
+      guard let transform = GrayTransform(elements, frame: index) else { return nil }
+      return Frame(
+        id: FrameID(instance: elements.texts["SOPInstanceUID"] ?? "", index: index),
+        plane: hasPlanes ? Self.plane(elements, frame: index) : nil, transform: transform,
+        segment: elements.group("SegmentIdentificationSequence", ofFrame: index).integer("ReferencedSegmentNumber"),
+        source: Self.source(elements, frame: index))
+    }
+    guard frames.count == frameCount else { return nil }
+  }
+
+  private static func kind(modality: String, hasRows: Bool, _ elements: DICOMElements) -> Kind {
+    if hasRows, elements.texts["SegmentationType"] != nil { return .segmentation }
+    let isOther = hasRows ? modality == "RTDOSE" : !modality.isEmpty
+    return isOther ? .other(modality: modality) : .image
+  }
+
+  private static func source(_ elements: DICOMElements, frame: Int) -> FrameID? {
+    guard let image = elements.group("DerivationImageSequence", ofFrame: frame).item("SourceImageSequence"),
+      let instance = image.texts["ReferencedSOPInstanceUID"]
+    else { return nil }
+    return FrameID(instance: instance, index: max(image.integer("ReferencedFrameNumber") ?? 1, 1) - 1)
+  }
+
+  private static func plane(_ elements: DICOMElements, frame: Int) -> VoxelAffine? {
+    let measures = elements.group("PixelMeasuresSequence", ofFrame: frame)
+    guard let position = elements.group("PlanePositionSequence", ofFrame: frame).numbers["ImagePositionPatient"],
+      let cosines = elements.group("PlaneOrientationSequence", ofFrame: frame).numbers["ImageOrientationPatient"],
+      let spacing = measures.numbers["PixelSpacing"], position.count == 3, cosines.count == 6, spacing.count == 2
+    else { return nil }
+    // DICOM's axes point to the patient's left and back.
+    let flip: SIMD3<Double> = [-1, -1, 1]
+    let alongRow = SIMD3(cosines[..<3]) * flip
+    let alongColumn = SIMD3(cosines[3...]) * flip
+    let distances = ["SpacingBetweenSlices", "SliceThickness"].compactMap(measures.number)
+    let distance = distances.map(abs).first { $0 > 0 } ?? 1
+    // The first spacing is that between rows.
+    return VoxelAffine(
+      steps: [alongRow * spacing[1], alongColumn * spacing[0], alongRow.cross(alongColumn) * distance],
+      origin: SIMD3(position) * flip)
+  }
+}

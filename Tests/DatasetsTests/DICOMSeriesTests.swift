@@ -1,0 +1,124 @@
+import DatasetSources
+import Datasets
+import Foundation
+import Images
+import Testing
+
+/// The series of `scripts/golden/dicom_scans.py`, copied for six patients.
+@Suite struct DICOMSeriesTests {
+  private static let slices = ["IM1", "IM2", "IM3", "IM4"]
+
+  /// Writes the series and other golden files to `CLASS/pN/`, with identifiers of their own.
+  private func withSeries(_ others: [String] = [], _ body: (ImageFolder) throws -> Void) throws {
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, [])
+      for number in 0..<6 {
+        for name in Self.slices + others {
+          var data = try Data(contentsOf: Golden.url("series/\(name)"))
+          if !name.hasSuffix(".gz") { data.replace(Data("1.2.5".utf8), with: Data("1.\(number + 3).5".utf8)) }
+          try folder.write(data, to: "\(number < 3 ? "a" : "b")/p\(number)/\(name)")
+        }
+      }
+      try body(folder)
+    }
+  }
+
+  private static func labels(slice: Int) -> [UInt8] {
+    (0..<29 * 31).map { pixel in
+      let (row, column) = pixel.quotientAndRemainder(dividingBy: 31)
+      guard (1...2).contains(slice), (3...8 + slice).contains(row), (5...11).contains(column) else { return 0 }
+      return column < 9 ? 1 : 2
+    }
+  }
+
+  private func expectVolumes(_ prepared: PreparedDataset, hasMasks: Bool) throws {
+    let images = prepared.byName
+    #expect(images.count == 24, "\(images.keys.sorted())")
+    for slice in 0..<4 {
+      let image = try #require(images["b/p4 slice \(slice)"], "\(images.keys.sorted())")
+      let labels = Self.labels(slice: slice)
+      // The window is from 0 to 400.
+      let expected = labels.map { UInt16((Double(100 * slice + ($0 > 0 ? 50 : 0)) / 400 * 65_535).rounded()) }
+      #expect(image.intensities == .uint16(expected))
+      #expect(image.mask == (hasMasks && labels.contains(1) ? labels : nil))
+    }
+  }
+
+  @Test func `files of a series are a volume in the order of their positions`() throws {
+    try withSeries { folder in
+      let rows = (0..<6).map { "\($0 < 3 ? "a" : "b")/p\($0),\($0 < 3 ? "a" : "b")\n" }
+      try folder.write("image,label\n" + rows.joined(), to: "series.csv")
+      for source in ["root: .\nimages: '{label}/{patient}/IM{slice}'", "table: series.csv"] {
+        try expectVolumes(folder.prepare("\(source)\nslices: all"), hasMasks: false)
+      }
+      let resampled = try folder.prepare("images: '{label}/{patient}/*'\nspacing: 0.5").training.format
+      #expect(resampled.height == 73 && resampled.width == 47)
+    }
+  }
+
+  @Test(arguments: ["binary.dcm", "fractional.dcm", "labelmap.dcm", "positions.dcm"])
+  func `segmentation is the mask of the series to which it refers`(name: String) throws {
+    try withSeries([name]) { folder in
+      // Its place does not matter.
+      try FileManager.default.moveItem(
+        at: folder.url.appending(path: "b/p4/\(name)"), to: folder.url.appending(path: "a/p0/other.dcm"))
+      try expectVolumes(folder.prepare("images: '{label}/{patient}/*'\nslices: all"), hasMasks: true)
+    }
+  }
+
+  @Test func `folder of series with segmentations needs no study file`() throws {
+    try withSeries(["binary.dcm"]) { folder in
+      var settings = try DatasetSurvey(folder: folder.url.path).settings
+      settings.slices = .all
+      try expectVolumes(settings.prepare(seed: 1), hasMasks: true)
+    }
+  }
+
+  @Test func `cropped NIfTI mask with other axes is placed on a series`() throws {
+    try withSeries(["cropped.nii.gz"]) { folder in
+      let yaml = "images: '{label}/{patient}/*'\nmasks: '{label}/{patient}/cropped.nii.gz'\nslices: all"
+      try expectVolumes(folder.prepare(yaml), hasMasks: true)
+    }
+  }
+
+  @Test func `formats that are not read are named with a way to convert them`() throws {
+    try withSeries(["contours.dcm"]) { folder in
+      let images = "images: '{label}/{patient}/*'\n"
+      #expect(
+        try folder.prepare(images).hasWarning("6 files such as `a/p0/contours.dcm`: the file is a DICOM RTSTRUCT"))
+      try folder.write("image,label,mask\na/p0,a,a/p0/contours.dcm\nb/p3,b,b/p3/contours.dcm\n", to: "series.csv")
+      for yaml in [images + "masks: '{label}/{patient}/contours.dcm'", "table: series.csv"] {
+        let message = try #require(folder.message(yaml))
+        #expect(message.contains("RTSTRUCT") && message.contains("plastimatch") && !message.contains("damaged"))
+      }
+      try folder.write("NRRD0004", to: "a/p0/mask.nrrd")
+      let message = folder.message(images + "masks: '{label}/{patient}/mask.*'")
+      #expect(message?.contains("format NRRD, which cannot be read. Convert such files to NIfTI, for example") == true)
+    }
+  }
+
+  @Test func `one window serves all CT files if theirs differ`() throws {
+    try withSeries { folder in
+      let yaml = "images: '{label}/{patient}/*'\nslices: all"
+      #expect(try folder.prepare(yaml).training.format.ctWindow == nil)
+      for path in ["b/p4", "b/p5"].flatMap({ folder in Self.slices.map { "\(folder)/\($0)" } }) {
+        var data = try Data(contentsOf: folder.url.appending(path: path))
+        data.replace(Data("200.5".utf8), with: Data("-99.5".utf8))
+        try folder.write(data, to: path)
+      }
+      let prepared = try folder.prepare(yaml)
+      try expectVolumes(prepared, hasMasks: false)
+      #expect(prepared.training.format.ctWindow == .linear(black: 0, white: 400))
+      #expect(prepared.hasWarning("The CT files state 2 different windows"))
+
+      // A stored model displays new files in that window, and finds their series and patients.
+      let trained = Preprocessing(try settings(yaml, in: folder.url), format: prepared.training.format).withoutPaths
+      let stored = try JSONDecoder().decode(Preprocessing.self, from: JSONEncoder().encode(trained))
+      let list = try ImageList(paths: [folder.url.path], for: stored)
+      let images = try stored.read(list).images
+      #expect(list.omissions == [] && images.count == 24 && images.patientNames.last == "p5")
+      #expect(images.intensities.slice(images.valueRange(of: 21)) == prepared.byName["b/p5 slice 1"]?.intensities)
+      #expect(stored.intensityExpression.hasSuffix("[0, 400], [-1, 1])"))
+    }
+  }
+}

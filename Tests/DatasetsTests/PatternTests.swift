@@ -1,0 +1,246 @@
+import DatasetSources
+import Datasets
+import Foundation
+import Images
+import Testing
+
+@Suite struct WildcardPatternTests {
+  @Test(
+    arguments: [
+      ("{a}/{a}_{b}.nii", "x_1/x_1_ED.nii", ["a": "x_1", "b": "ED"]),
+      ("{a}/{a}_{b}.nii", "x/y_ED.nii", nil),
+      ("{a}_{b}.png", "x_1_2.png", ["a": "x_1", "b": "2"]),
+      ("{a}_*.png", "x_1_2.png", ["a": "x"]),
+      ("*_{a}.png", "x_1_2.png", ["a": "2"]),
+      ("{a}.png", "x/1.png", nil),
+      ("{a}/*.png", "x/y/1.png", ["a": "x"]),
+      ("{a}.*", "x.1.nii.gz", ["a": "x.1"]),
+      (#"{a,\D+}{b,\d{2}}*"#, "cat123.png", ["a": "cat", "b": "12"]),
+      ("{{x}} ({a}).png", "{x} (7).png", ["a": "7"]),
+      ("M\u{FC}ller/{a}.png", "Mu\u{308}ller/1.png", ["a": "1"]),
+    ] as [(String, String, [String: String]?)])
+  func `fields get their values`(text: String, path: String, values: [String: String]?) throws {
+    let pattern = try WildcardPattern(text)
+    #expect(pattern.values(in: [path]) == [values])
+    #expect(pattern.text == text)
+  }
+
+  @Test(arguments: [
+    ("images: '{label/*.png'", "data.images: expected a field such as `{label}` at `{label/*.png`"),
+    ("images: '{label,(}/*.png'", "invalid regular expression"),
+    ("images: {label}", "a pattern of paths in quotation marks"),
+    ("folder: .\nmasks: '{id}.png'", "a pattern of masks needs one in `images`"),
+    ("images: '*.png'\nlabels: x", "its field `{label}` is the class"),
+    ("images: '{id}.png'\ntable: acdc.json\ncolumns: {patent: Id}", "did you mean"),
+  ])
+  func `invalid fields are rejected`(yaml: String, problem: String) {
+    let message = message { _ = try settings(yaml) }
+    #expect(message?.contains(problem) == true, "\(message ?? "")")
+  }
+}
+
+@Suite struct PatternLayoutTests {
+  /// Two views of each patient, with one mask for both, and a table with a row per patient.
+  private func withClinic(_ body: (LesionFolder) throws -> Void) throws {
+    try LesionFolder.with { set in
+      try set.write(images: "Train/0N/0N_rest.png", masks: "Train/0N/0N_seg.png")
+      try set.write(images: "Train/0N/0N_stress.png")
+      try set.writeTable(header: "Id,Category,Weight", row: "N,C,N", more: ["7,benign,1"], to: "patients.csv")
+      try body(set)
+    }
+  }
+
+  private let clinic = """
+    images: Train/{patient}/{patient}_{view}.png
+    masks: Train/{patient}/{patient}_seg.png
+    table: patients.csv
+    columns: {patient: Id, label: Category}
+    """
+
+  @Test func `table of patients is joined, and masks are no images`() throws {
+    try withClinic { set in
+      let prepared = try set.folder.prepare(clinic)
+      #expect(prepared.byName.count == 24)
+      for (_, images) in prepared.splits {
+        for index in 0..<images.count {
+          let patient = images.patientNames[index]
+          let number = try #require(Int(patient)) - 100
+          #expect(images.names[index] == "\(patient)/\(patient)_\(images.viewNames[index]).png")
+          #expect(images.className(of: index) == LesionFolder.label(number))
+          #expect(images.mask(of: index) == LesionFolder.mask(number))
+        }
+      }
+      #expect(
+        prepared.hasWarning("Left out 1 of 13 rows of the table, whose images are absent, such as `7` in line 14"))
+      #expect(prepared.summary.text.contains("  {view}     rest (12), stress (12)\n"), "\(prepared.summary.text)")
+    }
+  }
+
+  @Test func `files and rows that do not fit are counted or rejected`() throws {
+    try withClinic { set in
+      try set.writeImage(0, to: "Train/0200/0200_rest.png")
+      try set.writeMask(0, to: "Train/0201/0201_seg.png")
+      try set.writeImage(1, to: "Train/cover.png")
+      let prepared = try set.folder.prepare(clinic)
+      #expect(prepared.hasWarning("Left out images that have no row in the table: 1, such as `0200/0200_rest.png`"))
+      #expect(prepared.hasWarning("Of 1 patient, there are only masks."))
+      #expect(prepared.hasWarning("Ignored images that match no pattern: 1, such as `cover.png`"))
+      let cases = [
+        ("_{view}.png", "_{view}.jpg", "`images`: `{patient}/{patient}_{view}.jpg` matches no file"),
+        ("_seg.png", "_gt.png", "`masks`: `{patient}/{patient}_gt.png` matches no file"),
+        ("patient: Id, ", "", "the table shares no field with the paths"),
+        ("patient: Id, label: Category", "patient: Category", "no row agrees with an image in `{patient}`"),
+        ("{patient}/{patient}_seg", "*_seg", "In `images` and `masks`, give the same name"),
+      ]
+      for (old, new, problem) in cases {
+        let message = set.folder.message(clinic.replacing(old, with: new))
+        #expect(message?.contains(problem) == true, "\(message ?? "")")
+      }
+      try set.writeTable(header: "Id,Category", row: "N,C", more: ["100,malignant"], to: "patients.csv")
+      #expect(set.folder.message(clinic)?.contains("line 14: `100` is already listed in line 2 with another") == true)
+    }
+  }
+
+  @Test func `new images get the patterns of the training images`() throws {
+    try withClinic { set in
+      let data = try settings(clinic, in: set.url)
+      let preprocessing = Preprocessing(data, format: try data.prepare(seed: 1).training.format)
+      try set.write(images: "new/N/N_rest.png")
+      try set.writeTable(header: "Id,Category", row: "N,C", to: "new/patients.csv")
+      try set.writeMask(0, to: "new/100/100_seg.png")
+      let path = set.url.appending(path: "new").path
+      let lists = try [ImageList(paths: [path], for: preprocessing), ImageList(.init(path: path), for: preprocessing)]
+      for images in try lists.map({ try preprocessing.read($0).images }) {
+        #expect(images.patientNames == LesionFolder.numbers.map { "\(100 + $0)" })
+        #expect(Set(images.viewNames) == ["rest"])
+      }
+      let pattern = try WildcardPattern("{patient}.png")
+      let error = message { _ = try ImageList(paths: [path + "/a.jpg"], pattern: pattern, for: preprocessing) }
+      #expect(error?.hasPrefix("--pattern: `{patient}.png` does not match") == true)
+    }
+  }
+
+  @Test func `splits come from the paths`() throws {
+    try LesionFolder.with { set in
+      for number in LesionFolder.numbers {
+        try set.writeImage(number, to: LesionFolder.path("\(number < 8 ? "train" : "test")/N-C.png", number))
+      }
+      let names = try set.folder.prepare("images: '{split}/*-{label}.png'").names[.test]
+      #expect(names == (8..<12).map { LesionFolder.path("test/N-C.png", $0) })
+    }
+  }
+
+  @Test func `neighboring slices of a patient are no copies`() throws {
+    try LesionFolder.with { set in
+      for number in LesionFolder.numbers {
+        for slice in 0..<3 {
+          var pixels = zip(LesionFolder.mask(number), speckles(1024 + 9 * number).suffix(1024)).map { $0 / 2 + $1 / 4 }
+          pixels[0] = UInt8(slice)
+          try set.write(pixels, to: LesionFolder.path("C/N_\(slice).png", number))
+        }
+      }
+      #expect(try set.folder.prepare("images: '{label}/{patient}_{slice}.png'").summary.grouping == nil)
+    }
+  }
+}
+
+/// What `heatsweep check FOLDER` proposes.
+@Suite struct PatternProposalTests {
+  private func source(_ set: LesionFolder) throws -> PatternSource? {
+    guard case .patterns(let source) = try DatasetSurvey(folder: set.url.path).settings.source else { return nil }
+    return source
+  }
+
+  /// The lines that the error offers for a study file.
+  private func choices(_ set: LesionFolder) -> [String] {
+    set.surveyError().filter { $0.hasPrefix("      ") }.map { String($0.dropFirst(6)) }
+  }
+
+  @Test func `folders of patients with views get the class from a table`() throws {
+    try LesionFolder.with { set in
+      for view in ["rest", "stress"] {
+        try set.write(images: "Train/N/N_\(view).png", masks: "Train/N/N_\(view)_seg.png")
+        try set.writeImage(0, to: "Test/200/200_\(view).png")
+      }
+      try set.writeTable(header: "Id,Category,Sex", row: "N,C,D", to: "patients.csv")
+      let source = try #require(try source(set))
+      #expect(source.images.text == "Train/{patient}/{patient}_{view}.png")
+      #expect(source.masks?.text == "Train/{patient}/{patient}_{view}_seg.png")
+      #expect(source.columns == ["patient": "Id", "label": "Category"])
+    }
+  }
+
+  @Test func `visits are never classes, and the columns of their table are offered`() throws {
+    try LesionFolder.with { set in
+      for slice in 1...3 {
+        try set.write(images: "AB_N_2010N/AB_N_2010N_\(slice).png", masks: "AB_N_2010N/AB_N_2010N_\(slice)_mask.png")
+      }
+      #expect(set.surveyError().first == "set: the class is not clear: no field is `label`")
+      #expect(choices(set) == [])
+      #expect(set.folder.message("folder: .")?.contains("seem to be patients or series, not classes") == true)
+      try set.writeTable(header: "Patient,grade,age", row: "AB_N,D,N", to: "data.csv")
+      #expect(choices(set) == ["columns: {patient: Patient, label: grade}"])
+      #expect(try source(set)?.images.text == "{patient}_{id}/{patient}_{id}_{slice}.png")
+    }
+  }
+
+  @Test func `folders of patients with folders of views are no classes`() throws {
+    try LesionFolder.with { set in
+      for view in ["ct", "mr"] {
+        try set.write(images: "STS_N/\(view)/scan.png", masks: "STS_N/\(view)/scan_mask.png")
+      }
+      #expect(try source(set)?.images.text == "{patient}/{view}/scan.png")
+      #expect(try DatasetSurvey(folder: set.url.path).classes == [])
+    }
+  }
+
+  @Test func `all fields that can be the class are offered, and none is chosen`() throws {
+    try LesionFolder.with { set in
+      for number in LesionFolder.numbers {
+        let name = LesionFolder.path("set_N_C_\(["ax", "co", "sa"][number % 3])_t1.png", number)
+        try set.writeImage(number, to: "images/\(name)")
+        try set.writeMask(number, to: "masks/\(name)")
+      }
+      #expect(set.surveyError().contains("  {field2}: ax (4), co (4), sa (4)"))
+      let lines = choices(set)
+      #expect(lines.first == #"images: "images/set_{id}_{label}_{field2}_t1.png""# && lines.count == 2)
+      let masks = try #require(try source(set)?.masks?.text)
+      let image = try set.folder.prepare("\(lines[0])\nmasks: '\(masks)'").byName["images/set_101_malignant_co_t1.png"]
+      #expect(image?.label == "malignant" && image?.mask == LesionFolder.mask(1))
+    }
+  }
+
+  @Test func `folder of the mask is offered beside that of the release`() throws {
+    try LesionFolder.with { set in
+      for number in LesionFolder.numbers {
+        try set.writeImage(number, to: LesionFolder.path("images/r\(number / 4)/N.png", number))
+        try set.writeMask(
+          number, to: LesionFolder.path("outlines/C/N-1-disc.png", number))
+      }
+      #expect(choices(set) == [#"images: "images/{label}/{id}.png""#, #"masks: "outlines/{label}/{id}-1-disc.png""#])
+    }
+  }
+
+  @Test func `slices are no classes, but the letter before a patient's number can be`() throws {
+    try LesionFolder.with { set in
+      for number in LesionFolder.numbers {
+        for slice in 0..<3 {
+          try set.writeImage(number, to: "Case_\(number < 6 ? "N" : "P")0\(10 + number)_slice00\(slice).png")
+        }
+      }
+      #expect(choices(set) == [#"images: "Case_{label,[^0-9/]+}{patient}_slice{slice}.png""#])
+    }
+  }
+
+  @Test func `table that names a folder is not joined to others with the same numbers`() throws {
+    try LesionFolder.with { set in
+      for name in ["set 1", "set 2"] {
+        try set.write(images: "\(name)/N.png", masks: "\(name)/N_mask.png")
+      }
+      try set.writeTable(header: "number,class", row: "N,C", to: "labels of set 2.csv")
+      #expect(try source(set)?.images.text == "set 2/{id}.png")
+      let both = "images: '*/{id,\\d+}.png'\ntable: labels of set 2.csv\ncolumns: {id: number, label: class}"
+      #expect(try set.folder.prepare(both).hasWarning("Rows of the table that apply to several files: 12"))
+    }
+  }
+}
