@@ -144,8 +144,8 @@ let sweep = group(
       name: "StudyRuns",
       dependencies: [
         "Attribution", "COneDNN", "Cluster", "Coordination", "Dashboard", "Datasets", "Documents", "Files", "Images",
-        "Kernels", "Networks", "Processes", "PyTorch", "Report", "SQLite", "Statistics", "Studies", "Training",
-        "ZeroMQ", logging,
+        "Kernels", "Networks", "Parallelism", "Processes", "PyTorch", "Report", "SQLite", "Statistics", "Studies",
+        "Training", "ZeroMQ", logging,
       ], swiftSettings: fastBuildSettings),
   ])
 
@@ -332,7 +332,7 @@ let tests: [Target] = [
       "Coordination", "Dashboard", "Documents", "Images", "Kernels", "ModelExchange", "Networks", "Processes",
       "Cluster", "PyTorch", "Randomness", "Report", "Statistics", "Studies", "StudyRuns", "StudyTestKit", "TensorBoard",
       "TestKit",
-      "Training", "ZeroMQ",
+      "Training", "ZeroMQ", logging,
     ],
     resources: [.copy("Golden")]),
 ]

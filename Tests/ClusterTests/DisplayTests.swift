@@ -253,7 +253,25 @@ struct DisplayTests {
       status.advance(to: time)
       display.refresh(status)
     }
-    #expect(lines == ["features, image 10/40", "features, image 20/40", "features, image 30/40"])
+    #expect(lines == [10, 20, 30].map { "trial-1 on worker-1: features, image \($0)/40" })
+  }
+
+  @Test func `worker stays listed when its previous process is lost`() {
+    var status = sweep()
+    var successor = worker(0)
+    successor.identity = PeerIdentity("successor")
+    status.apply(.joined(successor), at: 11)
+    status.apply(.suspect(worker(0), silentSeconds: 5), at: 15)
+    status.apply(.lost(worker(0), holding: attempt(0), reason: "silent"), at: 40)
+    #expect(status.workers.map(\.isSilent) == [false])
+  }
+
+  @Test func `host whose workers are not connected is named`() {
+    var status = sweep(workers: 0)
+    status.apply(
+      .hostChanged(Event.Host(name: "lab1", state: "running 1 worker", isRunning: true, secondsUntilRetry: nil)), at: 11
+    )
+    #expect(status.lines.contains("lab1: running 1 worker, not connected to the coordinator"))
   }
 
   @Test func `terminal display updates a line per worker in place`() {

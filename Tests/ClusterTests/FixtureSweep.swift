@@ -71,10 +71,7 @@ final class FixtureSweep {
   }
 
   deinit {
-    for run in runs where run.process.isRunning {
-      run.signal(SIGKILL)
-    }
-    try? FileManager.default.removeItem(at: root)
+    ProcessList.removeTemporaryDirectory(root)
   }
 
   /// Built next to the test bundle.

@@ -118,19 +118,15 @@ import Testing
   }
 
   @Test func `the check script runs on this machine`() throws {
-    let directory = FileManager.default.temporaryDirectory.appending(path: "check test '\(UUID().uuidString)'")
+    let name = "check '\(UUID().uuidString)' $HOME `id` \"x\" \\ ; | & * ? # ! ü"
+    let directory = FileManager.default.temporaryDirectory.appending(path: name)
     defer { try? FileManager.default.removeItem(at: directory) }
-    let process = Process()
-    process.executableURL = URL(filePath: "/bin/sh")
-    process.arguments = ["-c", RemoteShell.command(RemoteShell.check, [directory.path, bundle.digest, "python3"])]
-    process.environment = ProcessInfo.processInfo.environment.merging(["SSH_CONNECTION": "10.0.0.1 1 10.0.0.2 22"]) {
-      $1
-    }
-    let output = Pipe()
-    process.standardOutput = output
-    try process.run()
-    let text = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
-    process.waitUntilExit()
+    let account = "export SSH_CONNECTION='10.0.0.1 1 10.0.0.2 22'; printf 'Loading modules... ';"
+    let process = try PipedProcess(["/bin/sh", "-c", "\(account) \(RemoteShell.check.command)"])
+    let script = RemoteShell.check.script(directory: directory.path, digest: bundle.digest, python: "python3")
+    process.write(Data("\(script)\n".utf8))
+    process.wait()
+    let text = process.outputText
     let facts = try #require(HostFacts(text), "\(text)")
     #expect(facts.problems(for: bundle, directory: directory.path) == nil, "\(text)")
     #expect(facts.clientAddress == "10.0.0.1")

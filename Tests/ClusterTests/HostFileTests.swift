@@ -53,7 +53,7 @@ import Testing
   @Test func `this machine needs no ssh and ignores variables for other hosts`() throws {
     let hosts = try HostFile.parse(text: "environment: {A: x}\nhosts: [local, a]", name: "hosts.yaml")
     #expect(hosts.map(\.environment) == [[:], ["A": "x"]])
-    #expect(SSHCommand.arguments(for: hosts[0], remote: "run it") == ["/bin/sh", "-c", "cd && run it"])
+    #expect(SSHCommand.arguments(for: hosts[0], remote: "run it") == ["/bin/sh", "-c", "run it"])
     let route = CoordinatorRoute(
       host: hosts[0], coordinatorAddress: ("0.0.0.0", 5555), clientAddress: nil, remotePort: 20_001)
     #expect(route.endpoint == "tcp://127.0.0.1:5555" && route.forwardedPort == nil)
@@ -192,29 +192,6 @@ import Testing
     #expect(follows("-l", "alice") && follows("-p", "2222") && follows("-J", "gate") && follows("-i", "/keys/a b"))
     #expect(follows("-o", "BatchMode=yes"))
     #expect(follows("-R", "127.0.0.1:20001:127.0.0.1:5555") && follows("-o", "ExitOnForwardFailure=yes"))
-  }
-
-  @Test(arguments: ["plain", "two words", "it's", "$HOME `id` $(id) \"x\" \\ ; | & * ? # !", "-n", "", "ü\n x"])
-  func `arguments reach the remote script unchanged`(word: String) throws {
-    let command = RemoteShell.command("printf %s \"$1\";\nprintf %s \"[$2]\";", [word, "end"])
-    let process = Process()
-    process.executableURL = URL(filePath: "/bin/sh")
-    process.arguments = ["-c", command]
-    let output = Pipe()
-    process.standardOutput = output
-    try process.run()
-    let bytes = output.fileHandleForReading.readDataToEndOfFile()
-    process.waitUntilExit()
-    #expect(String(decoding: bytes, as: UTF8.self) == word + "[end]")
-  }
-
-  @Test func `scripts are single lines that all shells parse in the same way`() {
-    for script in [RemoteShell.check, RemoteShell.copy, RemoteShell.runAgent] {
-      let command = RemoteShell.command(script, [])
-      #expect(!command.contains("\n") && !command.contains("\\"))
-      // The script itself contains no quotes.
-      #expect(command.count { $0 == "'" } == 2)
-    }
   }
 
   @Test(arguments: [

@@ -51,10 +51,10 @@ import Testing
     #expect(try sweep.start(workers: 1).exitCode() == 0)
     let incidents = try directoryStatus(sweep).incidents
     #expect(incidents.workersLost == 1 && incidents.trialsRequeued == 2)
-    #expect(incidents.duplicateResults == 0 && incidents.fencedResults == 0 && incidents.resultMismatches == 0)
+    #expect(incidents.duplicateResults == 0 && incidents.resultMismatches == 0)
   }
 
-  @Test func `fenced and repeated results are counted separately`() throws {
+  @Test func `late result is a duplicate, and a repeated message is none`() throws {
     let sweep = try FixtureSweep(["waits", "waits"])
     let endpoint = sweep.endpoint
     _ = try sweep.start(workers: 0, endpoint: endpoint, environment: ["FIXTURE_LEASE": "1"])
@@ -68,9 +68,10 @@ import Testing
     #expect(attempt == TrialAttempt(trialNumber: 0, number: 2))
     #expect(try otherWorker.deliver(attempt) == .accepted)
     #expect(try otherWorker.deliver(attempt) == .duplicate)
+    #expect(try directoryStatus(sweep).incidents.duplicateResults == 0)
     try silentWorker.register()
     #expect(try silentWorker.deliver(lateAttempt) == .duplicate)
     let incidents = try directoryStatus(sweep).incidents
-    #expect(incidents.duplicateResults == 1 && incidents.fencedResults == 1 && incidents.resultMismatches == 0)
+    #expect(incidents.duplicateResults == 1 && incidents.resultMismatches == 0)
   }
 }

@@ -30,7 +30,7 @@ struct StudyStatusTests {
         "  subset: the first trial of each arm", "workers: 2",
         "  worker-1   lab1     NVIDIA A100  t5       50%  epoch 1/2  3.3/h  last seen 0.4 s ago",
         "  worker-22  lab-two  CPU          waiting                         last seen 12 s ago (silent)",
-        "incidents: 1 worker lost, 1 trial requeued, 2 failures retried, 1 fenced result",
+        "incidents: 1 worker lost, 1 trial requeued, 2 failures retried, 1 duplicate result",
         // Control characters are replaced.
         "t3: failed after 3 attempts: no  [2Jluck", "WARNING: 1 result differed from the accepted one",
       ])
@@ -38,7 +38,7 @@ struct StudyStatusTests {
 
   @Test func `status of a finished study has two lines`() throws {
     let status = try StatusSample.status { status in
-      status.isRunning = false
+      status.state = .complete
       status.subset = nil
       status.trials.planned = 2
       status.trials.done = 2
@@ -60,6 +60,19 @@ struct StudyStatusTests {
       ])
   }
 
+  @Test(arguments: [
+    (10, 0, 0, StudyState.complete), (9, 0, 0, .stopped), (3, 0, 7, .incomplete), (0, 0, 10, .incomplete),
+    (8, 1, 1, .failed), (7, 1, 1, .stopped),
+  ])
+  func `state follows from the trials`(done: Int, failed: Int, cancelled: Int, state: StudyState) throws {
+    var trials = try StatusSample.status().trials
+    trials.diverged = 0
+    trials.done = done
+    trials.failed = failed
+    trials.cancelled = cancelled
+    #expect(StudyState(endedWith: trials) == state)
+  }
+
   @Test func `omitted list entries are counted`() throws {
     let lines = try StatusSample.status { status in
       status.omittedWorkers = 7
@@ -73,8 +86,8 @@ struct StudyStatusTests {
 /// A status as sent by a coordinator.
 enum StatusSample {
   static let json = """
-    {"generation":2,"failures":[{"attempts":3,"is_final":true,"reason":"no \\u001b[2Jluck","trial":"t3"}],
-    "incidents":{"result_mismatches":1,"duplicate_results":0,"failures_retried":2,"fenced_results":1,"trials_failed":1,
+    {"state":"running","generation":2,"failures":[{"attempts":3,"is_final":true,"reason":"no \\u001b[2Jluck","trial":"t3"}],
+    "incidents":{"result_mismatches":1,"duplicate_results":1,"failures_retried":2,"trials_failed":1,
     "trials_requeued":1,"workers_lost":1},"is_running":true,"subset":"the first trial of each \
     arm","elapsed_seconds":3600,
     "seconds_left":5400,"study":"sample","time":1700000000.5,"trials":{"diverged":1,"done":3,"retrying":1,"failed":1,

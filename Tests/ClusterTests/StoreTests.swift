@@ -275,7 +275,7 @@ final class IncidentTests {
       try store.apply([.leased(first, worker: "a"), .leased(TrialAttempt(trialNumber: 1, number: 1), worker: "b")])
 
       let attempt = Event.Attempt(trialID: "t0", trialNumber: 0, number: 1)
-      let duplicate = Event.duplicate(attempt, Self.worker, isFenced: true)
+      let duplicate = Event.duplicate(attempt, Self.worker)
       let events: [Event] = [
         .requeued(attempt, Self.worker, reason: nil), .resultMismatch(attempt, Self.worker, digest: "e"),
         .lost(Self.worker, holding: attempt, reason: "silent"), duplicate,
@@ -287,7 +287,7 @@ final class IncidentTests {
     }
     let counts = try store().incidents()
     #expect(counts == (try status().incidents))
-    let incidents: [Incident] = [.workerLost, .trialRequeued, .resultMismatch, .fencedResult]
+    let incidents: [Incident] = [.workerLost, .trialRequeued, .resultMismatch, .duplicateResult]
     for incident in Incident.allCases {
       #expect(counts[incident] == (incidents.contains(incident) ? 1 : 0), "\(incident)")
     }

@@ -61,7 +61,7 @@ struct CoordinatorStateMachineTests {
 
   @Test func `worker with another build or protocol version is rejected with a reason`() {
     for (message, expected) in [
-      (hello(build: "other"), "build"), (hello(version: 9), "protocol version 9"),
+      (hello(build: "other"), "build"), (hello(version: 99), "protocol version 99"),
     ] {
       var machine = machine()
       let reply = machine.receive(message, from: a, at: .zero).messages.first
@@ -184,7 +184,7 @@ struct CoordinatorStateMachineTests {
       second.messages.contains(
         OutgoingMessage(
           .acknowledge(Acknowledgement(attempt: TrialAttempt(trialNumber: 0, number: 2), status: .duplicate)), to: b)))
-    #expect(second.isDuplicateFenced == true)
+    #expect(second.hasDuplicate)
     let third = machine.receive(result(1, "another"), from: a, at: .seconds(33))
     #expect(third.mismatchedDigest != nil)
     #expect(machine.trials[0].stored.resultDigest == "d")
@@ -214,6 +214,32 @@ struct CoordinatorStateMachineTests {
     _ = join(&other, b)
     #expect(other.tick(at: .seconds(29)).changes.isEmpty)
     #expect(other.tick(at: .seconds(30)).changes.contains(.requeued(trial: 0)))
+  }
+
+  @Test func `trial does not wait for a worker of the previous coordinator that is known to have ended`() {
+    var lab = CoordinatorLab(trials: 3, isRestarted: true) { $0.formerOwners = [0: "a", 1: "b", 2: "a"] }
+    lab.join("idle")
+    #expect(lab.attempt("idle") == nil)
+    _ = lab.machine.step(.formerWorkerEnded(name: "a"), at: .zero)
+    #expect(lab.attempt("idle")?.trialNumber == 0)
+    #expect(lab.machine.trials.map(\.state) == [.leased, .leased, .pending])
+    // The trial has another worker now.
+    #expect(lab.machine.step(.formerWorkerEnded(name: "a"), at: .zero).changes.isEmpty)
+  }
+
+  @Test func `warnings about a machine are shown once, and only a few`() throws {
+    var lab = CoordinatorLab(trials: 3)
+    lab.join("a")
+    lab.join("b")
+    lab.join("c", host: "other")
+    var notices: [String] = []
+    for (name, text) in [("a", "1"), ("b", "1"), ("c", "1"), ("a", "2"), ("a", "3"), ("a", "4")] {
+      let line = LogLine(attempt: try #require(lab.attempt(name)), text: text, isAboutMachine: true)
+      for case .notice(let notice) in lab.send(.log(line), from: name).events {
+        notices.append(notice)
+      }
+    }
+    #expect(notices == ["a: 1", "c: 1", "a: 2", "a: 3"])
   }
 
   @Test func `leased trials are reassigned at once if workers cannot reconnect`() {

@@ -234,7 +234,7 @@ struct FileTransferTests {
     #expect(machine.receive(.result(report), from: a, at: .zero).changes == [.accepted(report, worker: "a")])
     // The same result of another worker needs no payload.
     let repeated = machine.receive(.result(announcement), from: a, at: .zero)
-    #expect(repeated.fileTasks.isEmpty && repeated.isDuplicateFenced != nil)
+    #expect(repeated.fileTasks.isEmpty && status(repeated) == .duplicate && !repeated.hasDuplicate)
     #expect(requestsChunk(machine.receive(.result(largeResult("other")), from: a, at: .zero), at: 0))
   }
 

@@ -86,12 +86,7 @@ extension CoordinatorActions {
     return nil
   }
 
-  var isDuplicateFenced: Bool? {
-    for case .duplicate(_, _, let isFenced) in events {
-      return isFenced
-    }
-    return nil
-  }
+  var hasDuplicate: Bool { events.contains { $0.incident?.kind == .duplicateResult } }
 
   var mismatchedDigest: String? {
     for case .resultMismatch(_, _, let digest) in events {

@@ -73,7 +73,7 @@ struct DatabaseTests {
 
   @Test func `opening a missing file for reading does not create it`() throws {
     let path = FileManager.default.temporaryDirectory.appending(path: "none-\(UUID().uuidString)").path
-    #expect(throws: Database.Failure.self) { try Database(path: path, isReadOnly: true) }
+    #expect(throws: Database.Failure.self) { try Database(reading: path) }
     #expect(!FileManager.default.fileExists(atPath: path))
   }
 }

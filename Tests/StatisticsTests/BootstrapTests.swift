@@ -15,7 +15,9 @@ import Testing
   }
 
   private func bootstrapMean(_ sample: [Double], _ resampling: Resampling) throws -> Estimate {
-    try bootstrap(sample, resampling) { $0.reduce(0, +) / Double($0.count) }
+    try bootstrap(sample, resampling) {
+      zip($0.values, $0.counts).reduce(0) { $0 + $1.0 * Double($1.1) } / Double($0.size)
+    }
   }
 
   @Test func `intervals match SciPy on the same resamples`() throws {

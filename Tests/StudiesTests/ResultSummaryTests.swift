@@ -5,7 +5,7 @@ import Testing
 /// The comparison of results from different hosts.
 struct ResultSummaryTests {
   private func summary(
-    _ weights: String = "w", instructionSet: String = "avx2", _ change: (inout TrialResult) -> Void = { _ in }
+    _ weights: String = "w", instructionSet: String? = "avx2", _ change: (inout TrialResult) -> Void = { _ in }
   ) -> ResultSummary {
     var record = RecordSamples.done(number: 0)
     record.result?.machine = MachineInfo(cpu: "a CPU", instructionSet: "avx2", threads: 1)
@@ -50,12 +50,27 @@ struct ResultSummaryTests {
     #expect(other(0.5).difference(from: summary()) == "test_accuracy is 0.5 instead of 1.0")
   }
 
+  @Test func `robust accuracy counts with every instruction set, and exactly without a known one`() {
+    func robust(_ accuracy: Double, _ instructionSet: String?) -> ResultSummary {
+      summary(instructionSet: instructionSet) { $0.robustness = Robustness(robustAccuracy: accuracy) }
+    }
+
+    let honest = robust(0.25, "avx2")
+    // As measured for the paper's loss.
+    #expect(robust(0, "avx512").difference(from: honest) == nil)
+    #expect(robust(0.9, "avx512").difference(from: honest) == "robust_accuracy is 0.9 instead of 0.25")
+    for instructionSet in [nil, "mmx"] {
+      #expect(robust(0.26, instructionSet).difference(from: honest) == "robust_accuracy is 0.26 instead of 0.25")
+      #expect(honest.difference(from: robust(0.26, instructionSet)) != nil)
+    }
+  }
+
   @Test func `diverged result differs on every device`() {
     let devices: [(String, String?)] = [("avx2", "a GPU"), ("avx512", nil)]
     for (instructionSet, gpu) in devices {
       let diverged = ResultSummary(
         RecordSamples.diverged(number: 0), weightsDigest: nil, instructionSet: instructionSet, gpu: gpu)
-      #expect(diverged.difference(from: summary())?.hasPrefix("state is diverged instead of done") == true)
+      #expect(diverged.difference(from: summary())?.hasPrefix("test_accuracy is empty instead of 1.0") == true)
       #expect(summary().difference(from: diverged) == "test_accuracy is 1.0 instead of empty")
       #expect(diverged.difference(from: diverged) == nil)
     }

@@ -43,13 +43,14 @@ package struct Python: Sendable {
     process.executableURL = URL(filePath: path)
     process.arguments = arguments
     if let directory { process.currentDirectoryURL = directory }
-    // Keeps compiled bytecode out of the source directories.
-    process.environment = ProcessInfo.processInfo.environment.merging([
-      "PYTHONDONTWRITEBYTECODE": "", "PYTHONPYCACHEPREFIX": repositoryRoot.appending(path: ".build/bytecode").path,
-    ]) { $1 }
-    process.standardInput = FileHandle.nullDevice
     // Files instead of pipes: a full pipe would block the script.
     let files = FileManager.default.temporaryDirectory.appending(path: "python-\(UUID().uuidString)")
+    // Keeps compiled bytecode out of the source directories. PyTorch leaves caches in the temporary directory.
+    process.environment = ProcessInfo.processInfo.environment.merging([
+      "PYTHONDONTWRITEBYTECODE": "", "PYTHONPYCACHEPREFIX": repositoryRoot.appending(path: ".build/bytecode").path,
+      "TMPDIR": files.path,
+    ]) { $1 }
+    process.standardInput = FileHandle.nullDevice
     try FileManager.default.createDirectory(at: files, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: files) }
     let output = files.appending(path: "output")

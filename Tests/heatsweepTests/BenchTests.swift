@@ -43,6 +43,12 @@ extension EndToEndTests {
       #expect(rates["compute_fraction"] as? Double != nil && rates["two_worker_speedup"] as? Double != nil)
     }
 
+    @Test func `report is a line of JSON`() throws {
+      let report = try object(["report", "--trials", "4", "--workers", "2"])
+      #expect(report["trials"] as? Int == 4 && report["duplicate_results"] as? Int == 0)
+      #expect(report["report_seconds"] as? Double ?? 0 > 0)
+    }
+
     @Test(arguments: [
       (["sweep", "missing.yaml"], "missing.yaml: expected a study file, found no such file"),
       (["sweep", "tiny.yaml", "--rounds", "0"], "--rounds: expected a number from 1 to 1000, found 0"),

@@ -1,4 +1,5 @@
 import Foundation
+import Testing
 
 /// Hosts of `heatsweep launch` on this machine, which are reached through a fake `ssh`.
 enum FakeHosts {
@@ -19,7 +20,7 @@ enum FakeHosts {
       unknown) echo "Host key verification failed." >&2; exit 255 ;;
       old) /bin/sh -c "$last" | sed -e "s/glibc glibc .*/glibc glibc 2.5/" -e "s/avx2//" ;;
       silent) exit 0 ;;
-      babbles) case $last in *" agent;"*) head -c 300000 /dev/zero | tr "\\\\0" x; sleep 60 ;; *) exec /bin/sh -c \
+      babbles) case $last in *heatsweep-agent) head -c 300000 /dev/zero | tr "\\\\0" x; sleep 60 ;; *) exec /bin/sh -c \
     "$last" ;; esac ;;
     esac
     """
@@ -29,6 +30,14 @@ enum FakeHosts {
     atexit { try? FileManager.default.removeItem(at: FakeHosts.directory) }
     return FileManager.default.temporaryDirectory.appending(path: "heatsweep-hosts-\(getpid())")
   }()
+
+  /// Puts the program into `directory`, without compressing it, which would take most of the time.
+  static let programCopy = Result {
+    let (sandbox, environment) = try FakeHosts.sandbox(hosts: "  - {host: here, device: cpu}")
+    try sandbox.write(SmallStudy.text(arms: ["{name: a}"], trials: 1), to: "tiny.yaml")
+    let run = try sandbox.start(FakeHosts.arguments, environment: environment)
+    try #require(try run.waitForExit() == 0, "\(run.errors)")
+  }
 
   static let arguments = ["launch", "tiny.yaml", "--hosts", "hosts.yaml", "--output", "output"]
 

@@ -11,24 +11,12 @@ extension EndToEndTests {
       sandbox = try StudySandbox()
     }
 
-    /// Writes 24 images of 32 x 32 pixels, on which the classes are easy to distinguish.
-    private func writePhotos() throws {
-      for number in 0..<24 {
-        let isDark = number.isMultiple(of: 2)
-        let folder = sandbox.root.appending(path: "photos/\(isDark ? "night" : "day")")
-        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-        let pixels = (0..<32 * 32).map { UInt8((isDark ? 20 : 180) + ($0 + number) % 23) }
-        try PNGWriter.encode(pixels, width: 32, height: 32, as: .gray).write(
-          to: folder.appending(path: "\(number).png"))
-      }
-    }
-
     private func text(_ file: String) throws -> String {
       try String(contentsOf: sandbox.root.appending(path: file), encoding: .utf8)
     }
 
     @Test func `folder of images without masks is trained on`() throws {
-      try writePhotos()
+      try sandbox.writePhotos()
       let run = try sandbox.start(["run", "photos/", "--model", "compact", "--workers", "2", "--output", "output"])
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(run.errors.contains("study file: photos.yaml, written for these images"), "\(run.errors)")
@@ -57,6 +45,15 @@ extension EndToEndTests {
       #expect(try text("photos.yaml").contains("seed: 2 "))
     }
 
+    @Test func `launch takes a folder and its options`() throws {
+      let (sandbox, environment) = try FakeHosts.sandbox(hosts: "  - {host: here, device: cpu}\n  - refuses")
+      try sandbox.writePhotos()
+      let options = ["--model", "compact", "--epochs", "1", "--hosts", "hosts.yaml", "--output", "output"]
+      try DetachedStudy(["launch", "photos/"] + options, in: sandbox, environment: environment).waitForExit()
+      #expect(Set(try sandbox.column("epochs").values) == ["1"])
+      #expect(Set(try sandbox.column("worker").values) == ["here-1"])
+    }
+
     /// The classes are easy to distinguish, so that most predictions are right.
     private func expectPredictions(of model: String) throws {
       let run = try sandbox.start(["predict", model, "photos", "photos/day/1.png", "--output", "predictions.csv"])
@@ -67,7 +64,7 @@ extension EndToEndTests {
     }
 
     @Test func `new photographs lead to new models beside the earlier results`() throws {
-      try writePhotos()
+      try sandbox.writePhotos()
       let arguments = ["run", "photos", "--model", "compact", "--epochs", "1", "--trials", "1", "--workers", "1"]
       #expect(try sandbox.start(arguments).waitForExit() == 0)
       let photos = sandbox.root.appending(path: "photos/day")
@@ -81,7 +78,7 @@ extension EndToEndTests {
     }
 
     @Test func `damaged photographs are reported together or left out`() throws {
-      try writePhotos()
+      try sandbox.writePhotos()
       let paths = ["photos/day/1.png", "photos/day/3.png", "photos/night/0.png"]
       for path in paths {
         try sandbox.write("", to: path)
@@ -98,7 +95,7 @@ extension EndToEndTests {
     }
 
     @Test func `file of the same name is not overwritten`() throws {
-      try writePhotos()
+      try sandbox.writePhotos()
       try sandbox.write("name: mine\n", to: "photos.yaml")
       let check = try sandbox.run("check", "photos", "--model", "compact")
       #expect(try check.waitForExit() == 0, "\(check.errors)")

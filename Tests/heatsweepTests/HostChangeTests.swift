@@ -144,7 +144,7 @@ extension EndToEndTests {
 
     @Test func `study grows from 4 to 12 trials while hosts join and leave, without training any trial twice`() throws {
       let sandbox = try StudySandbox()
-      let lab = try NetworkLab(machines: 2, in: sandbox.root.appending(path: "network"))
+      let lab = try NetworkLab(machines: 2, in: sandbox)
       try sandbox.write(Self.study(arms: 2, trials: 2), to: "growing.yaml")
       try sandbox.write(lab.hostFile(base: sandbox.root, count: 1), to: "hosts.yaml")
       let arguments = ["launch", "growing.yaml", "--hosts", "hosts.yaml", "--output", "output"]

@@ -8,7 +8,7 @@ extension EndToEndTests {
   struct MultiHostTests {
     @Test func `launch resumes after Ctrl-C, lost connections and network outages`() throws {
       let sandbox = try StudySandbox()
-      let lab = try NetworkLab(machines: 3, in: sandbox.root.appending(path: "network"))
+      let lab = try NetworkLab(machines: 3, in: sandbox)
       try sandbox.write(LabStudy.text, to: "lab.yaml")
       try sandbox.write(lab.hostFile(base: sandbox.root, tunnelled: [2]), to: "hosts.yaml")
       let arguments = ["launch", "lab.yaml", "--hosts", "hosts.yaml", "--output", "output", "--keys", "keys"]
@@ -68,7 +68,7 @@ extension EndToEndTests {
 
     @Test func `changed host key is reported with the warning and the fix of ssh`() throws {
       let sandbox = try StudySandbox()
-      let lab = try NetworkLab(machines: 1, in: sandbox.root.appending(path: "network"))
+      let lab = try NetworkLab(machines: 1, in: sandbox)
       try sandbox.write(lab.hostFile(base: sandbox.root), to: "hosts.yaml")
       // Another key is known for the address.
       let key = try String(contentsOf: sandbox.root.appending(path: "network/user_key.pub"), encoding: .utf8)
@@ -89,7 +89,7 @@ extension EndToEndTests {
     /// Outages affect outgoing, incoming, and all traffic of manually started workers.
     @Test func `workers reconnect after network outages`() throws {
       let sandbox = try StudySandbox()
-      let lab = try NetworkLab(machines: 3, in: sandbox.root.appending(path: "network"))
+      let lab = try NetworkLab(machines: 3, in: sandbox)
       try sandbox.write(LabStudy.text, to: "lab.yaml")
       let keys = try sandbox.run("keys", "make", "worker1", "worker2", "worker3", "--keys", "keys")
       let files = keys.output.split(separator: "\n").map(String.init)

@@ -34,15 +34,17 @@ final class NetworkLab {
 
   private let directory: URL
 
-  /// Whether network namespaces can be created, which requires root.
-  static let isSupported: Bool = {
-    let directory = FileManager.default.temporaryDirectory.appending(path: "network-lab-\(UUID().uuidString)")
-    return (try? NetworkLab(machines: 1, in: directory)) != nil
-  }()
+  /// Kept until the machines are removed, since their processes write into it.
+  private let sandbox: StudySandbox
 
-  /// - Parameter directory: a directory for the keys; created if it does not exist.
-  init(machines count: Int, in directory: URL) throws {
+  /// Whether network namespaces can be created, which requires root.
+  static let isSupported = (try? NetworkLab(machines: 1, in: StudySandbox())) != nil
+
+  /// Keeps keys and home directories in the folder `network` of the sandbox.
+  init(machines count: Int, in sandbox: StudySandbox) throws {
+    let directory = sandbox.root.appending(path: "network")
     self.directory = directory
+    self.sandbox = sandbox
     let programs = directory.appending(path: "programs").path
     environment = ["PATH": "\(programs):\(ProcessInfo.processInfo.environment["PATH"] ?? "")"]
     var made: [Machine] = []
@@ -65,7 +67,6 @@ final class NetworkLab {
 
   deinit {
     _ = try? Self.script(["down", directory.path])
-    try? FileManager.default.removeItem(at: directory)
   }
 
   func cut(_ machine: Machine, _ way: Cut) throws {
@@ -74,6 +75,11 @@ final class NetworkLab {
 
   func heal(_ machine: Machine) throws {
     _ = try Self.script(["heal", directory.path, "\(machine.number)"])
+  }
+
+  /// Changes the address of the test machine on its connection to a machine.
+  func changeLocalAddress(for machine: Machine) throws {
+    _ = try Self.script(["move", directory.path, "\(machine.number)"])
   }
 
   /// Starts a program on a machine.

@@ -23,10 +23,7 @@ final class StudySandbox {
   }
 
   deinit {
-    for run in runs where run.isRunning {
-      run.signal(SIGKILL)
-    }
-    try? FileManager.default.removeItem(at: root)
+    ProcessList.removeTemporaryDirectory(root)
   }
 
   func write(_ text: String, to name: String) throws {

@@ -2,7 +2,7 @@ import Foundation
 import TestKit
 import Testing
 
-/// The functions of `scripts/lib/setup.sh` that install something.
+/// The functions of `scripts/lib` that install something, and those that find what tests have left behind.
 struct SetupScriptTests {
   /// Runs `require_test_packages` as `scripts/test` does, on a machine that lacks a package.
   private static let requirePackages = """
@@ -27,6 +27,29 @@ struct SetupScriptTests {
     try process.run()
     defer { process.waitUntilExit() }
     return String(decoding: try output.fileHandleForReading.readToEnd() ?? Data(), as: UTF8.self)
+  }
+
+  @Test func `leftovers of a run are found and removed, and those of others are not`() throws {
+    let output = try run(
+      """
+      source scripts/lib/leftovers.sh
+      run=$(mktemp -d)
+      check_leftovers "$run" 0 && echo clean
+      TEST_RUN=$run sleep 1001 >/dev/null 2>&1 &
+      ours=$!
+      TEST_RUN=$run-other sleep 1002 >/dev/null 2>&1 &
+      other=$!
+      until grep -qz 1001 "/proc/$ours/cmdline" && [[ $(<"/proc/$ours/comm") == sleep ]]; do sleep 0.01; done
+      mkdir "$run/folder"
+      check_leftovers "$run" 0 | sed "s/$ours/N/"
+      exec 2>/dev/null
+      remove_run "$run"
+      wait $ours || test -e "$run" || echo removed
+      kill -KILL $other && echo spared
+      """)
+    #expect(
+      output == "clean\n\nThe tests have left behind:\nprocess N: sleep 1001 \ntemporary file folder\nremoved\nspared\n"
+    )
   }
 
   @Test func `without a terminal, packages are named and installed`() throws {

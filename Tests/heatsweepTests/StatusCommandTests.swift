@@ -66,7 +66,7 @@ extension EndToEndTests {
       try eventually("the command waits: \(late.errors)") { late.errors.contains("waiting for a coordinator") }
       #expect(try sandbox.startStudy().waitForExit() == 0)
       #expect(try late.waitForExit() == 0)
-      #expect(!late.output.contains("not running"), "\(late.output)")
+      #expect(!late.output.contains("stopped"), "\(late.output)")
     }
 
     @Test func `watch of a finished study exits`() throws {

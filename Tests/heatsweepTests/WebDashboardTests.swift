@@ -44,6 +44,15 @@ extension EndToEndTests {
       return states
     }
 
+    @Test func `dashboard shows that a study is incomplete`() throws {
+      let sandbox = try StudySandbox(study: SmallStudy.text(arms: [SmallStudy.endlessArm], trials: 1))
+      let run = try sandbox.start(SmallStudy.run + ["--web", "127.0.0.1:0"])
+      let client = try subscribe(try address(run).port)
+      try sandbox.succeed(["cancel", "output", "size-endless-00"])
+      let last = try states(client) { $0.runState != .running }.last
+      #expect(last?.runState == .incomplete && last?.status?.trials.cancelled == 1)
+    }
+
     @Test func `dashboard follows a study across a restart of the coordinator`() throws {
       let sandbox = try StudySandbox()
       let first = try sandbox.start(Self.arguments + ["127.0.0.1:0"])

@@ -170,11 +170,23 @@ extension EndToEndTests {
         try:
             running.wait()
         except heatsweep.Error as error:
-            print(error.exit_code, running.is_running)
+            print(error.exit_code, running.is_running, error.state, running.state, heatsweep.status("new")["state"])
         study = heatsweep.run("long.yaml", "new", workers=2, trials=1, tensorboard=True)
-        print(len(study.results), (study.directory / "tensorboard").exists())
+        print(len(study.results), (study.directory / "tensorboard").exists(), study.state)
         """)
-      #expect(output == "130 False\n4 True\n")
+      #expect(output == "130 False stopped stopped stopped\n4 True complete\n")
+    }
+
+    @Test func `study with cancelled trials raises an error that counts them`() throws {
+      try sandbox.write(SmallStudy.text(arms: [SmallStudy.endlessArm], "max_time: {study: 1 s}"), to: "small.yaml")
+      let output = try runWithProgram(
+        """
+        try:
+            heatsweep.run("small.yaml", "new", workers=1)
+        except heatsweep.Error as error:
+            print(error.state, heatsweep.load("new").state, str(error).splitlines()[-1])
+        """)
+      #expect(output == "incomplete incomplete incomplete: 0/2 trials finished, 2 cancelled\n")
     }
 
     @Test func `error of the program is raised with its message`() throws {

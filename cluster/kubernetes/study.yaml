@@ -21,8 +21,8 @@ spec:
   backoffLimit: 1000
   podFailurePolicy:
     rules:
-      # Errors and failed trials: a restart would not help.
-      - {action: FailJob, onExitCodes: {operator: In, values: [1, 64]}}
+      # Errors, and failed or cancelled trials: a restart would not help.
+      - {action: FailJob, onExitCodes: {operator: In, values: [1, 3, 64]}}
       - {action: Ignore, onPodConditions: [{type: DisruptionTarget}]}
   template:
     metadata: {labels: {app: heatsweep, study: NAME, role: coordinator}}

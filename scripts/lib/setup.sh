@@ -130,6 +130,7 @@ require_test_packages() {
   missing=$(missing_packages <<'PACKAGES'
 chromium chromium
 ensurepip.py python3-venv
+fish fish
 ip iproute2
 munged munge
 nft nftables
@@ -138,6 +139,8 @@ slurmctld slurmctld
 slurmd slurmd
 ssh openssh-client
 sshd openssh-server
+tcsh tcsh
+zsh zsh
 PACKAGES
   )
   [[ -n $missing ]] || return 0

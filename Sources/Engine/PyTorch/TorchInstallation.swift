@@ -53,7 +53,9 @@ package struct TorchInstallation: Codable, Sendable, Equatable {
   package init(python: String = "python3") throws {
     let process = try PipedProcess([python, "-c", Self.script])
     process.wait()
-    guard let installation = try? JSONDecoder().decode(Self.self, from: Data(process.outputText.utf8)) else {
+    // A script that activates an environment may print lines of its own before.
+    let answer = process.outputText.split(separator: "\n").last ?? ""
+    guard let installation = try? JSONDecoder().decode(Self.self, from: Data(answer.utf8)) else {
       let lines = process.errorText.split(separator: "\n")
       let reason = lines.last { $0.contains("Error: ") } ?? lines.last ?? "no answer"
       throw HeatsweepError("\(python) cannot import PyTorch: \(reason)")
@@ -76,6 +78,7 @@ package struct TorchInstallation: Codable, Sendable, Equatable {
                          "totalMemory": total, "freeMemory": free})
         except Exception as error:
             problem = str(error).partition("\\n")[0].partition(". ")[0]
+    print()
     print(json.dumps({"version": torch.__version__, "libraryDirectory": os.path.dirname(torch.__file__) + "/lib",
                       "supportsGPUs": device is not None, "gpus": gpus, "problem": problem}))
     """

@@ -1,5 +1,6 @@
 import ArgumentParser
 import CProcessor
+import Cluster
 import Files
 import Foundation
 import Logging
@@ -29,7 +30,8 @@ package enum CommandLineInterface {
     exit(withError: nil)
   }
 
-  /// Runs a command that trains a study, such as `run`, in this process. Failed trials are logged, and are no error.
+  /// Runs a command that trains a study, such as `run`, in this process. Failed and cancelled trials are logged, and
+  /// are no error.
   package static func runStudy(_ arguments: [String]) throws {
     var command: any ParsableCommand
     do {
@@ -39,8 +41,8 @@ package enum CommandLineInterface {
     }
     do {
       try command.run()
-    } catch let code as ExitCode where code == .failure {
-      // The study is complete, and its results say which trials have failed.
+    } catch let code as ExitCode where code.rawValue != StudyState.stopped.exitCode {
+      // The study has ended, and its results say which trials have none.
     }
   }
 

@@ -11,7 +11,8 @@ struct StopCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "stop", abstract: "Stop a running study, so that it can be resumed.",
     discussion: """
-      Workers save checkpoints and exit, also on other hosts. To resume, run the command that started the study.
+      Workers save checkpoints and exit, also on other hosts. To resume, run the command that started the study. If \
+      the coordinator has died, the workers that it has launched on hosts are stopped through ssh.
 
       Example: heatsweep stop results --after-running
       """)
@@ -24,7 +25,8 @@ struct StopCommand: ParsableCommand {
     // Throws if the directory contains no study.
     _ = try StudyDirectory.status(of: results.url)
     guard try StudyControl(directory: results.url).send(afterRunning ? .stopAfterRunningTrials : .stop) else {
-      throw HeatsweepError("\(results.directory): the study is not running; 'heatsweep list' shows those that are")
+      try stopWithoutCoordinator()
+      return
     }
     if afterRunning {
       print("the study stops when the running trials are finished")
@@ -34,6 +36,22 @@ struct StopCommand: ParsableCommand {
       usleep(50_000)
     }
     print(try StudyDirectory.status(of: results.url).summaryLine)
+  }
+
+  private func stopWithoutCoordinator() throws {
+    let status = try StudyDirectory.status(of: results.url)
+    guard status.state == .died || status.mayHaveWorkers == true else {
+      throw HeatsweepError(
+        "\(results.directory): the study is not running (\(status.state.rawValue)); 'heatsweep list' shows those that are"
+      )
+    }
+    let failures = try StudyStore.stopWithoutCoordinator(in: results.url)
+    print(try StudyDirectory.status(of: results.url).summaryLine)
+    guard failures.isEmpty else {
+      throw HeatsweepError(
+        "cannot stop the workers of \(failures.joined(separator: "; ")); try again, or let them exit within ten minutes"
+      )
+    }
   }
 }
 
@@ -137,15 +155,22 @@ struct ListCommand: ParsableCommand {
 
   @Flag(help: "Print JSON.") var json = false
 
+  // See `StatusLookup`.
+  @Option(help: .hidden) var statusOf: String?
+
   private struct Entry: JSONRepresentable {
     var directory: String
     var status: StudyStatus
   }
 
   func run() throws {
-    let all = StudyRegistry().directories.compactMap { directory -> Entry? in
+    if let statusOf {
+      try StatusLookup.answer(for: URL(filePath: statusOf))
+      return
+    }
+    let all = try StatusLookup.all(of: StudyRegistry().directories).compactMap { lookup -> Entry? in
       do {
-        return Entry(directory: directory.path, status: try StudyDirectory.status(of: directory))
+        return try lookup.status().map { Entry(directory: lookup.directory.path, status: $0) }
       } catch {
         Logger.console.warning("\(error)")
         return nil
@@ -163,7 +188,9 @@ struct ListCommand: ParsableCommand {
     let rows = entries.map { entry in
       let status = entry.status
       let left = status.isRunning ? status.secondsLeft?.formattedDuration ?? "unknown" : ""
-      return [status.study, status.state, "\(status.trials.finished)/\(status.trials.planned)", left, entry.directory]
+      return [
+        status.study, status.state.rawValue, status.trials.fraction + status.trials.losses, left, entry.directory,
+      ]
     }
     print(TextTable([["study", "state", "trials", "left", "directory"]] + rows, textColumns: .max))
   }

@@ -12,8 +12,9 @@ struct RootCommand: ParsableCommand {
       "Train image classifiers with and without mitigations of shortcut learning, and compare them statistically.",
     discussion: """
       Exit codes:
-        0    success
-        1    error, or failed trials
+        0    success; a study is complete
+        1    error; a study has failed, or some of its trials
+        3    a study is incomplete: trials were cancelled, for example by max_time
         64   invalid command line
         75   a worker lost contact with its coordinator; restart the worker
         130  stopped by Ctrl-C or 'heatsweep stop'; run the same command to resume
@@ -86,7 +87,7 @@ func printJSON(_ value: some Encodable) throws {
 struct BenchCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "bench", abstract: "Run benchmarks.",
-    discussion: "See 'heatsweep bench --help' for the benchmarks: step, sweep, shortcuts.")
+    discussion: "See 'heatsweep bench --help' for the benchmarks: step, sweep, report.")
 
   @Argument(parsing: .captureForPassthrough, help: .value("benchmark", "Benchmark and its options."))
   var arguments: [String] = []

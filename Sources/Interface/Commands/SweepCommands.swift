@@ -42,11 +42,10 @@ struct RunCommand: ParsableCommand {
   func run() throws {
     try unattended.begin()
     let datasets = options.cache.makeDatasetStore()
-    let studyRun = try study.load(subset, draft: draft.options, output: output, datasets: datasets)
-    var session = SweepSession(studyRun: studyRun, workers: workers.count, options: options, unattended: unattended)
-    // Folders of photographs grow.
-    session.movesOldResults = study.isFolder
-    try session.run()
+    try SweepSession(
+      studyRun: study.load(subset, draft: draft.options, output: output, datasets: datasets), workers: workers.count,
+      options: options, unattended: unattended, movesOldResults: study.isFolder
+    ).run()
   }
 }
 
@@ -93,6 +92,8 @@ struct CoordinatorCommand: ParsableCommand {
 
   @OptionGroup var study: StudyArgument
 
+  @OptionGroup var draft: DraftOptions
+
   @Option(help: .value("endpoint", "Address to listen on: tcp://HOST:PORT or ipc://PATH.")) var bind: String
 
   @Option(help: .value("directory", "Output directory."), completion: .directory) var output: String
@@ -120,8 +121,8 @@ struct CoordinatorCommand: ParsableCommand {
         """)
     }
     try SweepSession(
-      studyRun: study.load(subset, output: output, datasets: options.cache.makeDatasetStore()), endpoint: endpoint,
-      workers: workers, options: options, unattended: unattended
+      studyRun: study.load(subset, draft: draft.options, output: output, datasets: options.cache.makeDatasetStore()),
+      endpoint: endpoint, workers: workers, options: options, unattended: unattended, movesOldResults: study.isFolder
     ).run()
   }
 }
@@ -135,10 +136,13 @@ struct LaunchCommand: ParsableCommand {
 
       The host file is read again when it changes: hosts can be added, removed and changed during a study.
 
-      Example: heatsweep launch study.yaml --hosts hosts.yaml
+      Examples: heatsweep launch study.yaml --hosts hosts.yaml
+                heatsweep launch photos --hosts hosts.yaml --model small
       """)
 
   @OptionGroup var study: StudyArgument
+
+  @OptionGroup var draft: DraftOptions
 
   @Option(help: .value("file", "Host file (YAML).")) var hosts: String
 
@@ -168,8 +172,9 @@ struct LaunchCommand: ParsableCommand {
       throw ValidationError("--bind: expected tcp://HOST:PORT, found \(endpoint)")
     }
     try SweepSession(
-      studyRun: study.load(subset, output: output, datasets: options.cache.makeDatasetStore()), endpoint: endpoint,
-      workers: workers, options: options, hostFile: hostFile, unattended: unattended
+      studyRun: study.load(subset, draft: draft.options, output: output, datasets: options.cache.makeDatasetStore()),
+      endpoint: endpoint, workers: workers, options: options, hostFile: hostFile, unattended: unattended,
+      movesOldResults: study.isFolder
     ).run()
   }
 }

@@ -155,7 +155,7 @@ struct CacheOptions: ParsableArguments {
   /// - Parameter warn: called at most once, with one line, if features cannot be stored.
   func makeFeatureCache(warn: @escaping @Sendable (String) -> Void) -> FeatureCache {
     FeatureCache(
-      directory: cacheLimit > 0 ? directory?.appending(path: "features") : nil, maxBytes: maxFeatureBytes,
+      directory: cacheLimit > 0 ? directory?.ownCacheFolder("features") : nil, maxBytes: maxFeatureBytes,
       warn: warn)
   }
 
@@ -174,6 +174,17 @@ struct CacheOptions: ParsableArguments {
   }
 }
 
+extension URL {
+  /// A folder in this cache directory. If the directory or the folder belongs to somebody else, the user has one of
+  /// their own beside it: images are private, and nobody should train on features that others can change.
+  fileprivate func ownCacheFolder(_ name: String) -> URL {
+    let folder = appending(path: name)
+    var status = stat()
+    let exists = stat(folder.path, &status) == 0 || stat(path, &status) == 0
+    return exists && status.st_uid != geteuid() ? appending(path: "\(name)-\(geteuid())") : folder
+  }
+}
+
 extension DatasetStore {
   /// Shows progress on standard error. Keeps images in memory if there is no cache directory.
   static func standard(cache: URL? = CacheOptions.defaultDirectory, warn: (@Sendable (String) -> Void)? = nil)
@@ -181,7 +192,7 @@ extension DatasetStore {
   {
     let progress = ProgressLine()
     return DatasetStore(
-      cache: cache.map { DatasetCache(url: $0.appending(path: "datasets"), build: programBuild) },
+      cache: cache.map { DatasetCache(url: $0.ownCacheFolder("datasets"), build: programBuild) },
       report: { progress.update($0) }, warn: warn ?? { progress.print("warning: \($0)") })
   }
 

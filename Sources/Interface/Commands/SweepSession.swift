@@ -29,7 +29,8 @@ struct SweepSession {
   /// `nil` if the study is a step of another command.
   var unattended: UnattendedOptions?
 
-  /// Whether results of other images or settings are moved to another directory instead of causing an error.
+  /// Whether results of other images or settings are moved to another directory instead of causing an error. Folders of
+  /// photographs grow.
   var movesOldResults = false
 
   private var study: Study { studyRun.study }
@@ -41,12 +42,13 @@ struct SweepSession {
   private var isDetached: Bool { unattended?.detach == true }
 
   /// Runs the study and writes the report.
-  /// - Throws: `ExitCode` 1 if some trials failed, and 130 if the study was stopped.
+  /// - Throws: the `ExitCode` of the study's state, unless it is complete.
   func run() throws {
     let (ending, trials) = try runToReport()
     // The directory is no longer locked, so that the user's command can run the study again.
     announce(ending)
-    try requireSuccess(of: trials)
+    explain(ending, trials)
+    guard ending.state == .complete else { throw ExitCode(ending.state) }
   }
 
   private func runToReport() throws -> (ending: StudyEnding, trials: [StoredTrial]) {
@@ -70,15 +72,15 @@ struct SweepSession {
     if isFirstRun { logDeviceAndWarnings(localWorkers, datasets) }
     if !isFirstRun, let line = studyRun.noticeOfOtherBuilds(than: build) { Logger.console.notice("\(line)") }
     StudyRegistry().add(directory)
-    if isDetached { try leaveTerminal() }
     let start = ContinuousClock.now
     let trials: [StoredTrial]
     let report: StudyReport
     do {
       trials = try waitForTrials(coordinator, launcher, dashboard)
-      report = try writeReport(dashboard)
+      report = try writeReport(coordinator, dashboard)
     } catch let error where !(error is ExitCode) {
-      announce(StudyEnding(error))
+      dashboard?.finish(.failed)
+      announce(StudyEnding(state: .failed, trials: coordinator.status.trials, verdict: "\(error)"))
       throw error
     }
     logSubset(workers: localWorkers.count, seconds: (ContinuousClock.now - start) / .seconds(1))
@@ -86,7 +88,8 @@ struct SweepSession {
       let command = "heatsweep merge \(directory.relativePath.shellWord) OTHER... --output DIRECTORY"
       Logger.console.info("this shard is finished; to combine it with the others, run: \(command)")
     }
-    let ending = StudyEnding(report, hasFailedTrials: trials.contains { $0.state == .failed })
+    let ending = StudyEnding(
+      state: coordinator.status.state, trials: coordinator.status.trials, verdict: report.finding)
     return (ending, trials)
   }
 
@@ -143,6 +146,8 @@ struct SweepSession {
   ) throws -> Coordinator {
     var coordinatorOptions = CoordinatorOptions(
       localWorkers: workers.count, workerCommand: workers.command, build: build)
+    coordinatorOptions.resumeCommand =
+      "cd \(FileManager.default.currentDirectoryPath.shellWord) && \(CurrentExecutable.commandLine)"
     coordinatorOptions.machineShare = workers.share
     coordinatorOptions.keyDirectory = options.keys.directory
     try studyRun.configure(&coordinatorOptions)
@@ -152,7 +157,7 @@ struct SweepSession {
     var observers: [any StudyObserver] = [
       PlainDisplay(write: logs.appendToStudy), TrialLogWriter(directory: directory),
     ]
-    if !isDetached { observers.append(makeDisplay()) }
+    observers.append(isDetached ? DetachingDisplay(launcher: launcher, leaveTerminal: leaveTerminal) : makeDisplay())
     if printsConclusion { observers.append(InterimReportWriter(studyRun)) }
     if let dashboard { observers.append(dashboard) }
     if options.writesTensorBoard { observers.append(TensorBoardObserver(directory: directory)) }
@@ -209,27 +214,20 @@ struct SweepSession {
   private func waitForTrials(
     _ coordinator: Coordinator, _ launcher: SSHLauncher?, _ dashboard: DashboardObserver?
   ) throws -> [StoredTrial] {
-    let trials: [StoredTrial]?
-    do {
-      trials = try coordinator.run()
-    } catch {
-      dashboard?.finish(.failed)
-      throw error
-    }
+    let trials = try coordinator.run()
     for line in launcher?.summary ?? [] {
       Logger.console.info("\(line)")
     }
     if let trials { return trials }
-    dashboard?.finish(.interrupted)
+    dashboard?.finish(.stopped)
     Logger.console.info("stopped; progress is saved. To resume, run: \(CurrentExecutable.commandLine)")
-    throw ExitCode(130)
+    throw ExitCode(StudyState.stopped)
   }
 
-  private func writeReport(_ dashboard: DashboardObserver?) throws -> StudyReport {
-    let written = Result { try writeReport() }
-    dashboard?.finish(.complete, try? written.get().conclusion)
-    // Throws the error of `writeReport`, if any, now that the dashboard is complete.
-    return try written.get().report
+  private func writeReport(_ coordinator: Coordinator, _ dashboard: DashboardObserver?) throws -> StudyReport {
+    let (report, conclusion) = try coordinator.conclude(writeReport)
+    dashboard?.finish(coordinator.status.state, conclusion)
+    return report
   }
 
   private func writeReport() throws -> (report: StudyReport, conclusion: DashboardConclusion) {
@@ -257,14 +255,20 @@ struct SweepSession {
     return (report, conclusion)
   }
 
-  /// Logs the failed trials, and throws `ExitCode.failure` if there are any.
-  private func requireSuccess(of trials: [StoredTrial]) throws {
-    let failed = trials.filter { $0.state == .failed }
-    guard !failed.isEmpty else { return }
-    for trial in failed {
+  /// Logs which trials have no result, and how to get one.
+  private func explain(_ ending: StudyEnding, _ trials: [StoredTrial]) {
+    guard let line = ending.lossLine else { return }
+    Logger.console.info("\(line)")
+    for trial in trials where trial.state == .failed {
       Logger.console.info("\(trial.id) failed: \(trial.failureReason?.firstLine ?? "unknown reason")")
     }
-    Logger.console.info("to retry failed trials, run: \(CurrentExecutable.commandLine)")
-    throw ExitCode.failure
+    if ending.state == .failed { Logger.console.info("to retry failed trials, run: \(CurrentExecutable.commandLine)") }
+  }
+}
+
+extension ExitCode {
+  /// The exit code of a command whose study has ended in this state.
+  init(_ state: StudyState) {
+    self = state.exitCode.map { ExitCode($0) } ?? .failure
   }
 }

@@ -4,19 +4,20 @@ import Files
 import Foundation
 import Logging
 import Processes
-import Report
 
 /// Options for studies that nobody watches. They are no fields of study files or host files, since those must not run
 /// commands on the machines of their readers.
 struct UnattendedOptions: ParsableArguments {
-  @Flag(help: "Return after the checks, and run the study in the background.") var detach = false
+  @Flag(help: "Return after the checks, once all hosts have answered, and run the study in the background.")
+  var detach = false
 
   @Option(
     help: .value(
       "command",
       """
       Shell command to run when the study has ended or failed. It gets the verdict or the error as its input, and the \
-      variables HEATSWEEP_OUTCOME (complete or failed), HEATSWEEP_VERDICT, HEATSWEEP_STUDY and HEATSWEEP_OUTPUT.
+      variables HEATSWEEP_OUTCOME (complete, incomplete or failed), HEATSWEEP_TRIALS, HEATSWEEP_VERDICT, \
+      HEATSWEEP_STUDY and HEATSWEEP_OUTPUT.
       """))
   var onFinish: String?
 
@@ -30,39 +31,28 @@ struct UnattendedOptions: ParsableArguments {
 
 /// The end of a study, as its log and the command of `--on-finish` get it.
 struct StudyEnding {
-  private let isSuccess: Bool
+  let state: StudyState
+  let trials: StudyStatus.TrialCounts
 
   /// The main finding, or the error.
-  private let verdict: String
+  let verdict: String
 
-  init(_ report: StudyReport, hasFailedTrials: Bool) {
-    isSuccess = !hasFailedTrials
-    verdict = Self.verdict(of: report)
-  }
+  var logLine: String { "\(state.rawValue): \(verdict)" }
 
-  init(_ error: any Error) {
-    isSuccess = false
-    verdict = "\(error)"
-  }
-
-  private static func verdict(of report: StudyReport) -> String {
-    report.finding
-  }
-
-  private var outcome: String { isSuccess ? "complete" : "failed" }
-
-  var logLine: String { "\(outcome): \(verdict)" }
+  /// Such as `incomplete: 3/16 trials finished, 13 cancelled`; `nil` unless trials have ended without a result.
+  var lossLine: String? { trials.losses.isEmpty ? nil : "\(state.rawValue): \(trials.summary)" }
 
   /// Waits for the command. Its failure is a warning, since the results are stored.
   func run(_ command: String, study: String, directory: URL) {
     let environment = [
-      "HEATSWEEP_OUTCOME": outcome, "HEATSWEEP_VERDICT": verdict, "HEATSWEEP_STUDY": study,
-      "HEATSWEEP_OUTPUT": directory.absoluteURL.path,
+      "HEATSWEEP_OUTCOME": state.rawValue, "HEATSWEEP_TRIALS": trials.summary, "HEATSWEEP_VERDICT": verdict,
+      "HEATSWEEP_STUDY": study, "HEATSWEEP_OUTPUT": directory.absoluteURL.path,
     ]
-    let script = #"printf '%s\n' "$HEATSWEEP_VERDICT" | /bin/sh -c "$1""#
+    let input = [verdict] + (lossLine.map { [$0] } ?? [])
+    let script = #"printf '%s\n' "$2" | /bin/sh -c "$1""#
     do {
       let process = try ChildProcess.spawn(
-        command: ["/bin/sh", "-c", script, "sh", command],
+        command: ["/bin/sh", "-c", script, "sh", command, input.joined(separator: "\n")],
         streams: (input: STDIN_FILENO, output: STDOUT_FILENO, errors: STDERR_FILENO), environment: environment)
       let status = ChildProcess.wait(for: process)
       if status != .exited(0) { Logger.console.warning("--on-finish: the command ended with \(status.description)") }

@@ -58,6 +58,7 @@ struct WorkerCommand: ParsableCommand {
 
   func run() throws {
     CurrentExecutable.restoreProcessName()
+    RemoteShell.restoreLibraryPath()
     var options = WorkerOptions(endpoint: connect, build: try CurrentExecutable.buildID())
     options.keyFile = key.map { URL(filePath: $0) }
     options.directory = directory.map { URL(filePath: $0) }
@@ -67,14 +68,14 @@ struct WorkerCommand: ParsableCommand {
     options.isSupervised = supervised
     Threads.setCount(threads)
     let log = Logger(label: "heatsweep") { StreamLogHandler.standardError(label: $0) }
-    let warn: @Sendable (String) -> Void = { log.warning("\($0)") }
+    let warnings = MachineWarnings()
     var remark: String?
     let device = try TrainingDevice(device.device, python: device.python) { remark = $0 }
     options.gpu = device.gpu
     options.instructionSet = InstructionSet.widest.name
     let runner = StudyTrialRunner(
-      datasets: cache.makeDatasetStore(warn: warn), features: cache.makeFeatureCache(warn: warn), device: device,
-      build: options.build)
+      datasets: cache.makeDatasetStore(warn: warnings.warn), features: cache.makeFeatureCache(warn: warnings.warn),
+      device: device, build: options.build, warnings: warnings)
     let worker = try Worker(options: options, runner: runner, log: log)
     // Not before the options have been checked, so that errors remain a single line.
     if let remark { log.info("\(remark)") }

@@ -16,36 +16,72 @@ package struct Resampling: Codable, Sendable, Equatable {
 
 /// Estimates the median with its bootstrap interval.
 package func bootstrapMedian(_ sample: [Double], _ resampling: Resampling = Resampling()) throws -> Estimate {
-  try bootstrap(sample, resampling) { quantile(sorted: $0.sorted(), 0.5) }
+  try bootstrap(sample, resampling) { $0.median }
+}
+
+/// A sample as the number of times that it has each value of another one. Its median needs no sorting, which would take
+/// most of the time of a report on thousands of models.
+package struct Resample {
+  /// The values of the other sample, in ascending order.
+  package let values: [Double]
+
+  package fileprivate(set) var counts: [Int]
+
+  /// The sum of `counts`.
+  package fileprivate(set) var size: Int
+
+  fileprivate var median: Double {
+    var rank = 0
+    var total = counts[0]
+
+    func value(at position: Int) -> Double {
+      while total <= position {
+        rank += 1
+        total += counts[rank]
+      }
+      return values[rank]
+    }
+
+    return quantile(sorted: [value(at: (size - 1) / 2), value(at: size / 2)], 0.5)
+  }
 }
 
 /// Estimates a statistic with its bias-corrected and accelerated (BCa) bootstrap interval (Efron, Journal of the
 /// American Statistical Association 82, 1987).
 /// - Parameter statistic: finite for any values of the sample.
-package func bootstrap(
-  _ sample: [Double], _ resampling: Resampling, statistic: ([Double]) -> Double
-) throws -> Estimate {
+package func bootstrap(_ sample: [Double], _ resampling: Resampling, statistic: (Resample) -> Double) throws -> Estimate
+{
   try requireFiniteNumbers(sample, atLeast: 2, called: "sample")
   guard resampling.count > 0 else {
     throw StatisticsError("resamples", .unexpected(expected: "a count above 0", found: "\(resampling.count)"))
   }
   try requireFraction(resampling.confidence, called: "confidence")
+  let order = sample.indices.sorted { sample[$0] < sample[$1] }
+  let ranks = order.indices.sorted { order[$0] < order[$1] }
+  let whole = Resample(values: order.map { sample[$0] }, counts: order.map { _ in 1 }, size: sample.count)
   var random = SplitMix64(seed: resampling.seed)
-  var resample = sample
   let distribution = (0..<resampling.count).map { _ in
-    for index in resample.indices {
-      resample[index] = sample[random.index(below: sample.count)]
-    }
-    return statistic(resample)
+    let counts = countRanks(ranks, using: &random)
+    return statistic(Resample(values: whole.values, counts: counts, size: sample.count))
   }
   // The statistic without the first value, without the second, and so on.
-  let jackknife = sample.indices.map { index in
-    var others = sample
-    others.remove(at: index)
+  let jackknife = ranks.map { rank in
+    var others = whole
+    others.counts[rank] = 0
+    others.size -= 1
     return statistic(others)
   }
-  let value = statistic(sample)
+  let value = statistic(whole)
   return Estimate(value: value, interval: interval(value, distribution, jackknife, confidence: resampling.confidence))
+}
+
+/// Samples as many of the ranks as there are, with replacement, and returns how often each one was taken.
+private func countRanks(_ ranks: [Int], using random: inout SplitMix64) -> [Int] {
+  var counts = [Int](repeating: 0, count: ranks.count)
+  for _ in ranks.indices {
+    counts[ranks[random.index(below: ranks.count)]] += 1
+  }
+  return counts
 }
 
 /// BCa interval (equations as in Efron and Tibshirani, An Introduction to the Bootstrap, 14.3): quantiles of

@@ -30,7 +30,7 @@ package final class FileLock: Sendable {
 
   /// The ID of the process that holds the lock, 0 if it is unknown, `nil` if the lock is free.
   package static func holder(_ path: String) -> pid_t? {
-    let descriptor = open(path, O_RDWR | O_CLOEXEC)
+    let descriptor = open(path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else { return nil }
     defer { close(descriptor) }
     var range = wholeFile

@@ -28,10 +28,29 @@ package final class Database {
 
   /// Creates the file if it does not exist. Statements wait up to ten seconds for locks of other connections.
   /// - Parameter path: `nil` for a database in memory.
-  package init(path: String? = nil, isReadOnly: Bool = false) throws {
+  package convenience init(path: String? = nil) throws {
+    try self.init(name: path ?? ":memory:", flags: SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE)
+  }
+
+  /// Opens a file for reading, which needs no permission to write.
+  ///
+  /// SQLite creates the write-ahead log of a file even to read it. That fails in a read-only directory, and the log of
+  /// another user would lock the owner out. Without a log, no process has the file open, and it is read as it is; the
+  /// connection then sees no later changes.
+  package convenience init(reading path: String) throws {
+    let directory = URL(filePath: path).deletingLastPathComponent().path
+    let isWritable = access(path, W_OK) == 0 && access(directory, W_OK) == 0
+    guard !isWritable, access("\(path)-wal", F_OK) != 0 else {
+      try self.init(name: path, flags: SQLITE_OPEN_READONLY)
+      return
+    }
+    let address = URL(filePath: path).absoluteURL.absoluteString
+    try self.init(name: "\(address)?immutable=1", flags: SQLITE_OPEN_READONLY | SQLITE_OPEN_URI)
+  }
+
+  private init(name: String, flags: Int32) throws {
     var handle: OpaquePointer?
-    let flags = isReadOnly ? SQLITE_OPEN_READONLY : SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE
-    let code = sqlite3_open_v2(path ?? ":memory:", &handle, flags, nil)
+    let code = sqlite3_open_v2(name, &handle, flags, nil)
     guard code == SQLITE_OK, let handle else {
       sqlite3_close_v2(handle)
       throw Failure(code)

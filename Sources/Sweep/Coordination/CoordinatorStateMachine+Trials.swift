@@ -66,7 +66,14 @@ extension CoordinatorStateMachine {
   mutating func handle(_ line: LogLine, from identity: PeerIdentity) {
     guard let worker = workers[identity], hasValidToken(line.attempt, from: identity) else { return }
     emit(.logged(named(line.attempt), Event.Worker(worker), text: line.text))
+    // All workers of a machine have the same problems, and may have them in every trial.
+    guard line.isAboutMachine, warnings[worker.domain, default: []].count < Self.maxWarningsPerMachine,
+      warnings[worker.domain, default: []].insert(line.text).inserted
+    else { return }
+    emit(.notice("\(worker.hello.name): \(line.text)"))
   }
+
+  private static let maxWarningsPerMachine = 3
 
   // MARK: Assignment
 
@@ -198,8 +205,14 @@ extension CoordinatorStateMachine {
       status = verify(report, of: trial, from: worker)
     } else if trial.stored.resultDigest == report.digest {
       status = .duplicate
-      let isFenced = trial.stored.acceptedAttempt != report.attempt.number
-      emit(.duplicate(named(report.attempt), Event.Worker(worker), isFenced: isFenced))
+      // A worker repeats its report until it is acknowledged, which takes a while on a busy machine. That is no second
+      // result, and neither is the repeated report of a verification.
+      let isVerification = trial.stored.comparedResults.contains {
+        $0.attempt == report.attempt.number && !$0.summary.isEmpty
+      }
+      if trial.stored.acceptedAttempt != report.attempt.number, !isVerification {
+        emit(.duplicate(named(report.attempt), Event.Worker(worker)))
+      }
     } else if let reason = rejectionReason(of: report, for: trial) {
       status = .attemptFailed
       recordFailure(of: report.attempt, on: worker, reason: "invalid result: \(reason)")

@@ -39,6 +39,9 @@ package struct CoordinatorStateMachine: Sendable {
     /// `crash` describes a crash caused by the trial; `nil` if the process was killed or exited by itself.
     case workerExited(PeerIdentity, description: String = "its process exited", crash: String?)
 
+    /// The process that had this name before the coordinator started is known to have ended.
+    case formerWorkerEnded(name: String)
+
     case accessRevoked(PeerIdentity, reason: String)
 
     /// No more trials are assigned, and workers save their checkpoints and exit.
@@ -64,6 +67,9 @@ package struct CoordinatorStateMachine: Sendable {
 
     /// The numbers of all trials, in the order in which they are assigned; `nil` for ascending numbers.
     package var order: [Int]?
+
+    /// By trial number, the names of the workers to which the previous coordinator has leased trials.
+    package var formerOwners: [Int: String] = [:]
 
     /// In bytes. Larger files are not received.
     package var maxFileSize: @Sendable (_ trialNumber: Int, _ kind: FileOffer.Kind) -> Int = { _, _ in .max }
@@ -111,6 +117,9 @@ package struct CoordinatorStateMachine: Sendable {
   private(set) var lastPauseEnd: Duration = .zero
 
   var nextBackupCheck: Duration = .zero
+
+  /// The warnings about each machine that were passed on.
+  var warnings: [FailureDomain: Set<String>] = [:]
 
   /// From the assignment of a trial to its result.
   var longestDuration: Duration = .zero
@@ -163,6 +172,7 @@ package struct CoordinatorStateMachine: Sendable {
       guard let worker = workers[identity] else { break }
       recordExit(of: worker, description: description, crash: crash)
       deregister(lost: worker, reason: description)
+    case .formerWorkerEnded(let name): requeueTrials(awaiting: name)
     case .accessRevoked(let identity, let reason):
       guard let worker = workers[identity] else { break }
       send(.reject(Reason(reason)), to: identity)
@@ -215,6 +225,14 @@ package struct CoordinatorStateMachine: Sendable {
           requeue(entry.stored.latestAttempt, reason: "the coordinator was restarted")
         }
       }
+    }
+  }
+
+  /// Stops waiting for a worker of the previous coordinator to reconnect.
+  private mutating func requeueTrials(awaiting name: String) {
+    for number in configuration.formerOwners.filter({ $0.value == name }).keys.sorted() {
+      guard trials[number].state == .leased, trials[number].leases.isEmpty else { continue }
+      requeue(trials[number].stored.latestAttempt, reason: "\(name) has ended")
     }
   }
 

@@ -65,8 +65,8 @@ package enum Event: Sendable, Equatable {
   /// A result was accepted, `seconds` after its trial was assigned.
   case finished(Attempt, Worker, seconds: Double, isDiverged: Bool)
 
-  /// The accepted result was delivered again; by another attempt than the accepted one if `isFenced`.
-  case duplicate(Attempt, Worker, isFenced: Bool)
+  /// Another attempt than the accepted one has delivered the same result.
+  case duplicate(Attempt, Worker)
 
   /// A later result, with this digest, differs from the accepted one.
   case resultMismatch(Attempt, Worker, digest: String)

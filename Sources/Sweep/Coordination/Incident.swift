@@ -7,11 +7,9 @@ package enum Incident: String, Sendable, CaseIterable {
   case failureRetried = "failure_retried"
   case trialFailed = "trial_failed"
 
-  /// A worker delivered the accepted result again, usually because the acknowledgement was delayed or lost.
-  case duplicateResult = "duplicate_result"
-
-  /// Another attempt delivered the accepted result again, usually because its worker had lost the lease.
-  case fencedResult = "fenced_result"
+  /// Another attempt delivered the accepted result again, usually because its worker had lost the lease. Older stores
+  /// have repeated messages under the name `duplicate_result`, which do not count.
+  case duplicateResult = "fenced_result"
 
   /// A result differs from the accepted result. The first such result of a trial is kept, too.
   case resultMismatch = "result_mismatch"
@@ -39,8 +37,8 @@ extension Event {
     case .failed(let attempt, let worker, let reason, let willRetry):
       let kind: Incident = willRetry ? .failureRetried : .trialFailed
       return IncidentRecord(kind: kind, attempt: attempt, worker: worker.name, reason: reason)
-    case .duplicate(let attempt, let worker, let isFenced):
-      return IncidentRecord(kind: isFenced ? .fencedResult : .duplicateResult, attempt: attempt, worker: worker.name)
+    case .duplicate(let attempt, let worker):
+      return IncidentRecord(kind: .duplicateResult, attempt: attempt, worker: worker.name)
     case .resultMismatch(let attempt, let worker, let digest):
       return IncidentRecord(kind: .resultMismatch, attempt: attempt, worker: worker.name, reason: "digest \(digest)")
     // The host that settles a difference does not add another one.

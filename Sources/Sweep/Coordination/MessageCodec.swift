@@ -4,7 +4,7 @@ import Foundation
 /// payload. In Python: `header, body, *payload = socket.recv_multipart(); json.loads(body)`.
 package enum MessageCodec {
   /// Incremented whenever the meaning of a message changes.
-  package static let protocolVersion = 8
+  package static let protocolVersion = 9
 
   fileprivate static let magic = "heatsweep"
 

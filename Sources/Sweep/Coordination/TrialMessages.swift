@@ -87,9 +87,13 @@ package struct LogLine: MessageBody, Equatable {
   package var attempt: TrialAttempt
   package var text: String
 
-  package init(attempt: TrialAttempt, text: String) {
+  /// Whether it is a warning about the worker's machine, which the log of the study gets, too.
+  package var isAboutMachine: Bool
+
+  package init(attempt: TrialAttempt, text: String, isAboutMachine: Bool = false) {
     self.attempt = attempt
     self.text = text
+    self.isAboutMachine = isAboutMachine
   }
 
   var isValid: Bool { attempt.isValid && text.isPrintable(maxLength: MessageLimits.longTextLength) }

@@ -124,9 +124,10 @@ package struct WorkerStateMachine: Sendable {
     return sendDueProgress(at: now)
   }
 
-  package mutating func didLog(_ attempt: TrialAttempt, text: String) -> [WorkerAction] {
+  package mutating func didLog(_ attempt: TrialAttempt, text: String, isAboutMachine: Bool = false) -> [WorkerAction] {
     guard isRegistered, self.attempt == attempt else { return [] }
-    return [.send(.log(LogLine(attempt: attempt, text: text.sanitized(maxLength: 2048))))]
+    let line = LogLine(attempt: attempt, text: text.sanitized(maxLength: 2048), isAboutMachine: isAboutMachine)
+    return [.send(.log(line))]
   }
 
   /// As often as heartbeats: a hundred reports per second would fill a slow connection.

@@ -169,7 +169,7 @@ package struct DashboardConclusion: Codable, Sendable {
 }
 
 package enum DashboardUpdate: Sendable {
-  case status(StudyStatus, DashboardState.RunState)
+  case status(StudyStatus, StudyState)
   case trials([DashboardTrial])
 
   /// Heatmaps of the model that was finished last.
@@ -186,19 +186,9 @@ package struct DashboardState: JSONRepresentable, Sendable {
   /// With heatmaps.
   package static let maxModels = 6
 
-  package enum RunState: String, Codable, Sendable {
-    case running
-    case complete
-
-    /// Stopped by a signal; the same command resumes the study.
-    case interrupted
-
-    case failed
-  }
-
   package let study: DashboardStudy
   package private(set) var status: StudyStatus?
-  package private(set) var runState = RunState.running
+  package private(set) var runState = StudyState.running
 
   /// By number.
   package private(set) var trials: [DashboardTrial] = []

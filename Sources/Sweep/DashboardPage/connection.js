@@ -50,7 +50,7 @@ const reconnect = () => {
 };
 const explainLostConnection = async () => {
   let text = dashboard.status && dashboard.run_state !== "running"
-    ? `The study has ended (${runStateNames[dashboard.run_state]}). This page stays usable until you close it.`
+    ? `The study has ended (${dashboard.run_state}). This page stays usable until you close it.`
     : `Connection lost at ${new Date(lostSince).toLocaleTimeString()}. Data may be out of date; reconnecting…`;
   try {
     const { status, body } = await fetch("/api/state");

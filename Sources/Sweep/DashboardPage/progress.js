@@ -2,7 +2,6 @@
 "use strict";
 
 const countNames = ["done", "diverged", "failed", "cancelled", "running", "waiting"];
-const runStateNames = { running: "running", complete: "complete", interrupted: "stopped", failed: "failed" };
 const barElements = new Map(), countElements = new Map();
 for (const name of countNames) {
   const bar = createElement("i", `of-${name}`);
@@ -46,7 +45,8 @@ const drawProgress = () => {
     setWidth(barElements.get(name), `${(100 * counts[name]) / Math.max(1, counts.planned)}%`);
   }
   setHidden(countElements.get("cancelled").parentElement, counts.cancelled === 0);
-  const summary = `${finished} of ${formatCount(counts.planned, "trial")} finished`;
+  const summary = `${finished - counts.cancelled} of ${formatCount(counts.planned, "trial")} finished`
+    + (counts.cancelled > 0 ? `, ${counts.cancelled} cancelled` : "");
   setLabel(byID("bar"), summary);
   const details = [summary];
   if (isNumber(status.elapsed_seconds)) details.push(`${formatDuration(Math.floor(status.elapsed_seconds))} since the coordinator started`);
@@ -63,5 +63,5 @@ const drawRunState = () => {
   const runState = dashboard.status ? dashboard.run_state : "waiting";
   const state = !isConnected && runState === "running" ? "lost" : runState;
   setData(byID("state"), "state", state);
-  setText(byID("state"), state === "lost" ? "connection lost" : (runStateNames[state] ?? "connecting"));
+  setText(byID("state"), state === "lost" ? "connection lost" : state === "waiting" ? "connecting" : state);
 };

@@ -63,10 +63,10 @@ package final class DashboardObserver: StudyObserver {
   }
 
   /// Shows the last results and how the sweep ended. Takes up to 25 seconds. The server keeps running.
-  package func finish(_ runState: DashboardState.RunState, _ conclusion: DashboardConclusion? = nil) {
+  package func finish(_ runState: StudyState, _ conclusion: DashboardConclusion? = nil) {
     if let conclusion { server.publish(.conclusion(conclusion)) }
     trialWatcher?.finish(within: 15)
-    heatmapWatcher?.finish(within: runState == .complete ? 10 : 2)
+    heatmapWatcher?.finish(within: conclusion != nil || runState == .complete ? 10 : 2)
     if let status { server.publish(.status(status, runState)) }
   }
 

@@ -6,6 +6,7 @@ import Files
 import Foundation
 import Images
 import Networks
+import Parallelism
 import Processes
 import Report
 import Studies
@@ -39,7 +40,9 @@ package struct StudyDirectory: Sendable {
     }
     self.url = url
     self.stored = stored
-    records = zip(trials, stored.trials).map(TrialRecord.init)
+    // Decoding the results takes seconds if there are thousands.
+    let threads = trials.count < 100 ? 1 : AvailableCores.count
+    records = concurrentMap(trials.count, threads: threads) { TrialRecord(trials[$0], stored.trials[$0]) }
     guard records.contains(where: { $0.state != .unreadable }) else { throw Self.incompatibleVersion("results", url) }
   }
 
@@ -78,7 +81,9 @@ package struct StudyDirectory: Sendable {
   /// Throws `HeatsweepError` if the directory contains unrelated files but no study.
   package static func checkForUnrelatedFiles(in directory: URL) throws {
     // Files that may exist before the study's store is created.
-    let studyFiles = ["study.lock", "logs", "endpoint", "launch.json", "web-token", "keys", "lost+found"]
+    let studyFiles = [
+      "study.lock", "logs", "endpoint", "launch.json", LaunchedHosts.fileName, "web-token", "keys", "lost+found",
+    ]
     let files = (try? FileManager.default.contentsOfDirectory(atPath: directory.path)) ?? []
     guard !containsStudy(directory),
       let other = files.sorted().first(where: { !$0.hasPrefix(".") && !studyFiles.contains($0) })

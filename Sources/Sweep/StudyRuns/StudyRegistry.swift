@@ -15,7 +15,8 @@ package struct StudyRegistry {
     try? DurableFile.write(path, to: folder.appending(path: sha256(path)).path)
   }
 
-  /// The study that was started last comes first. Those that were moved or removed are left out.
+  /// The study that was started last comes first. The directories are not accessed, since their file
+  /// systems may hang, so some may have been moved or removed.
   package var directories: [URL] {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: folder.path)) ?? []
     let entries = names.filter { !$0.hasPrefix(".") }.compactMap { name -> (directory: URL, start: Date)? in
@@ -25,6 +26,6 @@ package struct StudyRegistry {
       else { return nil }
       return (URL(filePath: path), start)
     }
-    return entries.sorted { $0.start > $1.start }.map(\.directory).filter(StudyDirectory.containsStudy)
+    return entries.sorted { $0.start > $1.start }.map(\.directory)
   }
 }

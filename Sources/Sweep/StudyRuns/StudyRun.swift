@@ -124,7 +124,7 @@ package struct StudyRun: Sendable {
     options.subset = study.subset?.description
     options.loadData = loadData
     options.answerQuery = { query, trialID in try search?.answer(to: query, for: trialID) }
-    options.maxFileSize = { trial, kind in maxFileSize(ofTrial: trial.id, kind) }
+    options.maxFileSize = { trial, kind in maxFileSize(of: trials[trial.number], kind) }
     options.rejectionReason = { _, report, files in rejectionReason(of: report, files: files, search) }
     options.verification = verification
     options.deviceMatching = deviceMatching
@@ -201,9 +201,8 @@ package struct StudyRun: Sendable {
   }
 
   /// The size in bytes of the largest file that a trial can produce.
-  private func maxFileSize(ofTrial id: String, _ kind: FileOffer.Kind) -> Int {
-    guard let trial = trials.first(where: { $0.id == id }) else { return 0 }
-    return switch kind {
+  private func maxFileSize(of trial: Trial, _ kind: FileOffer.Kind) -> Int {
+    switch kind {
     case .checkpoint: trial.maxCheckpointSize
     case .artifact: max(trial.maxWeightsFileSize, TrialExamples.maxFileSize(for: trial.experiment.source.format))
     // Limited by `FileSharing.maxBytes` instead.
@@ -239,6 +238,7 @@ package struct StudyRun: Sendable {
   private var verification: ResultVerification? {
     let numbers = study.selectVerifiedTrials()
     guard !numbers.isEmpty else { return nil }
+    let planned = study.comparisons.isEmpty ? [] : study.plannedComparisons
     return ResultVerification(
       trialNumbers: numbers,
       summary: { report, worker in
@@ -249,7 +249,9 @@ package struct StudyRun: Sendable {
           result: result, failure: nil, worker: nil, attempts: 1)
         let summary = ResultSummary(
           record, weightsDigest: report.artifacts.first?.digest,
-          instructionSet: trial.instructionSet?.name ?? worker.instructionSet, gpu: worker.gpu)
+          instructionSet: trial.instructionSet?.name ?? worker.instructionSet,
+          gpu: trial.usesGPU == false ? nil : worker.gpu,
+          plannedMetric: planned.first { $0.experiment == trial.experiment.name }?.metric)
         return try? JSONEncoder.stable.encode(summary)
       },
       difference: { first, second in

@@ -14,18 +14,22 @@ package struct StudyTrialRunner: TrialRunner {
   private let features: FeatureCache
   private let device: TrainingDevice
   private let build: String
+  private let warnings: MachineWarnings
 
   /// - Parameter build: see `CurrentExecutable.buildID`.
   package init(
-    datasets: DatasetStore = DatasetStore(), features: FeatureCache, device: TrainingDevice = .cpu, build: String
+    datasets: DatasetStore = DatasetStore(), features: FeatureCache, device: TrainingDevice = .cpu, build: String,
+    warnings: MachineWarnings = MachineWarnings()
   ) {
     imageCache = ImageCache(datasets: datasets)
     self.features = features
     self.device = device
     self.build = build
+    self.warnings = warnings
   }
 
   package func run(_ session: TrialSession) throws -> TrialOutcome {
+    warnings.send(to: session)
     var trial = try Trial(payload: session.payload)
     var hyperparameters: TrialHyperparameters?
     if trial.arm.learningRate.isChosenBySearch {

@@ -7,7 +7,7 @@ final class FixtureDisplay: StudyObserver {
   private let plain = PlainDisplay()
 
   func handle(_ event: Event, status: StudyStatus) {
-    if case .duplicate(let attempt, let worker, _) = event {
+    if case .duplicate(let attempt, let worker) = event {
       let warning = "warning: \(worker.name) delivered \(attempt.trialID) again, from attempt \(attempt.number)"
       plain.handle(.notice(warning), status: status)
     }

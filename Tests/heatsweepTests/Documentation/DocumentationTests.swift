@@ -83,13 +83,25 @@ extension EndToEndTests {
       var options: [String] { (arguments ?? []).flatMap { $0.names ?? [] }.map { "--\($0["name"] ?? "")" } }
     }
 
-    @Test func `commands and their options exist`() throws {
+    private func rootCommand() throws -> Command {
       struct Help: Decodable {
         let command: Command
       }
 
       let json = try sandbox.run("--experimental-dump-help").output
-      let root = try JSONDecoder().decode(Help.self, from: Data(json.utf8)).command
+      return try JSONDecoder().decode(Help.self, from: Data(json.utf8)).command
+    }
+
+    @Test func `launch and coordinator have all options of run`() throws {
+      let commands = try rootCommand().subcommands ?? []
+      let options = Dictionary(uniqueKeysWithValues: commands.map { ($0.commandName, Set($0.options)) })
+      for name in ["launch", "coordinator"] {
+        #expect(try #require(options["run"]).subtracting(options[name] ?? []) == [], "\(name)")
+      }
+    }
+
+    @Test func `commands and their options exist`() throws {
+      let root = try rootCommand()
       for page in pages {
         let inline = page.prose.flatMap { $0.matches(of: /`(heatsweep [^`]+)`/).map { String($0.1) } }
         // `heatsweep bench` passes its arguments to another program.

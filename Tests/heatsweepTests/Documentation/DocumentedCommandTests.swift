@@ -107,10 +107,8 @@ extension EndToEndTests {
       // By default, each of the hosts would use all cores of this machine.
       try run("echo 'workers: 1' >> hosts.yaml")
       try run(lines[1])
-      try eventually("lab2 trains") {
-        let log = try? String(contentsOf: sandbox.root.appending(path: "results/logs/lab2-1.log"), encoding: .utf8)
-        return log?.contains("starting ") == true
-      }
+      // As if the lines were pasted at once.
+      #expect(sandbox.text("results/logs/study.log").contains("lab2: running 1 worker"))
       try run(lines[2])
       try run(lines[3])
       try sandbox.write(TinyStudy.text, to: "cluster/studies/default.yaml")

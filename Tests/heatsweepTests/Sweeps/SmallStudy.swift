@@ -1,5 +1,6 @@
 import Documents
 import Foundation
+import Images
 import TestKit
 import Testing
 
@@ -47,6 +48,18 @@ extension StudySandbox {
     (try? String(contentsOf: root.appending(path: path), encoding: .utf8)) ?? ""
   }
 
+  /// Writes 24 images of 32 x 32 pixels, on which the classes are easy to distinguish.
+  func writePhotos() throws {
+    for number in 0..<24 {
+      let isDark = number.isMultiple(of: 2)
+      let folder = root.appending(path: "photos/\(isDark ? "night" : "day")")
+      try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+      let pixels = (0..<32 * 32).map { UInt8((isDark ? 20 : 180) + ($0 + number) % 23) }
+      try PNGWriter.encode(pixels, width: 32, height: 32, as: .gray).write(
+        to: folder.appending(path: "\(number).png"))
+    }
+  }
+
   /// Whether there is a report other than those that are written while the study runs.
   var hasFinalReport: Bool { exists("report.html") && !text("output/report.html").contains("No verdict yet") }
 
@@ -63,6 +76,15 @@ extension StudySandbox {
 
   func reproducibleResults(in directory: String) throws -> [[String]] {
     reproducible(try CSVTable(path: root.appending(path: "\(directory)/results.csv").path))
+  }
+}
+
+/// Kills the processes whose command line contains a text, in which `\0` separates words. Requires that there are some.
+func killProcesses(containing text: String) throws {
+  let processes = ProcessList.all(whose: "cmdline", contains: text)
+  try #require(!processes.isEmpty)
+  for process in processes {
+    kill(process, SIGKILL)
   }
 }
 

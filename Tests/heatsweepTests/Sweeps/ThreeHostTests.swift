@@ -18,7 +18,7 @@ extension EndToEndTests {
     /// The hosts share the copy of the program, but not their caches.
     init() throws {
       sandbox = try StudySandbox()
-      lab = try NetworkLab(machines: 3, in: sandbox.root.appending(path: "network"))
+      lab = try NetworkLab(machines: 3, in: sandbox)
       let root = sandbox.root.path
       let hosts = lab.machines.map { machine in
         """
@@ -36,28 +36,10 @@ extension EndToEndTests {
         hosts:
         \(hosts.joined(separator: "\n"))
         """, to: "hosts.yaml")
-      try Self.programCopy.get()
-    }
-
-    /// Puts the program into the directory of the hosts, without compressing it, which would take most of the time.
-    private static let programCopy = Result {
-      let (sandbox, environment) = try FakeHosts.sandbox(hosts: "  - {host: here, device: cpu}")
-      try sandbox.write(SmallStudy.text(arms: ["{name: a}"], trials: 1), to: "tiny.yaml")
-      let run = try sandbox.start(FakeHosts.arguments, environment: environment)
-      try #require(try run.waitForExit() == 0, "\(run.errors)")
+      try FakeHosts.programCopy.get()
     }
 
     private var studyLog: String { sandbox.text("output/logs/study.log") }
-
-    private func killProcesses(containing text: String) throws {
-      let processes = try FileManager.default.contentsOfDirectory(atPath: "/proc").compactMap { pid_t($0) }.filter {
-        (try? String(contentsOfFile: "/proc/\($0)/cmdline", encoding: .utf8))?.contains(text) == true
-      }
-      try #require(!processes.isEmpty)
-      for process in processes {
-        kill(process, SIGKILL)
-      }
-    }
 
     @Test func `detached study gives the undisturbed results after faults and a cancellation`() throws {
       let arms = ["{name: a, epochs: 20}", "{name: b, epochs: 20, optimizer: sgd}"]
@@ -80,7 +62,7 @@ extension EndToEndTests {
         try first.waitForExit()
       }
       try DetachedStudy(Self.launch, in: sandbox, environment: lab.environment).waitForExit()
-      #expect(studyLog.contains("6/6 trials finished, 1 cancelled"), "\(studyLog)")
+      #expect(studyLog.contains("5/6 trials finished, 1 cancelled"), "\(studyLog)")
       let results = try sandbox.reproducibleResults(in: "output")
       #expect(try results.dropLast() == sandbox.reproducibleResults(in: "undisturbed").dropLast())
       #expect(results.last?.contains("cancelled") == true)

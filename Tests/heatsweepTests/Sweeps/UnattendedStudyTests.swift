@@ -1,4 +1,5 @@
 import Cluster
+import Files
 import Foundation
 import TestKit
 import Testing
@@ -19,14 +20,14 @@ extension EndToEndTests {
       run.signal(SIGHUP)
       try expectSingleLineError(try sandbox.run("cancel", "output", "size-a-00"), ["'size-a-00' has ended already"])
       #expect(try sandbox.succeed(["cancel", "output", "size-endless-00"]).output == "size-endless-00: cancelled\n")
-      #expect(try run.waitForExit() == 0, "\(run.errors)")
+      #expect(try run.waitForExit() == 3, "\(run.errors)")
       #expect(try sandbox.column("state") == ["size-a-00": "done", "size-endless-00": "cancelled"])
       #expect(sandbox.text("output/report.html").contains("(cancelled by the user): size-endless-00."))
       let log = try sandbox.succeed(["logs", "output", "size-endless-00", "--follow"]).output
       for text in ["attempt 1: started on worker-1 (host ", "attempt 1: epoch ", "cancelled by the user\n"] {
         #expect(log.contains(text), "\(log)")
       }
-      #expect(try sandbox.succeed(SmallStudy.run).errors.contains("2 already finished"))
+      #expect(try sandbox.runIncomplete().errors.contains("2 already finished"))
     }
 
     @Test func `detached study is listed, stopped and resumed from other terminals`() throws {
@@ -38,7 +39,7 @@ extension EndToEndTests {
       #expect(try sandbox.succeed(["list"]).output.contains(/\nsmall +running +1\/2 .*\/output\n/))
       // The finished trial took a second, and says nothing about the other one.
       try eventually("the estimate follows the progress") { try status(sandbox).secondsLeft ?? 0 > 100 }
-      #expect(try sandbox.succeed(["stop", "output"]).output.hasPrefix("small: not running, 1/2 trials finished"))
+      #expect(try sandbox.succeed(["stop", "output"]).output.hasPrefix("small: stopped, 1/2 trials finished"))
       try first.waitForExit()
       #expect(!sandbox.checkpoints("size-endless-00").isEmpty)
       #expect(sandbox.text("verdict") == "")
@@ -47,8 +48,8 @@ extension EndToEndTests {
       try sandbox.succeed(["cancel", "output", "--arm", "endless"])
       try DetachedStudy(["resume", "output"] + onFinish, in: sandbox).waitForExit()
       let lines = sandbox.text("verdict").split(separator: "\n")
-      #expect(lines.count == 2 && lines.last == "complete small")
-      #expect(try sandbox.succeed(["logs", "output"]).output.contains("complete: \(lines.first ?? "?")\n"))
+      #expect(lines.dropFirst() == ["incomplete: 1/2 trials finished, 1 cancelled", "incomplete small"])
+      #expect(try sandbox.succeed(["logs", "output"]).output.contains("incomplete: \(lines.first ?? "?")\n"))
       #expect(try sandbox.succeed(["list", "--json"]).output.contains(#""cancelled" : 1"#))
     }
 
@@ -65,6 +66,8 @@ extension EndToEndTests {
       try FileManager.default.moveItem(at: sandbox.output, to: sandbox.root.appending(path: "moved"))
       #expect(try run.waitForExit() == 1)
       #expect(sandbox.text("verdict").contains(/^failed\n.*the output directory was moved/))
+      #expect(
+        try sandbox.succeed(["status", "moved"]).output.contains(/^small: failed, 0\/1 .*\n.*\nerror: .* was moved/))
     }
 
     @Test func `study stops after its running trial`() throws {
@@ -102,23 +105,56 @@ extension EndToEndTests {
     @Test func `trial over its time limit is named, and runs again only if the limit changes`() throws {
       let arms = [SmallStudy.endlessArm]
       let sandbox = try StudySandbox(study: SmallStudy.text(arms: arms, trials: 1, "max_time: {trial: 1 s}"))
-      let run = try sandbox.succeed(SmallStudy.run)
+      let run = try sandbox.runIncomplete()
       #expect(
         run.errors.contains("1 trial without a result (exceeded the `max_time` of a trial, 1 s): size-endless-00"))
-      try sandbox.succeed(SmallStudy.run)
+      try sandbox.runIncomplete()
       #expect(try sandbox.column("attempts") == ["size-endless-00": "1"])
       try sandbox.write(SmallStudy.text(arms: arms, trials: 1, "max_time: {trial: 2 s}"), to: "small.yaml")
-      try sandbox.succeed(SmallStudy.run)
+      try sandbox.runIncomplete()
       #expect(try sandbox.column("attempts") == ["size-endless-00": "2"])
     }
 
     @Test func `study ends with a report at its time limit, and the next run continues it`() throws {
       let sandbox = try StudySandbox(study: SmallStudy.text(arms: [SmallStudy.endlessArm], "max_time: {study: 1 s}"))
       for attempts in ["1", "2"] {
-        try sandbox.succeed(SmallStudy.run)
+        try sandbox.runIncomplete()
         #expect(try sandbox.column("attempts") == ["size-endless-00": attempts, "size-endless-01": "0"])
       }
       #expect(sandbox.text("output/report.html").contains("of the study, 1 s): size-endless-00, size-endless-01."))
+    }
+
+    @Test func `study that its time limit has cut short is incomplete everywhere`() throws {
+      let arms = ["{name: a}", SmallStudy.endlessArm]
+      let sandbox = try StudySandbox(study: SmallStudy.text(arms: arms, trials: 1))
+      try sandbox.write(SmallStudy.text(arms: [arms[0]], trials: 1), to: "first.yaml")
+      try sandbox.succeed(["run", "first.yaml"] + SmallStudy.run.dropFirst(2))
+      try sandbox.write(SmallStudy.text(arms: arms, trials: 1, "max_time: {study: 1 s}"), to: "small.yaml")
+      let run = try sandbox.runIncomplete("--on-finish", #"echo "$HEATSWEEP_OUTCOME: $HEATSWEEP_TRIALS" > outcome"#)
+      let line = "incomplete: 1/2 trials finished, 1 cancelled\n"
+      #expect(run.errors.hasSuffix(line), "\(run.errors)")
+      #expect(sandbox.text("outcome") == line)
+      let status = try sandbox.succeed(["status", "output"]).output
+      #expect(status.hasPrefix("small: incomplete, 1/2 trials finished, 1 cancelled\n"), "\(status)")
+      #expect(try sandbox.succeed(["list"]).output.contains(/\nsmall +incomplete +1\/2, 1 cancelled\s/))
+    }
+
+    @Test func `list shows the other studies while one cannot be read`() throws {
+      let sandbox = try StudySandbox(study: SmallStudy.text(arms: ["{name: a}"], trials: 1))
+      try sandbox.succeed(SmallStudy.run.map { $0 == "output" ? "good" : $0 })
+      for name in ["hanging", "damaged", "removed"] {
+        let directory = sandbox.root.appending(path: name)
+        try sandbox.write(directory.path, to: "state/heatsweep/studies/\(ProcessInfo.processInfo.hostName)/\(name)")
+        if name != "removed" { try directory.makeDirectory() }
+      }
+      // Opening a named pipe waits for ever, like a file system whose server is gone.
+      let store = sandbox.root.appending(path: "hanging/study.sqlite").path
+      try #require(mkfifo(store, 0o644) == 0)
+      try sandbox.write("nonsense", to: "damaged/study.sqlite")
+      let list = try sandbox.succeed(["list"])
+      #expect(list.output.wholeMatch(of: /study .*\nsmall +complete +1\/1 .*\/good\n/) != nil, "\(list.output)")
+      #expect(list.errorLines.count == 2 && list.errors.contains("damaged/study.sqlite: is damaged"), "\(list.errors)")
+      #expect(list.errors.contains("/hanging: its file system does not respond\n"))
     }
 
     @Test func `second study on a machine waits for the cores of the first, and says so`() throws {
@@ -197,5 +233,14 @@ extension EndToEndTests {
       try sandbox.write(SmallStudy.text("weights: timm/tiny.test"), to: "small.yaml")
       try expectSingleLineError(try sandbox.start(["check", "small.yaml"], environment: environment), [weights.path])
     }
+  }
+}
+
+extension StudySandbox {
+  /// Runs `small.yaml`, and requires the exit code of a study with cancelled trials.
+  @discardableResult fileprivate func runIncomplete(_ options: String...) throws -> ProgramRun {
+    let run = try start(SmallStudy.run + options)
+    try #require(try run.waitForExit() == 3, "\(run.errors)")
+    return run
   }
 }

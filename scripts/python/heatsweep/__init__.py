@@ -6,7 +6,8 @@
     study.results.groupby("arm")["test_accuracy"].mean()
 """
 
-from ._run import Error, Run, run, start
+from ._program import Error, status
+from ._run import Run, run, start
 from ._study import Study, load
 
-__all__ = ["Error", "Run", "Study", "load", "run", "start"]
+__all__ = ["Error", "Run", "Study", "load", "run", "start", "status"]

@@ -4,7 +4,7 @@ import os
 import signal
 import sys
 
-from ._run import BUNDLED_PROGRAM
+from ._program import BUNDLED_PROGRAM
 
 PROGRAM = str(BUNDLED_PROGRAM)
 SCRIPTS = BUNDLED_PROGRAM.parent / "scripts"

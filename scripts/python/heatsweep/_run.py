@@ -2,24 +2,14 @@
 
 import os
 import pathlib
-import shutil
 import signal
 import subprocess
 import sys
 import tempfile
 import time
 
+from ._program import Error, program, state_after
 from ._study import Study
-
-BUNDLED_PROGRAM = pathlib.Path(__file__).resolve().parent / "program" / "heatsweep"
-
-
-class Error(RuntimeError):
-    """A study was refused or stopped, or some of its trials failed. `exit_code` is that of the program."""
-
-    def __init__(self, message, exit_code):
-        super().__init__(message)
-        self.exit_code = exit_code
 
 
 def start(study, output, **options):
@@ -51,7 +41,7 @@ class Run:
             raise ValueError("detach: the study runs in the background anyway; remove the option")
         self.directory = pathlib.Path(output).absolute()
         command = "run" if options.get("hosts") is None else "launch"
-        arguments = [_program(), command, *_arguments({**options, "output": output}), "--", os.fspath(study)]
+        arguments = [program(), command, *_arguments({**options, "output": output}), "--", os.fspath(study)]
         # A file instead of a pipe, which would block the study when it is full.
         self._log = tempfile.TemporaryFile()
         self._printed_length = 0
@@ -61,6 +51,11 @@ class Run:
     @property
     def is_running(self):
         return self._process.poll() is None
+
+    @property
+    def state(self):
+        """As in `heatsweep status`: "running", "complete", "incomplete", "failed", "stopped" or "died"."""
+        return "running" if self.is_running else state_after(self._process.returncode)
 
     @property
     def messages(self):
@@ -73,7 +68,7 @@ class Run:
     def wait(self, timeout=None, verbose=False):
         """Waits until the report is written, and returns the `Study`.
 
-        Raises `TimeoutError` if the study still runs after `timeout` seconds, and `Error` unless all trials succeeded.
+        Raises `TimeoutError` if the study still runs after `timeout` seconds, and `Error` unless it is complete.
         With `verbose`, prints the messages of the study meanwhile.
         """
         deadline = None if timeout is None else time.monotonic() + timeout
@@ -101,19 +96,12 @@ class Run:
         self._printed_length = len(messages)
 
     def _failure(self):
-        """The program's error, or else its last messages, which name the failed trials."""
+        """The program's error, or else its last messages, which count the failed and cancelled trials."""
         messages = self.messages
         _, found, error = ("\n" + messages).rpartition("\nError: ")
         if found:
             return error.strip()
-        return "\n".join([f"heatsweep ended with code {self._process.returncode}", *messages.splitlines()[-5:]])
-
-
-def _program():
-    program = BUNDLED_PROGRAM if BUNDLED_PROGRAM.exists() else shutil.which("heatsweep")
-    if program is None:
-        raise FileNotFoundError("heatsweep is not on the PATH; install it with scripts/install, or install the wheel")
-    return os.fspath(program)
+        return "\n".join([f"{self.directory}: {self.state}", *messages.splitlines()[-5:]])
 
 
 def _arguments(options):

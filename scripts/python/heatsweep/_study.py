@@ -4,6 +4,8 @@ import functools
 import json
 import pathlib
 
+from ._program import status
+
 
 def load(directory):
     """Opens the output directory of a study. Its files are read when they are first used."""
@@ -14,6 +16,7 @@ class Study:
     """The results of a study.
 
     directory  the output directory
+    state      as in `heatsweep status`, such as "complete" or "incomplete"
     summary    summary.json as a dictionary: the verdicts, and the comparisons with their statistics
     results    results.csv as a data frame: a row per model
     images     images.csv as a data frame: a row per model and test image
@@ -23,6 +26,10 @@ class Study:
         self.directory = pathlib.Path(directory)
         if not (self.directory / "results.csv").exists():
             raise FileNotFoundError(f"{directory}: no results.csv; to write it, run: heatsweep report {directory}")
+
+    @property
+    def state(self):
+        return status(self.directory)["state"]
 
     @functools.cached_property
     def summary(self):

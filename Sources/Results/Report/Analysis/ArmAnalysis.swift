@@ -16,6 +16,9 @@ struct ArmAnalysis: Sendable {
   private let source: ImageSource
   private var medians: [Metric: Estimate] = [:]
 
+  /// The results of `values(of:)` for the reported metrics, which every table and figure asks for.
+  private var reportedValues: [Metric: [Double]] = [:]
+
   init(
     _ arm: Arm, label: ArmLabel, style: ArmStyle, in experiment: Experiment, records: [TrialRecord], metrics: [Metric],
     testSets: TestSets, resampling: Resampling
@@ -29,6 +32,7 @@ struct ArmAnalysis: Sendable {
     included = records.filter(\.isIncluded)
     counts = TrialCounts(records, planned: experiment.trialsPerArm)
     for metric in metrics {
+      reportedValues[metric] = values(of: metric)
       medians[metric] = Estimate(medianOf: values(of: metric), resampling)
     }
   }
@@ -37,7 +41,8 @@ struct ArmAnalysis: Sendable {
 
   /// Values of the included models; empty if `doubt(about:)` returns a reason.
   func values(of metric: Metric) -> [Double] {
-    doubt(about: metric) == nil ? included.compactMap { metric.value(of: $0) }.filter(\.isFinite) : []
+    if let values = reportedValues[metric] { return values }
+    return doubt(about: metric) == nil ? included.compactMap { metric.value(of: $0) }.filter(\.isFinite) : []
   }
 
   /// Number of included models without a value.

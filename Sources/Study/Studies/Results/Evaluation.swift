@@ -167,7 +167,14 @@ private struct ResultKey: CodingKey {
   }
 
   init(_ quantity: Metric.Quantity) {
+    stringValue = Self.names[quantity] ?? Self.name(of: quantity)
+  }
+
+  /// Computed once, since each result has hundreds of keys.
+  private static let names = Dictionary(uniqueKeysWithValues: Metric.Quantity.mapQuantities.map { ($0, name(of: $0)) })
+
+  private static func name(of quantity: Metric.Quantity) -> String {
     let words = quantity.rawValue.split(separator: "_").map(String.init)
-    stringValue = words[0] + words.dropFirst().map { $0.prefix(1).uppercased() + String($0.dropFirst()) }.joined()
+    return words[0] + words.dropFirst().map { $0.prefix(1).uppercased() + String($0.dropFirst()) }.joined()
   }
 }

@@ -1,53 +1,134 @@
+import Kernels
+
 /// The part of a result that must be equal if a trial is trained on several hosts.
 package struct ResultSummary: Codable, Sendable, Equatable {
-  /// With the same one, results are equal bit by bit, unless a GPU was used.
-  var instructionSet: String?
+  /// A number on which verdicts depend.
+  private struct DecidingValue: Codable, Equatable {
+    let name: String
+    let value: Double?
 
-  var gpu: String?
+    /// The largest difference that other rounding explains.
+    let tolerance: Double
+  }
+
+  /// With the same one, results are equal bit by bit, unless a GPU was used. `nil` if the worker has named no known one.
+  private let instructionSet: String?
+
+  private let gpu: String?
 
   /// The names and fields of the columns of `results.csv` that may not differ.
   package var columns: [[String]]
 
-  var weightsDigest: String?
-  var testAccuracy: Double?
-  var testImages: Int
+  private let weightsDigest: String?
+
+  /// `nil` in the summaries of version 0.4.
+  private let decidingValues: [DecidingValue]?
 
   /// `instructionSet` and `gpu` are those that the coordinator knows. The result may claim others, to be compared less
   /// strictly.
-  package init(_ record: TrialRecord, weightsDigest: String?, instructionSet: String?, gpu: String?) {
+  /// - Parameter plannedMetric: that of the first comparison in the study file, which decides if there is one.
+  package init(
+    _ record: TrialRecord, weightsDigest: String?, instructionSet: String?, gpu: String?, plannedMetric: Metric? = nil
+  ) {
     columns = ResultsColumn.all(classes: record.trial.experiment.source.format.classes).compactMap { column in
       column.mayDiffer ? nil : column.text(record).map { [column.name, $0] }
     }
-    let test = record.result?.test
-    self.instructionSet = instructionSet
+    let knownSets = InstructionSet.allCases.map(\.rawValue) + [InstructionSet.widest.name]
+    self.instructionSet = knownSets.first { $0 == instructionSet }
     self.gpu = gpu
     self.weightsDigest = weightsDigest
-    testAccuracy = test?.accuracy
-    testImages = test?.imageCount ?? 0
+    decidingValues = Self.decidingValues(of: record, plannedMetric: plannedMetric)
   }
 
   /// How this result differs from another one of the trial: `test_accuracy is 0.5 instead of 0.9`; `nil` if both agree.
   package func difference(from other: ResultSummary) -> String? {
-    let isReproducible = instructionSet == other.instructionSet && gpu == nil && other.gpu == nil
-    if !isReproducible, hasSimilarAccuracy(as: other) { return nil }
+    // Every honest worker names its instruction set, so naming none does not excuse a difference.
+    let hasOtherSet = instructionSet != nil && other.instructionSet != nil && instructionSet != other.instructionSet
+    let isReproducible = !hasOtherSet && gpu == nil && other.gpu == nil
+    for (own, others) in zip(decidingValues ?? [], other.decidingValues ?? []) where own.value != others.value {
+      // The smaller one, since each follows from what a worker has said.
+      let tolerance = isReproducible ? 0 : min(own.tolerance, others.tolerance)
+      if let value = own.value, let otherValue = others.value, abs(value - otherValue) <= tolerance { continue }
+      let texts = [own, others].map { $0.value.map { "\($0)" } ?? "empty" }
+      // Whether masks are doubted depends on thresholds, which rounding can cross. Whether a model was tested does not.
+      let isComparable = isReproducible || own.name == Metric.testAccuracy.name || !texts.contains("empty")
+      if isComparable { return "\(own.name) is \(texts[0]) instead of \(texts[1])" }
+    }
+    guard isReproducible else { return nil }
     let otherFields = Dictionary(other.columns.map { ($0[0], $0[1]) }) { $1 }
-    // Usually, many columns differ. Of these, the accuracy says most to users.
-    let changed = columns.filter { otherFields[$0[0]] != $0[1] }
-    if let column = changed.first(where: { $0[0] == "test_accuracy" }) ?? changed.first {
+    if let column = columns.first(where: { otherFields[$0[0]] != $0[1] }) {
       return "\(column[0]) is \(column[1]) instead of \(otherFields[column[0]] ?? "empty")"
     }
     let agrees = weightsDigest == other.weightsDigest && columns.count == other.columns.count
     return agrees ? nil : "the weights differ"
   }
 
-  /// Rounding errors grow during training, so that only large differences count. Diverged training has no accuracy.
-  private func hasSimilarAccuracy(as other: ResultSummary) -> Bool {
-    guard let testAccuracy, let otherAccuracy = other.testAccuracy else { return testAccuracy == other.testAccuracy }
-    return abs(testAccuracy - otherAccuracy) <= accuracyTolerance
+  /// The same names in the same order for all results of a trial, the test accuracy first.
+  private static func decidingValues(of record: TrialRecord, plannedMetric: Metric?) -> [DecidingValue] {
+    let result = record.result
+    let tolerances = RoundingTolerances(record)
+    let planned = plannedMetric.map { $0.scope.isEmpty ? $0 : Metric($0.quantity) }
+    let metrics =
+      [.testAccuracy, .robustAccuracy, Metric(.balancedAccuracy), Metric(.auroc)] + [planned].compactMap(\.self)
+    let values = metrics.map { metric in
+      let value = metric.value(of: record) ?? (metric == .robustAccuracy ? result?.robustness?.maxRobustAccuracy : nil)
+      return DecidingValue(name: metric.name, value: value, tolerance: tolerances.tolerance(of: metric))
+    }
+    // The metrics of patients and all intervals are computed from the values of single images.
+    let outcomes = result?.robustness?.outcomes?[.robustAccuracy]?.values.compactMap(\.self)
+    return values + [
+      DecidingValue(
+        name: "the accuracy of the robust outcomes", value: outcomes?.mean,
+        tolerance: tolerances.tolerance(of: .robustAccuracy)),
+      DecidingValue(
+        name: "the mean probability of the true classes", value: result?.meanOfTrueClasses(result?.probabilities),
+        tolerance: tolerances.tolerance(of: .testAccuracy)),
+      DecidingValue(
+        name: "the mean probability of the patients' classes",
+        value: result?.meanOfTrueClasses(result?.patientProbabilities),
+        tolerance: tolerances.tolerance(of: .robustAccuracy)),
+    ]
+  }
+}
+
+/// How far the metrics of a trial move if its sums are rounded differently; see `cluster/README.md` for measurements.
+private struct RoundingTolerances {
+  private let trainsPlainHead: Bool
+  private let imageCount: Int
+  private let smallestClassCount: Int
+
+  init(_ record: TrialRecord) {
+    let arm = record.trial.arm
+    trainsPlainHead = record.trial.weights != nil && arm.trainableLayers == .head && arm.mitigations.isEmpty
+    imageCount = max(1, record.result?.test?.imageCount ?? 1)
+    smallestClassCount = max(1, record.result?.testByClass.values.map(\.imageCount).min() ?? 1)
   }
 
-  /// Three standard errors of the difference between two accuracies of 50 %, and at least 0.1.
-  private var accuracyTolerance: Double { max(0.1, 3 * (0.5 / Double(max(1, testImages))).squareRoot()) }
+  func tolerance(of metric: Metric) -> Double {
+    // Lifts and similar metrics have no scale on which a tolerance could be stated.
+    guard metric.quantity.range.upperBound <= 2 else { return .greatestFiniteMagnitude }
+    let isPerClass = ![.testAccuracy, .robustAccuracy].contains(metric) && metric.method == nil
+    let count = Double(isPerClass ? smallestClassCount : imageCount)
+    // A head without a mitigation is nearly the same model, except for images near a boundary.
+    guard !trainsPlainHead else { return max(0.1, 2 / count) }
+    // Otherwise, rounding errors grow until it is another model: three standard errors of a difference at 50 %.
+    let sampling = max(0.1, 3 * (0.5 / count).squareRoot())
+    // The training images do not determine heatmaps, nor the predictions for changed images.
+    return Metric.Quantity.predictionQuantities.contains(metric.quantity) ? sampling : max(sampling, 0.5)
+  }
+}
+
+extension TrialResult {
+  fileprivate func meanOfTrueClasses(_ probabilities: ClassProbabilities?) -> Double? {
+    guard let probabilities else { return nil }
+    return trueClasses.enumerated().compactMap { image, label in
+      probabilities[image].dropFirst(max(0, label)).first.map(Double.init)
+    }.mean
+  }
+}
+
+extension [Double] {
+  fileprivate var mean: Double? { isEmpty ? nil : reduce(0, +) / Double(count) }
 }
 
 extension ResultsColumn {

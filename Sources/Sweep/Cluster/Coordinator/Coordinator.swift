@@ -10,6 +10,9 @@ package struct CoordinatorOptions: Sendable {
 
   package var subset: String?
 
+  /// The shell command that resumes the study, for its status.
+  package var resumeCommand: String?
+
   /// Required for network endpoints.
   package var keyDirectory: KeyDirectory?
 
@@ -91,7 +94,7 @@ package final class Coordinator {
   private let launchers: [any Launcher]
   private var stateMachine: CoordinatorStateMachine
   private var pendingActions = CoordinatorActions()
-  private var status: StudyStatus
+  package private(set) var status: StudyStatus
   private var isInterrupted = false
 
   /// Whether workers that were started by other processes wait for the next coordinator.
@@ -152,6 +155,7 @@ package final class Coordinator {
     status = StudyStatus(
       study: sweep.name, subset: options.subset, generation: configuration.welcome.generation, trials: trials,
       incidents: try store.incidents(), time: startTime)
+    status.resumeCommand = options.resumeCommand
     localLauncher = try LocalLauncher(
       command: options.workerCommand + (workerKeyFile.map { ["--key", $0.path] } ?? []),
       count: min(options.localWorkers, stateMachine.trials.count { !$0.state.isFinal }),
@@ -191,6 +195,7 @@ package final class Coordinator {
     configuration.deviceMatching = options.deviceMatching
     configuration.timeLimits = options.timeLimits
     configuration.order = options.order
+    configuration.formerOwners = try store.owners()
     // The workers of one machine share their files without the coordinator.
     if options.endpoint?.usesNetwork == true { configuration.fileSharing = options.fileSharing }
     return configuration
@@ -228,6 +233,27 @@ package final class Coordinator {
     guard isComplete else { return nil }
     files.remove(try store.removeSharedFiles())
     return stateMachine.trials.map(\.stored)
+  }
+
+  /// Does the work that follows the last trial, such as the report. The study is running until it is done, and has
+  /// failed if it throws an error.
+  package func conclude<Value>(_ work: () throws -> Value) throws -> Value {
+    status.state = .running
+    saveFinalStatus()
+    defer { saveFinalStatus() }
+    do {
+      let value = try work()
+      status.end()
+      return value
+    } catch {
+      status.end(error: "\(error)")
+      throw error
+    }
+  }
+
+  /// Errors are ignored, since they would hide the reason why the study has ended.
+  private func saveFinalStatus() {
+    try? store.save(status: status.json())
   }
 
   private func begin() throws {
@@ -357,6 +383,7 @@ package final class Coordinator {
         switch event {
         case .workerExited(let identity, let description, let crash):
           step(.workerExited(identity, description: description, crash: crash))
+        case .formerWorkerEnded(let name): step(.formerWorkerEnded(name: name))
         case .notification(let event): pendingActions.events.append(event)
         }
       }
@@ -497,7 +524,8 @@ package final class Coordinator {
 
   private func publishEnd(_ error: HeatsweepError? = nil) throws {
     status.advance(to: time)
-    status.end()
+    status.end(error: error?.description)
+    saveFinalStatus()
     pendingActions.events.append(.ended(seconds: now / .seconds(1), error: error?.description))
     try applyActions()
   }

@@ -84,14 +84,18 @@ package final class HostAgent {
     }
   }
 
-  /// Stops workers that the configuration no longer contains or that were started with another configuration.
+  /// Stops workers that the configuration no longer contains or that were started with another configuration. Reports
+  /// which workers are running, and which are not, so that their trials need not wait for a timeout.
   private func findRunningWorkers() throws {
     let digests = Dictionary(try configuration.workers.map { ($0.name, try configuration.digest(of: $0)) }) { $1 }
-    let running = try AgentWorker.running(in: directory)
-    let outdated = running.filter { $0.record?.configurationDigest != digests[$0.slot.name] }
-    stopWorkers(outdated)
+    let recorded = try AgentWorker.recorded(in: directory)
+    stopWorkers(recorded.filter { $0.isRunning && $0.record?.configurationDigest != digests[$0.slot.name] })
     workers = configuration.workers.map {
       AgentWorker(number: $0.number, name: $0.name, directory: directory, logOffset: $0.logOffset)
+    }
+    let unrecorded = workers.filter { worker in !recorded.contains { $0.slot.name == worker.slot.name } }
+    for worker in recorded + unrecorded where !worker.isRunning {
+      report(.absent(name: worker.slot.name, identity: worker.formerIdentity))
     }
     updateRestriction()
     for worker in workers where worker.isRunning {
@@ -297,6 +301,9 @@ package enum AgentReport: Codable, Equatable {
   /// A worker is running. It may have been running before the agent was started.
   case started(worker: Int)
 
+  /// No process of this worker is left from earlier agents. `identity` is that of the last one, if it is known.
+  case absent(name: String, identity: String?)
+
   case log(worker: Int, bytes: Data)
 
   /// See `WorkerSlot.ExitReport`. `willRestart`: whether the agent will restart it.
@@ -331,6 +338,9 @@ final class AgentWorker {
   var log: LogFollower
   private(set) var record: Record?
 
+  /// Of the process that an earlier agent has recorded, even if it has ended.
+  private(set) var formerIdentity: String?
+
   /// Whether this agent started the process and therefore can get its exit status.
   private var isChild = false
 
@@ -343,23 +353,23 @@ final class AgentWorker {
     self.directory = directory
     slot = WorkerSlot(name: name, in: directory)
     log = LogFollower(path: slot.logPath, offset: logOffset)
-    if let bytes = FileManager.default.contents(atPath: recordPath),
-      let record = try? JSONDecoder().decode(Record.self, from: bytes), record.isAlive
-    {
-      self.record = record
-      slot.recordStart(of: record.processID, as: PeerIdentity(record.identity), at: .zero)
-    }
+    guard let bytes = FileManager.default.contents(atPath: recordPath),
+      let record = try? JSONDecoder().decode(Record.self, from: bytes)
+    else { return }
+    formerIdentity = record.identity
+    guard record.isAlive else { return }
+    self.record = record
+    slot.recordStart(of: record.processID, as: PeerIdentity(record.identity), at: .zero)
   }
 
   private static let recordSuffix = ".process"
 
   private var recordPath: String { directory.appending(path: slot.name + Self.recordSuffix).path }
 
-  /// Includes workers that the agent's configuration no longer contains.
-  static func running(in directory: URL) throws -> [AgentWorker] {
+  /// Includes workers that the agent's configuration no longer contains, and those that have ended unnoticed.
+  static func recorded(in directory: URL) throws -> [AgentWorker] {
     try FileManager.default.contentsOfDirectory(atPath: directory.path).filter { $0.hasSuffix(recordSuffix) }
       .map { AgentWorker(name: String($0.dropLast(recordSuffix.count)), directory: directory) }
-      .filter(\.isRunning)
   }
 
   var isRunning: Bool { record != nil }

@@ -39,6 +39,9 @@ package struct HostStateMachine {
     /// Run no workers and remove their files, because the host was removed from the host file.
     case leave
 
+    /// Stop the workers that an earlier launch has left, and keep their files.
+    case halt
+
     /// Stop everything, because the launch ends. Workers of unreachable hosts are not stopped.
     case end(isComplete: Bool)
   }
@@ -60,7 +63,7 @@ package struct HostStateMachine {
   private var facts: HostFacts?
 
   /// Whether workers of the study may be running on the host, or have left files there.
-  private var mayHaveWorkers: Bool
+  private(set) var mayHaveWorkers: Bool
 
   package private(set) var runningWorkers: Set<Int> = []
   private var workerCount = 0
@@ -129,7 +132,10 @@ package struct HostStateMachine {
   private var isEnding: Bool { if case .end = goal { true } else { false } }
 
   /// Whether the agent still has to stop workers or remove files, although the host should run no workers.
-  private var needsCleanup: Bool { goal == .leave && mayHaveWorkers }
+  private var needsCleanup: Bool { (goal == .leave || goal == .halt) && mayHaveWorkers }
+
+  /// Whether the latest attempt has failed, or the host may run no workers at the moment.
+  var isHeldUp: Bool { !reason.isEmpty || (phase == .running && !restriction.isEmpty) }
 
   // MARK: Inputs
 
@@ -184,6 +190,7 @@ package struct HostStateMachine {
       runningWorkers.insert(number)
       let isComplete = runningWorkers.count + failedWorkers.count + dismissedWorkers.count >= workerCount
       return runningWorkers.count == 1 || isComplete ? [.statusChanged] : []
+    case .absent(let name, let identity): return [.workerAbsent(name: name, identity: identity)]
     case .log(let number, let bytes):
       guard number >= 1, number <= workerCount else { return [] }
       return [.log(worker: number, bytes)]
@@ -255,8 +262,16 @@ package struct HostStateMachine {
   {
     guard let facts = found else { return wait(failure, now, delay: delay) }
     self.facts = facts
-    // Without the program, there are no workers to stop.
-    guard goal == .run else { return facts.has(bundle) ? startAgent(now) : enterStopped() }
+    guard goal == .run else {
+      if facts.has(bundle) { return startAgent(now) }
+      // Without the program, this launch has no workers to stop. An earlier one may have been of another build.
+      guard goal == .halt, facts.incompatibilities(with: bundle).isEmpty else {
+        mayHaveWorkers = false
+        return enterStopped()
+      }
+      enter(.copying)
+      return [.copy]
+    }
     if let problem = facts.problems(for: bundle, directory: host.directory, requiresGPU: host.device == .gpu) {
       guard facts.incompatibilities(with: bundle).isEmpty else {
         enter(.failed, problem)
@@ -377,6 +392,9 @@ package enum HostAction: Equatable {
 
   /// See `WorkerSlot.ExitReport`. The description is displayed; `nil` for an expected exit.
   case workerExited(identity: String, description: String?, crash: String?)
+
+  /// See `AgentReport.absent`.
+  case workerAbsent(name: String, identity: String?)
 
   case notify(String)
   case statusChanged

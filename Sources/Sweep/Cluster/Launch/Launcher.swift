@@ -35,6 +35,9 @@ package enum LauncherEvent {
   /// `crash` describes a crash that the worker's trial caused; `nil` if the process was killed or exited by itself.
   case workerExited(PeerIdentity, description: String, crash: String?)
 
+  /// No process with this worker's name is left from the time of earlier coordinators.
+  case formerWorkerEnded(name: String)
+
   case notification(Event)
 }
 
@@ -157,6 +160,7 @@ package final class LocalLauncher: Launcher {
   /// The state that was shown last; `nil` if no other study is in the way.
   private var sharingState: String?
 
+  private var hasPolled = false
   private var mayStart = true
   private var lastExit = ""
 
@@ -181,7 +185,10 @@ package final class LocalLauncher: Launcher {
   }
 
   package func poll(at now: Duration) throws -> [LauncherEvent] {
-    var events = updateShares(at: now)
+    // The local workers of earlier coordinators have exited with them.
+    var events: [LauncherEvent] = hasPolled ? [] : slots.map { .formerWorkerEnded(name: $0.name) }
+    hasPolled = true
+    events += updateShares(at: now)
     for slot in slots {
       if let process = slot.processID, let status = ChildProcess.exitStatus(of: process) {
         let report = slot.recordExit(status, at: now)

@@ -2,18 +2,64 @@ import Files
 import Foundation
 import Processes
 
-/// Scripts that run on hosts. They need a POSIX shell and standard tools, and `runAgent` also needs the program.
-package enum RemoteShell {
-  /// A command for `ssh` that runs a script, regardless of the user's shell on the host: all shells from csh to fish
-  /// parse a word in single quotes in the same way. Scripts must separate commands by semicolons, and must not contain
-  /// comments, single quotes or backslashes.
-  package static func command(_ script: String, _ arguments: [String]) -> String {
-    let line = script.split(separator: "\n").map { $0.drop(while: \.isWhitespace) }.joined(separator: " ")
-    return "exec /bin/sh -c " + ([line, ProgramBundle.programName] + arguments).map(\.shellWord).joined(separator: " ")
+/// Scripts that run on hosts. They need a POSIX shell and standard tools, and the agent also needs the program.
+///
+/// ssh passes its command to the account's login shell, which may be any from csh to fish, each with its own rules for
+/// quoting. So the command is always the same: it starts `/bin/sh`, which reads the script from its standard input.
+package enum RemoteShell: String {
+  case check, copy, agent
+
+  /// The command for `ssh`. `read` takes no more than a line, and leaves the rest of the input to the script.
+  package var command: String { #"exec /bin/sh -c 'IFS= read -r script && eval "$script"' heatsweep-\#(rawValue)"# }
+
+  /// The first line of the command's input, without its line break. The arguments contain none either.
+  /// - Parameters:
+  ///   - directory: this program's directory on the host, absolute or relative to the home directory.
+  ///   - digest: that of the `ProgramBundle`.
+  ///   - python: the interpreter that can import PyTorch; empty if GPUs are not used.
+  package func script(directory: String, digest: String, python: String) -> String {
+    let body =
+      switch self {
+      case .check: Self.checkScript
+      case .copy: Self.copyScript
+      case .agent: Self.agentScript
+      }
+    let arguments = [directory, digest, python].map(\.shellWord).joined(separator: " ")
+    let lines = "set -- \(arguments);\n\(Self.prologue)\n\(body)".split(separator: "\n")
+    return lines.map { $0.drop(while: \.isWhitespace) }.joined(separator: " ")
   }
 
-  /// The first word of each line that scripts print. The user's startup files on the host may print other lines.
+  /// The account's startup files may have printed anything, even half a line, and may have changed the directory.
+  private static let prologue = """
+    echo;
+    { echo; echo \(linePrefix); } >&2;
+    unset CDPATH;
+    cd 2>/dev/null;
+    umask 077;
+    """
+
+  /// The first word of each line that scripts print, and a line by itself before their errors.
   private static let linePrefix = "heatsweep-host"
+
+  /// The lines of the standard error of ssh, without what the account has printed before the script began.
+  static func errorLines(in errors: String) -> [Substring] {
+    let lines = errors.split(whereSeparator: \.isNewline)
+    return lines.firstIndex { $0 == linePrefix }.map { Array(lines[($0 + 1)...]) } ?? lines
+  }
+
+  /// Has the account's own `LD_LIBRARY_PATH` while that variable begins with the libraries of the bundle.
+  private static let accountLibraryPath = "HEATSWEEP_ACCOUNT_LIBRARY_PATH"
+
+  /// Keeps the libraries of the bundle from the programs that a worker starts, such as Python. The worker itself is not
+  /// affected, since its loader has read the variable already.
+  package static func restoreLibraryPath() {
+    guard let path = ProcessInfo.processInfo.environment[accountLibraryPath] else { return }
+    if path.isEmpty {
+      unsetenv("LD_LIBRARY_PATH")
+    } else {
+      setenv("LD_LIBRARY_PATH", path, 1)
+    }
+  }
 
   static func values(in output: String) -> [(name: String, value: String)] {
     output.split(whereSeparator: \.isNewline).compactMap { line in
@@ -23,12 +69,10 @@ package enum RemoteShell {
     }
   }
 
-  /// Prints the values that `HostFacts` parses. Arguments: the directory on the host, the bundle's digest, and the
-  /// Python interpreter that can import PyTorch; empty if GPUs are not used. Importing it takes seconds, so it is asked
-  /// only if there is the device file of a GPU, as in `GPUSearch`. The file `.digests` caches the digests of the
-  /// program's files. Its first line changes with the files' names, sizes, inodes and times.
-  package static let check = """
-    umask 077;
+  /// Prints the values that `HostFacts` parses. Importing PyTorch takes seconds, so it is asked only if there is the
+  /// device file of a GPU, as in `GPUSearch`. The file `.digests` caches the digests of the program's files. Its first
+  /// line changes with the files' names, sizes, inodes and times.
+  private static let checkScript = """
     say() { echo "\(linePrefix) $*"; };
     say system "$(uname -s)";
     say architecture "$(uname -m)";
@@ -39,7 +83,7 @@ package enum RemoteShell {
     say connection "$SSH_CONNECTION";
     if test -n "$3" && (ls /dev; ls /sys/bus/pci/drivers/xe 2>/dev/null) | grep -qE \
     "^(nvidia[0-9]+|nvhost-gpu|kfd|dxg)$|:"; then
-    say gpus "$("$3" -c "import torch; print(torch.accelerator.device_count())" 2>/dev/null)";
+    say gpus "$("$3" -c "import torch; print(torch.accelerator.device_count())" 2>/dev/null | tail -n 1)";
     fi;
     command -v tar >/dev/null && command -v gzip >/dev/null && say tar yes;
     try="$1/.try.$$";
@@ -62,9 +106,8 @@ package enum RemoteShell {
     """
 
   /// Extracts the bundle from standard input. Renames each file to its final path, the program last, since hosts with
-  /// the same home directory may be using an existing copy. Arguments: as for `check`.
-  package static let copy = """
-    umask 077;
+  /// the same home directory may be using an existing copy.
+  private static let copyScript = """
     programs="$1/programs";
     part="$programs/$2.part.$$";
     find "$programs" -maxdepth 1 -name "*.part.*" -mmin +60 -exec rm -rf "{}" ";" 2>/dev/null;
@@ -76,11 +119,12 @@ package enum RemoteShell {
     """
 
   /// Runs the program as the host's agent. Swift's backtraces need another program, which the bundle does not contain.
-  package static let runAgent = """
-    umask 077;
+  /// The libraries of the bundle come first, and those of the account follow, since its PyTorch may need them.
+  private static let agentScript = """
     cd "$1" || exit 1;
-    SWIFT_BACKTRACE=enable=no LD_LIBRARY_PATH="$PWD/programs/$2/lib" exec \
-    "$PWD/programs/$2/\(ProgramBundle.programName)" agent;
+    export SWIFT_BACKTRACE=enable=no \(accountLibraryPath)="$LD_LIBRARY_PATH";
+    export LD_LIBRARY_PATH="$PWD/programs/$2/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}";
+    exec "$PWD/programs/$2/\(ProgramBundle.programName)" agent;
     """
 }
 

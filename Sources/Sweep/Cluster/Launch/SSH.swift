@@ -10,8 +10,7 @@ package enum SSHCommand {
   package static func arguments(
     for host: LaunchHost, remote: String, forward: (port: Int, to: String)? = nil
   ) -> [String] {
-    // This machine needs no ssh. Like ssh, the shell starts in the home directory.
-    guard !host.isLocal else { return ["/bin/sh", "-c", "cd && \(remote)"] }
+    guard !host.isLocal else { return ["/bin/sh", "-c", remote] }
     var options = defaultOptions
     options.append(forward == nil ? "ClearAllForwardings=yes" : "ExitOnForwardFailure=yes")
     if host.identity != nil { options.append("IdentitiesOnly=yes") }
@@ -39,7 +38,7 @@ package enum SSHCommand {
   /// The reason why an ssh process has exited: the last error message of ssh or the remote command, with a fix if one
   /// is known.
   static func failure(_ status: ExitStatus, _ errors: String, _ host: LaunchHost) -> String {
-    let lines = errors.split(whereSeparator: \.isNewline).map { String($0).sanitized() }
+    let lines = RemoteShell.errorLines(in: errors).map { String($0).sanitized() }
     guard let last = lines.last(where: { !$0.allSatisfy(\.isWhitespace) }) else {
       // ssh exits with 255 if its connection is lost, and the agent with 0 if its standard input ends.
       let isConnectionLost = status == .exited(0) || status == .exited(255)
@@ -61,7 +60,8 @@ package enum SSHCommand {
   }
 
   static func needsUserAction(_ errors: String) -> Bool {
-    ["Host key verification failed", "Permission denied (", missingKey].contains(where: errors.contains)
+    let text = RemoteShell.errorLines(in: errors).joined(separator: "\n")
+    return ["Host key verification failed", "Permission denied (", missingKey].contains(where: text.contains)
   }
 
   /// The beginning of the error for a host whose key was revoked.

@@ -16,6 +16,12 @@ package final class SSHLauncher: Launcher {
     /// Whether a worker has exited since the agent last reset its count of failures.
     var hasFailures = false
 
+    /// Whether one of its workers has connected to the coordinator.
+    var hasJoined = false
+
+    /// Whether its agent has reported that workers cannot connect, or that one has failed.
+    var hasComplained = false
+
     var lastStatus: Event?
 
     /// `nil` without a valid key.
@@ -74,6 +80,11 @@ package final class SSHLauncher: Launcher {
 
   package var hasWorkers: Bool { true }
 
+  /// Whether each host has a connected worker, or has said why not.
+  package var haveHostsAnswered: Bool {
+    managedHosts.allSatisfy { $0.hasJoined || $0.hasComplained || $0.state.isHeldUp || $0.state.goal != .run }
+  }
+
   package var failure: String? {
     let hosts = managedHosts.filter { $0.state.goal != .leave }
     guard !hosts.isEmpty, !isStopping, hosts.allSatisfy({ $0.state.phase == .failed }) else { return nil }
@@ -92,6 +103,36 @@ package final class SSHLauncher: Launcher {
     studyDirectoryName = try loadStudyDirectoryName()
     coordinatorAddress = (address, port)
     managedHosts = hosts.map(makeHost)
+    try LaunchedHosts(directory: directory).write(hosts)
+  }
+
+  /// Ends the workers that a launch has left on its hosts, which save their checkpoints. The output directory must be
+  /// locked.
+  /// - Returns: a line for each host that could not be reached.
+  package static func stopWorkers(leftIn directory: URL) throws -> [String] {
+    guard let hostFile = try LaunchedHosts(directory: directory).read() else { return [] }
+    return try SSHLauncher(hostFile: hostFile, device: .cpu, directory: directory, keys: .standard).haltHosts()
+  }
+
+  private func haltHosts() throws -> [String] {
+    // ssh may exit before it has read its input.
+    signal(SIGPIPE, SIG_IGN)
+    studyDirectoryName = try loadStudyDirectoryName()
+    isStopping = true
+    managedHosts = hosts.map(makeHost)
+    for host in managedHosts {
+      perform(host.state.setGoal(.halt, at: .zero), host, .zero)
+    }
+    let start = ContinuousClock.now
+    var failures: [String] = []
+    while !managedHosts.isEmpty {
+      _ = poll(at: .now - start)
+      failures += managedHosts.filter { !$0.state.reason.isEmpty }.map { "\($0.settings.name): \($0.state.reason)" }
+      managedHosts.removeAll { $0.state.phase == .stopped || !$0.state.reason.isEmpty }
+      usleep(20_000)
+    }
+    if failures.isEmpty { LaunchedHosts(directory: directory).remove() }
+    return failures
   }
 
   /// The name of the study's directory on hosts. It contains the inode of `launch.json`, which stays the same if the
@@ -120,6 +161,8 @@ package final class SSHLauncher: Launcher {
 
   package func handle(_ event: Event) {
     switch event {
+    case .joined(let worker):
+      host(of: worker.name)?.hasJoined = true
     case .finished(_, let worker, _, _):
       host(of: worker.name)?.finishedTrials += 1
     case .assigned(_, let worker, _):
@@ -149,6 +192,7 @@ package final class SSHLauncher: Launcher {
     for host in managedHosts {
       host.process = nil
     }
+    if !managedHosts.contains(where: \.state.mayHaveWorkers) { LaunchedHosts(directory: directory).remove() }
   }
 
   package func poll(at now: Duration) -> [LauncherEvent] {
@@ -211,8 +255,8 @@ package final class SSHLauncher: Launcher {
 
   private func perform(_ action: HostAction, _ host: ManagedHost, _ now: Duration) throws {
     switch action {
-    case .check: try startSSH(host, RemoteShell.check)
-    case .copy: try startSSH(host, RemoteShell.copy, reading: bundle.archiveCommand)
+    case .check: try startSSH(host, .check)
+    case .copy: try startSSH(host, .copy, reading: bundle.archiveCommand)
     case .startAgent(let route, let workers): try startAgent(host, route, workers)
     case .send(let command): host.process?.write(Data("\(command.rawValue)\n".utf8))
     case .kill: host.process?.kill()
@@ -221,8 +265,18 @@ package final class SSHLauncher: Launcher {
       host.hasFailures = true
       events.append(
         .workerExited(PeerIdentity(identity), description: description ?? "its process exited", crash: crash))
-      if !isStopping, let description { notify(description, host, now) }
-    case .notify(let line): notify(line, host, now)
+      guard !isStopping, let description else { break }
+      host.hasComplained = true
+      notify(description, host, now)
+    case .workerAbsent(let name, let identity):
+      // A host is believed only about its own workers.
+      guard self.host(of: name) === host else { break }
+      events.append(.formerWorkerEnded(name: name))
+      guard let identity else { break }
+      events.append(.workerExited(PeerIdentity(identity), description: "its process has ended", crash: nil))
+    case .notify(let line):
+      if host.state.phase == .running { host.hasComplained = true }
+      notify(line, host, now)
     case .statusChanged: displayStatus(of: host, now)
     }
   }
@@ -238,22 +292,23 @@ package final class SSHLauncher: Launcher {
 
   /// - Parameter input: a shell command whose output the script reads; `nil` if the input is written to `host.process`.
   private func startSSH(
-    _ host: ManagedHost, _ script: String, reading input: String? = nil, forward: (port: Int, to: String)? = nil
+    _ host: ManagedHost, _ step: RemoteShell, reading input: String? = nil, forward: (port: Int, to: String)? = nil
   ) throws {
     let python = host.settings.mayUseGPU ? host.settings.python : ""
-    let remote = RemoteShell.command(script, [host.settings.directory, bundle.digest, python])
-    var command = SSHCommand.arguments(for: host.settings, remote: remote, forward: forward)
+    let script = step.script(directory: host.settings.directory, digest: bundle.digest, python: python)
+    var command = SSHCommand.arguments(for: host.settings, remote: step.command, forward: forward)
     if let input {
       // The input command only fails if ssh does, whose last error message is displayed.
-      command = ["/bin/sh", "-c", "\(input) 2>/dev/null | \"$@\"", "sh"] + command
+      command = ["/bin/sh", "-c", #"{ printf '%s\n' "$0"; \#(input); } 2>/dev/null | "$@""#, script] + command
     }
     host.reportLines = LineBuffer(limit: AgentReport.maxLineLength)
     host.process = try PipedProcess(command)
+    if input == nil { host.process?.write(Data("\(script)\n".utf8)) }
   }
 
   private func startAgent(_ host: ManagedHost, _ route: CoordinatorRoute, _ count: Int) throws {
     let settings = host.settings
-    let key = try keyDirectory.key(forHost: settings.name)
+    let key = host.state.goal == .halt ? nil : try keyDirectory.key(forHost: settings.name)
     host.publicKey = key?.keyPair.publicKey
     // If `count` is 0, the agent only stops running workers, and needs no key.
     guard key != nil || count == 0 else {
@@ -268,7 +323,7 @@ package final class SSHLauncher: Launcher {
         return .init(number: index + 1, name: name, logOffset: size ?? 0)
       }, threads: settings.threads, device: settings.device, python: settings.python, environment: settings.environment,
       hours: settings.hours, isIdleOnly: settings.isIdleOnly, nice: settings.nice, share: host.state.share)
-    try startSSH(host, RemoteShell.runAgent, forward: route.forwardedPort.map { ($0, route.forwardTarget) })
+    try startSSH(host, .agent, forward: count > 0 ? route.forwardedPort.map { ($0, route.forwardTarget) } : nil)
     host.process?.write(try JSONEncoder().encode(configuration) + Data("\n".utf8))
   }
 
@@ -325,6 +380,12 @@ package final class SSHLauncher: Launcher {
     for host in managedHosts where host.state.goal != .leave && !names.contains(host.settings.name) {
       notify("host file: removed \(host.settings.name)")
       perform(host.state.setGoal(.leave, at: now), host, now)
+    }
+    do {
+      try LaunchedHosts(directory: directory).write(
+        hosts + managedHosts.filter { $0.state.goal == .leave }.map(\.settings))
+    } catch {
+      notify("\(error)")
     }
   }
 }

@@ -37,11 +37,9 @@ extension StudyStatus {
       let finished = trials.finished > 0 ? ", \(trials.finished) already finished" : ""
       return "\(study): \(trials.planned.counted("trial"))\(finished)"
     case .ended(let seconds, error: nil):
-      var line = "\(count) trials finished"
+      var line = "\(trials.fraction) trials finished"
       if trials.diverged > 0 { line += ", \(trials.diverged) diverged" }
-      if trials.failed > 0 { line += ", \(trials.failed) failed" }
-      if let cancelled = trials.cancelled { line += ", \(cancelled) cancelled" }
-      return line + ", in \(seconds.formattedDuration)"
+      return line + "\(trials.losses), in \(seconds.formattedDuration)"
     case .ended:
       // The error is printed last, by the command.
       return nil
@@ -113,11 +111,14 @@ package final class PlainDisplay: StudyObserver {
 
   package func refresh(_ status: StudyStatus) {
     let workers = status.workers.filter { $0.trial != nil }
+    let activities = workers.compactMap { worker in
+      worker.description.map { (description: $0, place: "\(worker.trial ?? "") on \(worker.name)") }
+    }
     // The minimum is not `waiting for ...` if another worker is preparing the same.
     guard status.time - latestOutput >= 10, workers.allSatisfy({ ($0.fraction ?? 0) == 0 }),
-      let description = workers.compactMap(\.description).min()
+      let activity = activities.min(by: <)
     else { return }
-    write(description)
+    write("\(activity.place): \(activity.description)")
     latestOutput = status.time
   }
 }

@@ -37,8 +37,10 @@ extension StudyStatus {
   }
 
   /// Called when the coordinator stops: trials that were running are pending again.
-  mutating func end() {
-    isRunning = false
+  /// - Parameter error: the error that has ended the study, if any.
+  mutating func end(error: String? = nil) {
+    state = error == nil ? StudyState(endedWith: trials) : .failed
+    self.error = error
     trials.pending += trials.running
     trials.running = 0
     workers = []
@@ -53,7 +55,7 @@ extension StudyStatus {
     if let incident = event.incident { incidents[incident.kind] += 1 }
     switch event {
     case .joined(let worker):
-      add(Worker(name: worker.name, host: worker.host, pid: worker.pid, threads: worker.threads, gpu: worker.gpu))
+      add(worker)
     case .lost(let worker, _, _), .left(let worker):
       remove(worker)
     case .suspect(let worker, let silentSeconds):
@@ -108,8 +110,10 @@ extension StudyStatus {
     advance(to: time)
   }
 
-  private mutating func add(_ worker: Worker) {
-    // A restarted worker may join before its previous process is reported as lost.
+  private mutating func add(_ joined: Event.Worker) {
+    var worker = Worker(name: joined.name, host: joined.host, pid: joined.pid, threads: joined.threads, gpu: joined.gpu)
+    worker.identity = joined.identity
+    // A restarted worker may join before its previous process is reported as lost, which must not remove the new one.
     workers.removeAll { $0.name == worker.name }
     if workers.count < Self.maxWorkers {
       workers.append(worker)
@@ -119,15 +123,15 @@ extension StudyStatus {
   }
 
   private mutating func remove(_ worker: Event.Worker) {
-    if let index = workers.firstIndex(where: { $0.name == worker.name }) {
+    if let index = workers.firstIndex(where: { $0.identity == worker.identity }) {
       workers.remove(at: index)
-    } else {
+    } else if !workers.contains(where: { $0.name == worker.name }) {
       omittedWorkers = max(0, omittedWorkers - 1)
     }
   }
 
   private mutating func update(_ worker: Event.Worker, _ change: (inout Worker) -> Void) {
-    if let index = workers.firstIndex(where: { $0.name == worker.name }) { change(&workers[index]) }
+    if let index = workers.firstIndex(where: { $0.identity == worker.identity }) { change(&workers[index]) }
   }
 
   private mutating func recordResult(of attempt: Event.Attempt, from worker: Event.Worker, seconds: Double) {

@@ -27,6 +27,17 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
 
     package var finished: Int { done + diverged + failed + (cancelled ?? 0) }
 
+    /// Such as `3/16`. Cancelled trials do not count.
+    package var fraction: String { "\(done + diverged + failed)/\(planned)" }
+
+    /// Such as `, 1 failed, 13 cancelled`; empty if there are neither.
+    package var losses: String {
+      [(failed, "failed"), (cancelled ?? 0, "cancelled")].filter { $0.0 > 0 }.map { ", \($0.0) \($0.1)" }.joined()
+    }
+
+    /// Such as `3/16 trials finished, 13 cancelled`.
+    package var summary: String { "\(fraction) trials finished\(losses)" }
+
     mutating func adjustCount(of trial: StoredTrial, by change: Int) {
       switch trial.state {
       case .pending: pending += change
@@ -74,6 +85,9 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
 
     /// Whether the worker was silent for too long to get a new trial.
     package var isSilent = false
+
+    /// Tells the processes of a worker apart, which have the same name. A secret, so it is not published.
+    var identity: PeerIdentity?
 
     /// Valid only while the worker is silent. Like all times in seconds since 1970.
     var lastSeen = 0.0
@@ -137,7 +151,20 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
   /// A description, if only a subset of a study is run.
   package var subset: String?
 
-  package var isRunning = true
+  package var state = StudyState.running {
+    didSet { isRunning = state == .running }
+  }
+
+  package private(set) var isRunning = true
+
+  /// The error that has ended the study.
+  package var error: String?
+
+  /// The shell command that resumes the study, if it is known.
+  package var resumeCommand: String?
+
+  /// `true` if a launch has ended without stopping the workers on all its hosts, otherwise `nil`.
+  package var mayHaveWorkers: Bool?
 
   /// The number of coordinators that were started for this study.
   package var generation: Int
@@ -181,9 +208,11 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
 
   private enum CodingKeys: CodingKey {
     case study, subset, isRunning, generation, time, elapsedSeconds, trialsPerHour, secondsLeft, trials, workers
-    case omittedWorkers, incidents, failures, omittedFailures, differences, hosts
+    case omittedWorkers, incidents, failures, omittedFailures, differences, hosts, state, error, resumeCommand
+    case mayHaveWorkers
   }
 
+  /// Whether no trial is left to run.
   package var isComplete: Bool { trials.finished == trials.planned }
 }
 
@@ -194,7 +223,6 @@ package struct IncidentCounts: Codable, Sendable, Equatable {
   package var failuresRetried = 0
   package var trialsFailed = 0
   package var duplicateResults = 0
-  package var fencedResults = 0
   package var resultMismatches = 0
 
   package init() {}
@@ -211,7 +239,6 @@ package struct IncidentCounts: Codable, Sendable, Equatable {
     case .failureRetried: \.failuresRetried
     case .trialFailed: \.trialsFailed
     case .duplicateResult: \.duplicateResults
-    case .fencedResult: \.fencedResults
     case .resultMismatch: \.resultMismatches
     }
   }
@@ -222,13 +249,18 @@ extension StudyStatus {
     var lines = [headline, "  \(trialCounts)"]
     if let subset { lines.append("  subset: \(subset)") }
     if let count = trials.otherShards { lines.append("  in other shards: \(count.counted("trial"))") }
+    lines += adviceLines
     if isRunning {
       lines.append("workers: \(workers.isEmpty ? "none" : "\(workers.count + omittedWorkers)")")
       lines += workerLines
       if omittedWorkers > 0 { lines.append("  ... and \(omittedWorkers) more") }
     }
-    for host in hosts ?? [] where !host.isRunning {
-      lines.append(host.line(at: time))
+    for host in hosts ?? [] {
+      if !host.isRunning {
+        lines.append(host.line(at: time))
+      } else if omittedWorkers == 0, !workers.contains(where: { $0.name.hasPrefix("\(host.name)-") }) {
+        lines.append("\(host.line(at: time)), not connected to the coordinator")
+      }
     }
     if let incidentLine { lines += ["incidents: \(incidentLine)"] }
     for failure in failures {
@@ -250,18 +282,26 @@ extension StudyStatus {
     return line.sanitized(maxLength: 1000)
   }
 
-  /// `running`, `complete` or `not running`.
-  package var state: String {
-    if isRunning { return "running" }
-    return isComplete ? "complete" : "not running"
+  /// Why the study is not running, and what to do about it.
+  private var adviceLines: [String] {
+    var lines: [String] = []
+    if state == .died { lines.append("the coordinator died: it was killed, or its machine has failed") }
+    if let error { lines.append("error: \(error)") }
+    if state == .died || state == .stopped || error != nil, let resumeCommand {
+      lines.append("to resume, run: \(resumeCommand)")
+    }
+    if mayHaveWorkers == true, state != .complete {
+      lines.append("workers may be left on its hosts, where they wait for ten minutes; 'heatsweep stop' ends them")
+    }
+    return lines
   }
 
   private var headline: String {
-    var line = "\(study): \(state), \(trials.finished)/\(trials.planned) trials finished"
+    var line = "\(study): \(state.rawValue), \(trials.fraction) trials finished"
     if let elapsedSeconds { line += " after \(elapsedSeconds.formattedDuration)" }
     if let trialsPerHour { line += ", \(trialsPerHour.formattedRate) trials/h" }
     if let secondsLeft, !isComplete { line += ", \(secondsLeft.formattedDuration) left" }
-    return line
+    return isRunning ? line : line + trials.losses
   }
 
   private var trialCounts: String {
@@ -293,7 +333,6 @@ extension StudyStatus {
       (count: incidents.trialsRequeued, noun: "trial", suffix: " requeued"),
       (count: incidents.failuresRetried, noun: "failure", suffix: " retried"),
       (count: incidents.duplicateResults, noun: "duplicate result", suffix: ""),
-      (count: incidents.fencedResults, noun: "fenced result", suffix: ""),
     ]
     let parts = counts.filter { $0.count > 0 }.map { $0.count.counted($0.noun) + $0.suffix }
     return parts.isEmpty ? nil : parts.joined(separator: ", ")

@@ -30,13 +30,15 @@ package struct StoredStudy: Sendable {
     guard isDirectory.boolValue else {
       throw HeatsweepError("\(directory.path): expected the output directory of a study, found a file")
     }
-    guard FileManager.default.fileExists(atPath: path) else {
+    guard access(path, R_OK) == 0 else {
+      let error = FileError(path: path, action: "read", code: errno)
+      guard error.code == ENOENT else { throw HeatsweepError(error.description) }
       throw HeatsweepError("\(directory.path): contains no study (no \(StudyStore.fileName))")
     }
     let isRunning = StudyStore.isLocked(directory)
     self = try withReadableErrors(path: path) {
       guard StoreSchema.hasValidHeaderAndLength(path) else { throw Database.Failure.corrupted }
-      let database = try Database(path: path, isReadOnly: true)
+      let database = try Database(reading: path)
       return try database.transaction {
         try StoreSchema.check(database, path: path)
         return try StoredStudy(database, isRunning: isRunning)
@@ -120,7 +122,7 @@ package final class StudyReader {
 
   package init(directory: URL) throws {
     path = directory.appending(path: StudyStore.fileName).path
-    database = try withReadableErrors(path: path) { [path] in try Database(path: path, isReadOnly: true) }
+    database = try withReadableErrors(path: path) { [path] in try Database(reading: path) }
   }
 
   /// Sorted by number. Throws `HeatsweepError` if the store cannot be read.
@@ -151,10 +153,20 @@ extension StudyStatus {
     self.init(
       study: study.sweep.name, subset: subset(study.sweep.studyText), generation: study.generation,
       trials: study.trials, incidents: study.incidents, time: Date().timeIntervalSince1970)
-    if !study.isRunning { end() }
+    let last = study.lastStatus.flatMap { try? StudyStatus(json: $0) }
+    resumeCommand = last?.resumeCommand
+    guard study.isRunning else {
+      end(error: last?.error)
+      // A coordinator saves its status when it begins and when it ends.
+      if let last, last.isRunning || last.generation != generation {
+        state = .died
+        error = nil
+      }
+      mayHaveWorkers = LaunchedHosts(directory: directory).exists ? true : nil
+      return
+    }
     // The remaining values are known only to a running coordinator, which saves them.
-    guard isRunning, let last = study.lastStatus.flatMap({ try? StudyStatus(json: $0) }), last.generation == generation
-    else { return }
+    guard let last, last.generation == generation else { return }
     time = last.time
     elapsedSeconds = last.elapsedSeconds
     trialsPerHour = last.trialsPerHour

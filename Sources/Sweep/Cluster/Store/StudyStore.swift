@@ -67,7 +67,11 @@ package final class StudyStore {
     let path = lockFile(directory)
     // A killed process keeps its lock until its last thread has ended.
     for _ in 0..<50 {
-      if let lock = try FileLock.acquire(path) { return lock }
+      if let lock = try FileLock.acquire(path) {
+        // All who may read the study can see whether it is running.
+        chmod(path, 0o644)
+        return lock
+      }
       usleep(20_000)
     }
     throw HeatsweepError(
@@ -172,6 +176,18 @@ package final class StudyStore {
     }
   }
 
+  /// By trial number, the names of the workers to which unfinished trials were leased last.
+  func owners() throws -> [Int: String] {
+    try withReadableErrors(path: path) {
+      try database.rows(
+        "SELECT number, worker FROM trial WHERE state = 'leased' AND number < (SELECT trials FROM study)"
+      ).reduce(into: [:]) { owners, row in
+        let name: String? = try row["worker"]
+        owners[try row["number"]] = name
+      }
+    }
+  }
+
   private func comparedResults() throws -> [Int: [ComparedResult]] {
     try database.rows("SELECT * FROM compared_result ORDER BY attempt").reduce(into: [:]) { results, row in
       guard let domain = FailureDomain(json: try row["domain"]) else { throw Database.Failure.corrupted }
@@ -212,6 +228,21 @@ package final class StudyStore {
   /// A `StudyStatus` as JSON, for programs that read the directory.
   package func save(status: Data) throws {
     try writeTransaction { try database.execute("INSERT OR REPLACE INTO status VALUES (1, ?)", [status]) }
+  }
+
+  /// Ends a study that has no coordinator: stops the workers that it has left on its hosts. A study that has died is
+  /// stopped afterwards.
+  /// - Returns: a line for each host that could not be reached.
+  package static func stopWithoutCoordinator(in directory: URL) throws -> [String] {
+    var status = try StudyStatus(directory: directory) { _ in nil }
+    let lock = try lock(directory)
+    defer { withExtendedLifetime(lock) {} }
+    let failures = try SSHLauncher.stopWorkers(leftIn: directory)
+    if status.state == .died {
+      status.end()
+      try StudyStore(directory: directory, sweep: StoredStudy(directory: directory).sweep).save(status: status.json())
+    }
+    return failures
   }
 
   func writeTransaction<Value>(_ work: () throws -> Value) throws -> Value {

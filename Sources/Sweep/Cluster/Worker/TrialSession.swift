@@ -89,9 +89,18 @@ package final class TrialSession: Sendable {
 
   /// Adds a line to the trial's log, which the coordinator keeps, and to the worker's own one.
   package func log(_ line: String) {
+    log(line, isAboutMachine: false)
+  }
+
+  /// Logs a problem of this machine, which the study shows, too.
+  package func warnAboutMachine(_ line: String) {
+    log("warning: \(line)", isAboutMachine: true)
+  }
+
+  private func log(_ line: String, isAboutMachine: Bool) {
     logger.info("\(line)")
     stateMachineCalls.post { [attempt = assignment.attempt] stateMachine, _ in
-      stateMachine.didLog(attempt, text: line)
+      stateMachine.didLog(attempt, text: line, isAboutMachine: isAboutMachine)
     }
   }
 

@@ -1,0 +1,48 @@
+import Files
+import Foundation
+
+/// A file in the output directory that says how to reach the hosts of a launch. It exists as long as workers may be
+/// running there, so that they can be stopped without their coordinator.
+package struct LaunchedHosts {
+  package static let fileName = "launch-hosts.yaml"
+
+  private let path: String
+
+  package init(directory: URL) {
+    path = directory.appending(path: Self.fileName).path
+  }
+
+  package var exists: Bool { FileManager.default.fileExists(atPath: path) }
+
+  /// Writes a host file, so that a directory from somebody else is checked like a host file from somebody else.
+  func write(_ hosts: [LaunchHost]) throws {
+    let locations = hosts.map { host in
+      Location(
+        host: host.address, name: host.name, user: host.user, port: host.port, jump: host.jump,
+        identity: host.identity.map { URL(filePath: $0).absoluteURL.path }, directory: host.directory)
+    }
+    // JSON is YAML.
+    let encoder = JSONEncoder()
+    encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
+    try DurableFile.write(encoder.encode(["hosts": locations]), to: path)
+  }
+
+  /// Returns `nil` if no workers are left.
+  func read() throws -> HostFile? {
+    exists ? try HostFile(path: path) : nil
+  }
+
+  func remove() {
+    unlink(path)
+  }
+
+  private struct Location: Encodable {
+    let host: String
+    let name: String
+    let user: String?
+    let port: Int?
+    let jump: String?
+    let identity: String?
+    let directory: String
+  }
+}

@@ -1,0 +1,17 @@
+import Cluster
+import Synchronization
+
+/// Passes warnings about a worker's machine, such as an unusable cache, to the study whose trial is running.
+package final class MachineWarnings: Sendable {
+  private let session = Mutex<TrialSession?>(nil)
+
+  package init() {}
+
+  package func warn(_ line: String) {
+    session.withLock(\.self)?.warnAboutMachine(line)
+  }
+
+  func send(to new: TrialSession) {
+    session.withLock { $0 = new }
+  }
+}

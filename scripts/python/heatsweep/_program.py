@@ -1,0 +1,42 @@
+"""The program, and what it says about a study."""
+
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+
+BUNDLED_PROGRAM = pathlib.Path(__file__).resolve().parent / "program" / "heatsweep"
+
+
+class Error(RuntimeError):
+    """A command was refused, or a study has ended without being complete.
+
+    exit_code  that of the program
+    state      "incomplete", "failed", "stopped" or "died", as in `heatsweep status`
+    """
+
+    def __init__(self, message, exit_code):
+        super().__init__(message)
+        self.exit_code = exit_code
+        self.state = state_after(exit_code)
+
+
+def state_after(exit_code):
+    """The state of a study whose program has ended with this code, which is negative for a signal."""
+    return {0: "complete", 3: "incomplete", 130: "stopped"}.get(exit_code, "died" if exit_code < 0 else "failed")
+
+
+def status(directory):
+    """`heatsweep status --json` as a dictionary: the `state` of a study, the numbers of its `trials`, its `workers`."""
+    answer = subprocess.run([program(), "status", "--json", "--", os.fspath(directory)], capture_output=True, text=True)
+    if answer.returncode != 0:
+        raise Error(answer.stderr.strip().replace("Error: ", "", 1), answer.returncode)
+    return json.loads(answer.stdout)
+
+
+def program():
+    path = BUNDLED_PROGRAM if BUNDLED_PROGRAM.exists() else shutil.which("heatsweep")
+    if path is None:
+        raise FileNotFoundError("heatsweep is not on the PATH; install it with scripts/install, or install the wheel")
+    return os.fspath(path)
