@@ -146,8 +146,8 @@ let sweep = group(
       name: "StudyRuns",
       dependencies: [
         "Attribution", "COneDNN", "Cluster", "Coordination", "Dashboard", "Datasets", "Documents", "Files", "Images",
-        "Kernels", "Networks", "Parallelism", "Processes", "PyTorch", "Report", "SQLite", "Statistics", "Studies",
-        "Training", "ZeroMQ", logging,
+        "Kernels", "Mitigations", "Networks", "Parallelism", "Processes", "PyTorch", "Report", "SQLite", "Statistics",
+        "Studies", "Training", "ZeroMQ", logging,
       ], swiftSettings: fastBuildSettings),
   ])
 
@@ -158,7 +158,8 @@ let results = group(
     .target(
       name: "Report",
       dependencies: [
-        "Attribution", "Datasets", "Documents", "Files", "Images", "Mitigations", "Statistics", "Studies",
+        "Attribution", "Datasets", "Documents", "Files", "Images", "Mitigations", "Parallelism", "Statistics",
+        "Studies",
       ],
       swiftSettings: fastBuildSettings),
   ])

@@ -86,7 +86,8 @@ struct StudyStatusTests {
 /// A status as sent by a coordinator.
 enum StatusSample {
   static let json = """
-    {"state":"running","generation":2,"failures":[{"attempts":3,"is_final":true,"reason":"no \\u001b[2Jluck","trial":"t3"}],
+    {"state":"running","generation":2,
+    "failures":[{"attempts":3,"is_final":true,"reason":"no \\u001b[2Jluck","trial":"t3"}],
     "incidents":{"result_mismatches":1,"duplicate_results":1,"failures_retried":2,"trials_failed":1,
     "trials_requeued":1,"workers_lost":1},"is_running":true,"subset":"the first trial of each \
     arm","elapsed_seconds":3600,

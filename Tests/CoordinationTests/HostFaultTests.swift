@@ -32,6 +32,21 @@ struct HostFaultTests {
     history.entries.count { matches($0.event) }
   }
 
+  /// `everyTrialEndsOnce` requires that each chunk has the result of an undisturbed run.
+  @Test func `external test ends although one of three hosts disappears and the coordinator is killed`() throws {
+    var chunk = SimulatedTrial(seconds: 6, behavior: .succeeds, fileSize: 20_000)
+    chunk.isTestChunk = true
+    let histories = try histories(trials: Array(repeating: chunk, count: 15), hosts: 3, verifiedTrials: [0, 7]) {
+      $0.hostFaults[1] = .disappears(after: 8)
+      $0.coordinatorKill = 0.002
+    }
+    #expect(histories.contains { count($0) { if case .coordinatorKilled = $0 { true } else { false } } > 0 })
+    for history in histories {
+      #expect(count(history) { if case .accepted = $0 { true } else { false } } == 15)
+      #expect(count(history) { if case .fileRecorded = $0 { true } else { false } } == 0)
+    }
+  }
+
   /// `failuresHaveCauses` and `everyTrialEndsOnce` require that the trial fails and all others succeed.
   @Test(arguments: [1, 3]) func `trial that ends every worker fails after a few, and the others succeed`(
     hosts: Int

@@ -18,7 +18,7 @@ extension EndToEndTests {
       try eventually("the URL is printed; the program wrote: \(run.errors)") {
         try #require(run.isRunning, "\(run.errors)")
         line = run.errorLines.first { $0.hasPrefix("dashboard: ") }
-        return line != nil && run.errors.contains("trials")
+        return line != nil && run.errors.contains(" trial")
       }
       let match = try #require(line?.wholeMatch(of: /dashboard: http:\/\/[^\/]*:(\d+)\/(.*)/))
       return (try #require(Int(match.1)), String(match.2))

@@ -42,7 +42,7 @@ struct StopCommand: ParsableCommand {
     let status = try StudyDirectory.status(of: results.url)
     guard status.state == .died || status.mayHaveWorkers == true else {
       throw HeatsweepError(
-        "\(results.directory): the study is not running (\(status.state.rawValue)); 'heatsweep list' shows those that are"
+        "\(results.directory): the study is not running (\(status.state.rawValue)); see 'heatsweep list'"
       )
     }
     let failures = try StudyStore.stopWithoutCoordinator(in: results.url)

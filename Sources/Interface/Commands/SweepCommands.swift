@@ -149,8 +149,7 @@ struct LaunchCommand: ParsableCommand {
   @Option(help: .value("directory", "Output directory (default: heatsweep-output-NAME)."), completion: .directory)
   var output: String?
 
-  @Option(help: .value("endpoint", "Address to listen on: tcp://HOST:PORT (default: all interfaces, any free port)."))
-  var bind: String?
+  @OptionGroup var bind: BindOption
 
   @Option(help: .value("n", "Number of additional local worker processes.")) var workers = 0
 
@@ -167,10 +166,7 @@ struct LaunchCommand: ParsableCommand {
   func run() throws {
     try unattended.begin()
     let hostFile = try HostFile(path: hosts)
-    let endpoint = try bind.map { try Endpoint($0) }
-    if let endpoint, !endpoint.usesNetwork {
-      throw ValidationError("--bind: expected tcp://HOST:PORT, found \(endpoint)")
-    }
+    let endpoint = try bind.endpoint()
     try SweepSession(
       studyRun: study.load(subset, draft: draft.options, output: output, datasets: options.cache.makeDatasetStore()),
       endpoint: endpoint, workers: workers, options: options, hostFile: hostFile, unattended: unattended,

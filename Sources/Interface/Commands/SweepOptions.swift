@@ -9,6 +9,7 @@ import Processes
 import PyTorch
 import Studies
 import Training
+import ZeroMQ
 
 /// Options of all commands that run a study.
 struct SweepOptions: ParsableArguments {
@@ -107,6 +108,20 @@ struct WorkersOption: ParsableArguments {
 
   func validate() throws {
     if let count { try requireOption("--workers", count, in: 1...1024) }
+  }
+}
+
+/// `--bind` of commands that launch workers on hosts.
+struct BindOption: ParsableArguments {
+  @Option(help: .value("endpoint", "Address to listen on: tcp://HOST:PORT (default: all interfaces, any free port)."))
+  var bind: String?
+
+  func endpoint() throws -> Endpoint? {
+    let endpoint = try bind.map { try Endpoint($0) }
+    if let endpoint, !endpoint.usesNetwork {
+      throw ValidationError("--bind: expected tcp://HOST:PORT, found \(endpoint)")
+    }
+    return endpoint
   }
 }
 

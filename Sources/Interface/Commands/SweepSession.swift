@@ -2,6 +2,7 @@ import ArgumentParser
 import Cluster
 import Coordination
 import Dashboard
+import Datasets
 import Documents
 import Files
 import Foundation
@@ -146,8 +147,7 @@ struct SweepSession {
   ) throws -> Coordinator {
     var coordinatorOptions = CoordinatorOptions(
       localWorkers: workers.count, workerCommand: workers.command, build: build)
-    coordinatorOptions.resumeCommand =
-      "cd \(FileManager.default.currentDirectoryPath.shellWord) && \(CurrentExecutable.commandLine)"
+    coordinatorOptions.resumeCommand = CurrentExecutable.commandInCurrentDirectory
     coordinatorOptions.machineShare = workers.share
     coordinatorOptions.keyDirectory = options.keys.directory
     try studyRun.configure(&coordinatorOptions)
@@ -169,19 +169,8 @@ struct SweepSession {
         launchers: launcher.map { [$0] } ?? [])
     }
 
-    guard launcher != nil, endpoint == nil else { return try makeCoordinator(at: endpoint) }
-    // Reuses the last port if possible, so that running workers can reconnect. 0 selects any free port.
-    var port = 0
-    if case .listening(let last)? = try? EndpointFile(directory: directory).read(),
-      case .tcp(_, let lastPort) = last.transport
-    {
-      port = lastPort
-    }
-    do {
-      return try makeCoordinator(at: Endpoint(.tcp(host: "0.0.0.0", port: port)))
-    } catch let error as ZeroMQError where error.kind == .portInUse {
-      return try makeCoordinator(at: Endpoint(.tcp(host: "0.0.0.0", port: 0)))
-    }
+    guard launcher != nil else { return try makeCoordinator(at: endpoint) }
+    return try Coordinator.listening(at: endpoint, for: directory, makeCoordinator)
   }
 
   /// If only a subset of the study is run, logs its size and how long the full study would take.
@@ -235,7 +224,10 @@ struct SweepSession {
     for dataset in results.dueExternalTests {
       // The study is complete without these tests, which can be repeated.
       do {
-        try results.test(on: dataset, datasets: studyRun.datasets) { Logger.console.warning("\($0)") }
+        try test(results, on: dataset)
+      } catch is HostTest.Stopped {
+        Logger.console.warning("\(dataset.path): the test was stopped; to resume it, run the same command")
+        break
       } catch {
         Logger.console.warning("\(error)")
       }
@@ -255,6 +247,21 @@ struct SweepSession {
     return (report, conclusion)
   }
 
+  /// Tests the models where they were trained.
+  private func test(_ results: StudyDirectory, on dataset: ExternalDataset) throws {
+    guard let hostFile else {
+      try results.test(on: dataset, datasets: studyRun.datasets, warn: { Logger.console.warning("\($0)") })
+      return
+    }
+    // It may have been edited during the study.
+    let current = (try? HostFile(path: hostFile.path)) ?? hostFile
+    // A port that the user has chosen is still in use, and a firewall may block all others. Workers reach a loopback
+    // address through ssh.
+    let loopback = endpoint.map { _ in Endpoint(.tcp(host: "127.0.0.1", port: 0)) }
+    try HostTest(hostFile: current, endpoint: loopback, keys: options.keys.directory)
+      .run(of: results, on: dataset, datasets: studyRun.datasets)
+  }
+
   /// Logs which trials have no result, and how to get one.
   private func explain(_ ending: StudyEnding, _ trials: [StoredTrial]) {
     guard let line = ending.lossLine else { return }
@@ -263,6 +270,36 @@ struct SweepSession {
       Logger.console.info("\(trial.id) failed: \(trial.failureReason?.firstLine ?? "unknown reason")")
     }
     if ending.state == .failed { Logger.console.info("to retry failed trials, run: \(CurrentExecutable.commandLine)") }
+  }
+}
+
+extension Coordinator {
+  /// Creates a coordinator for launched workers.
+  /// - Parameter endpoint: `nil` for the port of the directory's last coordinator if it is free, so that running
+  ///   workers can reconnect, and otherwise for any port.
+  static func listening(
+    at endpoint: Endpoint?, for directory: URL, _ make: (Endpoint) throws -> Coordinator
+  ) throws -> Coordinator {
+    if let endpoint { return try make(endpoint) }
+    // 0 selects any free port.
+    var port = 0
+    if case .listening(let last)? = try? EndpointFile(directory: directory).read(),
+      case .tcp(_, let lastPort) = last.transport
+    {
+      port = lastPort
+    }
+    do {
+      return try make(Endpoint(.tcp(host: "0.0.0.0", port: port)))
+    } catch let error as ZeroMQError where error.kind == .portInUse {
+      return try make(Endpoint(.tcp(host: "0.0.0.0", port: 0)))
+    }
+  }
+}
+
+extension CurrentExecutable {
+  /// The command line, for a shell in any directory.
+  static var commandInCurrentDirectory: String {
+    "cd \(FileManager.default.currentDirectoryPath.shellWord) && \(commandLine)"
   }
 }
 

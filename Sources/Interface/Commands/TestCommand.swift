@@ -1,4 +1,5 @@
 import ArgumentParser
+import Cluster
 import Datasets
 import Documents
 import Files
@@ -19,7 +20,10 @@ struct TestCommand: ParsableCommand {
       camera or year show how good models are. They need the same classes: a folder per class, or a table.
       The report's verdict is then based on these images, except for those that the models have learned from. For a \
       model's file, which may be an ONNX network of another program, the metrics are printed.
+      With --hosts, workers on these hosts divide the images among them, as in 'heatsweep launch'. Ctrl-C stops the \
+      test, and the same command resumes it.
       Examples: heatsweep test photos new-photos
+                heatsweep test results new-photos --hosts hosts.yaml
                 heatsweep test network.onnx new-photos
       """)
 
@@ -31,6 +35,15 @@ struct TestCommand: ParsableCommand {
   @Argument(help: .value("folder", "Folder of new images, or a table."), completion: .directory) var folder: String
   @OptionGroup var patterns: PatternOptions
   @OptionGroup var file: ModelFileOptions
+  @Option(help: .value("file", "Host file (YAML), to test the models of a study on these hosts.")) var hosts: String?
+  @OptionGroup var bind: BindOption
+  @OptionGroup var keys: KeysOption
+
+  func validate() throws {
+    guard hosts != nil || (bind.bind == nil && keys.keys == nil) else {
+      throw ValidationError("--bind and --keys require --hosts")
+    }
+  }
 
   private var dataset: ExternalDataset {
     ExternalDataset(path: folder, filePattern: patterns.files, labelPattern: patterns.labels)
@@ -42,20 +55,38 @@ struct TestCommand: ParsableCommand {
       at: study,
       defaultClasses: DatasetSurvey(folder: folder, filePattern: patterns.files, labelPattern: patterns.labels).classes)
     if let pipeline {
+      guard hosts == nil else {
+        throw HeatsweepError("\(study): --hosts is for the models of a study; name its directory")
+      }
       try printMetrics(of: pipeline)
       return
     }
     let results = try StudyDirectory(ofStudy: study)
-    try results.test(on: dataset, datasets: .standard()) { Logger.console.warning("\($0)") }
+    try test(results)
     let (report, file, _) = try results.writeReport()
     print(report.summary(directory: results.url.relativePath).joined(separator: "\n"))
     print("\nreport: \(file.path)")
   }
 
-  private func printMetrics(of pipeline: Pipeline) throws {
-    let external = try ExternalImages(dataset, preprocessing: pipeline.preprocessing, progress: { _ in }) {
-      Logger.console.warning("\($0)")
+  private func test(_ results: StudyDirectory) throws {
+    guard let hosts else {
+      try results.test(on: dataset, datasets: .standard(), warn: { Logger.console.warning("\($0)") })
+      return
     }
+    // Like a study, the test outlives its terminal.
+    signal(SIGHUP, SIG_IGN)
+    do {
+      try HostTest(hostFile: HostFile(path: hosts), endpoint: bind.endpoint(), keys: keys.directory)
+        .run(of: results, on: dataset, datasets: .standard())
+    } catch is HostTest.Stopped {
+      Logger.console.info("stopped; progress is saved. To resume, run: \(CurrentExecutable.commandLine)")
+      throw ExitCode(StudyState.stopped)
+    }
+  }
+
+  private func printMetrics(of pipeline: Pipeline) throws {
+    let external = try ExternalImages(
+      dataset, preprocessing: pipeline.preprocessing, progress: { _ in }, warn: { Logger.console.warning("\($0)") })
     for line in pipeline.warnings + external.omissions.map({ "\(folder): \($0)" }) {
       Logger.console.warning("\(line)")
     }

@@ -1,6 +1,7 @@
 import Files
 import Foundation
 import Images
+import Parallelism
 import Studies
 
 /// Results of a study as files: a CSV table, a JSON summary, a report and its figures. Unfinished studies can be
@@ -86,26 +87,36 @@ package struct StudyReport: Sendable {
       try DurableFile.write(Data(text.utf8), to: directory.appending(path: name).path)
     }
 
-    try write(
-      ResultsTable(analysis.records, external: testSets.external.filter { !$0.imageCounts.isEmpty }).csv,
-      to: "results.csv")
-    let images = ImageTable(analysis.records, testSets: testSets)
-    if !images.isEmpty {
-      try DurableFile.write(to: directory.appending(path: "images.csv").path) { append in
-        try images.forEachPart { try append(Data($0.utf8)) }
+    // At the same time, since each takes seconds for thousands of models.
+    let parts = concurrentMap(format == .json ? 1 : 2, threads: 2) { part in
+      Result<Document?, any Error> {
+        guard part == 0 else { return try self.document(pictures: .all) }
+        try writeTables(to: directory)
+        return nil
       }
     }
-    let summary = directory.appending(path: "summary.json")
-    try DurableFile.write(summaryJSON(), to: summary.path)
-    guard format != .json else { return summary }
+    guard let document = try parts.compactMap({ try $0.get() }).first else {
+      return directory.appending(path: "summary.json")
+    }
     try directory.appending(path: "figures").makeDirectory()
-    let document = try document(pictures: .all)
     for figure in document.figures {
       try write(figure.svgFile, to: "figures/\(figure.name).svg")
       try write(figure.data.csv, to: "figures/\(figure.name).csv")
     }
     try write(try page(document), to: "report.html")
     return directory.appending(path: "report.html")
+  }
+
+  private func writeTables(to directory: URL) throws {
+    let results = ResultsTable(analysis.records, external: testSets.external.filter { !$0.imageCounts.isEmpty })
+    try DurableFile.write(Data(results.csv.utf8), to: directory.appending(path: "results.csv").path)
+    let images = ImageTable(analysis.records, testSets: testSets)
+    if !images.isEmpty {
+      try DurableFile.write(to: directory.appending(path: "images.csv").path) { append in
+        try images.forEachPart { try append(Data($0.utf8)) }
+      }
+    }
+    try DurableFile.write(summaryJSON(), to: directory.appending(path: "summary.json").path)
   }
 
   package func summaryJSON() throws -> Data {

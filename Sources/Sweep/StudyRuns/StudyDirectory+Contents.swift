@@ -29,6 +29,7 @@ extension StudyDirectory {
       The study file, and the state and result of each trial. Only programs on the coordinator's machine may open it.
       """),
     FieldDefinition("data", "Images, pretrained weights and shared features for workers on other machines."),
+    FieldDefinition(ExternalRun.folderName, "The progress of each external test on other hosts, until it is finished."),
     FieldDefinition("study.lock", "Locked while a coordinator uses the directory."),
     FieldDefinition("endpoint", "The address of the coordinator, for workers that share the directory."),
     FieldDefinition("launch.json", "Identifies the workers of `heatsweep launch`, so that they are found again."),

@@ -172,9 +172,7 @@ package struct StudyRun: Sendable {
           throw HeatsweepError("\(error)")
         }
       }
-      guard let file = weights[name], let bytes = try? WeightsFile.contents(of: file.path), sha256(bytes) == file.digest
-      else { return nil }
-      return (bytes: bytes, path: nil)
+      return weights[name]?.dataForWorkers
     }
   }
 
@@ -279,6 +277,14 @@ package struct StudyRun: Sendable {
       if let machine = record.result?.machine { matching.usedGPU[record.trial.number] = machine.gpu != nil }
     }
     return matching
+  }
+}
+
+extension WeightsFile {
+  /// See `CoordinatorOptions.loadData`; `nil` if the file is missing or has changed.
+  var dataForWorkers: (bytes: Data, path: String?)? {
+    guard let bytes = try? WeightsFile.contents(of: path), sha256(bytes) == digest else { return nil }
+    return (bytes: bytes, path: nil)
   }
 }
 

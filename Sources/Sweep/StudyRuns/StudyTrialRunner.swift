@@ -7,7 +7,7 @@ import Networks
 import Studies
 import Training
 
-/// Decodes and trains trials, which are opaque data to the cluster.
+/// Decodes and trains trials, which are opaque data to the cluster. Those of an external test classify images instead.
 package struct StudyTrialRunner: TrialRunner {
   private let imageCache: ImageCache
   private let weightsCache = WeightsCache()
@@ -15,6 +15,7 @@ package struct StudyTrialRunner: TrialRunner {
   private let device: TrainingDevice
   private let build: String
   private let warnings: MachineWarnings
+  private let chunkRunner = ChunkRunner()
 
   /// - Parameter build: see `CurrentExecutable.buildID`.
   package init(
@@ -30,6 +31,9 @@ package struct StudyTrialRunner: TrialRunner {
 
   package func run(_ session: TrialSession) throws -> TrialOutcome {
     warnings.send(to: session)
+    if let task = try? JSONDecoder().decode(ChunkTask.self, from: session.payload) {
+      return try chunkRunner.run(task, in: session)
+    }
     var trial = try Trial(payload: session.payload)
     var hyperparameters: TrialHyperparameters?
     if trial.arm.learningRate.isChosenBySearch {

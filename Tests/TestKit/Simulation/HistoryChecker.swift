@@ -82,7 +82,8 @@ package struct HistoryChecker {
   package func violations(in history: History) -> [HistoryViolation] {
     [
       check(history, EveryTrialEndsOnce(trials, timing)), check(history, NoResultIsLost()),
-      check(history, LeasesAreExclusive(timing)), check(history, LeasesExpire(timing)), check(history, NoFileIsLost()),
+      check(history, LeasesAreExclusive(timing)), check(history, LeasesExpire(timing)),
+      check(history, NoFileIsLost(trials)),
       check(history, WeightsMatchResult(trials)), check(history, FailuresHaveCauses(timing, hosts: hosts)),
       check(history, VerificationIsRight()), check(history, InvariantsHold()),
       check(history, CancellationsHaveCauses(timeLimits)), check(history, SharedFilesAreComputedOnce(timing)),

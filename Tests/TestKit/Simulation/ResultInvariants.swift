@@ -101,6 +101,11 @@ struct NoFileIsLost: HistoryInvariant {
 
   private(set) var violations: [String] = []
   private var trials: [Int: Trial] = [:]
+  private let planned: [SimulatedTrial]
+
+  init(_ trials: [SimulatedTrial]) {
+    planned = trials
+  }
 
   mutating func observe(_ event: HistoryEvent, at time: Duration) {
     switch event {
@@ -130,7 +135,7 @@ struct NoFileIsLost: HistoryInvariant {
         )
       }
     case .accepted(let attempt, _):
-      if trials[attempt.trialNumber]?.hasWeights != true {
+      if trials[attempt.trialNumber]?.hasWeights != true, !planned[attempt.trialNumber].isTestChunk {
         violations.append("\(attempt.text) was accepted without its weights")
       }
       trials[attempt.trialNumber]?.hasResult = true
@@ -181,7 +186,8 @@ struct WeightsMatchResult: HistoryInvariant {
     switch event {
     case .fileWritten(let trial, TrialFile.weights, let digest): weights[trial] = digest
     case .fileRemoved(let trial, TrialFile.weights): weights[trial] = nil
-    case .accepted(let attempt, let digest): results[attempt.trialNumber] = digest
+    case .accepted(let attempt, let digest) where !trials[attempt.trialNumber].isTestChunk:
+      results[attempt.trialNumber] = digest
     default: break
     }
   }

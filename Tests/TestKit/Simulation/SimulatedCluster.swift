@@ -13,6 +13,7 @@ package struct SimulatedCluster {
     indirect case opensUpload(Upload, PeerIdentity, offset: Int, generation: Int)
     indirect case finishesUpload(Upload, PeerIdentity, generation: Int)
     indirect case exitNoticed(PeerIdentity, crash: String?)
+    indirect case absenceNoticed(name: String, generation: Int)
     case cancels(trial: Int)
     case forges
     case deceives
@@ -137,7 +138,7 @@ package struct SimulatedCluster {
   private mutating func handle(_ event: SimulatedEvent) throws {
     switch event {
     case .coordinatorStarts: try startCoordinator()
-    case .coordinatorTick, .toCoordinator, .opensUpload, .finishesUpload, .exitNoticed, .cancels:
+    case .coordinatorTick, .toCoordinator, .opensUpload, .finishesUpload, .exitNoticed, .absenceNoticed, .cancels:
       guard coordinator != nil else { return }
       if now < coordinatorPausedUntil {
         schedule.add(event, at: coordinatorPausedUntil)

@@ -20,6 +20,7 @@ extension SimulatedCluster {
     configuration.verification = verifiedTrials.isEmpty ? nil : verification
     configuration.timeLimits = timeLimits
     configuration.order = order
+    configuration.formerOwners = store.owners.filter { store.trials[$0.key].state == .leased }
     let isVerified: @Sendable (String) -> Bool = { _ in true }
     configuration.fileSharing = FileSharing(
       isUsed: { [trials] in trials[$0].sharedFileCount > 0 }, maxBytes: .max,
@@ -71,6 +72,8 @@ extension SimulatedCluster {
     case .finishesUpload(let upload, let identity, let generation):
       if generation == store.generation { try finishUpload(upload, identity) }
     case .exitNoticed(let identity, let crash): try step(.workerExited(identity, crash: crash))
+    case .absenceNoticed(let name, let generation):
+      if generation == store.generation { try step(.formerWorkerEnded(name: name)) }
     case .cancels(let trial):
       record(.cancellationRequested(trial: trial))
       try step(.cancel(trial: trial))

@@ -20,6 +20,9 @@ struct SimulatedStore: Sendable {
   /// The contents of shared files, by digest.
   var sharedData: [String: Data] = [:]
 
+  /// By trial number, the worker of the latest lease.
+  private(set) var owners: [Int: String] = [:]
+
   var generation = 0
   var fullUntil: Duration = .zero
 
@@ -34,7 +37,8 @@ struct SimulatedStore: Sendable {
 
   mutating func apply(_ change: DurableChange) {
     switch change {
-    case .leased(let attempt, _):
+    case .leased(let attempt, let worker):
+      owners[attempt.trialNumber] = worker
       trials[attempt.trialNumber].attempts = max(trials[attempt.trialNumber].attempts, attempt.number)
       if trials[attempt.trialNumber].state != .done { trials[attempt.trialNumber].state = .leased }
       if !trials[attempt.trialNumber].openAttempts.contains(attempt.number) {

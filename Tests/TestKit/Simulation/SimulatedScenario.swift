@@ -48,6 +48,11 @@ package struct SimulatedScenario: Sendable, CustomStringConvertible {
       if hasCancellations, random.happens(0.4) { cancellations[number] = Double(random.integer(in: 0...60)) }
       if random.happens(0.8) { trials[number].sharedFileCount = sharedFileCount }
     }
+    guard random.happens(0.1) else { return }
+    for number in trials.indices {
+      trials[number].isTestChunk = true
+      trials[number].sharedFileCount = 0
+    }
   }
 
   package init(
@@ -156,6 +161,9 @@ package struct SimulatedTrial: Sendable {
   /// The number of files that it needs before training. They are the same for all trials.
   package var sharedFileCount: Int
 
+  /// Whether it is a part of an external test, which has neither checkpoints nor weights.
+  package var isTestChunk = false
+
   package init(seconds: Double, behavior: Behavior, fileSize: Int = 0, sharedFileCount: Int = 0) {
     self.sharedFileCount = sharedFileCount
     self.seconds = seconds
@@ -181,7 +189,7 @@ package struct SimulatedTrial: Sendable {
   }
 
   /// Training steps, with a checkpoint after each of them except the last.
-  var steps: Int { max(1, Int((seconds / 2).rounded(.up))) }
+  var steps: Int { isTestChunk ? 1 : max(1, Int((seconds / 2).rounded(.up))) }
 
   var stepLength: Duration { .seconds(seconds / Double(steps)) }
 

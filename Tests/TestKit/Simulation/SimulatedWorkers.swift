@@ -132,6 +132,10 @@ extension SimulatedCluster {
     workers[slot].machine = WorkerStateMachine(
       profile: profile, timing: timing, seed: random.next(), now: workers[slot].clock(now))
     record(.workerStarted(process))
+    // Some workers have an agent, which tells the coordinator that their previous process is gone.
+    if slot.isMultiple(of: 2), process.incarnation > 1 {
+      schedule.add(.absenceNoticed(name: profile.name, generation: store.generation), at: now)
+    }
     schedule.add(.workerTick(process), at: now)
   }
 
@@ -348,7 +352,7 @@ extension SimulatedCluster {
     let weights = TrialFile.weights(of: report.digest, size: trials[attempt.trialNumber].fileSize)
     let artifact = TrialFile.artifact(TrialFile.weights, digest: TrialFile.digest(weights), size: weights.count)
     report.attempt = attempt
-    report.artifacts = [artifact]
+    report.artifacts = trials[attempt.trialNumber].isTestChunk ? [] : [artifact]
     workers[slot].pendingResults[directory] = report
     workers[slot].files[directory, default: [:]][artifact.name] = weights
     record(.resultStored(attempt, digest: report.digest, process))
@@ -357,9 +361,11 @@ extension SimulatedCluster {
       report.payloadFile = TrialFile("result", report.payload)
       report.payload = Data()
     }
-    let offer = FileOffer(attempt: attempt, file: artifact, kind: .artifact, isInSharedDirectory: false)
+    let offers = report.artifacts.map {
+      FileOffer(attempt: attempt, file: $0, kind: .artifact, isInSharedDirectory: false)
+    }
     let time = workers[slot].clock(now)
-    try perform(workers[slot].machine?.didFinish(report, artifacts: [offer], at: time) ?? [], slot)
+    try perform(workers[slot].machine?.didFinish(report, artifacts: offers, at: time) ?? [], slot)
   }
 
   private mutating func fail(_ attempt: TrialAttempt, _ cause: FailureReport.Cause, _ slot: Int) throws {

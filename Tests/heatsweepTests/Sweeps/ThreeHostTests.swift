@@ -68,6 +68,50 @@ extension EndToEndTests {
       #expect(results.last?.contains("cancelled") == true)
     }
 
+    @Test func `external test gives the results of one machine although a host dies`() throws {
+      let scans = GeneratedScans(hasViews: true, contrast: 12)
+      try scans.write(0..<30, to: sandbox.root.appending(path: "scans"))
+      try scans.write(100..<300, to: sandbox.root.appending(path: "new"))
+      try sandbox.runStudy(
+        data: "table: scans/images.csv, split: {folds: 3}", arms: "{name: a}, {name: b, mitigation: recommended}",
+        settings: "weights: start.safetensors\ntrainable_layers: head\nepochs: 1\ntrials_per_arm: 3")
+      try FileManager.default.copyItem(at: sandbox.output, to: sandbox.root.appending(path: "alone"))
+      try sandbox.succeed("test", "alone", "new/images.csv")
+
+      let run = try sandbox.start(
+        ["test", "output", "new/images.csv", "--hosts", "hosts.yaml"], environment: lab.environment)
+      // Each worker is paused within a chunk, so that none can finish the test before the others have begun.
+      var paused: [String: pid_t] = [:]
+      try eventually("all hosts have a chunk: \(run.errors)") {
+        let logs = chunkLogs().joined()
+        for name in Self.workers where paused[name] == nil && logs.contains("started on \(name)") {
+          let ours = Set(ProcessList.all(whose: "environ", contains: "HEATSWEEP_CACHE=\(sandbox.root.path)/"))
+          let process = try #require(
+            ProcessList.all(whose: "cmdline", contains: "\0\(name)\0").first(where: ours.contains))
+          kill(process, SIGSTOP)
+          paused[name] = process
+        }
+        return paused.count == Self.workers.count
+      }
+      try lab.cut(lab.machines[1], .both)
+      for (name, process) in paused {
+        kill(process, name == "lab2-1" ? SIGKILL : SIGCONT)
+      }
+      #expect(try run.waitForExit() == 0, "\(run.errors)")
+      let counts = run.errors.matches(of: /lab\d: finished (\d+) trial/).compactMap { Int($0.1) }
+      #expect(counts.count == 3 && counts[0] > 0 && counts[2] > 0 && counts.reduce(0, +) == 40, "\(run.errors)")
+      for name in ["external.json", "results.csv", "images.csv"] {
+        let isEqual = sandbox.text("output/\(name)") == sandbox.text("alone/\(name)")
+        #expect(isEqual && sandbox.exists(name), "\(name)")
+      }
+      #expect(!sandbox.exists("tests"))
+    }
+
+    private func chunkLogs() -> [String] {
+      let paths = (try? FileManager.default.subpathsOfDirectory(atPath: sandbox.file("tests").path)) ?? []
+      return paths.filter { $0.contains("/logs/trials/") }.map { sandbox.text("output/tests/\($0)") }
+    }
+
     private static let imageCount = 1280
 
     /// The numbers of images whose features a worker has computed, per part.

@@ -11,7 +11,7 @@ package struct ResultSummary: Codable, Sendable, Equatable {
     let tolerance: Double
   }
 
-  /// With the same one, results are equal bit by bit, unless a GPU was used. `nil` if the worker has named no known one.
+  /// With the same one, results are equal bit by bit, unless a GPU was used. `nil` if it is no known one.
   private let instructionSet: String?
 
   private let gpu: String?

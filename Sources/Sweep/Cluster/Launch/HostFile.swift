@@ -8,7 +8,7 @@ package struct HostFile: Sendable {
   /// Of the last valid version.
   package private(set) var hosts: [LaunchHost]
 
-  private let path: String
+  package let path: String
 
   /// The version that was parsed last, valid or not.
   private var parsedVersion: FileVersion?

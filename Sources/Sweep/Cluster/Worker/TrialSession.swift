@@ -127,7 +127,11 @@ package final class TrialSession: Sendable {
   /// The coordinator's data with this name, such as images or pretrained weights; `nil` if the worker shares the
   /// coordinator's directory, and therefore reads the same files.
   package func remoteData(_ name: String) throws -> RemoteData? {
-    guard !usesSharedDirectory else { return nil }
+    usesSharedDirectory ? nil : try data(named: name)
+  }
+
+  /// The coordinator's data with this name, also for a worker that shares its directory.
+  package func data(named name: String) throws -> RemoteData {
     stateMachineCalls.post { $0.request(.dataQuery(DataQuery(name: name)), at: $1) }
     guard case .dataInfo(let info) = try nextResponse(), let digest = info.digest, let size = info.size else {
       throw WorkerFault("the coordinator has no data named '\(name)'; install the same build of heatsweep on both")

@@ -1,4 +1,5 @@
 import Autodiff
+import Files
 import Foundation
 import Mitigations
 import Networks
@@ -17,10 +18,13 @@ extension Trial {
   }
 
   /// Reads the model of a finished trial.
+  /// - Parameter remoteData: see `WeightsCache.weights(for:remoteData:)`.
   /// - Throws: `WeightsError` if the file is damaged, or if the pretrained weights are missing.
-  package func model(contentsOf url: URL) throws -> TrainedModel {
+  package func model(
+    contentsOf url: URL, remoteData: (_ name: String) throws -> RemoteData? = { _ in nil }
+  ) throws -> TrainedModel {
     let file = try Safetensors(contentsOf: url)
-    let pretrained = omitsFrozenLayers ? try WeightsCache.shared.weights(for: self) : nil
+    let pretrained = omitsFrozenLayers ? try WeightsCache.shared.weights(for: self, remoteData: remoteData) : nil
     let model = try TensorTable.model(TrainedModel.self, in: file, name: url.path, pretrained: pretrained)
     let hasSameLayers = model.branches.elementsEqual(branches) { branch, trial in
       branch.network.network.parameterDeclarations.elementsEqual(trial.network.parameterDeclarations) {

@@ -43,20 +43,27 @@ extension StudyDirectory {
 
   /// Tests all models that are included in comparisons on other images. The results replace earlier ones on the same
   /// images.
-  /// - Parameter datasets: provides the study's own images, which are no evidence if the test set has them too.
-  package func test(on dataset: ExternalDataset, datasets: DatasetStore, warn: (String) -> Void) throws {
+  /// - Parameters:
+  ///   - datasets: provides the study's own images, which are no evidence if the test set has them too.
+  ///   - classifier: `nil` to run the models in this process.
+  package func test(
+    on dataset: ExternalDataset, datasets: DatasetStore, warn: (String) -> Void,
+    classifier: ExternalWork.Classifier? = nil
+  ) throws {
     defer { datasets.report(nil) }
-    var test = ExternalTest(name: "")
-    test.dataset = dataset.withAbsolutePath
-    for experiment in study.experiments {
+    let works = try study.experiments.compactMap { experiment -> ExternalWork? in
       let included = records.filter { $0.isIncluded && $0.trial.experiment.name == experiment.name }
-      guard !included.isEmpty else { continue }
+      guard !included.isEmpty else { return nil }
       let models = try included.map(model(of:))
       let images = try ExternalImages(dataset.withAbsolutePath, for: experiment, datasets: datasets, warn: warn)
-      try test.add(images, classifiedBy: models, of: included, in: experiment, report: datasets.report)
+      return ExternalWork(experiment, external: images, models: models, records: included)
     }
-    guard test.predictions?.isEmpty == false else {
-      throw HeatsweepError("\(url.path): no trained model is included in the comparisons")
+    guard !works.isEmpty else { throw HeatsweepError("\(url.path): no trained model is included in the comparisons") }
+    var test = ExternalTest(name: "")
+    test.dataset = dataset.withAbsolutePath
+    let predictions = try classifier?(works) ?? works.map { try $0.predictions(report: datasets.report) }
+    for (work, chunks) in zip(works, predictions) {
+      try test.add(chunks, of: work)
     }
     for omission in test.omissions ?? [] {
       warn("\(dataset.path): \(omission)")
@@ -95,33 +102,30 @@ extension StudyDirectory {
 }
 
 extension ExternalTest {
-  /// Runs the models of an experiment, and adds their results.
-  /// - Parameter records: one per model.
-  fileprivate mutating func add(
-    _ external: ExternalImages, classifiedBy models: [TrainedModel], of records: [TrialRecord],
-    in experiment: Experiment, report: (String) -> Void
-  ) throws {
-    let images = external.images
-    var regions = models.map { _ in [RegionMap]() }
-    let all = try Training.Predictions.all(of: models, for: BatchedImages(images)) { batch, range, _ in
-      report("Classifying images: \(range.lowerBound) of \(images.count)")
-      for (index, model) in models.enumerated() {
-        regions[index] += try model.regions(in: batch) ?? []
-      }
-    }
-    var stored = external.withoutPredictions
+  /// Adds the results of an experiment's models.
+  /// - Parameter chunks: by chunk and model.
+  fileprivate mutating func add(_ chunks: [[ChunkPredictions]], of work: ExternalWork) throws {
+    let images = work.external.images
+    var stored = work.external.withoutPredictions
     var shownArms: Set<String> = []
-    for (index, trial) in records.map(\.trial).enumerated() {
-      stored.probabilities[trial.id] = all[index].probabilities
-      stored.patientProbabilities?[trial.id] = all[index].patientProbabilities
-      guard !regions[index].isEmpty else { continue }
-      regionOverlaps?[trial.id] = RegionOverlap(regions[index], of: images)
+    // All models show the same few images.
+    var shownImages: ImageBatch?
+    for (index, trial) in work.records.map(\.trial).enumerated() {
+      let predictions = ChunkPredictions(joining: chunks.map { $0[index] }, of: work.chunks)
+      stored.probabilities[trial.id] = predictions.probabilities
+      stored.patientProbabilities?[trial.id] = predictions.patientProbabilities
+      guard let overlap = predictions.regionOverlap else { continue }
+      regionOverlaps?[trial.id] = overlap
       guard shownArms.insert(trial.arm.name).inserted else { continue }
-      let examples = TrialExamples(regionsIn: images) { chosen in chosen.map { regions[index][$0] } }
+      let examples = try TrialExamples(regionsIn: images) { chosen in
+        let batch = shownImages ?? ImageBatch(images, chosen)
+        shownImages = batch
+        return try work.models[index].regions(in: batch)
+      }
       regionExamples?[trial.id] = try examples.encoded(format: images.format)
     }
-    add(stored, of: experiment, records: records)
-    let sentences = external.omissions + [models.viewWarning(for: images)].compactMap(\.self)
+    add(stored, of: work.experiment, records: work.records)
+    let sentences = work.external.omissions + [work.models.viewWarning(for: images)].compactMap(\.self)
     omissions = ((omissions ?? []) + sentences).uniqued()
   }
 }

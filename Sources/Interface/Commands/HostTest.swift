@@ -1,0 +1,58 @@
+import Cluster
+import Coordination
+import Datasets
+import Files
+import Foundation
+import Logging
+import Processes
+import StudyRuns
+import ZeroMQ
+
+/// Tests the models of a study on an external test set, with the workers of a host file.
+struct HostTest {
+  let hostFile: HostFile
+
+  /// `nil` for any free port.
+  let endpoint: Endpoint?
+
+  let keys: KeyDirectory
+
+  /// - Throws: `Stopped` after Ctrl-C or `heatsweep stop`.
+  func run(of results: StudyDirectory, on dataset: ExternalDataset, datasets: DatasetStore) throws {
+    var finished: ExternalRun?
+    let classifier: ExternalWork.Classifier = { works in
+      datasets.report(nil)
+      let run = try ExternalRun(works, of: results)
+      try classify(run)
+      finished = run
+      return try run.predictions()
+    }
+    try results.test(on: dataset, datasets: datasets, warn: { Logger.console.warning("\($0)") }, classifier: classifier)
+    finished?.removeDirectory()
+  }
+
+  /// The test was stopped, and its finished chunks are stored.
+  struct Stopped: Error {}
+
+  private func classify(_ run: ExternalRun) throws {
+    var options = CoordinatorOptions(localWorkers: 0, workerCommand: [], build: try CurrentExecutable.buildID())
+    options.keyDirectory = keys
+    options.resumeCommand = CurrentExecutable.commandInCurrentDirectory
+    run.configure(&options)
+    let launcher = try SSHLauncher(hostFile: hostFile, device: .cpu, directory: run.directory, keys: keys)
+    let observers: [any StudyObserver] = [
+      PlainDisplay(write: StudyLogs(of: run.directory).appendToStudy), TrialLogWriter(directory: run.directory),
+      makeDisplay(),
+    ]
+    let coordinator = try Coordinator.listening(at: endpoint, for: run.directory) { endpoint in
+      options.endpoint = endpoint
+      return try Coordinator(
+        sweep: run.sweep, directory: run.directory, options: options, observers: observers, launchers: [launcher])
+    }
+    StudyRegistry().add(run.directory)
+    guard try coordinator.run() != nil else { throw Stopped() }
+    for line in launcher.summary {
+      Logger.console.info("\(line)")
+    }
+  }
+}

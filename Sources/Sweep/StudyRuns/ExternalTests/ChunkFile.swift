@@ -1,0 +1,46 @@
+import Files
+import Foundation
+import Images
+
+/// The images of a chunk as workers get them, without their classes and without the names of files and patients: their
+/// pixels and masks, a line break, and a line of JSON.
+enum ChunkFile {
+  private struct Description: Codable {
+    let format: ImageFormat
+    let metadata: SplitMetadata
+  }
+
+  private static let separator = UInt8(ascii: "\n")
+
+  static func encode(_ images: ImageDataset) throws -> Data {
+    let indices = 0..<images.count
+    let format = images.format
+    let bytesPerValue = format.bits / 8
+    var file = Data()
+    images.intensities.withUnsafeBytes { bytes in
+      for range in indices.map(images.valueRange(of:)) {
+        file.append(contentsOf: bytes[range.lowerBound * bytesPerValue..<range.upperBound * bytesPerValue])
+      }
+    }
+    let masksStart = file.count
+    for index in indices {
+      file.append(contentsOf: images.mask(of: index))
+    }
+    let noNames = indices.map { _ in "" }
+    let metadata = SplitMetadata(
+      intensityPositions: indices.map { $0 * format.valuesPerImage * bytesPerValue },
+      maskPositions: indices.map { masksStart + $0 * format.pixelsPerImage }, classIndices: indices.map { _ in 0 },
+      hasMask: images.hasMask, names: noNames, groupIndices: images.groupIndices, patientIndices: images.patientIndices,
+      patientNames: images.patientNames.isEmpty ? nil : noNames,
+      viewNames: images.viewNames.isEmpty ? nil : images.viewNames)
+    return file + [separator] + (try JSONEncoder.stable.encode(Description(format: format, metadata: metadata)))
+  }
+
+  static func decode(_ file: Data) throws -> ImageDataset {
+    guard let end = file.lastIndex(of: separator),
+      let description = try? JSONDecoder().decode(Description.self, from: file[end...]),
+      description.metadata.isValid(description.format, pixelsEnd: end)
+    else { throw HeatsweepError("the images of the external test are damaged") }
+    return ImageDataset(format: description.format, file: file, metadata: description.metadata)
+  }
+}

@@ -1,0 +1,91 @@
+import Images
+import Studies
+import Training
+
+/// What a model makes of a chunk of an external test set.
+package struct ChunkPredictions: Codable, Sendable {
+  let probabilities: ClassProbabilities?
+  let patientProbabilities: ClassProbabilities?
+
+  /// One per image; empty unless the model predicts regions.
+  let regionOverlaps: [RegionOverlap]
+
+  /// Runs models on the images of some patients, with each frozen layer once per image.
+  /// - Parameter progress: receives the number of finished images. Its errors stop the work.
+  /// - Returns: the predictions of each model.
+  static func all(
+    of models: [TrainedModel], for images: ImageDataset, progress: (Int) throws -> Void
+  ) throws -> [ChunkPredictions] {
+    var overlaps = models.map { _ in [RegionOverlap]() }
+    let all = try Predictions.all(of: models, for: BatchedImages(images)) { batch, range, _ in
+      for (index, model) in models.enumerated() {
+        overlaps[index] += zip(try model.regions(in: batch) ?? [], range).map { region, image in
+          RegionOverlap([region], of: images.subset([image]))
+        }
+      }
+      try progress(range.upperBound)
+    }
+    return zip(all, overlaps).map {
+      ChunkPredictions(
+        probabilities: $0.probabilities, patientProbabilities: $0.patientProbabilities, regionOverlaps: $1)
+    }
+  }
+
+  /// The largest size in a result, in bytes per image.
+  static func maxSize(classCount: Int) -> Int {
+    12 * classCount + 60
+  }
+
+  /// Whether a model can have predicted this for some images. One that has diverged predicts NaN.
+  func isPossible(for images: ImageDataset) -> Bool {
+    func fits(_ all: ClassProbabilities?) -> Bool {
+      guard let all, all.imageCount == images.count, all.classCount == images.format.classes.count else { return false }
+      return (0..<all.imageCount).allSatisfy { all[$0].allSatisfy { $0.isNaN || (0...1.0001).contains($0) } }
+    }
+
+    let fractions: [Double] = regionOverlaps.flatMap { [$0.dice ?? 0, $0.missingFraction] }
+    return fits(probabilities) && (images.hasPatients ? fits(patientProbabilities) : patientProbabilities == nil)
+      && [0, images.count].contains(regionOverlaps.count) && fractions.allSatisfy { (0...1).contains($0) }
+  }
+
+  /// The mean over the images of the largest difference between two probabilities of a class.
+  func distance(to other: ChunkPredictions) -> Float {
+    let pairs = [(probabilities, other.probabilities), (patientProbabilities, other.patientProbabilities)]
+    return pairs.map { first, second -> Float in
+      guard let first, let second else { return 0 }
+      let differences = (0..<first.imageCount).map { image in
+        zip(first[image], second[image]).map { $0.isNaN == $1.isNaN ? Float.maximum(abs($0 - $1), 0) : 1 }.max() ?? 0
+      }
+      return differences.reduce(0, +) / Float(max(1, differences.count))
+    }.max() ?? 0
+  }
+}
+
+extension ChunkPredictions {
+  /// Joins the predictions of a model for all chunks, in the order of the images.
+  /// - Parameter chunks: the indices of the images of each of `parts`.
+  init(joining parts: [ChunkPredictions], of chunks: [[Int]]) {
+    let places = chunks.enumerated()
+      .flatMap { part, images in images.enumerated().map { (image: $1, part: part, row: $0) } }
+      .sorted { $0.image < $1.image }
+
+    func joined(_ all: [ClassProbabilities?]) -> ClassProbabilities? {
+      guard let classCount = all.first??.classCount else { return nil }
+      return ClassProbabilities(places.flatMap { all[$0.part]?[$0.row] ?? [] }, classCount: classCount)
+    }
+
+    probabilities = joined(parts.map(\.probabilities))
+    patientProbabilities = joined(parts.map(\.patientProbabilities))
+    let hasRegions = parts.allSatisfy { !$0.regionOverlaps.isEmpty }
+    regionOverlaps = hasRegions ? places.map { parts[$0.part].regionOverlaps[$0.row] } : []
+  }
+
+  /// Over all images; `nil` unless the model predicts regions.
+  var regionOverlap: RegionOverlap? {
+    guard !regionOverlaps.isEmpty else { return nil }
+    let coefficients = regionOverlaps.compactMap(\.dice)
+    return RegionOverlap(
+      dice: coefficients.isEmpty ? nil : coefficients.reduce(0, +) / Double(coefficients.count),
+      missingFraction: regionOverlaps.map(\.missingFraction).reduce(0, +) / Double(regionOverlaps.count))
+  }
+}

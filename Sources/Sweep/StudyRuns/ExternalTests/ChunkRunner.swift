@@ -1,0 +1,73 @@
+import Cluster
+import Files
+import Foundation
+import Kernels
+import Processes
+import Studies
+import Synchronization
+import Training
+
+/// The payload of a trial of an `ExternalRun`: these models on this chunk. Both are digests, by which a worker requests
+/// the data.
+struct ChunkTask: Codable {
+  struct Model: Codable {
+    let trial: Trial
+
+    /// Of its file.
+    let digest: String
+  }
+
+  /// Of a `ChunkFile`.
+  let chunk: String
+
+  /// Of a list of `Model` as JSON.
+  let models: String
+}
+
+/// Classifies chunks of an external test in a worker, on the CPU as `heatsweep test` does.
+final class ChunkRunner: Sendable {
+  /// The models of the latest chunk, which the next one usually needs too.
+  private let latest = Mutex<(digest: String, models: [TrainedModel])?>(nil)
+
+  func run(_ task: ChunkTask, in session: TrialSession) throws -> TrialOutcome {
+    let models = try models(of: task, in: session)
+    let images = try ChunkFile.decode(try session.data(named: task.chunk).contents())
+    let predictions = try ChunkPredictions.all(of: models, for: images) { count in
+      if session.isCancelled { throw CancellationError() }
+      session.report(fraction: Double(count) / Double(images.count), description: "image \(count)/\(images.count)")
+    }
+    session.log("classified \(images.count) images with \(models.count) models")
+    let payload = try JSONEncoder.stable.encode(predictions)
+    return TrialOutcome(payload: payload, reproducible: payload, isDiverged: false)
+  }
+
+  private func models(of task: ChunkTask, in session: TrialSession) throws -> [TrainedModel] {
+    if let known = latest.withLock(\.self), known.digest == task.models { return known.models }
+    latest.withLock { $0 = nil }
+    let list = try JSONDecoder().decode([ChunkTask.Model].self, from: try session.data(named: task.models).contents())
+    let models = try list.enumerated().map { index, model in
+      session.report(fraction: 0, description: "loading model \(index + 1)/\(list.count)")
+      do {
+        if let set = model.trial.instructionSet { try InstructionSet.pin(set) }
+      } catch {
+        // Another machine may have the required CPU.
+        throw WorkerFault("\(error)")
+      }
+      return try model.trial.model(contentsOf: file(model.digest, in: session), remoteData: session.remoteData)
+    }
+    latest.withLock { $0 = (task.models, models) }
+    return models
+  }
+
+  /// Returns the file of a model, which one worker of a host downloads for all. It is removed with the files of the
+  /// trials.
+  private func file(_ digest: String, in session: TrialSession) throws -> URL {
+    guard digest.allSatisfy(\.isHexDigit) else { throw HeatsweepError("invalid digest of a model") }
+    let file = session.directory.deletingLastPathComponent().appending(path: ".\(digest)")
+    try FileLock.withLock(file.path + ".lock") {
+      guard !FileManager.default.fileExists(atPath: file.path) else { return }
+      try DurableFile.write(try session.data(named: digest).contents(), to: file.path)
+    }
+    return file
+  }
+}

@@ -1,0 +1,103 @@
+import Cluster
+import Coordination
+import Files
+import Foundation
+import Studies
+
+/// An external test as the cluster runs it: a sweep with a trial per chunk, in a directory of its own within that of
+/// the study. The same models and images have the same directory, so that an interrupted test is resumed.
+package struct ExternalRun: Sendable {
+  static let folderName = "tests"
+
+  /// The largest `ChunkPredictions.distance(to:)` that rounding explains. The models are the same, so that only a crop
+  /// that moves by a pixel can change a prediction visibly.
+  private static let maxDistance: Float = 0.05
+
+  package let sweep: Sweep
+  package let directory: URL
+  private let works: [ExternalWork]
+  private let verifiedFraction: Double
+
+  /// By trial number.
+  private let places: [(work: Int, chunk: Int)]
+
+  /// What workers can request, by name.
+  private let data: [String: @Sendable () throws -> (bytes: Data, path: String?)?]
+
+  package init(_ works: [ExternalWork], of results: StudyDirectory) throws {
+    var data: [String: @Sendable () throws -> (bytes: Data, path: String?)?] = [:]
+    var trials: [PlannedTrial] = []
+    for work in works {
+      let models = try work.records.map { record in
+        let file = results.weightsFile(of: record.trial).absoluteURL
+        let read: @Sendable () throws -> Data = { try Data(contentsOf: file, options: .alwaysMapped) }
+        let digest = blake2b(try read())
+        data[digest] = { (try read(), file.path) }
+        if let weights = record.trial.weights { data[weights.name] = { weights.dataForWorkers } }
+        return ChunkTask.Model(trial: record.trial, digest: digest)
+      }
+      let list = try JSONEncoder.stable.encode(models)
+      let listDigest = blake2b(list)
+      data[listDigest] = { (list, nil) }
+      for index in work.chunks.indices {
+        let encode: @Sendable () throws -> Data = { try ChunkFile.encode(work.images(ofChunk: index)) }
+        let task = ChunkTask(chunk: blake2b(try encode()), models: listDigest)
+        data[task.chunk] = { (try encode(), nil) }
+        trials.append(
+          PlannedTrial(id: "\(work.experiment.name)-chunk-\(index)", payload: try JSONEncoder.stable.encode(task)))
+      }
+    }
+    self.works = works
+    self.data = data
+    places = works.indices.flatMap { work in works[work].chunks.indices.map { (work, $0) } }
+    verifiedFraction = results.study.verifiedFraction
+    sweep = try Sweep(name: "\(results.study.name)-test", studyText: "", trials: trials)
+    directory = results.url.appending(path: "\(Self.folderName)/\(sweep.fingerprint.prefix(16))")
+  }
+
+  package func configure(_ options: inout CoordinatorOptions) {
+    options.loadData = { try data[$0]?() }
+    // A chunk has neither checkpoints nor weights. The limit of artifacts does not apply to its result.
+    options.maxFileSize = { _, _ in 0 }
+    options.rejectionReason = { trial, report, _ in
+      let (work, chunk) = places[trial.number]
+      let images = works[work].images(ofChunk: chunk)
+      let all = Self.predictions(in: report.payload) ?? []
+      let isValid = all.count == works[work].records.count && all.allSatisfy { $0.isPossible(for: images) }
+      return isValid ? nil : "expected the probabilities of each model for \(images.count) images"
+    }
+    let count = Int((verifiedFraction * Double(places.count)).rounded(.up))
+    guard count > 0 else { return }
+    options.verification = ResultVerification(
+      trialNumbers: Set(places.indices.shuffled().prefix(count)), summary: { report, _ in report.payload },
+      difference: { first, second in
+        let pairs = zip(Self.predictions(in: first) ?? [], Self.predictions(in: second) ?? [])
+        let distance = pairs.map { $0.distance(to: $1) }.max() ?? 1
+        return distance <= Self.maxDistance ? nil : "the probabilities of a model differ by \(distance) on average"
+      })
+  }
+
+  /// Returns the results of the finished sweep by experiment, chunk and model.
+  package func predictions() throws -> [[[ChunkPredictions]]] {
+    var all = works.map { _ in [[ChunkPredictions]]() }
+    for (trial, place) in zip(try StoredStudy(directory: directory).trials, places) {
+      guard let predictions = trial.result.flatMap(Self.predictions(in:)) else {
+        throw HeatsweepError(
+          "\(directory.path): \(trial.id) has no result: \(trial.failureReason?.firstLine ?? trial.state.rawValue)")
+      }
+      all[place.work].append(predictions)
+    }
+    return all
+  }
+
+  /// Called when the results are stored with the study.
+  package func removeDirectory() {
+    try? FileManager.default.removeItem(at: directory)
+    // Fails while it has other tests.
+    rmdir(directory.deletingLastPathComponent().path)
+  }
+
+  private static func predictions(in payload: Data) -> [ChunkPredictions]? {
+    try? JSONDecoder().decode([ChunkPredictions].self, from: payload)
+  }
+}

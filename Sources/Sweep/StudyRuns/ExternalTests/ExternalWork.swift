@@ -1,0 +1,68 @@
+import Coordination
+import Foundation
+import Images
+import Mitigations
+import Studies
+import Training
+
+/// The test of an experiment's models on an external test set, divided into chunks of whole patients.
+///
+/// The chunks do not depend on the machines that classify them, and so neither do the results.
+package struct ExternalWork: Sendable {
+  /// Classifies all chunks. Returns the predictions by experiment, chunk and model.
+  package typealias Classifier = ([ExternalWork]) throws -> [[[ChunkPredictions]]]
+
+  /// Takes about a minute with a large frozen network, which is all that is lost with a worker.
+  private static let maxChunkSize = 200
+
+  /// Small test sets are divided into this many chunks, so that they occupy many workers, too.
+  private static let minChunkCount = 40
+
+  let experiment: Experiment
+  let external: ExternalImages
+
+  let models: [TrainedModel]
+
+  /// One per model.
+  let records: [TrialRecord]
+
+  /// The indices of the images of each chunk.
+  let chunks: [[Int]]
+
+  init(_ experiment: Experiment, external: ExternalImages, models: [TrainedModel], records: [TrialRecord]) {
+    self.models = models
+    self.experiment = experiment
+    self.external = external
+    self.records = records
+    let images = external.images
+    // A chunk may exceed its size by a patient, and its result has to fit into a message.
+    let bytesPerImage = records.count * ChunkPredictions.maxSize(classCount: images.format.classes.count)
+    let batchCount = max(1, images.count / Self.minChunkCount / ImageBatch.size)
+    let size = min(batchCount * ImageBatch.size, Self.maxChunkSize, MessageLimits.payloadSize / 4 / bytesPerImage)
+    var chunks: [[Int]] = []
+    for patient in images.imagesByPatient {
+      if let last = chunks.indices.last, chunks[last].count < size {
+        chunks[last] += patient
+      } else {
+        chunks.append(patient)
+      }
+    }
+    self.chunks = chunks
+  }
+
+  func images(ofChunk index: Int) -> ImageDataset {
+    external.images.subset(chunks[index])
+  }
+
+  /// Classifies the chunks in this process.
+  /// - Returns: the predictions by chunk and model.
+  func predictions(report: (String) -> Void) throws -> [[ChunkPredictions]] {
+    var finishedCount = 0
+    return try chunks.indices.map { index in
+      defer { finishedCount += chunks[index].count }
+      return try ChunkPredictions.all(of: models, for: images(ofChunk: index)) {
+        report("Classifying images: \(finishedCount + $0) of \(external.images.count)")
+      }
+    }
+  }
+}
