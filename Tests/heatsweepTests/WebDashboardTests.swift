@@ -18,7 +18,7 @@ extension EndToEndTests {
       try eventually("the URL is printed; the program wrote: \(run.errors)") {
         try #require(run.isRunning, "\(run.errors)")
         line = run.errorLines.first { $0.hasPrefix("dashboard: ") }
-        return line != nil && run.errors.contains("trials")
+        return line != nil && run.errors.contains(" trial")
       }
       let match = try #require(line?.wholeMatch(of: /dashboard: http:\/\/[^\/]*:(\d+)\/(.*)/))
       return (try #require(Int(match.1)), String(match.2))
@@ -42,6 +42,15 @@ extension EndToEndTests {
         return isLast(state)
       }
       return states
+    }
+
+    @Test func `dashboard shows that a study is incomplete`() throws {
+      let sandbox = try StudySandbox(study: SmallStudy.text(arms: [SmallStudy.endlessArm], trials: 1))
+      let run = try sandbox.start(SmallStudy.run + ["--web", "127.0.0.1:0"])
+      let client = try subscribe(try address(run).port)
+      try sandbox.succeed(["cancel", "output", "size-endless-00"])
+      let last = try states(client) { $0.runState != .running }.last
+      #expect(last?.runState == .incomplete && last?.status?.trials.cancelled == 1)
     }
 
     @Test func `dashboard follows a study across a restart of the coordinator`() throws {

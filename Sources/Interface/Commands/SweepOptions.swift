@@ -9,6 +9,7 @@ import Processes
 import PyTorch
 import Studies
 import Training
+import ZeroMQ
 
 /// Options of all commands that run a study.
 struct SweepOptions: ParsableArguments {
@@ -110,6 +111,20 @@ struct WorkersOption: ParsableArguments {
   }
 }
 
+/// `--bind` of commands that launch workers on hosts.
+struct BindOption: ParsableArguments {
+  @Option(help: .value("endpoint", "Address to listen on: tcp://HOST:PORT (default: all interfaces, any free port)."))
+  var bind: String?
+
+  func endpoint() throws -> Endpoint? {
+    let endpoint = try bind.map { try Endpoint($0) }
+    if let endpoint, !endpoint.usesNetwork {
+      throw ValidationError("--bind: expected tcp://HOST:PORT, found \(endpoint)")
+    }
+    return endpoint
+  }
+}
+
 /// Throws a `ValidationError` unless the value of an option is in its range.
 func requireOption(_ option: String, _ value: Int, in range: ClosedRange<Int>) throws {
   guard !range.contains(value) else { return }
@@ -155,7 +170,7 @@ struct CacheOptions: ParsableArguments {
   /// - Parameter warn: called at most once, with one line, if features cannot be stored.
   func makeFeatureCache(warn: @escaping @Sendable (String) -> Void) -> FeatureCache {
     FeatureCache(
-      directory: cacheLimit > 0 ? directory?.appending(path: "features") : nil, maxBytes: maxFeatureBytes,
+      directory: cacheLimit > 0 ? directory?.ownCacheFolder("features") : nil, maxBytes: maxFeatureBytes,
       warn: warn)
   }
 
@@ -174,6 +189,17 @@ struct CacheOptions: ParsableArguments {
   }
 }
 
+extension URL {
+  /// A folder in this cache directory. If the directory or the folder belongs to somebody else, the user has one of
+  /// their own beside it: images are private, and nobody should train on features that others can change.
+  fileprivate func ownCacheFolder(_ name: String) -> URL {
+    let folder = appending(path: name)
+    var status = stat()
+    let exists = stat(folder.path, &status) == 0 || stat(path, &status) == 0
+    return exists && status.st_uid != geteuid() ? appending(path: "\(name)-\(geteuid())") : folder
+  }
+}
+
 extension DatasetStore {
   /// Shows progress on standard error. Keeps images in memory if there is no cache directory.
   static func standard(cache: URL? = CacheOptions.defaultDirectory, warn: (@Sendable (String) -> Void)? = nil)
@@ -181,7 +207,7 @@ extension DatasetStore {
   {
     let progress = ProgressLine()
     return DatasetStore(
-      cache: cache.map { DatasetCache(url: $0.appending(path: "datasets"), build: programBuild) },
+      cache: cache.map { DatasetCache(url: $0.ownCacheFolder("datasets"), build: programBuild) },
       report: { progress.update($0) }, warn: warn ?? { progress.print("warning: \($0)") })
   }
 

@@ -2,6 +2,7 @@ import ArgumentParser
 import Cluster
 import Coordination
 import Dashboard
+import Datasets
 import Documents
 import Files
 import Foundation
@@ -29,7 +30,8 @@ struct SweepSession {
   /// `nil` if the study is a step of another command.
   var unattended: UnattendedOptions?
 
-  /// Whether results of other images or settings are moved to another directory instead of causing an error.
+  /// Whether results of other images or settings are moved to another directory instead of causing an error. Folders of
+  /// photographs grow.
   var movesOldResults = false
 
   private var study: Study { studyRun.study }
@@ -41,12 +43,13 @@ struct SweepSession {
   private var isDetached: Bool { unattended?.detach == true }
 
   /// Runs the study and writes the report.
-  /// - Throws: `ExitCode` 1 if some trials failed, and 130 if the study was stopped.
+  /// - Throws: the `ExitCode` of the study's state, unless it is complete.
   func run() throws {
     let (ending, trials) = try runToReport()
     // The directory is no longer locked, so that the user's command can run the study again.
     announce(ending)
-    try requireSuccess(of: trials)
+    explain(ending, trials)
+    guard ending.state == .complete else { throw ExitCode(ending.state) }
   }
 
   private func runToReport() throws -> (ending: StudyEnding, trials: [StoredTrial]) {
@@ -70,15 +73,15 @@ struct SweepSession {
     if isFirstRun { logDeviceAndWarnings(localWorkers, datasets) }
     if !isFirstRun, let line = studyRun.noticeOfOtherBuilds(than: build) { Logger.console.notice("\(line)") }
     StudyRegistry().add(directory)
-    if isDetached { try leaveTerminal() }
     let start = ContinuousClock.now
     let trials: [StoredTrial]
     let report: StudyReport
     do {
       trials = try waitForTrials(coordinator, launcher, dashboard)
-      report = try writeReport(dashboard)
+      report = try writeReport(coordinator, dashboard)
     } catch let error where !(error is ExitCode) {
-      announce(StudyEnding(error))
+      dashboard?.finish(.failed)
+      announce(StudyEnding(state: .failed, trials: coordinator.status.trials, verdict: "\(error)"))
       throw error
     }
     logSubset(workers: localWorkers.count, seconds: (ContinuousClock.now - start) / .seconds(1))
@@ -86,7 +89,8 @@ struct SweepSession {
       let command = "heatsweep merge \(directory.relativePath.shellWord) OTHER... --output DIRECTORY"
       Logger.console.info("this shard is finished; to combine it with the others, run: \(command)")
     }
-    let ending = StudyEnding(report, hasFailedTrials: trials.contains { $0.state == .failed })
+    let ending = StudyEnding(
+      state: coordinator.status.state, trials: coordinator.status.trials, verdict: report.finding)
     return (ending, trials)
   }
 
@@ -143,6 +147,7 @@ struct SweepSession {
   ) throws -> Coordinator {
     var coordinatorOptions = CoordinatorOptions(
       localWorkers: workers.count, workerCommand: workers.command, build: build)
+    coordinatorOptions.resumeCommand = CurrentExecutable.commandInCurrentDirectory
     coordinatorOptions.machineShare = workers.share
     coordinatorOptions.keyDirectory = options.keys.directory
     try studyRun.configure(&coordinatorOptions)
@@ -152,7 +157,7 @@ struct SweepSession {
     var observers: [any StudyObserver] = [
       PlainDisplay(write: logs.appendToStudy), TrialLogWriter(directory: directory),
     ]
-    if !isDetached { observers.append(makeDisplay()) }
+    observers.append(isDetached ? DetachingDisplay(launcher: launcher, leaveTerminal: leaveTerminal) : makeDisplay())
     if printsConclusion { observers.append(InterimReportWriter(studyRun)) }
     if let dashboard { observers.append(dashboard) }
     if options.writesTensorBoard { observers.append(TensorBoardObserver(directory: directory)) }
@@ -164,19 +169,8 @@ struct SweepSession {
         launchers: launcher.map { [$0] } ?? [])
     }
 
-    guard launcher != nil, endpoint == nil else { return try makeCoordinator(at: endpoint) }
-    // Reuses the last port if possible, so that running workers can reconnect. 0 selects any free port.
-    var port = 0
-    if case .listening(let last)? = try? EndpointFile(directory: directory).read(),
-      case .tcp(_, let lastPort) = last.transport
-    {
-      port = lastPort
-    }
-    do {
-      return try makeCoordinator(at: Endpoint(.tcp(host: "0.0.0.0", port: port)))
-    } catch let error as ZeroMQError where error.kind == .portInUse {
-      return try makeCoordinator(at: Endpoint(.tcp(host: "0.0.0.0", port: 0)))
-    }
+    guard launcher != nil else { return try makeCoordinator(at: endpoint) }
+    return try Coordinator.listening(at: endpoint, for: directory, makeCoordinator)
   }
 
   /// If only a subset of the study is run, logs its size and how long the full study would take.
@@ -209,27 +203,20 @@ struct SweepSession {
   private func waitForTrials(
     _ coordinator: Coordinator, _ launcher: SSHLauncher?, _ dashboard: DashboardObserver?
   ) throws -> [StoredTrial] {
-    let trials: [StoredTrial]?
-    do {
-      trials = try coordinator.run()
-    } catch {
-      dashboard?.finish(.failed)
-      throw error
-    }
+    let trials = try coordinator.run()
     for line in launcher?.summary ?? [] {
       Logger.console.info("\(line)")
     }
     if let trials { return trials }
-    dashboard?.finish(.interrupted)
+    dashboard?.finish(.stopped)
     Logger.console.info("stopped; progress is saved. To resume, run: \(CurrentExecutable.commandLine)")
-    throw ExitCode(130)
+    throw ExitCode(StudyState.stopped)
   }
 
-  private func writeReport(_ dashboard: DashboardObserver?) throws -> StudyReport {
-    let written = Result { try writeReport() }
-    dashboard?.finish(.complete, try? written.get().conclusion)
-    // Throws the error of `writeReport`, if any, now that the dashboard is complete.
-    return try written.get().report
+  private func writeReport(_ coordinator: Coordinator, _ dashboard: DashboardObserver?) throws -> StudyReport {
+    let (report, conclusion) = try coordinator.conclude(writeReport)
+    dashboard?.finish(coordinator.status.state, conclusion)
+    return report
   }
 
   private func writeReport() throws -> (report: StudyReport, conclusion: DashboardConclusion) {
@@ -237,7 +224,10 @@ struct SweepSession {
     for dataset in results.dueExternalTests {
       // The study is complete without these tests, which can be repeated.
       do {
-        try results.test(on: dataset, datasets: studyRun.datasets) { Logger.console.warning("\($0)") }
+        try test(results, on: dataset)
+      } catch is HostTest.Stopped {
+        Logger.console.warning("\(dataset.path): the test was stopped; to resume it, run the same command")
+        break
       } catch {
         Logger.console.warning("\(error)")
       }
@@ -257,14 +247,65 @@ struct SweepSession {
     return (report, conclusion)
   }
 
-  /// Logs the failed trials, and throws `ExitCode.failure` if there are any.
-  private func requireSuccess(of trials: [StoredTrial]) throws {
-    let failed = trials.filter { $0.state == .failed }
-    guard !failed.isEmpty else { return }
-    for trial in failed {
+  /// Tests the models where they were trained.
+  private func test(_ results: StudyDirectory, on dataset: ExternalDataset) throws {
+    guard let hostFile else {
+      try results.test(on: dataset, datasets: studyRun.datasets, warn: { Logger.console.warning("\($0)") })
+      return
+    }
+    // It may have been edited during the study.
+    let current = (try? HostFile(path: hostFile.path)) ?? hostFile
+    // A port that the user has chosen is still in use, and a firewall may block all others. Workers reach a loopback
+    // address through ssh.
+    let loopback = endpoint.map { _ in Endpoint(.tcp(host: "127.0.0.1", port: 0)) }
+    try HostTest(hostFile: current, endpoint: loopback, keys: options.keys.directory)
+      .run(of: results, on: dataset, datasets: studyRun.datasets)
+  }
+
+  /// Logs which trials have no result, and how to get one.
+  private func explain(_ ending: StudyEnding, _ trials: [StoredTrial]) {
+    guard let line = ending.lossLine else { return }
+    Logger.console.info("\(line)")
+    for trial in trials where trial.state == .failed {
       Logger.console.info("\(trial.id) failed: \(trial.failureReason?.firstLine ?? "unknown reason")")
     }
-    Logger.console.info("to retry failed trials, run: \(CurrentExecutable.commandLine)")
-    throw ExitCode.failure
+    if ending.state == .failed { Logger.console.info("to retry failed trials, run: \(CurrentExecutable.commandLine)") }
+  }
+}
+
+extension Coordinator {
+  /// Creates a coordinator for launched workers.
+  /// - Parameter endpoint: `nil` for the port of the directory's last coordinator if it is free, so that running
+  ///   workers can reconnect, and otherwise for any port.
+  static func listening(
+    at endpoint: Endpoint?, for directory: URL, _ make: (Endpoint) throws -> Coordinator
+  ) throws -> Coordinator {
+    if let endpoint { return try make(endpoint) }
+    // 0 selects any free port.
+    var port = 0
+    if case .listening(let last)? = try? EndpointFile(directory: directory).read(),
+      case .tcp(_, let lastPort) = last.transport
+    {
+      port = lastPort
+    }
+    do {
+      return try make(Endpoint(.tcp(host: "0.0.0.0", port: port)))
+    } catch let error as ZeroMQError where error.kind == .portInUse {
+      return try make(Endpoint(.tcp(host: "0.0.0.0", port: 0)))
+    }
+  }
+}
+
+extension CurrentExecutable {
+  /// The command line, for a shell in any directory.
+  static var commandInCurrentDirectory: String {
+    "cd \(FileManager.default.currentDirectoryPath.shellWord) && \(commandLine)"
+  }
+}
+
+extension ExitCode {
+  /// The exit code of a command whose study has ended in this state.
+  init(_ state: StudyState) {
+    self = state.exitCode.map { ExitCode($0) } ?? .failure
   }
 }

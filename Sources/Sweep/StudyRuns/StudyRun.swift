@@ -126,7 +126,7 @@ package struct StudyRun: Sendable {
     options.subset = study.subset?.description
     options.loadData = loadData
     options.answerQuery = { query, trialID in try search?.answer(to: query, for: trialID) }
-    options.maxFileSize = { trial, kind in maxFileSize(ofTrial: trial.id, kind) }
+    options.maxFileSize = { trial, kind in maxFileSize(of: trials[trial.number], kind) }
     options.rejectionReason = { _, report, files in rejectionReason(of: report, files: files, search) }
     options.verification = verification
     options.deviceMatching = deviceMatching
@@ -174,9 +174,7 @@ package struct StudyRun: Sendable {
           throw HeatsweepError("\(error)")
         }
       }
-      guard let file = weights[name], let bytes = try? WeightsFile.contents(of: file.path), sha256(bytes) == file.digest
-      else { return nil }
-      return (bytes: bytes, path: nil)
+      return weights[name]?.dataForWorkers
     }
   }
 
@@ -203,9 +201,8 @@ package struct StudyRun: Sendable {
   }
 
   /// The size in bytes of the largest file that a trial can produce.
-  private func maxFileSize(ofTrial id: String, _ kind: FileOffer.Kind) -> Int {
-    guard let trial = trials.first(where: { $0.id == id }) else { return 0 }
-    return switch kind {
+  private func maxFileSize(of trial: Trial, _ kind: FileOffer.Kind) -> Int {
+    switch kind {
     case .checkpoint: trial.maxCheckpointSize
     case .artifact: max(trial.maxWeightsFileSize, TrialExamples.maxFileSize(for: trial.experiment.source.format))
     // Limited by `FileSharing.maxBytes` instead.
@@ -241,6 +238,7 @@ package struct StudyRun: Sendable {
   private var verification: ResultVerification? {
     let numbers = study.selectVerifiedTrials()
     guard !numbers.isEmpty else { return nil }
+    let planned = study.comparisons.isEmpty ? [] : study.plannedComparisons
     return ResultVerification(
       trialNumbers: numbers,
       summary: { report, worker in
@@ -251,7 +249,9 @@ package struct StudyRun: Sendable {
           result: result, failure: nil, worker: nil, attempts: 1)
         let summary = ResultSummary(
           record, weightsDigest: report.artifacts.first?.digest,
-          instructionSet: trial.instructionSet?.name ?? worker.instructionSet, gpu: worker.gpu)
+          instructionSet: trial.instructionSet?.name ?? worker.instructionSet,
+          gpu: trial.usesGPU == false ? nil : worker.gpu,
+          plannedMetric: planned.first { $0.experiment == trial.experiment.name }?.metric)
         return try? JSONEncoder.stable.encode(summary)
       },
       difference: { first, second in
@@ -279,6 +279,14 @@ package struct StudyRun: Sendable {
       if let machine = record.result?.machine { matching.usedGPU[record.trial.number] = machine.gpu != nil }
     }
     return matching
+  }
+}
+
+extension WeightsFile {
+  /// See `CoordinatorOptions.loadData`; `nil` if the file is missing or has changed.
+  var dataForWorkers: (bytes: Data, path: String?)? {
+    guard let bytes = try? WeightsFile.contents(of: path), sha256(bytes) == digest else { return nil }
+    return (bytes: bytes, path: nil)
   }
 }
 

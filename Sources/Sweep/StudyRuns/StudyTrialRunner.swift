@@ -7,25 +7,33 @@ import Networks
 import Studies
 import Training
 
-/// Decodes and trains trials, which are opaque data to the cluster.
+/// Decodes and trains trials, which are opaque data to the cluster. Those of an external test classify images instead.
 package struct StudyTrialRunner: TrialRunner {
   private let imageCache: ImageCache
   private let weightsCache = WeightsCache()
   private let features: FeatureCache
   private let device: TrainingDevice
   private let build: String
+  private let warnings: MachineWarnings
+  private let chunkRunner = ChunkRunner()
 
   /// - Parameter build: see `CurrentExecutable.buildID`.
   package init(
-    datasets: DatasetStore = DatasetStore(), features: FeatureCache, device: TrainingDevice = .cpu, build: String
+    datasets: DatasetStore = DatasetStore(), features: FeatureCache, device: TrainingDevice = .cpu, build: String,
+    warnings: MachineWarnings = MachineWarnings()
   ) {
     imageCache = ImageCache(datasets: datasets)
     self.features = features
     self.device = device
     self.build = build
+    self.warnings = warnings
   }
 
   package func run(_ session: TrialSession) throws -> TrialOutcome {
+    warnings.send(to: session)
+    if let task = try? JSONDecoder().decode(ChunkTask.self, from: session.payload) {
+      return try chunkRunner.run(task, in: session)
+    }
     var trial = try Trial(payload: session.payload)
     var hyperparameters: TrialHyperparameters?
     if trial.arm.learningRate.isChosenBySearch {
