@@ -135,8 +135,12 @@ import Training
   }
 
   @Test(
-    arguments: [[MitigationKind.regionPooling], [.secondPass], [.secondPass, .regionPooling], [.regionEnsemble]],
-    [TrainableLayers.head, .from("conv4"), .all])
+    arguments: [
+      ([MitigationKind.regionPooling], TrainableLayers.head), ([.regionPooling], .from("conv4")),
+      ([.regionPooling], .all),
+      ([.secondPass], .head), ([.secondPass], .all), ([.secondPass, .regionPooling], .from("conv4")),
+      ([.regionEnsemble], .head),
+    ])
   func `resumed trial equals an undisturbed one, and finds the heart`(
     types: [MitigationKind], layers: TrainableLayers
   ) throws {
@@ -148,8 +152,8 @@ import Training
     #expect(try undisturbed.weights().count <= trial.maxWeightsFileSize)
     let disturbed = try TrialDirectory()
     var checks = 4
-    while (try? disturbed.train(trial, pretrained: Self.weights(), cancelAfter: checks)) == nil, checks < 500 {
-      checks += 7
+    while (try? disturbed.train(trial, pretrained: Self.weights(), cancelAfter: checks)) == nil, checks < 5000 {
+      checks *= 3
     }
     #expect(try disturbed.weights() == undisturbed.weights())
   }

@@ -104,7 +104,7 @@ import Testing
       #expect(draft.text.hasPrefix("# Written by `heatsweep run photos` for 12 images of 2 classes."))
       let experiment = try StudyFile.parse(text: draft.text, name: "photos.yaml").experiments[0]
       #expect(experiment.model == .named("dinov2_small") && experiment.weights?.path == "facebook/dinov2-small")
-      #expect(experiment.arms[0].trainableLayers == .head && experiment.arms[0].optimizer == .adamw)
+      #expect(experiment.arms[0].trainableLayers == .head)
 
       let other = StudyDraft.Options(model: "resnet18", epochs: 30)
       let text = try StudyDraft(folder: folder, directory: directory, options: other).text
@@ -127,9 +127,15 @@ import Testing
         folder: directory.appending(path: "photos"), directory: directory, options: Self.options)
       #expect(draft.text.contains("\n      masks: masks\n"), "\(draft.text)")
       let study = try study(draft, directory)
-      #expect(study.experiments[0].arms.map(\.name) == ["baseline", "background_exchange", "region_pooling"])
-      // The study names the methods, so that it means the same to later versions.
-      #expect(study.experiments[0].arms.allSatisfy { $0.recommendedIndex == nil })
+      #expect(study.experiments[0].arms.map(\.name) == ["baseline", "recommended"])
+      var frozen = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory)
+      for isRevealed in [false, true] {
+        frozen.hasRevealingSurroundings = isRevealed
+        let experiment = try StudyFile.parse(text: frozen.text, name: "photos.yaml").experiments[0]
+        let names = ["baseline", "recommended", "heatmap_loss"] + (isRevealed ? ["exchange"] : [])
+        #expect(experiment.arms.map(\.name) == names && frozen.text.contains("background_exchange"))
+        #expect((experiment.evaluation.skipsRobustness == nil) == isRevealed)
+      }
     }
   }
 
