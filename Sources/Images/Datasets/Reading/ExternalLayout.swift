@@ -42,21 +42,23 @@ struct ExternalLayout {
     }
     if let source = dataset.patterns { return try layout(.patterns(source)) }
     if let pattern = dataset.labelPattern { return try layout(.folder(path: path), labelPattern: pattern) }
-    if dataset.filePattern == nil {
+    if case .patterns(let source) = training.source, dataset.filePattern == nil {
       // The patterns of the training images have been checked by a person, unlike a proposal.
-      if case .patterns(let source) = training.source, let found = try? layout(.patterns(source.moved(to: path))) {
-        return found
-      }
-      if let source = DatasetSurvey.patterns(for: path), let found = try? layout(.patterns(source)) { return found }
+      if let found = (try? layout(.patterns(source.moved(to: path)))) ?? proposedLayout(of: path) { return found }
     }
     if let table = try DatasetTables.withCommonNames(in: path) { return try layout(guessed: table) }
     do {
       return try layout(.folder(path: path))
     } catch {
+      if dataset.filePattern == nil, let found = proposedLayout(of: path) { return found }
       if let table = try DatasetTables.namingImages(in: path) { return try layout(guessed: table) }
       guard let pattern = training.labelPattern else { throw error }
       return try layout(.folder(path: path), labelPattern: pattern)
     }
+  }
+
+  private func proposedLayout(of folder: String) -> (DatasetSettings, DatasetManifest)? {
+    DatasetSurvey.patterns(for: folder).flatMap { try? layout(.patterns($0)) }
   }
 
   /// Reads a table whose columns were guessed. Its views and its kind of labels are those of the training images.
