@@ -140,7 +140,7 @@ struct PredictCommand: ParsableCommand {
       }
       pipeline = adjusted
     }
-    guard mask.isEmpty || heatmaps != nil || pipeline.preprocessing.needsMasks else {
+    guard mask.isEmpty || usesMasks(pipeline) else {
       throw ValidationError("--mask applies to heatmaps; add --heatmaps FOLDER")
     }
     for warning in pipeline.warnings {
@@ -169,6 +169,10 @@ struct PredictCommand: ParsableCommand {
     return predictor
   }
 
+  private func usesMasks(_ pipeline: Pipeline) -> Bool {
+    heatmaps != nil || pipeline.preprocessing.needsMasks || pipeline.models.allSatisfy(\.hasAdditiveHead)
+  }
+
   /// Classifies all files that can be read, and throws `ExitCode.failure` at the end if some cannot.
   private func classifyFiles(with predictor: Predictor) throws {
     let preprocessing = predictor.pipeline.preprocessing
@@ -176,7 +180,7 @@ struct PredictCommand: ParsableCommand {
       paths: images, masks: mask, pattern: pattern, patients: patients.map(PatientRule.pattern), for: preprocessing)
     guard list.count > 0 else { throw HeatsweepError("\(images.joined(separator: ", ")): contains no images") }
     if let pattern = list.pattern { Logger.console.info("patients and views by the pattern \(pattern.text)") }
-    if heatmaps == nil, !preprocessing.needsMasks { list.removeMasks() }
+    if !usesMasks(predictor.pipeline) { list.removeMasks() }
     var rows: [PredictionTable.Row] = []
     var warnings: [String] = []
     var errors: [DatasetError] = []

@@ -18,7 +18,7 @@ extension EndToEndTests {
     /// The hosts share the copy of the program, but not their caches.
     init() throws {
       sandbox = try StudySandbox()
-      lab = try NetworkLab(machines: 3, in: sandbox.root.appending(path: "network"))
+      lab = try NetworkLab(machines: 3, in: sandbox)
       let root = sandbox.root.path
       let hosts = lab.machines.map { machine in
         """
@@ -36,28 +36,10 @@ extension EndToEndTests {
         hosts:
         \(hosts.joined(separator: "\n"))
         """, to: "hosts.yaml")
-      try Self.programCopy.get()
-    }
-
-    /// Puts the program into the directory of the hosts, without compressing it, which would take most of the time.
-    private static let programCopy = Result {
-      let (sandbox, environment) = try FakeHosts.sandbox(hosts: "  - {host: here, device: cpu}")
-      try sandbox.write(SmallStudy.text(arms: ["{name: a}"], trials: 1), to: "tiny.yaml")
-      let run = try sandbox.start(FakeHosts.arguments, environment: environment)
-      try #require(try run.waitForExit() == 0, "\(run.errors)")
+      try FakeHosts.programCopy.get()
     }
 
     private var studyLog: String { sandbox.text("output/logs/study.log") }
-
-    private func killProcesses(containing text: String) throws {
-      let processes = try FileManager.default.contentsOfDirectory(atPath: "/proc").compactMap { pid_t($0) }.filter {
-        (try? String(contentsOfFile: "/proc/\($0)/cmdline", encoding: .utf8))?.contains(text) == true
-      }
-      try #require(!processes.isEmpty)
-      for process in processes {
-        kill(process, SIGKILL)
-      }
-    }
 
     @Test func `detached study gives the undisturbed results after faults and a cancellation`() throws {
       let arms = ["{name: a, epochs: 20}", "{name: b, epochs: 20, optimizer: sgd}"]
@@ -80,10 +62,54 @@ extension EndToEndTests {
         try first.waitForExit()
       }
       try DetachedStudy(Self.launch, in: sandbox, environment: lab.environment).waitForExit()
-      #expect(studyLog.contains("6/6 trials finished, 1 cancelled"), "\(studyLog)")
+      #expect(studyLog.contains("5/6 trials finished, 1 cancelled"), "\(studyLog)")
       let results = try sandbox.reproducibleResults(in: "output")
       #expect(try results.dropLast() == sandbox.reproducibleResults(in: "undisturbed").dropLast())
       #expect(results.last?.contains("cancelled") == true)
+    }
+
+    @Test func `external test gives the results of one machine although a host dies`() throws {
+      let scans = GeneratedScans(hasViews: true, contrast: 12)
+      try scans.write(0..<30, to: sandbox.root.appending(path: "scans"))
+      try scans.write(100..<300, to: sandbox.root.appending(path: "new"))
+      try sandbox.runStudy(
+        data: "table: scans/images.csv, split: {folds: 3}", arms: "{name: a}, {name: b, mitigation: recommended}",
+        settings: "weights: start.safetensors\ntrainable_layers: head\nepochs: 1\ntrials_per_arm: 3")
+      try FileManager.default.copyItem(at: sandbox.output, to: sandbox.root.appending(path: "alone"))
+      try sandbox.succeed("test", "alone", "new/images.csv")
+
+      let run = try sandbox.start(
+        ["test", "output", "new/images.csv", "--hosts", "hosts.yaml"], environment: lab.environment)
+      // Each worker is paused within a chunk, so that none can finish the test before the others have begun.
+      var paused: [String: pid_t] = [:]
+      try eventually("all hosts have a chunk: \(run.errors)") {
+        let logs = chunkLogs().joined()
+        for name in Self.workers where paused[name] == nil && logs.contains("started on \(name)") {
+          let ours = Set(ProcessList.all(whose: "environ", contains: "HEATSWEEP_CACHE=\(sandbox.root.path)/"))
+          let process = try #require(
+            ProcessList.all(whose: "cmdline", contains: "\0\(name)\0").first(where: ours.contains))
+          kill(process, SIGSTOP)
+          paused[name] = process
+        }
+        return paused.count == Self.workers.count
+      }
+      try lab.cut(lab.machines[1], .both)
+      for (name, process) in paused {
+        kill(process, name == "lab2-1" ? SIGKILL : SIGCONT)
+      }
+      #expect(try run.waitForExit() == 0, "\(run.errors)")
+      let counts = run.errors.matches(of: /lab\d: finished (\d+) trial/).compactMap { Int($0.1) }
+      #expect(counts.count == 3 && counts[0] > 0 && counts[2] > 0 && counts.reduce(0, +) == 40, "\(run.errors)")
+      for name in ["external.json", "results.csv", "images.csv"] {
+        let isEqual = sandbox.text("output/\(name)") == sandbox.text("alone/\(name)")
+        #expect(isEqual && sandbox.exists(name), "\(name)")
+      }
+      #expect(!sandbox.exists("tests"))
+    }
+
+    private func chunkLogs() -> [String] {
+      let paths = (try? FileManager.default.subpathsOfDirectory(atPath: sandbox.file("tests").path)) ?? []
+      return paths.filter { $0.contains("/logs/trials/") }.map { sandbox.text("output/tests/\($0)") }
     }
 
     private static let imageCount = 1280
