@@ -289,7 +289,10 @@ private func colorMask(_ colors: [[UInt8]], noise: Bool = false) throws -> Data 
       }
       try Data(table.utf8).write(to: url.appending(path: "images.csv"))
       let masked = try settings("table: images.csv", in: url).prepare(seed: 1).byName
-      #expect(masked.keys.sorted() == (0..<6).map { "i\($0).dcm slice 2" })
+      // The other slices are there for the test, without a mask.
+      #expect(
+        masked.filter { $0.value.mask?.contains { $0 != 0 } == true }.keys.sorted()
+          == (0..<6).map { "i\($0).dcm slice 2" })
       #expect(masked["i3.dcm slice 2"]?.mask == regions.map { UInt8($0) })
       let all = try settings("table: images.csv\nslices: all", in: url).prepare(seed: 1).byName
       #expect(all.count == 18 && Set(all.values.map { "\($0.intensities)" }).count == 18)
@@ -328,7 +331,7 @@ private func colorMask(_ colors: [[UInt8]], noise: Bool = false) throws -> Data 
       let missing = message {
         _ = try Preprocessing(nil, format: format).images(files: [folder.appending(path: "none.png")], masks: [])
       }
-      #expect(missing?.hasSuffix("none.png: file not found") == true, "\(missing ?? "")")
+      #expect(missing?.hasSuffix("none.png: cannot be opened: No such file or directory") == true, "\(missing ?? "")")
     }
   }
 }

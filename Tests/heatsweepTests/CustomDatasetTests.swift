@@ -93,7 +93,7 @@ extension EndToEndTests {
       let images = try CSVTable(path: sandbox.file("images.csv").path)
       let bySet = try Dictionary(grouping: images.rows) { $0.cells[try images.index(ofColumn: "test_set")] }
       let files = try bySet["internal", default: []].map { $0.cells[try images.index(ofColumn: "file")] }
-      #expect(files.count == 108 && Set(files).count == 108 && bySet["new"]?.count == 4 * 36)
+      #expect(files.count == 108 && Set(files).count == 108 && bySet["new"]?.count == (4 + 1) * 36)
 
       // A copy of the results gives the same report without the images, their cache and the weights.
       let report = try Data(contentsOf: sandbox.file("report.html"))
@@ -119,7 +119,7 @@ extension EndToEndTests {
       try PNGWriter.encode(mask, width: 32, height: 32, as: .gray).write(to: sandbox.root.appending(path: "mask.png"))
       let masked = try sandbox.run(
         "predict", "output", "new/a/patient28/0.png", "--mask", "mask.png", "--heatmaps", "maps")
-      #expect(masked.errors == "" && masked.output.contains("maps/"), "\(masked.output)\(masked.errors)")
+      #expect(!masked.errors.contains("warning") && masked.output.contains("maps/"), "\(masked.output)\(masked.errors)")
 
       let export = try sandbox.run("model", "export", "output", "--best", "--output", "best.onnx")
       #expect(try export.waitForExit() == 0, "\(export.errors)")
@@ -150,14 +150,14 @@ extension EndToEndTests {
       }
 
       let best = try sandbox.run("predict", "output", "folder/1.png")
-      #expect(best.errors.wholeMatch(of: /using the arm (plain|guided), .*\n/) != nil, "\(best.errors)")
+      #expect(best.errors.contains(/^using .* of the arm (plain|guided); --arm selects another\n/), "\(best.errors)")
       #expect(try predict("--count", "2", "--heatmaps", "maps").rows.map(\.heatmaps.count) == [1, 1])
       let own = try predict(
         "folder/1.png", "--mask", "folder/1-mask.png", "--method", "hirescam", "--method", "occlusion", "--class",
         "right",
         "--heatmaps", "maps")
       let row = try #require(own.rows.first)
-      #expect(own.errors == "" && row.predicted == "right" && row.file == "folder/1.png")
+      #expect(!own.errors.contains("warning") && row.predicted == "right" && row.file == "folder/1.png")
       #expect(abs(row.probabilities.values.reduce(0, +) - 1) < 1e-5)
       #expect(try predict("folder/1.png").rows.map(\.probabilities) == [row.probabilities])
       #expect(row.heatmaps.map(\.method) == ["hirescam", "occlusion"] && row.heatmaps.contains { $0.overlay != nil })

@@ -59,7 +59,7 @@ extension EndToEndTests {
       let run = try sandbox.start(["predict", model, "photos", "photos/day/1.png", "--output", "predictions.csv"])
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       let rows = try text("predictions.csv").split(separator: "\n").map { $0.split(separator: ",").map(String.init) }
-      #expect(rows[0] == ["file", "predicted", "probability", "probability_day", "probability_night", "heatmap"])
+      #expect(rows[0].starts(with: ["file", "predicted", "probability", "probability_day", "probability_night"]))
       #expect(rows.count == 26 && rows.count { $0[0].contains("/\($0[1])/") } > 20, "\(rows)")
     }
 

@@ -214,7 +214,8 @@ struct PredictCommand: ParsableCommand {
 
   private func write(_ table: PredictionTable) throws {
     guard let output else {
-      print(table.text)
+      if !table.rows.isEmpty { print(table.text) }
+
       return
     }
     try DurableFile.write(output.lowercased().hasSuffix(".json") ? table.json() : Data(table.csv.utf8), to: output)

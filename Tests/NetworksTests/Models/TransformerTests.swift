@@ -13,7 +13,7 @@ import Testing
       .network(imageHeight: 70, imageWidth: 84, imageChannels: 3, classCount: 2)
   }
 
-  private static let images = TensorRecipe([3, 70, 84, 3], seed: 1).tensor
+  private static var images: Tensor { TensorRecipe([3, 70, 84, 3], seed: 1).tensor }
 
   private static func cells(_ network: Network, _ parameters: Parameters, _ images: Tensor) throws -> [Float] {
     network.output(of: try #require(network.index(ofLayer: "patches")), images, parameters).array

@@ -54,6 +54,6 @@ package struct SiteResults: Sendable {
     }
     let patientCount = Set(rounds.values.flatMap(\.patients)).count
     return ModelScores(byReplicate: metrics, foldCount: nil, patientCount: patientCount)
-      .mean(isFraction: quantity.range == 0...1)
+      .mean()
   }
 }
