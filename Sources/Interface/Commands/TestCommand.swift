@@ -45,15 +45,11 @@ struct TestCommand: ParsableCommand {
     }
   }
 
-  private var dataset: ExternalDataset {
-    ExternalDataset(path: folder, filePattern: patterns.files, labelPattern: patterns.labels)
-  }
+  private var dataset: ExternalDataset { patterns.dataset(at: folder) }
 
   func run() throws {
     Threads.setCount(AvailableCores.count)
-    let pipeline = try file.pipeline(
-      at: study,
-      defaultClasses: DatasetSurvey(folder: folder, filePattern: patterns.files, labelPattern: patterns.labels).classes)
+    let pipeline = try file.pipeline(at: study, defaultClasses: dataset.classes())
     if let pipeline {
       guard hosts == nil else {
         throw HeatsweepError("\(study): --hosts is for the models of a study; name its directory")

@@ -15,12 +15,13 @@ extension StudyReport {
       HeatmapFigures($0, images: pictures == .none ? [] : images, examples: examples)
     }
     let conclusions: [Section?] = [
-      verdictSection, list("caveats", "Caveats", style: .warning, caveats), nextStepSection, try findingSection(maps),
+      verdictSection, nextStepSection, list("caveats", "Caveats", style: .warning, caveats), try findingSection(maps),
       otherVerdictsSection, settingsSection, replicationSection,
     ]
     let limitations = furtherCaveats + texts(.warning, .note) + pictureNotes(pictures)
     let evidence: [Section?] = [
-      try regionSection(showsPictures: pictures != .none), predictionSection, shortcutSection, evidenceSection,
+      try regionSection(showsPictures: pictures != .none), siteSection, predictionSection, shortcutSection,
+      evidenceSection,
       list("limitations", "Limitations", style: .expandedInPrint, limitations),
       list("dataset-notes", "Dataset notes", style: .expandedInPrint, texts(.datasetNote)),
     ]

@@ -18,12 +18,6 @@ package struct StudyDraft: Sendable {
     /// A folder for the field `counterexamples`; `nil` for none.
     package var counterexamples: String?
 
-    /// The field `files`; `nil` for none.
-    package var filePattern: PathPattern?
-
-    /// The field `labels`; `nil` for none.
-    package var labelPattern: PathPattern?
-
     package init(model: String? = nil, epochs: Int? = nil, counterexamples: String? = nil) {
       self.model = model
       self.epochs = epochs
@@ -35,8 +29,6 @@ package struct StudyDraft: Sendable {
       if let model { text += " --model \(model)" }
       if let epochs { text += " --epochs \(epochs)" }
       if let counterexamples { text += " --counterexamples \(counterexamples.shellWord)" }
-      if let filePattern { text += " --files \(filePattern.text.shellWord)" }
-      if let labelPattern { text += " --labels \(labelPattern.text.shellWord)" }
       return text
     }
   }
@@ -56,6 +48,16 @@ package struct StudyDraft: Sendable {
   private let options: Options
   private let architecture: Architecture
 
+  /// Whether the surroundings of the masked regions reveal the class so well that a model will use them. This is known
+  /// only after the images have been read.
+  package var hasRevealingSurroundings = false
+
+  /// The fraction of the variance of a class that they must explain for that; see `mitigations.md` in the manual.
+  package static let minExplainedBySurroundings = 0.5
+
+  /// Whether `hasRevealingSurroundings` changes the study.
+  package var dependsOnSurroundings: Bool { survey.hasMasks && architecture.pretrainedWeights != nil }
+
   package var notes: [String] { survey.notes }
 
   /// - Parameters:
@@ -67,8 +69,7 @@ package struct StudyDraft: Sendable {
     guard let architecture = Self.architecture(named: options.model ?? "best") else {
       preconditionFailure("unknown model \(options.model ?? "")")
     }
-    survey = try DatasetSurvey(
-      folder: folder.standardizedFileURL.path, filePattern: options.filePattern, labelPattern: options.labelPattern)
+    survey = try DatasetSurvey(folder: folder.standardizedFileURL.path)
     self.name = name ?? Self.name(of: folder)
     self.folder = folder
     self.directory = directory
@@ -111,7 +112,8 @@ extension StudyDraft {
   private static let maxFoldedImages = 5_000
 
   package var text: String {
-    let images = "\(survey.imageCount) images of \(survey.classes.count) classes"
+    let classes = survey.classes.isEmpty ? "whose class is not clear" : "of \(survey.classes.count) classes"
+    let images = "\(survey.imageCount) images \(classes)"
     let heading = [
       "\(Self.origin(of: folder, directory, options)) for \(images).",
       "For the next study, change the name and other settings, and run the command again.",
@@ -138,12 +140,6 @@ extension StudyDraft {
 
   private var data: [YAMLEntry] {
     var fields = source
-    if let pattern = options.filePattern {
-      fields.append(.field("files", .text(pattern.text), comment: "only images whose paths match"))
-    }
-    if let pattern = options.labelPattern {
-      fields.append(.field("labels", .text(pattern.text), comment: "finds the class in the path of an image"))
-    }
     if let folder = options.counterexamples {
       fields.append(.field("counterexamples", path(folder), comment: "images in which the shortcut misleads"))
     }
@@ -157,6 +153,9 @@ extension StudyDraft {
       let reason = "cross-validation: each model is tested on other images"
       fields.append(.field("split", ["folds": .number(folds)], comment: reason))
     }
+    if survey.hasSites {
+      fields.append(.comment("To test each site by models that have not seen it, set instead: split: {folds: site}"))
+    }
     return fields + masks
   }
 
@@ -166,7 +165,17 @@ extension StudyDraft {
       arms.append(.item(["name": "retrained", "mitigation": "last_layer_retraining"]))
     }
     guard survey.hasMasks else { return arms + [.disabled(.item(["name": "mitigated", "mitigation": "recommended"]))] }
-    return arms + [.item(["name": "recommended", "mitigation": "recommended"])]
+    arms.append(.item(["name": "recommended", "mitigation": "recommended"]))
+    // For a network that is trained as a whole, `recommended` is background exchange.
+    guard architecture.pretrainedWeights != nil else { return arms }
+    arms.append(.item(["name": "heatmap_loss", "mitigation": "contrastive"]))
+    let exchange = YAMLEntry.item(["name": "exchange", "mitigation": "background_exchange"])
+    guard !hasRevealingSurroundings else {
+      return arms + [.comment("The surroundings of the masks reveal the class:"), exchange]
+    }
+    return arms + [
+      .comment("Left out, since it is slow, and pays only if the surroundings reveal the class:"), .disabled(exchange),
+    ]
   }
 
   /// The number of folds. Last layers are trained so fast that all images can be tested by models not trained on them.
@@ -185,8 +194,15 @@ extension StudyDraft {
       .field("model", .text(architecture.name)),
       .field("weights", .text(weights), comment: "pretrained"),
       .field("trainable_layers", "head", comment: "the last layer; `all` trains all, which takes much longer"),
-      .field("evaluation", ["methods": ["hirescam"]]),
+      evaluation,
     ]
+  }
+
+  private var evaluation: YAMLEntry {
+    guard survey.hasMasks, !hasRevealingSurroundings else { return .field("evaluation", ["methods": ["hirescam"]]) }
+    return .field(
+      "evaluation", ["methods": ["hirescam"], "robustness": .boolean(false)],
+      comment: "`true` also tests with changed surroundings")
   }
 
   private func path(_ path: String) -> YAMLValue {
@@ -232,6 +248,18 @@ extension StudyDraft {
       let guess = YAMLEntry.field("columns", .mapping(columns), comment: "a guess by their names")
       return [.field("table", path(table))] + (columns.isEmpty ? [] : [guess])
     case .folder(let folder): return [.field("folder", path(folder))]
+    case .patterns(let source):
+      let columns = source.sortedColumns.map { (name: $0.field, value: YAMLValue.text($0.column)) }
+      let fields: [YAMLEntry?] = [
+        .comment(
+          "A proposal. {label}, {patient}, {view}, {slice}, {split} and {site} have a meaning; others pair files."),
+        .field("root", path(source.root)),
+        .field("images", .text(source.images.text)),
+        source.masks.map { .field("masks", .text($0.text)) },
+        source.table.map { .field("table", path($0)) },
+        columns.isEmpty ? nil : .field("columns", .mapping(columns)),
+      ]
+      return fields.compactMap(\.self)
     // A survey has no other sources.
     default: return []
     }
