@@ -116,6 +116,16 @@ import Training
       changed == ["conv4", "conv5", "dense1", "dense2"].flatMap { ["\($0)/kernel", "\($0)/bias"] })
   }
 
+  @Test func `weights whose header begins like a pickle are read`() throws {
+    var file = Network.compact.initialParameters(seed: 1).safetensors()
+    let candidates = try (0..<32).map { length in
+      file.metadata["padding"] = String(repeating: "x", count: 8 * length)
+      return try file.encoded()
+    }
+    let data = try #require(candidates.first { $0.first == 0x80 })
+    #expect(try WeightsFile.weights(of: .compact, data: data, path: "w.safetensors")["conv1/kernel"] != nil)
+  }
+
   /// Frozen layers are computed once, unless the images change.
   @Test func `stored features give the same training as the whole network`() throws {
     let arm = TrainingSamples.arm(trainedLayers: .from("conv4"))

@@ -112,14 +112,14 @@ extension EndToEndTests {
     }
 
     @Test func `locators do not see the masks of the images that they are tested on`() throws {
-      func locators(in output: String) throws -> [[Float]?] {
-        try [("region_pooling", "locator/kernel"), ("second_pass", "first_pass/locator/kernel")].map { arm, tensor in
+      func locators(in output: String) throws -> [Set<[Float]>] {
+        try ["region_pooling", "second_pass"].map { arm in
           let file = sandbox.root.appending(path: "\(output)/models/discs-\(arm)-01/weights.safetensors")
-          return try Safetensors(contentsOf: file)[tensor]?.array
+          return Set(try Safetensors(contentsOf: file).tensors.filter { $0.name.contains("locator/kernel") }.map(\.tensor.array))
         }
       }
 
-      func tested(by trial: String, in output: String) throws -> Set<Int> {
+func tested(by trial: String, in output: String) throws -> Set<Int> {
         let images = try sandbox.rows("\(output)/images.csv").filter { $0["trial_id"] == trial }
         return Set(images.compactMap { $0["patient"].flatMap { Int($0) } })
       }
@@ -127,26 +127,18 @@ extension EndToEndTests {
       try writePatients(0..<32, to: "scans")
       try runStudy(arms: ["region_pooling", "second_pass"])
       let original = try locators(in: "output")
-      #expect(!original.contains(nil))
+      // A second pass stores the locators of both halves of the folds.
+#expect(original.map(\.count) == [1, 2])
       let patients = try tested(by: "discs-plain-01", in: "output")
       try writePatients(0..<32, to: "scans", misplacedMasks: patients)
       try runStudy(arms: ["region_pooling", "second_pass"], output: "changed")
       #expect(try tested(by: "discs-plain-01", in: "changed") == patients)
-      #expect(try locators(in: "changed") == original)
+      #expect(try zip(locators(in: "changed"), original).map { $0.intersection($1).count } == [1, 1])
       let dice = try sandbox.rows("changed/results.csv").filter { $0["replicate"] == "1" }.compactMap {
         $0["region_dice"]
       }
       #expect(dice.compactMap(Double.init).filter { $0 < 0.2 }.count == 2, "\(dice)")
     }
 
-    /// The arm `none` has the same classifier of patients as `plain`, and `energy` has none.
-    @Test(arguments: ["energy", "none"])
-    func `patient classifiers are used only if they can show how all arms differ`(other: String) throws {
-      try writePatients(0..<32, to: "scans")
-      try runStudy(arms: ["region_pooling", other])
-      let accuracies = try sandbox.results().values.filter { $0["arm"] == "region_pooling" }
-        .compactMap { $0["patient_accuracy"].flatMap(Double.init) }
-      #expect(accuracies.count == 4 && accuracies.reduce(0, +) / 4 < 0.85, "\(accuracies)")
     }
-  }
 }

@@ -59,17 +59,23 @@ extension EndToEndTests {
       #expect(run.output.hasSuffix("/tiny-\(key).onnx\n"))
     }
 
-    @Test(arguments: ["cce", "heatmap"]) func `file of an arm holds all of its models`(arm: String) throws {
-      let run = try start("--experiment", "size", "--arm", arm)
-      #expect(try run.waitForExit() == 0, "\(run.errors)")
-      let written = try Data(contentsOf: sandbox.root.appending(path: "tiny-size-\(arm).onnx"))
-      #expect(ONNXMetadata(written).properties["trial"] == "size-\(arm)-00, size-\(arm)-01")
-      try expectSingleLineError(
-        try start("--experiment", "size", "--arm", arm, "--format", "safetensors"),
-        ["safetensors holds one network, and the model is the mean of 2", "--trial size-\(arm)-00"])
+    /// The learning rates of the study are searched, so that each configuration has one model.
+    @Test(arguments: ["cce", "heatmap"]) func `best configuration is selected by validation`(arm: String) throws {
+      let models = try sandbox.results().values.filter { $0["experiment"] == "size" && $0["arm"] == arm }
+
+      func rank(_ model: [String: String]) -> (Double, Double) {
+        let accuracy = ["robust_validation_accuracy", "validation_accuracy"].lazy.compactMap {
+          model[$0].flatMap(Double.init)
+        }
+        return (accuracy.first ?? 0, -(model["validation_loss"].flatMap(Double.init) ?? 0))
+      }
+
+      let best = try #require(models.max { rank($0) < rank($1) }?["trial_id"])
+      let run = try sandbox.succeed("model", "export", "output", "--experiment", "size", "--arm", arm)
+      #expect(run.output.hasSuffix("/tiny-\(best).onnx\n"), "\(run.output)")
     }
 
-    @Test func `model must be unambiguous`() throws {
+@Test func `model must be unambiguous`() throws {
       try expectSingleLineError(
         try start(), ["models of different experiments are not comparable", "--experiment: size, marker"])
       try expectSingleLineError(
@@ -95,7 +101,7 @@ extension EndToEndTests {
         ["models/\(key)/weights.safetensors: cannot read the file"])
       try expectSingleLineError(
         try sandbox.start(["model", "export", "nowhere", "--trial", key, "--format", "onnx"]),
-        ["nowhere: no such directory"])
+        ["nowhere: no such file or directory"])
     }
   }
 }

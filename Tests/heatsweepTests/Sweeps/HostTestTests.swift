@@ -24,12 +24,12 @@ extension EndToEndTests {
       launch.signal(SIGINT)
       #expect(try launch.waitForExit() == 0)
       #expect(launch.errors.contains("the test was stopped") && !sandbox.exists("external.json"), "\(launch.errors)")
-      #expect(try sandbox.succeed("list").output.contains(/\nscans-test +stopped +\d+\/30\s/))
+      #expect(try sandbox.succeed("list").output.contains(/\nscans-test +stopped +\d+\/19\s/))
 
       let test = try sandbox.start(
         ["test", "output", "new/images.csv", "--hosts", "hosts.yaml"], environment: environment)
       #expect(try test.waitForExit() == 0, "\(test.errors)")
-      #expect(test.errors.contains(/scans-test: 30 trials, \d+ already finished/), "\(test.errors)")
+      #expect(test.errors.contains(/scans-test: 19 trials, \d+ already finished/), "\(test.errors)")
       #expect(!test.errors.contains("scans-chunk-0 done"))
       let onHosts = sandbox.text("output/external.json")
       try sandbox.succeed("test", "output", "new/images.csv")

@@ -18,7 +18,7 @@ extension EndToEndTests {
       let report = sandbox.text("output/report.html")
       #expect(report.contains("No verdict yet: ") && report.contains("data:image/png"))
       try sandbox.succeed(["cancel", "output", "size-endless-01"])
-      #expect(try run.waitForExit() == 0)
+      #expect(try run.waitForExit() == 3)
       #expect(!sandbox.text("output/report.html").contains("No verdict yet"))
     }
 

@@ -70,7 +70,7 @@ extension Trial {
 extension Arm {
   /// Whether the mitigations change images from the first epoch on, and need nothing else.
   var changesOnlyImages: Bool {
-    mitigationInputs.subtracting([.nothing]) == [.changedImages] && mitigations.allSatisfy { $0.startEpoch == nil }
+    mitigationInputs.subtracting([.nothing]) == [.changedImages] && mitigations.allSatisfy { $0.startEpoch ?? 0 == 0 }
   }
 
   /// Returns why the head cannot be solved for; `nil` if it can.

@@ -27,7 +27,7 @@ package struct Evidence: Sendable {
   }
 
   /// The log-odds that an image would have if all cells were like one that is drawn at half of the full color.
-  private static let halfColorLogOdds: Float = 5
+  private static let halfColorLogOdds: Float = 40
 
   fileprivate init(cells: [Float], bias: Float, geometry: MapGeometry) {
     self.cells = cells
