@@ -68,9 +68,10 @@ extension EndToEndTests {
         ("fc/bias", Tensor([2], [0, 0])),
       ])
       let model = ONNXModel(
-        network, parameters, classNames: [], preprocessing: "", metadata: ["names": "{0: 'ok', 1: 'defect'}"])
+        network, parameters, classNames: ["a", "b"], preprocessing: "", metadata: ["names": "{0: 'ok', 1: 'defect'}"])
       // heatsweep's own list of the classes gets another key.
-      try Data(try model.encoded().replacing("classes".utf8, with: "ignored".utf8)).write(to: url("other.onnx"))
+      try Data([UInt8](try model.encoded()).replacing(Array("classes".utf8), with: Array("ignored".utf8))).write(
+        to: url("other.onnx"))
       try GeneratedScans().write(0..<2, to: url("new"), hasMasks: false)
       #expect(try sandbox.succeed("predict", "other.onnx", "new").errors.contains("add --preprocessing unit"))
       for (normalization, name) in [("unit", "defect"), ("inception", "ok")] {

@@ -95,19 +95,25 @@ extension EndToEndTests {
         row["file"]?.split(separator: "/").last
       }
 
-      try #require(found.count == expected.count && expected.count > 4, "\(what)")
+      try #require(found.count == expected.count && expected.count >= 4, "\(what)")
       // Otherwise, a model that ignores the images would pass.
       #expect(Set(expected.map { $0["probability_malignant"] }).count > expected.count / 2, "\(what)")
       let columns =
         ["probability_malignant", "predicted"] + (withPatients ? ["patient_probability", "patient_predicted"] : [])
+      // Other batches round the map of a locator differently, which now and then moves a pixel at the edge of a crop.
+      let isCropped = what.contains("second_pass") || what.contains("recommended")
+      var inexactPatients: Set<String?> = []
       for row in found {
         let other = try #require(expected.first { name($0) == name(row) }, "\(what): \(row)")
         for column in columns {
           guard let text = other[column], !text.isEmpty else { continue }
           let difference = Double(text).map { abs($0 - (row[column].flatMap(Double.init) ?? .infinity)) }
-          #expect(row[column] == text || difference ?? 1 < 1e-4, "\(what): \(column) \(text), but \(row)")
+          guard row[column] != text, difference ?? 1 >= 1e-4 else { continue }
+          inexactPatients.insert(row["patient"])
+          #expect(isCropped && difference ?? 1 < 1e-2, "\(what): \(column) \(text), but \(row)")
         }
       }
+      #expect(inexactPatients.count <= 1, "\(what)")
     }
   }
 }

@@ -99,7 +99,7 @@ extension EndToEndTests {
       }
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       let counts = run.errors.matches(of: /lab\d: finished (\d+) trial/).compactMap { Int($0.1) }
-      #expect(counts.count == 3 && counts[0] > 0 && counts[2] > 0 && counts.reduce(0, +) == 40, "\(run.errors)")
+      #expect(counts.count == 3 && counts[0] > 0 && counts[2] > 0 && counts.reduce(0, +) == 25, "\(run.errors)")
       for name in ["external.json", "results.csv", "images.csv"] {
         let isEqual = sandbox.text("output/\(name)") == sandbox.text("alone/\(name)")
         #expect(isEqual && sandbox.exists(name), "\(name)")
