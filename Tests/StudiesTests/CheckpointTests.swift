@@ -238,9 +238,9 @@ import Training
     #expect(throws: TrialTrainer.Cancelled.self) {
       try train(disturbed, cancelAfter: TrainingSamples.stepsPerEpoch)
     }
-    // Checked between the two batches of validation images: in the validation, in two passes of the robustness test,
-    // and for the thresholds of maps; never in a training step.
-    #expect(try train(disturbed, cancelAfter: 4) == result)
+    // Checked between the two batches of validation images: in the validation, in three passes for the robust accuracy,
+    // for the calibration, and for the thresholds of maps; never in a training step.
+    #expect(try train(disturbed, cancelAfter: 6) == result)
     #expect(try disturbed.weights() == undisturbed.weights())
   }
 

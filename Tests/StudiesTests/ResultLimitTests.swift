@@ -121,9 +121,13 @@ final class TrialFileLimitTests {
   }
 
   private func rejectionReason(_ change: (inout Parameters) -> Void) throws -> String? {
-    var parameters = trial.experiment.network.initialParameters(seed: 1)
+    let trained = try TrialDirectory()
+    try trained.train(trial)
+    var weights = try Safetensors(data: try trained.weights(), name: "weights")
+    var parameters = Parameters(weights.tensors.map { ($0.name, $0.tensor) })
     change(&parameters)
-    try parameters.safetensors(metadata: ["trial": trial.id]).write(to: file)
+    weights.tensors = parameters.names.map { ($0, parameters[$0]) }
+    try weights.write(to: file)
     return trial.rejectionReason(ofWeightsAt: file)
   }
 

@@ -75,14 +75,14 @@ import Testing
     #expect(inherits.source.syntheticDataset == .corner)
     #expect(inherits.weights == WeightsFile(path: "first.safetensors", digest: ""))
     #expect(inherits.minValidationAccuracy == 0)
-    #expect(
-      inherits.arms == [
-        Arm(
-          name: "shared", classificationLoss: .meanSquaredError,
-          mitigations: [MitigationSettings(type: .paper, method: .gradcam, targetClass: .predictedClass, weight: 2)],
-          trainableLayers: .head, optimizer: .sgd, learningRate: .grid([0.1, 1e-3]),
-          learningRateSchedule: LearningRateSchedule(warmupRatio: 0, decay: .cosine), epochs: 1, batchSize: 4)
-      ])
+    var shared = Arm(
+      name: "shared", classificationLoss: .meanSquaredError,
+      mitigations: [MitigationSettings(type: .paper, method: .gradcam, targetClass: .predictedClass, weight: 2)],
+      trainableLayers: .head, optimizer: .sgd, learningRate: .grid([0.1, 1e-3]),
+      learningRateSchedule: LearningRateSchedule(warmupRatio: 0, decay: .cosine), epochs: 1, batchSize: 4)
+    shared.head = .additive
+    shared.classWeights = .balanced
+    #expect(inherits.arms == [shared])
     let overrides = study.experiments[1]
     #expect(overrides.model == .compact)
     #expect(overrides.images == ImageCounts(training: 8, validation: 4, test: 4))

@@ -36,9 +36,9 @@ package struct PooledDifference: Sendable {
   package let p: Double
 
   /// In a cross-validation, each patient also helps to train the models of the other folds, which correlates their
-  /// errors (Bengio and Grandvalet, JMLR 5, 2004). No estimate of this is unbiased; the factor is from
-  /// `FittedHeadsTests`.
-  private static let crossValidationFactor = 1.25
+  /// errors (Bengio and Grandvalet, JMLR 5, 2004). The term for the overlap therefore keeps this fraction of the
+  /// patients' part of the scatter. Without it, equal arms were called different in up to 10 % of simulated studies.
+  private static let crossValidationFactor = 0.9
 
   package var variance: Double { patientVariance + (modelVariance ?? 0) }
 
@@ -70,9 +70,9 @@ package struct PooledDifference: Sendable {
     // If no patient tells the arms apart, up to 3 in n still may (the rule of three), which is two standard errors.
     let effectiveCount = max(min(arm.effectiveCount, reference.effectiveCount), 2)
     let minStandardError = 1.5 / Double(effectiveCount)
-    let factor = arm.foldCount == nil || arm.isExternal ? 1 : Self.crossValidationFactor
+
     patientVariance =
-      knowsPatients ? max(factor * difference.variance(patientCount: count), minStandardError * minStandardError) : 0
+      knowsPatients ? max(difference.variance(patientCount: count), minStandardError * minStandardError) : 0
 
     let areIdentical = arm.foldCount == nil && arm.areDeterministic && reference.areDeterministic
     let unitCount = areIdentical ? 1 : min(armUnits.count, referenceUnits.count)
@@ -86,7 +86,9 @@ package struct PooledDifference: Sendable {
     let modelVariance: Double? =
       if unitCount > 1 {
         (isPaired ? [pairs] : [armUnits, referenceUnits]).reduce(0) { sum, units in
-          sum + scatter(of: units, knowsPatients: knowsPatients) * (1 / Double(units.count) + overlap)
+          let ofModels = scatter(of: units, knowsPatients: knowsPatients)
+          let ofPatients = arm.isExternal ? 0 : scatter(of: units, knowsPatients: false) - ofModels
+          return sum + ofModels / Double(units.count) + (ofModels + Self.crossValidationFactor * ofPatients) * overlap
         }
       } else {
         areIdentical && knowsPatients ? 0 : nil
