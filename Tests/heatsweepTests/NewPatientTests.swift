@@ -148,10 +148,11 @@ extension EndToEndTests {
         arms: "\(Self.learner), {name: guided, mitigation: contrastive}")
       #expect(try #require(try result("validation_accuracy")) > 0.8)
       #expect(try #require(try result("test_accuracy")) < 0.2)
-      let summary = try sandbox.succeed("report", "output").output
-      #expect(summary.contains("A letter was planted") && summary.contains("balanced accuracy"), "\(summary)")
-      #expect(
-        try String(contentsOf: sandbox.file("report.html"), encoding: .utf8).contains("orange for the predicted class"))
+      let report = try String(contentsOf: sandbox.file("report.html"), encoding: .utf8)
+      for text in ["A letter was planted", "balanced accuracy", "orange for the predicted class"] {
+        let isStated = report.contains(text)
+        #expect(isStated, "\(text)")
+      }
       let run = try sandbox.succeed(
         "predict", "output", "scans/images.csv", "--arm", "guided", "--heatmaps", "maps", "--output", "p.csv")
       #expect(run.errors.contains("trained with a letter planted on the images of malignant"), "\(run.errors)")
