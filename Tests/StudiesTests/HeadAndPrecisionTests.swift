@@ -39,13 +39,14 @@ import Testing
   }
 
   @Test func `loss of an additive head starts late, unless the study says when`() throws {
-let starts = try ["contrastive", "{type: contrastive, start_epoch: 0}"].map { mitigation in
-try Self.study("\(Self.frozen), epochs: 12, mitigation: \(mitigation)").trials()[0].arm.mitigations[0].startEpoch ?? 0
-}
-#expect(starts == [2, 0])
-}
+    let starts = try ["contrastive", "{type: contrastive, start_epoch: 0}"].map { mitigation in
+      try Self.study("\(Self.frozen), epochs: 12, mitigation: \(mitigation)").trials()[0].arm.mitigations[0].startEpoch
+        ?? 0
+    }
+    #expect(starts == [2, 0])
+  }
 
-@Test func `window is stored, and limits what a cell sees`() throws {
+  @Test func `window is stored, and limits what a cell sees`() throws {
     let study = try Self.study("\(Self.frozen), attention_window: 4, mitigation: contrastive")
     let trial = try JSONDecoder().decode(Trial.self, from: JSONEncoder().encode(study.trials()[0]))
     #expect(trial.network.attentionWindow == 4 && study.modelWarnings.isEmpty)

@@ -115,11 +115,12 @@ extension EndToEndTests {
       func locators(in output: String) throws -> [Set<[Float]>] {
         try ["region_pooling", "second_pass"].map { arm in
           let file = sandbox.root.appending(path: "\(output)/models/discs-\(arm)-01/weights.safetensors")
-          return Set(try Safetensors(contentsOf: file).tensors.filter { $0.name.contains("locator/kernel") }.map(\.tensor.array))
+          return Set(
+            try Safetensors(contentsOf: file).tensors.filter { $0.name.contains("locator/kernel") }.map(\.tensor.array))
         }
       }
 
-func tested(by trial: String, in output: String) throws -> Set<Int> {
+      func tested(by trial: String, in output: String) throws -> Set<Int> {
         let images = try sandbox.rows("\(output)/images.csv").filter { $0["trial_id"] == trial }
         return Set(images.compactMap { $0["patient"].flatMap { Int($0) } })
       }
@@ -128,7 +129,7 @@ func tested(by trial: String, in output: String) throws -> Set<Int> {
       try runStudy(arms: ["region_pooling", "second_pass"])
       let original = try locators(in: "output")
       // A second pass stores the locators of both halves of the folds.
-#expect(original.map(\.count) == [1, 2])
+      #expect(original.map(\.count) == [1, 2])
       let patients = try tested(by: "discs-plain-01", in: "output")
       try writePatients(0..<32, to: "scans", misplacedMasks: patients)
       try runStudy(arms: ["region_pooling", "second_pass"], output: "changed")
@@ -139,6 +140,5 @@ func tested(by trial: String, in output: String) throws -> Set<Int> {
       }
       #expect(dice.compactMap(Double.init).filter { $0 < 0.2 }.count == 2, "\(dice)")
     }
-
-    }
+  }
 }

@@ -75,7 +75,7 @@ extension EndToEndTests {
       #expect(run.output.hasSuffix("/tiny-\(best).onnx\n"), "\(run.output)")
     }
 
-@Test func `model must be unambiguous`() throws {
+    @Test func `model must be unambiguous`() throws {
       try expectSingleLineError(
         try start(), ["models of different experiments are not comparable", "--experiment: size, marker"])
       try expectSingleLineError(

@@ -88,8 +88,8 @@ package struct WeightsFile: Codable, Sendable, Hashable {
     if let advice = ImportedNetwork.exportAdvice(for: path) { throw WeightsError("\(path): \(advice)") }
     // A ZIP archive or, until PyTorch 1.5, a serialized Python object.
     // The length of a safetensors header may begin with the same bytes, but is followed by JSON.
-let isSafetensors = data.dropFirst(8).first == UInt8(ascii: "{")
-guard isSafetensors || (!data.starts(with: Array("PK".utf8)) && data.first != 0x80) else {
+    let isSafetensors = data.dropFirst(8).first == UInt8(ascii: "{")
+    guard isSafetensors || (!data.starts(with: Array("PK".utf8)) && data.first != 0x80) else {
       throw WeightsError(
         "\(path): this is a file of PyTorch; convert it: heatsweep-pth-to-safetensors weights.pth weights.safetensors")
     }

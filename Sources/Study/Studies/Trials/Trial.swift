@@ -133,9 +133,9 @@ extension Study {
         experiment.arms[index].head = trial.arm.head
         experiment.arms[index].lastLayerInit = trial.arm.lastLayerInit
         experiment.arms[index].keepRecommendation(of: trial.arm)
-for (position, stored) in zip(arm.mitigations.indices, trial.arm.mitigations) where arm.head != nil {
-experiment.arms[index].mitigations[position].startEpoch = stored.startEpoch
-}
+        for (position, stored) in zip(arm.mitigations.indices, trial.arm.mitigations) where arm.head != nil {
+          experiment.arms[index].mitigations[position].startEpoch = stored.startEpoch
+        }
         for (position, stored) in zip(arm.mitigations.indices, trial.arm.mitigations) where stored.weightRange == nil {
           experiment.arms[index].mitigations[position].weight = stored.weight
         }

@@ -293,11 +293,11 @@ extension Arm {
     if lastLayerInit == nil, mitigations.contains(where: \.type.needsUniformLastLayer) { lastLayerInit = .uniform }
     if fields["class_weights"] == nil, head == .additive, batchSize > 1 { classWeights = .balanced }
     for index in mitigations.indices where head == .additive && mitigations[index].type.usesActivationMaps {
-// Otherwise, the loss silences some heads before they have learned the classes.
-let delay = (epochs + 3) / 6
-if mitigations[index].startEpoch == nil, delay > 0 { mitigations[index].startEpoch = delay }
-}
-let hasDefaultRate = fields["learning_rate"] == nil
+      // Otherwise, the loss silences some heads before they have learned the classes.
+      let delay = (epochs + 3) / 6
+      if mitigations[index].startEpoch == nil, delay > 0 { mitigations[index].startEpoch = delay }
+    }
+    let hasDefaultRate = fields["learning_rate"] == nil
     // A learning rate in the file is for Adam with a constant rate, unless the file sets them as well.
     if hasDefaultRate {
       learningRate = .grid([defaults.learningRate])

@@ -107,7 +107,9 @@ extension MitigationSettings {
     Setting("mask_fraction", "The fraction of the training images whose masks are used, 0 to 1; all by default.") {
       $0.maskFraction = try $1.number(in: StudyLimits.fraction)
     },
-    Setting("start_epoch", "Epochs to train before the mitigation is enabled; by default 0, or a sixth with an additive head.") {
+    Setting(
+      "start_epoch", "Epochs to train before the mitigation is enabled; by default 0, or a sixth with an additive head."
+    ) {
       $0.startEpoch = try $1.integer(in: 0...StudyLimits.epochs.upperBound)
     },
   ]
