@@ -25,6 +25,7 @@ import Testing
     Design(testDescription: "5 folds, 74 patients", patientCount: 74),
     Design(testDescription: "5 folds, features that say nothing", separation: 0),
     Design(testDescription: "10 folds", foldCount: 10),
+    Design(testDescription: "10 folds, features that say nothing", foldCount: 10, separation: 0),
     Design(testDescription: "5 folds, external test set", externalCount: 200),
     Design(testDescription: "one split", foldCount: nil),
   ]
@@ -92,6 +93,7 @@ import Testing
           scores.byReplicate[fold] = metrics[metric]
         }
         scores.areDeterministic = true
+        scores.areStable = true
         scores.isExternal = design.externalCount != nil
         return scores
       }
@@ -114,11 +116,13 @@ import Testing
     let rates = Self.rates(design, separations: [design.separation, design.separation], count: 1500).map(\.rate)
     print("\(design.testDescription): called different in \(rates)")
     #expect(rates.allSatisfy { $0 <= 0.07 })
+    // Where the folds are correlated most, the test must use what it is allowed.
+    if design.separation == 0 { #expect(rates.contains { $0 >= 0.04 }) }
   }
 
   @Test func `large difference is found in 74 patients`() {
     let rates = Self.rates(Self.designs[1], separations: [0.5, 2.2], count: 300)
     print("74 patients: \(rates)")
-    #expect((0.2...0.32).contains(rates[0].difference) && rates[0].rate > 0.6)
+    #expect((0.2...0.32).contains(rates[0].difference) && rates[0].rate > 0.9)
   }
 }

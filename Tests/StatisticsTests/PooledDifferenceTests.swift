@@ -121,6 +121,23 @@ import Testing
     #expect(abs(result.p - p) < 1e-9)
   }
 
+  @Test func `folds of stable arms count only through their patients`() throws {
+    // The arm is right for all 200 patients, and the reference errs for 20 in the first fold and 5 in the second.
+    let intervals = try [false, true].map { areStable in
+      let scores = try [[0, 0, 0, 0, 0], [20, 5, 0, 0, 0]].map { errorCounts in
+        var scores = ModelScores(byReplicate: [:], foldCount: 5, patientCount: 200)
+        for (fold, errorCount) in errorCounts.enumerated() {
+          let metric = try #require(LinearizedMetric(meanOf: (0..<40).map { $0 < errorCount ? 0 : 1 }))
+          scores.byReplicate[fold] = metric.clustered(by: Array(40 * fold..<40 * (fold + 1)))
+        }
+        scores.areStable = areStable
+        return scores
+      }
+      return try #require(PooledDifference(scores[0], minus: scores[1], isMatched: true)?.interval)
+    }
+    #expect(intervals[0].lower < 0 && intervals[1].lower > 0)
+  }
+
   @Test func `repeated folds add nothing`() throws {
     let arm = [0.82, 0.85, 0.79, 0.88, 0.84]
     let reference = [0.8, 0.8, 0.81, 0.81, 0.85]

@@ -18,6 +18,10 @@ package struct ModelScores: Sendable {
   /// Whether all models that learn from the same images are identical, so that replicates add nothing.
   package var areDeterministic = false
 
+  /// Whether the metric hardly changes if a few training patients are replaced. That holds for a penalized convex fit
+  /// to random folds, unless the metric depends on a threshold that is fitted too.
+  package var areStable = false
+
   /// Whether the patients belong to an external test set, from whom no model has learned.
   package var isExternal = false
 

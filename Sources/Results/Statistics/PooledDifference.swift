@@ -6,7 +6,10 @@
 /// - The models' variance is the variance of the differences between matched models, without the part that the sampling
 ///   of patients explains, divided by their number. In a cross-validation, the units are the folds. Since their
 ///   training sets overlap, the variance divided by folds - 1 is added (Nadeau and Bengio, Machine Learning 52, 2003).
-///   This term keeps most of the patients' part; see `crossValidationFactor`.
+///
+/// If the tested patients are those of a cross-validation, both are multiplied by `crossValidationFactor`. If both arms
+/// are also stable (`ModelScores.areStable`), the scatter of their folds is only the sampling of patients again, and
+/// the models' variance is 0 (Bayle et al., NeurIPS 2020).
 ///
 /// It is a t-test with Satterthwaite's degrees of freedom.
 package struct PooledDifference: Sendable {
@@ -35,11 +38,13 @@ package struct PooledDifference: Sendable {
   /// The two-sided p-value.
   package let p: Double
 
-  /// The fraction of the patients' scatter that a cross-validation keeps. In a cross-validation, each patient also
-  /// helps to train the models of the other folds, which correlates their errors (Bengio and Grandvalet, JMLR 5, 2004).
-  /// The term for the overlap therefore keeps this fraction of the patients' part of the scatter. Without it, equal
-  /// arms were called different in up to 10 % of simulated studies.
-  private static let crossValidationFactor = 0.9
+  /// How much larger the variance of a cross-validation is than that of independent tests.
+  ///
+  /// Each patient helps to train the models that test the others, which correlates their errors. No estimate of that
+  /// from one cross-validation is unbiased (Bengio and Grandvalet, JMLR 5, 2004). The true factor is near 1 for models
+  /// that have enough patients, and 2 for models that learn only noise. This one keeps the rate of false differences
+  /// below 7 % for both in `FittedHeadsTests`.
+  private static let crossValidationFactor = 1.8
 
   package var variance: Double { patientVariance + (modelVariance ?? 0) }
 
@@ -72,8 +77,10 @@ package struct PooledDifference: Sendable {
     let effectiveCount = max(min(arm.effectiveCount, reference.effectiveCount), 2)
     let minStandardError = 1.5 / Double(effectiveCount)
 
+    let isCrossValidated = knowsPatients && arm.foldCount != nil && !arm.isExternal
+    let factor = isCrossValidated ? Self.crossValidationFactor : 1
     patientVariance =
-      knowsPatients ? max(difference.variance(patientCount: count), minStandardError * minStandardError) : 0
+      knowsPatients ? max(factor * difference.variance(patientCount: count), minStandardError * minStandardError) : 0
 
     let areIdentical = arm.foldCount == nil && arm.areDeterministic && reference.areDeterministic
     let unitCount = areIdentical ? 1 : min(armUnits.count, referenceUnits.count)
@@ -84,12 +91,13 @@ package struct PooledDifference: Sendable {
       return difference
     }
     let overlap = arm.foldCount.map { 1 / Double($0 - 1) } ?? 0
+    let areStable = isCrossValidated && unitCount > 1 && arm.areStable && reference.areStable
     let modelVariance: Double? =
-      if unitCount > 1 {
+      if areStable {
+        0
+      } else if unitCount > 1 {
         (isPaired ? [pairs] : [armUnits, referenceUnits]).reduce(0) { sum, units in
-          let ofModels = scatter(of: units, knowsPatients: knowsPatients)
-          let ofPatients = arm.isExternal ? 0 : scatter(of: units, knowsPatients: false) - ofModels
-          return sum + ofModels / Double(units.count) + (ofModels + Self.crossValidationFactor * ofPatients) * overlap
+          sum + factor * scatter(of: units, knowsPatients: knowsPatients) * (1 / Double(units.count) + overlap)
         }
       } else {
         areIdentical && knowsPatients ? 0 : nil
@@ -102,7 +110,8 @@ package struct PooledDifference: Sendable {
       return
     }
     let degreesOfFreedom = Self.degreesOfFreedom(
-      patients: (patientVariance, knowsPatients ? effectiveCount : 0), models: (modelVariance ?? 0, unitCount))
+      patients: (patientVariance, knowsPatients ? effectiveCount : 0),
+      models: (modelVariance ?? 0, areStable ? 1 : unitCount))
     let standardError = (patientVariance + (modelVariance ?? 0)).squareRoot()
     let halfWidth = standardError * studentTQuantile(upperTail: 0.025, degreesOfFreedom: degreesOfFreedom)
     let limit = max(arm.range.upperBound - arm.range.lowerBound, abs(difference.value))

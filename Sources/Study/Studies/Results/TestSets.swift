@@ -184,6 +184,7 @@ extension TestSets {
     var scores = ModelScores(
       byReplicate: [:], foldCount: records.first?.trial.experiment.source.foldCount, patientCount: 0)
     scores.areDeterministic = records.first?.trial.arm.isDeterministic == true
+    scores.areStable = records.first?.trial.isStable(in: metric) == true
     var classes: [Int: Set<Int>] = [:]
     for record in records {
       guard let value = metric.value(of: record), value.isFinite else { continue }
@@ -250,6 +251,17 @@ extension TestSets {
       meanOverClasses(record.result?.robustness?.outcomes?[quantity]?.values)
     case let quantity: set.predictions.linearized(quantity)
     }
+  }
+}
+
+extension Trial {
+  /// Returns whether a metric hardly depends on the training set; see `ModelScores.areStable`.
+  fileprivate func isStable(in metric: Metric) -> Bool {
+    let source = experiment.source
+    // If each fold is a site, the scatter of the folds is that of the sites, which must count.
+    guard arm.isDeterministic, case .random = source.customDataset?.settings.folds else { return false }
+    let hasThreshold = source.format.classes.count == 2
+    return metric.quantity == .auroc || (!hasThreshold && metric.quantity == source.accuracyMetric.quantity)
   }
 }
 
