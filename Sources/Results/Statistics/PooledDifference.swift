@@ -32,6 +32,9 @@ package struct PooledDifference: Sendable {
   /// interval and p-value then describe these models, and not their arms.
   package let modelVariance: Double?
 
+  /// Whether the models add no variance, since both arms are stable in a cross-validation.
+  package let areStable: Bool
+
   /// The 95 % confidence interval of `arm - reference`; `nil` if neither variance is known.
   package let interval: ConfidenceInterval?
 
@@ -44,7 +47,7 @@ package struct PooledDifference: Sendable {
   /// from one cross-validation is unbiased (Bengio and Grandvalet, JMLR 5, 2004). The true factor is near 1 for models
   /// that have enough patients, and 2 for models that learn only noise. This one keeps the rate of false differences
   /// below 7 % for both in `FittedHeadsTests`.
-  private static let crossValidationFactor = 1.8
+  package static let crossValidationFactor = 1.8
 
   package var variance: Double { patientVariance + (modelVariance ?? 0) }
 
@@ -92,6 +95,7 @@ package struct PooledDifference: Sendable {
     }
     let overlap = arm.foldCount.map { 1 / Double($0 - 1) } ?? 0
     let areStable = isCrossValidated && unitCount > 1 && arm.areStable && reference.areStable
+    self.areStable = areStable
     let modelVariance: Double? =
       if areStable {
         0

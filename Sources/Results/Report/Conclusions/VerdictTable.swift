@@ -66,6 +66,7 @@ struct VerdictTable {
     let matching = hasUnmatchedModels ? " Differences use only the replicates that both arms have." : ""
     let sources =
       switch first.pooled {
+      case _ where compared.allSatisfy({ $0.pooled?.areStable == true }): "the test set, as the models are stable"
       case let test? where test.patientCount > 0 && test.modelVariance != nil: "the test set and the models"
       case let test? where test.patientCount > 0: "the test set only"
       default: "the models"

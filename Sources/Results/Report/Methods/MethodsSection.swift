@@ -161,7 +161,15 @@ extension StudyReport {
     if pooled.contains(where: { $0.experiment.source.foldCount != nil }) {
       folds = """
          In cross-validations, the models of a fold were averaged, and the variance between folds was corrected for \
-        their overlapping training sets (Nadeau and Bengio, 2003).
+        their overlapping training sets (Nadeau and Bengio, 2003). On the folds’ own test images, the variance was \
+        multiplied by \(NumberText.short(PooledDifference.crossValidationFactor)) for the correlation of their errors \
+        (Bengio and Grandvalet, 2004).
+        """
+    }
+    if pooled.contains(where: { $0.pooled?.areStable == true }) {
+      folds += """
+         Where both arms are linear heads that were solved exactly, and the metric needs no threshold, the models \
+        added no variance (Bayle et al., 2020).
         """
     }
     return """
