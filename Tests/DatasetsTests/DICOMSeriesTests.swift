@@ -74,6 +74,23 @@ import Testing
     }
   }
 
+  @Test func `folder of one patient is rejected, and its series is no class`() throws {
+    try withSeries { folder in
+      try FileManager.default.copyItem(at: folder.url.appending(path: "a/p0"), to: folder.url.appending(path: "scan"))
+      let problem = "the folder `scan` is a single DICOM series, not a class"
+      #expect(folder.message("folder: .")?.contains(problem) == true)
+      #expect(message { _ = try DatasetSurvey(folder: folder.url.path) }?.contains(problem) == true)
+    }
+  }
+
+  @Test func `masks define the class of each slice`() throws {
+    try withSeries(["cropped.nii.gz"]) { folder in
+      let yaml = "images: '*/{patient}/IM*'\nmasks: '*/{patient}/cropped.nii.gz'\nlabel_from_mask: presence"
+      let labels = try folder.prepare(yaml).labels
+      #expect((0..<4).map { labels["b/p4 slice \($0)"] } == ["empty", "marked", "marked", "empty"], "\(labels)")
+    }
+  }
+
   @Test func `cropped NIfTI mask with other axes is placed on a series`() throws {
     try withSeries(["cropped.nii.gz"]) { folder in
       let yaml = "images: '{label}/{patient}/*'\nmasks: '{label}/{patient}/cropped.nii.gz'\nslices: all"
@@ -86,6 +103,8 @@ import Testing
       let images = "images: '{label}/{patient}/*'\n"
       #expect(
         try folder.prepare(images).hasWarning("6 files such as `a/p0/contours.dcm`: the file is a DICOM RTSTRUCT"))
+      let unmatched = try folder.prepare("images: '{label}/{patient}/IM*'")
+      #expect(unmatched.hasWarning("`a/p0/contours.dcm`: the file is a DICOM RTSTRUCT"))
       try folder.write("image,label,mask\na/p0,a,a/p0/contours.dcm\nb/p3,b,b/p3/contours.dcm\n", to: "series.csv")
       for yaml in [images + "masks: '{label}/{patient}/contours.dcm'", "table: series.csv"] {
         let message = try #require(folder.message(yaml))

@@ -126,6 +126,8 @@ import Testing
       Image size  images
       32 x 40         12
 
+      Not checked whether properties such as size reveal the class: this needs two classes of at least 10 patients.
+
       Mask value  became         area
       0           background  70.45 %
       1           relevant    29.55 %

@@ -152,7 +152,7 @@ private func colorMask(_ colors: [[UInt8]], noise: Bool = false) throws -> Data 
     }
 
     let start = "images.csv line 2: mask `m0.png`: expected a mask of the image's size, 32 x 40, found "
-    #expect(try message(16, 21) == start + "16 x 21")
+    #expect(try message(16, 21)?.hasPrefix(start + "16 x 21. If masks are cropped to their objects, set") == true)
     #expect(try message(40, 32) == start + "40 x 32. Rotate the mask like the image, as it is displayed")
     #expect(try message(320, 404) == nil)
   }

@@ -30,6 +30,9 @@ import Testing
     ("images: '{label,(}/*.png'", "invalid regular expression"),
     ("images: {label}", "a pattern of paths in quotation marks"),
     ("folder: .\nmasks: '{id}.png'", "a pattern of masks needs one in `images`"),
+    ("images: '{id}.png'\nlabel_from_mask: value", "it needs a pattern in `masks`"),
+    ("images: '{label}/{id}.png'\nmasks: '{id}.png'\nlabel_from_mask: value", "`label` already defines the classes"),
+    ("images: '{id}.jpg'\nmasks: '{id}.png'\nlabel_from_mask: value\ncounterexamples: .", "only masks define classes"),
     ("images: '*.png'\nlabels: x", "its field `{label}` is the class"),
     ("images: '{id}.png'\ntable: acdc.json\ncolumns: {patent: Id}", "did you mean"),
   ])
@@ -117,6 +120,45 @@ import Testing
       let pattern = try WildcardPattern("{patient}.png")
       let error = message { _ = try ImageList(paths: [path + "/a.jpg"], pattern: pattern, for: preprocessing) }
       #expect(error?.hasPrefix("--pattern: `{patient}.png` does not match") == true)
+    }
+  }
+
+  @Test func `masks define the classes`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "images/N.png")
+      for number in LesionFolder.numbers {
+        try set.writeMask(number, to: LesionFolder.path("masks/N.png", number), value: UInt8(number % 3))
+      }
+      try set.writeImage(0, to: "images/both.png")
+      try set.write(zip(LesionFolder.mask(0, value: 1), LesionFolder.mask(11, value: 2)).map(max), to: "masks/both.png")
+      try set.writeImage(1, to: "images/unmasked.png")
+      let lines = "images: images/{id}.png\nmasks: masks/{id}.png\nlabel_from_mask: "
+      let names = ["100", "101", "102", "both"].map { "images/\($0).png" }
+      let cases = [
+        ("value", ["empty", "1", "2", nil]),
+        ("presence", ["empty", "marked", "marked", "marked"]),
+        ("presence\nrelevant: [2]", ["empty", "empty", "marked", "marked"]),
+      ]
+      for (rule, expected) in cases {
+        let data = try settings(lines + rule, in: set.url)
+        let prepared = try data.prepare(seed: 1)
+        #expect(names.map { prepared.labels[$0] } == expected)
+        #expect(prepared.hasWarning("Left out images without a mask, which would define their class: 1"))
+        #expect(prepared.hasWarning("several values, since an image has one class: 1") == (rule == "value"))
+        let external = try Preprocessing(data, format: prepared.training.format)
+          .labeledImages(of: ExternalDataset(path: set.url.path))
+        #expect(external.count == prepared.labels.count)
+        #expect(external.names.firstIndex(of: names[2]).map(external.className) == expected[2])
+      }
+    }
+  }
+
+  @Test func `folder of masks is no class unless it is listed`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "C/N.png", masks: "masks/N.png")
+      let line = "images: '{label}/*.png'"
+      #expect(try set.folder.prepare(line).training.format.classes == ["benign", "malignant"])
+      #expect(try set.folder.prepare(line + "\nclasses: [benign, masks]").byName.count == 18)
     }
   }
 
@@ -277,6 +319,85 @@ import Testing
       }
       try set.writeImage(0, to: "figures/overview.png")
       #expect(try DatasetSurvey(folder: set.url.path).classes == ["benign", "malignant"])
+    }
+  }
+
+  @Test func `figures at the depth of the images and serial numbers are no classes, but views can be`() throws {
+    try LesionFolder.with { set in
+      for number in 0..<54 {
+        for kind in ["temp", "test"] {
+          try set.writeImage(
+            number % 12, to: "repository/boards/group\(1000 + number % 3)/\(5000 + number)_\(kind).png")
+        }
+      }
+      try set.writeImage(0, to: "repository/tools/icons/open.png")
+      try set.writeImage(1, to: "repository/tools/logo.png")
+      #expect(try DatasetSurvey(folder: set.url.path).classes == [])
+      #expect(try source(set)?.images.text == "repository/boards/{field1}/{patient}_{view}.png")
+      #expect(choices(set).last == #"images: "repository/boards/{field1}/{patient}_{label}.png""#)
+    }
+  }
+
+  @Test(arguments: ["N", "N-D"])
+  func `class of several words before numbers is offered whole`(ending: String) throws {
+    try LesionFolder.with { set in
+      for number in LesionFolder.numbers {
+        let breed = ["pit_bull", "pit_pony", "pug"][number % 3]
+        try set.writeImage(number, to: LesionFolder.path("\(breed)_\(ending).png", number))
+      }
+      let line = try #require(choices(set).first)
+      #expect(try set.folder.prepare(line).training.format.classes == ["pit_bull", "pit_pony", "pug"])
+    }
+  }
+
+  @Test func `a few odd names do not hide the class`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "C_N-l.png")
+      try set.write(images: "C_2N-r.png")
+      for (number, name) in ["1-benign", "2-benign", "1-malignant"].enumerated() {
+        try set.writeImage(number, to: "\(name)_\(number)-l.png")
+      }
+      let line = try #require(choices(set).first)
+      #expect(try set.folder.prepare("\(line)\nclasses: [benign, malignant]").byName.count == 24)
+    }
+  }
+
+  @Test func `folders of figures beside images with masks are no classes`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "sample/images/N.png", masks: "sample/masks/N.png")
+      for (number, path) in ["asset/a", "asset/b", "asset/c", "plots/loss"].enumerated() {
+        try set.writeImage(number, to: "\(path).png")
+      }
+      #expect(try source(set)?.masks?.text == "sample/masks/{id}.png")
+    }
+  }
+
+  @Test func `folder of images beside smaller ones is no class, and gets its annotations`() throws {
+    try LesionFolder.with { set in
+      for number in 0..<160 {
+        let name = "\(LesionFolder.label(number))_\(number)"
+        try set.writeImage(number % 12, to: "\(number < 156 ? "images" : "check_images")/\(name).png")
+        try set.folder.write("0 0.5 0.5 0.25 0.25\n", to: "labels/\(name).txt")
+      }
+      try set.writeImage(0, to: "figures/workflow.png")
+      #expect(try DatasetSurvey(folder: set.url.path).settings.annotations == set.url.path)
+      #expect(choices(set).last == #"images: "{field1}/{label}_*.png""#)
+    }
+  }
+
+  @Test func `colors of masks define the classes`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "images/N.png")
+      for number in LesionFolder.numbers {
+        let colors = LesionFolder.mask(number).flatMap { value -> [UInt8] in
+          number < 6 ? [value, 0, 0] : [0, value, 0]
+        }
+        let mask = try PNGWriter.encode(colors, width: LesionFolder.side, height: LesionFolder.side, as: .rgb)
+        try set.folder.write(mask, to: LesionFolder.path("masks/N.png", number))
+      }
+      let labels = try set.folder.prepare("images: images/{id}.png\nmasks: masks/{id}.png\nlabel_from_mask: value")
+        .labels
+      #expect(labels["images/100.png"] == "#ff0000" && labels["images/111.png"] == "#00ff00")
     }
   }
 

@@ -75,6 +75,37 @@ import Testing
     #expect(revealed(blurred) == ["sharpness alone reveals the class"], "\(blurred.properties)")
   }
 
+  /// The summary of images that are brighter in the first class.
+  /// - Parameter patientCounts: the number of patients of each class. All classes have the same first patients.
+  private func summary(patientCounts: [Int]) throws -> DatasetSummary {
+    var summary: DatasetSummary?
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, [])
+      for (label, count) in patientCounts.enumerated() {
+        for patient in 0..<count {
+          var random = RandomGenerator(seed: UInt64(100 * label + patient))
+          let pixels = (0..<32 * 32).map { _ in UInt8((label == 0 ? 180 : 40) + 30 * random.uniform()) }
+          try folder.write(pixels, to: "\(label)/\(patient).png")
+        }
+      }
+      summary = try folder.prepare("images: '{label}/{patient}.png'").summary
+    }
+    return try #require(summary)
+  }
+
+  @Test func `small classes are left out of the test, and the summary says so`() throws {
+    let partial = try summary(patientCounts: [30, 30, 9])
+    #expect(revealed(partial) == ["brightness alone reveals the class"])
+    #expect(partial.warnings.contains { $0.text.contains("chance: 50 %") })
+    #expect(partial.text.contains("This is for 2 of the 3 classes"))
+    #expect(try summary(patientCounts: [30, 9]).text.contains("Not checked whether properties"))
+  }
+
+  @Test func `some of many classes are tested`() throws {
+    let many = try summary(patientCounts: Array(repeating: 10, count: 201))
+    #expect(!many.properties.isEmpty && many.text.contains("This is for 200 of the 201 classes"))
+  }
+
   @Test func `the positive class comes last`() throws {
     func classes(_ names: [String], _ yaml: String = "") throws -> [String] {
       var classes: [String] = []

@@ -140,7 +140,8 @@ private func expectLesions(
         "  {field1}: 0 (6), 1 (6)",
         "      \(line)",
       ]
-      #expect(set.surveyError() == expected)
+      #expect(set.surveyError().dropLast() == expected[...])
+      #expect(set.surveyError().last?.hasSuffix("set `label_from_mask: value`.") == true)
       expectLesions(try set.folder.prepare("\(line)\n\(masks)"), images: "cxr/x_N_D.png", label: "D")
     }
   }
@@ -193,7 +194,6 @@ private func expectLesions(
 
       let unmasked = try set.folder.prepare("table: truth.csv\ncolumns: {image: image_id, label: melanoma}")
       #expect(unmasked.byName.values.allSatisfy { $0.mask == nil })
-      #expect(unmasked.hasWarning("To use them, set `masks: auto`."))
     }
   }
 
@@ -214,11 +214,17 @@ private func expectLesions(
     }
   }
 
-  @Test func `unused table beside folders of classes is named`() throws {
+  @Test(arguments: ["../scans/N.png", "SET/scans/N.png"])
+  func `folder with only a table names the line that finds its images`(path: String) throws {
     try LesionFolder.with { set in
-      try set.write(images: "C/N.png")
-      try set.writeTable(header: "id,grade", row: "N,D", to: "grades.csv")
-      #expect(try set.folder.prepare("folder: .").hasWarning("The table `grades.csv` is not used."))
+      try set.write(images: "scans/N.png")
+      let rows = LesionFolder.numbers.map { LesionFolder.path("\(path),C\n", $0).replacing("SET", with: set.url.path) }
+      try set.folder.write("filename,diagnosis\n" + rows.joined(), to: "lists/images.csv")
+      let error = message { _ = try DatasetSurvey(folder: set.url.path + "/lists") } ?? ""
+      #expect(error.contains("images.csv line 2") && error.contains("root: FOLDER}`"), "\(error)")
+      let columns = "columns: {image: filename, label: diagnosis}"
+      let labels = try set.folder.prepare("table: lists/images.csv\nroot: .\n\(columns)").labels
+      #expect(labels.count == 12 && labels["scans/101.png"] == "malignant")
     }
   }
 

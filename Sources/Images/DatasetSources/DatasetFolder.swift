@@ -7,7 +7,7 @@ struct DatasetFolder {
   private let resolvedPath: String
 
   /// Whether links may lead out of the folder: if the user has named it in the study file, and so trusts it.
-  private let followsLinks: Bool
+  let followsLinks: Bool
 
   /// The end of errors about files outside the folder.
   private let advice: String

@@ -68,7 +68,7 @@ package enum DatasetSource: Codable, Sendable, Equatable {
 
   static let fields =
     sourceFields + [FieldDefinition("arrays", "Other names of the arrays in `npz`: `{images: x, labels: y}`.")]
-    + TableFormat.fields + PatternSource.maskTableFields
+    + TableFormat.fields + PatternSource.maskFields
 
   package init(_ fields: DocumentFields, directory: URL?) throws {
     let sources = Self.sourceFields.names.filter { fields[$0] != nil && ($0 != "table" || fields["images"] == nil) }
@@ -82,7 +82,7 @@ package enum DatasetSource: Codable, Sendable, Equatable {
     if name != "images", let masks = fields["masks"], masks.isPattern {
       try masks.reject("a pattern of masks needs one in `images`, with which it shares fields")
     }
-    for maskField in PatternSource.maskTableFields.names where name != "images" {
+    for maskField in PatternSource.maskFields.names where name != "images" {
       try fields[maskField]?.reject("it needs patterns in `images` and `masks`")
     }
     if name != "table", name != "images" {
@@ -120,12 +120,12 @@ extension DatasetSettings {
     case .folder(let path): manifest = try FolderLayout.manifest(path: path, self)
     case .table(let path, let format):
       manifest = try TableLayout.manifest(path: path, format: format, filePattern: filePattern)
-    case .patterns(let source): manifest = try PatternLayout(source).manifest()
+    case .patterns(let source): manifest = try PatternLayout(source, classes: classes ?? []).manifest()
     case .archive(let path, let names): manifest = try NumPyLayout.manifest(archive: path, names: names)
     case .arrays(let names): manifest = try NumPyLayout.manifest(files: names)
     case .acdc(let directory): return try ACDCLayout.manifest(directory: directory, phases: phases)
     }
-    removeUnlabeledImages(from: &manifest)
+    if source.maskClass == nil { removeUnlabeledImages(from: &manifest) }
     if folds == .sites { manifest.removeSplits() }
     manifest.assignMissingSplits()
     if let counterexampleFolder { try addCounterexamples(in: counterexampleFolder, to: &manifest) }

@@ -137,9 +137,6 @@ struct FolderLayout {
     if !outerFolders.isEmpty, settings.labelPattern == nil {
       notes.append("The classes are the folders in \(quoted(outerFolders.joined(separator: "/"))).")
     }
-    if let table = others.first(where: { $0.lowercased().hasSuffix(".csv") }) {
-      notes.append("The table \(quoted(table)) is not used. If it has the classes, set `table` instead of `folder`.")
-    }
     note(ignored: others, "files that are not images")
     note(ignored: tree.emptyFolders, "empty folders")
   }
@@ -214,6 +211,20 @@ struct FolderLayout {
     return !includesListedClass && areMostShared && canSubfoldersBeClasses
   }
 
+  /// Rejects a class folder that is one DICOM series, as in the folder of a single patient.
+  private func checkForSeries(_ classes: Set<String>) throws {
+    let series = scans.values.filter { $0.pixels.isVolume && classes.contains($0.name) }.map(\.name)
+    guard let name = series.min() else { return }
+    let error = DatasetError(
+      path,
+      """
+      the folder \(quoted(name)) is a single DICOM series, not a class. A study needs several patients of each class: \
+      name the folder that contains all patients, or describe their paths in `images`
+      """)
+    // Only if all folders are series can they be patients, whose classes a table may have.
+    throw series.count == classes.count ? error.lackingClasses : error
+  }
+
   /// Rejects folders of patients without folders of classes, which would become the classes.
   private func checkForPatients(_ classes: Set<String>) throws {
     let namesPatients = classes.allSatisfy { ImageNameParts(path: $0, className: "").namesPatient }
@@ -260,7 +271,8 @@ struct FolderLayout {
       ImagePath.annotationFolders.contains(path.prefix { $0 != "/" }.lowercased())
     }
     if isOptional, settings.maskSearch == nil, settings.labelPattern == nil, let example = masks.paths.min() {
-      manifest.notes.append(MaskSearch.unusedMasksNote(example: example))
+      manifest.notes.append(
+        "Files such as \(quoted(example)) seem to be masks, and are not used. To use them, set `masks: auto`.")
       return
     }
     masks.add(to: &manifest)
@@ -359,7 +371,10 @@ struct FolderLayout {
       }
       try checkClasses(classes, hasOtherImages: !ignored.isEmpty)
       if splits.isEmpty, classLevel == 0 { try checkOuterFolders() }
-      if settings.classes == nil { try checkForPatients(classes) }
+      if settings.classes == nil {
+        try checkForPatients(classes)
+        try checkForSeries(classes)
+      }
     }
     return entries
   }

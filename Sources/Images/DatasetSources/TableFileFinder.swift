@@ -32,14 +32,17 @@ struct TableFileFinder {
   /// Finds a file, and its path relative to the folder; `nil` if it is absent.
   mutating func file(_ path: String, role: Role, location: String) throws -> (url: URL, path: String)? {
     let relativePath = folder.relativePath(path)
-    let isForeign = relativePath.hasPrefix("/") && DatasetFolder.resolve(path) == nil
+    // Below `root`, a path such as `../scans/1.png` is found by its last folders, like one from another computer.
+    let leadsUp = folder.followsLinks && relativePath.hasPrefix("../")
+    let isForeign = leadsUp || (relativePath.hasPrefix("/") && DatasetFolder.resolve(path) == nil)
     if !isForeign, !isFolderOfCase(relativePath), let url = try folder.existingFile(path, location: location) {
       return (url, relativePath)
     }
     // Tables from Windows have backslashes.
-    let components = path.split { $0 == "/" || $0 == "\\" }.filter { $0 != "." }.map(String.init)
+    let components = path.split { $0 == "/" || $0 == "\\" }.filter { $0 != "." }.drop { leadsUp && $0 == ".." }.map(
+      String.init)
     // The first folders of a path, such as `/kaggle/input`, may exist only on another computer.
-    for start in components.indices.dropFirst().dropLast() {
+    for start in components.indices.dropFirst(leadsUp ? 0 : 1).dropLast() {
       let rest = components[start...].joined(separator: "/")
       if let url = try folder.existingFile(rest, location: location) { return (url, rest) }
     }

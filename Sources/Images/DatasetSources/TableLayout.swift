@@ -96,15 +96,21 @@ package struct TableLayout {
     return (table, columns)
   }
 
-  /// The format of a table with common column names; `nil` if it does not list existing images.
-  package static func suggestedFormat(path: String) -> TableFormat? {
+  /// The format of a table with common column names, wherever its images are; `nil` for other tables.
+  package static func commonFormat(path: String) -> TableFormat? {
     guard var table = try? CSVTable(path: path) else { return nil }
     var format = TableFormat()
     table.removeEmptyRows()
     table.joinColumns(format)
     guard let columns = TableColumns.suggestions(for: table.columns) else { return nil }
     format.columns = columns
-    guard let layout = try? TableLayout(path: path, format), let row = layout.table.rows.first,
+    return format
+  }
+
+  /// The format of a table with common column names; `nil` if it does not list existing images.
+  package static func suggestedFormat(path: String) -> TableFormat? {
+    guard let format = commonFormat(path: path), let layout = try? TableLayout(path: path, format),
+      let row = layout.table.rows.first,
       let image = layout.columns[.image]
     else { return nil }
     var files = layout.files

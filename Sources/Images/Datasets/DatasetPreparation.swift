@@ -16,7 +16,7 @@ extension DatasetSettings {
     try settings.applyAnnotations(to: &manifest)
     return try store.dataset(
       location: source.path, key: { settings.key(of: manifest, seed: seed, build: $0) }, progress: progress,
-      write: { try settings.write(manifest, to: $0, seed: seed, progress: progress) })
+      write: { try settings.write(settings.addingMaskClasses(to: manifest), to: $0, seed: seed, progress: progress) })
   }
 
   private func write(
@@ -27,7 +27,6 @@ extension DatasetSettings {
     selected.entries.removeAll { !classes.contains($0.label) }
     try selected.completeSplits(classes: classes, location: source.path)
     selected.groupAugmentedCopies()
-    if let note = noteOnUnusedMasks(manifest) { selected.notes.append(note) }
     let entries = selected.entries
     let windows = CTWindows(intensities == nil ? entries : [])
     if let note = windows.note { selected.notes.append(note) }
@@ -56,11 +55,11 @@ extension DatasetSettings {
     }
     related.describe(images.samples, isRandom: !selected.randomSplits.isEmpty)
     let properties = PropertyTest(
-      samples: images.samples, classCount: classes.count, pixels: pixels,
+      samples: images.samples, pixels: pixels,
       maskValues: resolving(images.maskEncoding).maskValues)
     let builder = DatasetBuilder(
       settings: settings, classes: classes, manifest: selected, excludedCount: manifest.entries.count - entries.count,
-      images: images, related: related, properties: properties.results())
+      images: images, related: related, properties: properties)
     try draft.finish(builder.metadata(of: draft, seed: seed))
   }
 

@@ -101,6 +101,12 @@ package struct DatasetSummary: Codable, Sendable, Equatable {
 
   package var warnings: [DatasetWarning]
 
+  /// The number of classes that `properties` refers to, 0 if they were not tested; `nil` for all classes.
+  package var propertyClassCount: Int?
+
+  /// The accuracy of a property that does not reveal the class.
+  var propertyChance: Double { 1 / Double(propertyClassCount ?? classes.count) }
+
   /// A description of the dataset's layout; see `DatasetManifest.layout`.
   package var layout: String?
 
@@ -217,13 +223,23 @@ extension DatasetSummary {
   }
 
   private var propertiesText: String {
+    let requirement = "at least \(PropertyTest.minPatients) patients"
+    guard propertyClassCount != 0 else {
+      return "Not checked whether properties such as size reveal the class: this needs two classes of \(requirement)."
+    }
     guard !properties.isEmpty else { return "" }
     let rows = properties.map { result -> [String] in
       let interval = result.interval.map { "\(percent($0.lower)) to \(percent($0.upper))" } ?? ""
       return [result.property, percent(result.accuracy), interval]
     }
-    let chance = ["chance", percent(1 / Double(classes.count)), ""]
-    return TextTable([["Class predicted by", "accuracy", "95 % interval"]] + rows + [chance]).description
+    let chance = ["chance", percent(propertyChance), ""]
+    let table = TextTable([["Class predicted by", "accuracy", "95 % interval"]] + rows + [chance]).description
+    guard let propertyClassCount else { return table }
+    return """
+      \(table)
+      This is for \(propertyClassCount) of the \(classes.count) classes: up to \(PropertyTest.maxClasses) are checked, \
+      each with \(requirement).
+      """
   }
 
   private var areasText: String {

@@ -41,7 +41,7 @@ package struct DatasetSurvey: Sendable {
   private static let minClassSample = 5
 
   package init(folder: String) throws {
-    let (settings, manifest, notes) = try Self.layout(of: folder)
+    let (settings, manifest, notes) = try Self.addingAnnotations(to: Self.layout(of: folder), folder: folder)
     let hasClasses = manifest.entries.contains { !$0.label.isEmpty }
     var classes: [String] = []
     do {
@@ -115,25 +115,54 @@ package struct DatasetSurvey: Sendable {
       try table.get() ?? addingMasks(to: .folder(path: folder), folder: folder)
     }
 
-    guard let proposal = PatternProposal(folder: folder) else { return try withoutPatterns() }
+    guard let proposal = PatternProposal(folder: folder) else {
+      guard let source = DatasetTables.withoutImages(in: folder) else { return try withoutPatterns() }
+      do {
+        return try addingMasks(to: source, folder: folder)
+      } catch let error as DatasetError {
+        let data = "`data: {table: \(YAMLText.scalar(source.path)), root: FOLDER}`"
+        throw error.adding(details: ["The table is not beside its images. Name their folder in a study file: \(data)"])
+      }
+    }
     let proposed = DatasetSettings(source: .patterns(proposal.source))
     guard proposal.hasClass, let manifest = try? proposed.manifest() else {
       if let layout = try? table.get() { return layout }
       guard let unlabeled = try? proposal.source.unlabeledManifest() else { return try withoutPatterns() }
       // The study file gets the patterns, and reading it lists what could be the class.
       let open: Layout = (proposed, unlabeled, [])
-      guard !proposal.doubtsFolders, !proposal.omitsOtherFolders, proposal.source.table == nil else { return open }
+      guard !proposal.doubtsFolders, proposal.source.table == nil else { return open }
       do {
-        return try withoutPatterns()
+        let layout = try withoutPatterns()
+        return takesStraysForClasses(layout.manifest, beside: unlabeled) ? open : layout
       } catch let error as DatasetError where error.lacksClasses {
         return open
       }
     }
     let patterns: Layout = (proposed, manifest, [])
-    guard !proposal.omitsOtherFolders,
-      let other = (try? table.get()) ?? (try? addingMasks(to: .folder(path: folder), folder: folder))
-    else { return patterns }
-    return isBetter(other, than: manifest, of: proposal.source) ? other : patterns
+    do {
+      let other = try (try? table.get()) ?? addingMasks(to: .folder(path: folder), folder: folder)
+      guard !takesStraysForClasses(other.manifest, beside: manifest) else { return patterns }
+      return isBetter(other, than: manifest, of: proposal.source) ? other : patterns
+    } catch {
+      // If the patterns also take the outermost folders for the classes, the objections to these apply to both.
+      let lacksClasses = (error as? DatasetError)?.lacksClasses == true
+      guard !lacksClasses, proposal.source.images.text.hasPrefix("{label}/") else { return patterns }
+      throw error
+    }
+  }
+
+  /// Whether a manifest lacks most images of some patterns, or has them all in one class, while its other classes are a
+  /// few other pictures, such as the figures in a repository.
+  private static func takesStraysForClasses(_ other: DatasetManifest, beside manifest: DatasetManifest) -> Bool {
+    let names = Set(manifest.entries.map(\.name))
+    let labels = other.entries.filter { names.contains($0.name) }.map(\.label)
+    guard 2 * labels.count >= names.count else { return true }
+    let main = Set(labels)
+    guard main.count == 1 else { return false }
+    let counts = Dictionary(grouping: other.entries.map(\.label).filter { !main.contains($0) }, by: \.self)
+      .values.map(\.count)
+    return counts.contains { $0 < SplitFractions.minFolds }
+      || counts.reduce(0, +) * PatternProposal.minImagesPerStray < other.entries.count
   }
 
   /// Whether another layout has the classes of some patterns, and has more images or masks, or is as good and simpler.
@@ -146,6 +175,17 @@ package struct DatasetSurvey: Sendable {
     return entries.count > manifest.entries.count
       || entries.count { $0.mask != nil } > manifest.entries.count { $0.mask != nil }
       || other.settings.maskFolder.map { FileManager.default.fileExists(atPath: "\($0)/../labelmap.txt") } == true
+  }
+
+  /// Gives the images of patterns without masks the annotations in their folder, if there are any that fit them.
+  private static func addingAnnotations(to layout: Layout, folder: String) -> Layout {
+    guard case .patterns = layout.settings.source, layout.manifest.entries.allSatisfy({ $0.mask == nil }),
+      hasAnnotations(folder)
+    else { return layout }
+    var annotated = layout
+    annotated.settings.annotations = folder
+    var applied = annotated.settings
+    return (try? applied.applyAnnotations(to: &annotated.manifest)) == nil ? layout : annotated
   }
 
   /// Lists the images and, unless they have masks already, adds the first masks or annotations that fit them.

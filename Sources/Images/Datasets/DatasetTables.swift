@@ -25,6 +25,15 @@ enum DatasetTables {
     return .table(path: "\(folder)/\(table.name)", format: table.format)
   }
 
+  /// The only table with common column names in a folder without images; `nil` for other folders.
+  static func withoutImages(in folder: String) -> DatasetSource? {
+    let tables = names(in: folder).map { "\(folder)/\($0)" }.compactMap { path in
+      TableLayout.commonFormat(path: path).map { DatasetSource.table(path: path, format: $0) }
+    }
+    guard tables.count == 1, let files = try? FileTree(below: URL(fileURLWithPath: folder)).files else { return nil }
+    return files.contains(where: ImageFileName.isVisibleImage) ? nil : tables[0]
+  }
+
   /// The likely format of a table; `nil` if it names no images.
   static func format(path: String) -> TableFormat? {
     if let format = TableLayout.suggestedFormat(path: path) { return format }

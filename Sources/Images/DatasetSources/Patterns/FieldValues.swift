@@ -22,7 +22,8 @@ struct FieldValues {
   /// - Parameters:
   ///   - patients: the patient of each image; `nil` if it is unknown.
   ///   - allowsManyNumbers: `true` for folders, and columns whose names mean the class.
-  func canBeClass(patients: [String?], allowsManyNumbers: Bool = false) -> Bool {
+  ///   - allowsStrays: whether many rare values are acceptable if they are those of a few images, which have odd names.
+  func canBeClass(patients: [String?], allowsManyNumbers: Bool = false, allowsStrays: Bool = false) -> Bool {
     var patientsByValue: [String: Set<String>] = [:]
     for (index, value) in values.enumerated() {
       guard let value, !value.isEmpty else { continue }
@@ -32,8 +33,10 @@ struct FieldValues {
     let areNumbers = patientsByValue.keys.allSatisfy { decimalNumber($0) != nil }
     guard ClassName.allowedCount.contains(count), allowsManyNumbers || !areNumbers || count <= Self.maxNumberedClasses
     else { return false }
-    let frequentCount = patientsByValue.values.count { $0.count >= SplitFractions.minFolds }
-    return frequentCount > 1 && 2 * frequentCount >= count
+    let sizes = patientsByValue.values.map(\.count)
+    let frequent = sizes.filter { $0 >= SplitFractions.minFolds }
+    let coversMost = 5 * frequent.reduce(0, +) >= 4 * sizes.reduce(0, +)
+    return frequent.count > 1 && (2 * frequent.count >= count || (allowsStrays && coversMost))
   }
 
   /// A summary of the values, such as `benign (20), malignant (22)`, or the number and the range of many values.
@@ -71,9 +74,13 @@ extension PatternLayout {
   var missingClassError: DatasetError {
     let patients = records.map { $0.values["patient"] }
     var candidates: [(name: String, values: FieldValues, source: PatternSource)] = []
-    for field in source.pathFields where !PatternSource.roles.contains(field) {
+    // What looks like two views of a patient can be two classes, such as before and after a treatment.
+    let fields = source.pathFields.filter { !PatternSource.roles.contains($0) || $0 == "view" }
+    for field in fields {
       let values = values(of: field)
-      guard values.canBeClass(patients: patients, allowsManyNumbers: isFolder(field)) else { continue }
+      guard values.canBeClass(patients: patients, allowsManyNumbers: isFolder(field), allowsStrays: true) else {
+        continue
+      }
       candidates.append(("{\(field)}", values, source(withLabel: field)))
     }
     for column in table?.unusedColumns ?? [] {
@@ -89,15 +96,26 @@ extension PatternLayout {
     let choices = candidates.flatMap { name, values, labeled in
       ["  \(name): \(values.description)"] + labeled.lines.filter { !source.lines.contains($0) }.map { "      \($0)" }
     }
+    let key = source.pathFields.first { $0 != "split" } ?? "id"
     let advice =
       choices.isEmpty
       ? """
       No field has values like classes. Name a part of the path `{label}`, or add a CSV file that has the classes, \
-      with `table: FILE` and `columns: {\(source.pathFields.first ?? "id"): COLUMN, label: COLUMN}`.
+      with `table: FILE` and `columns: {\(key): COLUMN, label: COLUMN}`.
       """
       : "Each of these could be the class. To choose one, put its lines into `data` of the study file:"
     return DatasetError(source.root, "the class is not clear: no field is `label`")
-      .adding(details: description + [advice] + choices + workbookAdvice)
+      .adding(details: description + [advice] + choices + maskAdvice + workbookAdvice)
+  }
+
+  private var maskAdvice: [String] {
+    guard source.masks != nil else { return [] }
+    return [
+      """
+      If the class is whether a mask marks anything, set `label_from_mask: presence`; if it is the value of the mask, \
+      set `label_from_mask: value`.
+      """
+    ]
   }
 
   private var workbookAdvice: [String] {

@@ -21,13 +21,17 @@ struct PatternLayout {
     var isMask: Bool
   }
 
+  /// The number of files outside the patterns whose kind is examined.
+  private static let unmatchedSampleSize = 8
+
   let source: PatternSource
   let table: FieldTable?
   private(set) var records: [Record] = []
   private var notes: [String] = []
   private var absenceNote: String?
 
-  init(_ source: PatternSource) throws {
+  /// - Parameter classes: the classes that the study file lists, whose folders contain no masks.
+  init(_ source: PatternSource, classes: [String] = []) throws {
     self.source = source
     table = try source.table.map { try FieldTable(path: $0, columns: source.columns, pathFields: source.recordFields) }
     let matches = try matches()
@@ -61,7 +65,7 @@ struct PatternLayout {
     }
     guard !records.isEmpty else { throw DatasetError(source.root, "`images` matches only files that are no images") }
     if source.masks == nil {
-      removeRecognizedMasks()
+      removeRecognizedMasks(classes: classes)
     } else if !masks.isEmpty {
       try add(masks)
     }
@@ -100,6 +104,9 @@ struct PatternLayout {
       throw DatasetError(source.root, "`\(name)`: \(quoted(pattern.text)) matches no \(scope); \(example)")
     }
     note("Ignored images that match no pattern", unmatched)
+    // Files such as contours cannot be used by a pattern either.
+    let sample = Scans(unmatched.evenSample(of: Self.unmatchedSampleSize), in: URL(fileURLWithPath: source.root))
+    if let object = sample.otherObjects.first { notes.append("\(quoted(object.path)): \(object.problem).") }
     return matches
   }
 
@@ -112,9 +119,9 @@ struct PatternLayout {
 
   /// Removes the masks from the images, since the pattern of the images may match masks that have no pattern of their
   /// own.
-  private mutating func removeRecognizedMasks() {
+  private mutating func removeRecognizedMasks(classes: [String]) {
     guard records.contains(where: { PathWords($0.scan.name).mentionsMask }) else { return }
-    let masks = MaskFinder.masks(among: records.map(\.scan.file), classes: records.compactMap { $0.values["label"] })
+    let masks = MaskFinder.masks(among: records.map(\.scan.file), classes: classes)
     records.removeAll { masks.paths.contains($0.scan.name) }
     note("Ignored files that seem to be masks, for which `masks` has no pattern", masks.paths.sorted())
   }
@@ -272,7 +279,8 @@ extension PatternSource {
 
 extension PatternLayout {
   func manifest() throws -> DatasetManifest {
-    guard records.contains(where: { $0.values["label"] != nil }) else { throw missingClassError }
+    let hasClasses = records.contains { source.maskClass == nil ? $0.values["label"] != nil : !$0.masks.isEmpty }
+    guard hasClasses else { throw missingClassError }
     return try unlabeledManifest()
   }
 

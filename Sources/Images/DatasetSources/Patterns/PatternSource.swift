@@ -19,6 +19,9 @@ package struct PatternSource: Codable, Sendable, Equatable {
   /// A table that says to which image each mask belongs, if their paths do not.
   package var maskTable: MaskTable?
 
+  /// The way in which masks define the classes; `nil` if a field is the class.
+  package var maskClass: MaskClass?
+
   /// The rules that turn labels into classes. The columns and the root of the format are not used.
   package var format = TableFormat()
 
@@ -48,16 +51,22 @@ package struct PatternSource: Codable, Sendable, Equatable {
     } else {
       try fields["mask_columns"]?.reject("it describes a `mask_table`")
     }
+    maskClass = try fields["label_from_mask"]?.choice(MaskClass.self)
+    if masks == nil { try fields["label_from_mask"]?.reject("it needs a pattern in `masks`") }
+    if namesLabel { try fields["label_from_mask"]?.reject("the field `label` already defines the classes") }
+    if maskClass != nil { try fields["counterexamples"]?.reject("with `label_from_mask`, only masks define classes") }
     if let directory { resolveRoot(isStated: format.root != nil, in: directory) }
   }
 
-  static let maskTableFields = [
+  /// The fields that need patterns of both images and masks.
+  static let maskFields = [
     FieldDefinition(
       "mask_table",
       """
       Beside a pattern in `masks`, a table with a row per mask, if only that says to which image a mask belongs.
       """),
     FieldDefinition("mask_columns", "The column of each field in `mask_table`: `{id: Filename, mask: Mask}`."),
+    MaskClass.field,
   ]
 
   private func columns(in field: DocumentField?) throws -> [String: String] {
@@ -83,6 +92,9 @@ package struct PatternSource: Codable, Sendable, Equatable {
     source.maskTable = maskTable.map { MaskTable(path: moved($0.path), columns: $0.columns) }
     return source
   }
+
+  /// Whether a pattern or `columns` has the field `label`.
+  package var namesLabel: Bool { pathFields.contains("label") || columns["label"] != nil }
 
   /// The fields of both patterns.
   var pathFields: [String] { (images.fields + (masks?.fields ?? [])).uniqued }
@@ -133,6 +145,7 @@ package struct PatternSource: Codable, Sendable, Equatable {
       columns.isEmpty ? nil : "columns: \(mapping(columns))",
       maskTable.map { "mask_table: \(name($0.path))" },
       maskTable.map { "mask_columns: \(mapping($0.columns))" },
+      maskClass.map { "label_from_mask: \($0.rawValue)" },
     ]
     return lines.compactMap(\.self)
   }

@@ -44,6 +44,8 @@ struct FieldNames {
   var classFolder: Int? {
     let folders = classCandidates.filter { fields[$0].isInFolder }
     guard let outer = folders.first, folders.allSatisfy({ determines($0, outer) }) else { return nil }
+    // A folder `images` beside `test_images` says what its files are, not what they show.
+    guard Set(fields[outer].values.map { $0.lowercased() }).isDisjoint(with: ImagePath.imageFolders) else { return nil }
     // Names such as `group00041` are serial numbers, unlike `grade2`, or `n01443537` in ImageNet.
     guard !Set(fields[outer].values).allSatisfy({ $0.wholeMatch(of: /[A-Za-z]{2,}[ _-]?[0-9]{4,}/) != nil }) else {
       return nil
@@ -79,7 +81,7 @@ struct FieldNames {
 
   private func canBeClass(_ index: Int) -> Bool {
     FieldValues(values: fields[index].values).canBeClass(
-      patients: patients, allowsManyNumbers: fields[index].isInFolder)
+      patients: patients, allowsManyNumbers: fields[index].isInFolder, allowsStrays: !fields[index].isInFolder)
   }
 
   private func isSplit(_ index: Int) -> Bool {

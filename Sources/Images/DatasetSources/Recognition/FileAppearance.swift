@@ -130,7 +130,7 @@ struct FileAppearance {
 
 extension Array {
   /// Returns at most `maxCount` elements at equal distances, beginning with the first.
-  func evenSample(of maxCount: Int) -> [Element] {
+  package func evenSample(of maxCount: Int) -> [Element] {
     guard count > maxCount else { return self }
     return (0..<maxCount).map { self[$0 * count / maxCount] }
   }

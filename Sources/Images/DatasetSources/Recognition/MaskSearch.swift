@@ -9,11 +9,6 @@ package enum MaskSearch: String, Codable, Sendable {
 
   /// No masks, even if the dataset has some.
   case disabled = "none"
-
-  /// The note for masks that the study file has to ask for.
-  static func unusedMasksNote(example: String) -> String {
-    "Files such as \(quoted(example)) seem to be masks, and are not used. To use them, set `masks: auto`."
-  }
 }
 
 extension DatasetManifest {
@@ -40,15 +35,6 @@ extension DatasetSettings {
   package func addRecognizedMasks(to manifest: inout DatasetManifest) throws -> Bool {
     guard let folder = source.tableFolder else { return false }
     return try manifest.findMasks(in: folder).add(to: &manifest)
-  }
-
-  /// A note if a table lists no masks, although its folder has some; otherwise `nil`.
-  package func noteOnUnusedMasks(_ manifest: DatasetManifest) -> String? {
-    guard maskSearch == nil, let folder = source.tableFolder, manifest.entries.allSatisfy({ $0.mask == nil }),
-      let found = try? manifest.findMasks(in: folder)
-    else { return nil }
-    let example = manifest.entries.lazy.compactMap { found.masks(of: $0.pixels).first }.first
-    return example.map { MaskSearch.unusedMasksNote(example: $0.path) }
   }
 }
 

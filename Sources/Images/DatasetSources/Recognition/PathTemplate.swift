@@ -58,15 +58,23 @@ struct PathTemplate {
   func pattern(names: [Int: String]) -> WildcardPattern {
     var defined: Set<Int> = []
     return WildcardPattern(
-      parts: parts.map { part in
-        switch part {
+      parts: parts.indices.map { position in
+        switch parts[position] {
         case .literal(let text): return .literal(text)
         case .anything: return .anything
         case .field(let index):
           guard let name = names[index] else { return .anything }
-          return .field(name, constraint: defined.insert(index).inserted ? fields[index].constraint : nil)
+          guard defined.insert(index).inserted else { return .field(name, constraint: nil) }
+          let isCut = isCutShort(index, before: parts[(position + 1)...].prefix(2), names: names)
+          return .field(name, constraint: fields[index].constraint ?? (isCut ? "[^/]+" : nil))
         }
       })
+  }
+
+  /// Whether a field would end within its values, as `{label}_*` does within `pit_bull_7`.
+  private func isCutShort(_ index: Int, before next: ArraySlice<Part>, names: [Int: String]) -> Bool {
+    guard case .literal(let separator)? = next.first, case .field(let other)? = next.last else { return false }
+    return names[other] == nil && fields[index].values.contains { $0.contains(separator) }
   }
 
   /// Adds the parts of a name or a folder, from left to right.
@@ -148,13 +156,24 @@ struct PathTemplate {
     if Set(zip(words, tokens).map { $0.dropFirst($1.count) }).count == 1, words[0] != tokens[0] { return (tokens, nil) }
     let forms = Set(texts.map { $0.filter(separators.contains) })
     guard forms.count > 1 else { return (words, nil) }
-    // The texts have different numbers of words. Only the first and the last one can be told apart.
-    guard let form = forms.first, let first = form.first, let last = form.last else { return (texts, nil) }
-    if forms.allSatisfy({ $0.count > 1 && $0.first == first }), hasFewValues(words) {
-      return (words, "[^/\(first == "_" || first == " " ? "" : "\\")\(first)]+")
+    // The texts have different numbers of words. Only the first one, and the last ones that all have, can be told apart.
+    guard let form = forms.first, let first = form.first else { return (texts, nil) }
+    let heads = withoutSharedWords(texts, forms: forms)
+    // As in `pit_bull_7` and `pug_8`.
+    if !heads.joined().contains(where: \.isNumber), hasFewValues(heads) { return (heads, nil) }
+    guard forms.allSatisfy({ $0.count > 1 && $0.first == first }), hasFewValues(words) else { return (heads, nil) }
+    return (words, "[^/\(first == "_" || first == " " ? "" : "\\")\(first)]+")
+  }
+
+  /// Returns the texts without as many of their last words as have the same separators in all texts.
+  /// - Parameter forms: the separators of the texts.
+  private static func withoutSharedWords(_ texts: [Substring], forms: Set<String>) -> [Substring] {
+    let reversed = forms.map { String($0.reversed()) }
+    let count = reversed.reduce(reversed[0]) { $0.commonPrefix(with: $1) }.count
+    let heads = texts.map { text in
+      text[..<(text.indices.filter { separators.contains(text[$0]) }.suffix(count).first ?? text.endIndex)]
     }
-    guard forms.allSatisfy({ $0.last == last }) else { return (texts, nil) }
-    return (texts.map { $0[..<($0.lastIndex(of: last) ?? $0.endIndex)] }, nil)
+    return heads.contains(where: \.isEmpty) ? texts : heads
   }
 
   private static func hasFewValues(_ texts: [Substring]) -> Bool {

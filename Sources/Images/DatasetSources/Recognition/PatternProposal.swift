@@ -16,7 +16,7 @@ package struct PatternProposal {
   private static let minImages = 6
 
   /// Folders with less than one in this many images, at another depth than the rest, are no classes.
-  private static let minImagesPerStray = 50
+  package static let minImagesPerStray = 50
 
   package private(set) var source: PatternSource
 
@@ -25,9 +25,6 @@ package struct PatternProposal {
 
   /// Whether the paths have folders that are, or may be, something else than the classes.
   package private(set) var doubtsFolders = false
-
-  /// Whether nearly all images are in one folder, and the few others, such as figures, at other depths beside it.
-  package private(set) var omitsOtherFolders = false
 
   /// Fails if the folder has too few images.
   package init?(folder: String) {
@@ -59,10 +56,6 @@ package struct PatternProposal {
     // Segmentations among the images are found by their references.
     let areSegmentations = chosen.allSatisfy { allMasks[$0].count == scans[$0].segmentations.count }
     if areSegmentations, !source.images.values(in: pairs.map(\.mask)).contains(nil) { source.masks = nil }
-
-    let outerFolders = Set(candidates.map { scans[$0].path.prefix { $0 != "/" } })
-    let otherCount = scans.count { $0.path.contains("/") && !outerFolders.contains($0.path.prefix { $0 != "/" }) }
-    omitsOtherFolders = outerFolders.count == 1 && otherCount > 0 && otherCount * Self.minImagesPerStray < scans.count
   }
 
   /// Pairs the masks in a folder with the images by a table that names both.
@@ -192,11 +185,16 @@ package struct PatternProposal {
       indices.removeAll { !folders.contains(folder($0)) }
     }
     // A repository has figures and examples, at any depth, beside the folder with nearly all images.
-    let byOuterFolder = Dictionary(grouping: indices) { scans[$0].path.prefix { $0 != "/" } }
+    let paths = indices.map { scans[$0].path }
+    let sharedDepth = depth(paths.reduce(paths.first ?? "") { $0.commonPrefix(with: $1) })
+    let byOuterFolder = Dictionary(grouping: indices) { scans[$0].path.split(separator: "/")[sharedDepth] }
     let main = byOuterFolder.values.max { $0.count < $1.count } ?? []
     let depthCounts = [main, indices].map { Set($0.map { depth(scans[$0].path) }).count }
     if (indices.count - main.count) * minImagesPerStray < indices.count, depthCounts[0] < depthCounts[1] {
       indices = main
+    } else if main.count > minImagesPerStray * SplitFractions.minFolds {
+      // Folders that are too small for a class would only blur the names of the others.
+      indices = byOuterFolder.values.filter { $0.count >= SplitFractions.minFolds }.joined().sorted()
     }
     indices = withCommonest(indices) { depth(scans[$0].path) }
     guard indices.count > maxImages else { return indices }

@@ -11,17 +11,36 @@ struct PropertyTest {
   private static let maxImages = 2000
   private static let neighborCount = 25
 
-  /// The number of patients that each class needs for the test.
-  private static let minPatients = 10
+  /// The number of patients that a class needs to take part in the test.
+  static let minPatients = 10
+
+  /// The maximum number of classes that take part, so that each has enough images.
+  static let maxClasses = maxImages / minPatients
 
   let samples: [Sample]
-  let classCount: Int
   let pixels: StoredPixels
   let maskValues: MaskValues
 
+  /// The indices of the images of each class that takes part.
+  private let imagesByClass: [[Int]]
+
+  init(samples: [Sample], pixels: StoredPixels, maskValues: MaskValues) {
+    self.samples = samples
+    self.pixels = pixels
+    self.maskValues = maskValues
+    let all = Dictionary(grouping: samples.indices) { samples[$0].classIndex }.sorted { $0.key < $1.key }.map(\.value)
+    let large = all.filter { images in Set(images.map { samples[$0].patient }).count >= Self.minPatients }
+    imagesByClass = large.count > 1 ? large.evenSample(of: Self.maxClasses) : []
+  }
+
+  /// The number of classes that take part; 0 if fewer than two have enough patients.
+  var classCount: Int { imagesByClass.count }
+
   /// The accuracies of all properties that differ between images, best first.
   func results() -> [DatasetSummary.PropertyAccuracy] {
-    let chosen = chosenImages
+    let chosenByClass = imagesByClass.map(chosenImages)
+    let chosen = chosenByClass.flatMap(\.self)
+    let classes = chosenByClass.enumerated().flatMap { repeatElement($0, count: $1.count) }
     // If only some images have a mask, different parts of the images would be compared.
     let isMasked = maskValues.marksIrrelevantRegion == true || samples.allSatisfy { $0.maskPosition != nil }
     let isRelevant = isMasked ? maskValues.regions.map { $0 == .inside } : nil
@@ -31,34 +50,30 @@ struct PropertyTest {
     return ImageProperty.allCases.compactMap { property -> DatasetSummary.PropertyAccuracy? in
       let values = all.map { $0.values[property] ?? [] }
       guard let first = values.first, !first.isEmpty, values.contains(where: { $0 != first }),
-        let accuracy = accuracy(chosen, values)
+        let accuracy = accuracy(chosen, classes, values)
       else { return nil }
       return .init(property: property.rawValue, accuracy: accuracy.value, interval: accuracy.interval)
     }.sorted { $0.accuracy > $1.accuracy }
   }
 
-  /// The same number of images of each class, as far as possible, evenly distributed over the dataset.
-  private var chosenImages: [Int] {
-    (0..<classCount).flatMap { classIndex in
-      let images = samples.indices.filter { samples[$0].classIndex == classIndex }
-      let count = min(images.count, Self.maxImages / classCount)
-      return (0..<count).map { images[$0 * images.count / count] }
-    }
+  /// Chooses the same number of images of each class, as far as possible, evenly distributed over the dataset.
+  private func chosenImages(among images: [Int]) -> [Int] {
+    let count = Self.maxImages / classCount
+    let chosen = images.evenSample(of: count)
+    guard Set(chosen.map { samples[$0].patient }).count < Self.minPatients else { return chosen }
+    var patients: Set<Patient> = []
+    return images.filter { patients.insert(samples[$0].patient).inserted }.evenSample(of: count)
   }
 
-  /// The mean accuracy over the classes for one image of each patient.
-  private func accuracy(_ chosen: [Int], _ values: [[Double]]) -> Estimate? {
-    var patients: Set<Patient> = []
-    let tested = chosen.indices.filter { patients.insert(samples[chosen[$0]].patient).inserted }
+  /// The mean accuracy over the classes for one image of each patient in each class.
+  private func accuracy(_ chosen: [Int], _ classes: [Int], _ values: [[Double]]) -> Estimate? {
+    var patientsByClass = [Set<Patient>](repeating: [], count: classCount)
+    let tested = chosen.indices.filter { patientsByClass[classes[$0]].insert(samples[chosen[$0]].patient).inserted }
+    let patients = Set(patientsByClass.joined())
     let numbers = Dictionary(uniqueKeysWithValues: patients.enumerated().map { ($1, $0) })
     let patientNumbers = chosen.map { numbers[samples[$0].patient] ?? 0 }
     let dimensions = values[0].count
     let values = values.flatMap(\.self)
-    let classes = chosen.map { samples[$0].classIndex }
-    let testedClasses = Dictionary(grouping: tested) { classes[$0] }
-    guard testedClasses.count == classCount, testedClasses.values.allSatisfy({ $0.count >= Self.minPatients }) else {
-      return nil
-    }
     let predictions = concurrentMap(tested.count, threads: AvailableCores.count) { position -> Int in
       let index = tested[position]
       var classSizes = [Double](repeating: 0, count: classCount)
@@ -95,7 +110,7 @@ struct PropertyTest {
 
 extension DatasetChecks {
   func checkProperties() {
-    let chance = 1 / Double(summary.classes.count)
+    let chance = summary.propertyChance
     // With masks of objects, properties are measured inside the object, where classes may rightly differ.
     let hasObjectMasks =
       settings.maskValues.marksIrrelevantRegion != true && samples.allSatisfy { $0.maskPosition != nil }

@@ -40,7 +40,10 @@ struct ExternalLayout {
       if let format = dataset.tableFormat { return try layout(.table(path: path, format: format)) }
       return try layout(guessed: .table(path: path, format: DatasetTables.format(path: path) ?? TableFormat()))
     }
-    if let source = dataset.patterns { return try layout(.patterns(source)) }
+    if var source = dataset.patterns {
+      if source.masks != nil, !source.namesLabel { source.maskClass = training.source.maskClass }
+      return try layout(.patterns(source))
+    }
     if let pattern = dataset.labelPattern { return try layout(.folder(path: path), labelPattern: pattern) }
     if case .patterns(let source) = training.source, dataset.filePattern == nil {
       // The patterns of the training images have been checked by a person, unlike a proposal.
@@ -82,7 +85,8 @@ struct ExternalLayout {
     settings.labelPattern = labelPattern
     settings.maskFolder = dataset.maskFolder
     settings.maskSearch = dataset.maskFolder == nil ? .automatic : nil
-    let manifest = try settings.manifest()
+    if source.maskClass != nil { settings.maskValues = training.maskValues }
+    let manifest = try settings.addingMaskClasses(to: settings.manifest())
     guard Set(manifest.entries.map(\.label)).contains(where: { Self.className(spelled: $0, among: classes) != nil })
     else {
       let expected = classes.prefix(20).map(quoted).joined(separator: ", ")

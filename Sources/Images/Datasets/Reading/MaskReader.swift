@@ -130,7 +130,12 @@ extension PixelStack {
     let fileSize = fileSize ?? maskSize
     if fileSize != fullSize {
       guard hasImageRatio(fileSize) else {
-        let advice = fileSize == fullSize.transposed ? ". Rotate the mask like the image, as it is displayed" : ""
+        var advice = ""
+        if fileSize == fullSize.transposed {
+          advice = ". Rotate the mask like the image, as it is displayed"
+        } else if fileSize.rows < fullSize.rows, fileSize.columns < fullSize.columns {
+          advice = ". If masks are cropped to their objects, set `annotations` instead, such as to a file of COCO"
+        }
         throw DatasetError(location, expected: "a mask of the image's size, \(fullSize)", found: "\(fileSize)\(advice)")
       }
       maskRemarks.insert(.resized)

@@ -23,7 +23,7 @@ struct DatasetBuilder {
   let images: StoredImages
 
   let related: RelatedImages
-  let properties: [DatasetSummary.PropertyAccuracy]
+  let properties: PropertyTest
 
   func metadata(of draft: DatasetDraft, seed: UInt64) throws -> DatasetMetadata {
     let stored = images.format
@@ -142,7 +142,9 @@ struct DatasetBuilder {
       maxIntensity: Double(images.maxIntensity), rows: format.height, columns: format.width,
       channels: format.channels, bits: format.bits, duplicateCount: duplicates.count,
       duplicates: Array(duplicates.prefix(Self.maxListedDuplicates)), grouping: related.grouping,
-      foldCount: images.samples.lazy.compactMap(\.fold).max().map { $0 + 1 }, properties: properties, warnings: [])
+      foldCount: images.samples.lazy.compactMap(\.fold).max().map { $0 + 1 }, properties: properties.results(),
+      warnings: [])
+    if properties.classCount < classes.count { summary.propertyClassCount = properties.classCount }
     summary.layout = manifest.layout
     summary.labels = manifest.labelSpellings
     summary.maskValues = MaskValueArea.all(in: images, settings)

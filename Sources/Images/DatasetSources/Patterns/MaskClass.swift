@@ -1,0 +1,34 @@
+import Documents
+
+/// The way in which the mask of an image defines its class: the field `label_from_mask`.
+package enum MaskClass: String, Codable, Sendable, CaseIterable {
+  /// The classes are `empty` and `marked`.
+  case presence
+
+  /// The class is the only value that the mask has, or `empty`.
+  case value
+
+  static let field = FieldDefinition(
+    "label_from_mask",
+    """
+    Beside a pattern in `masks`, [takes the class from the mask](datasets.md#classes-that-only-masks-show) of each \
+    image or slice: `presence` for the classes `empty` and `marked`, or `value` for the only value that it has.
+    """)
+
+  /// Returns the class for the names of the relevant values in a mask; `nil` if they stand for several classes.
+  package func className(values: [String]) -> String? {
+    guard let first = values.first else { return "empty" }
+    switch self {
+    case .presence: return "marked"
+    case .value: return values.count == 1 ? first : nil
+    }
+  }
+}
+
+extension DatasetSource {
+  /// The way in which masks define the classes; `nil` if the manifest has the classes.
+  package var maskClass: MaskClass? {
+    guard case .patterns(let source) = self else { return nil }
+    return source.maskClass
+  }
+}
