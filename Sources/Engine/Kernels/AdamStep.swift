@@ -12,12 +12,13 @@ package struct AdamStep: Sendable {
   package let epsilon: Float
   package let weightDecay: Double
 
-  /// The factor of the old parameter: 1 - learningRate * weightDecay.
+  /// The factor by which weight decay multiplies the parameter: 1 - learningRate * weightDecay.
   private let retained: Float
 
   private let stepSize: Float
 
-  /// 1 / sqrt(biasCorrection2), so that each element takes one division and one square root.
+  /// The factor 1 / sqrt(1 - beta2^number), which corrects the bias of the second moment. It is computed in advance, so
+  /// that each element takes only one division and one square root.
   private let inverseRootCorrection: Float
 
   package init(

@@ -5,13 +5,14 @@ import Synchronization
 ///
 /// Each matrix of a batch is multiplied alone, so that its rounding does not depend on the rest of the batch.
 package enum BFloat16Product {
-  /// Whether the CPU has instructions for them, which are then several times as fast as those for Float32.
+  /// Whether the CPU has instructions for bfloat16 products, which makes them several times as fast as Float32
+  /// products.
   package static let isFast: Bool = {
     InstructionSet.limitOneDNN()
     return heatsweep_has_bfloat16() != 0
   }()
 
-  /// Whether oneDNN can compute them, perhaps by slow emulation.
+  /// Whether oneDNN can compute bfloat16 products on this CPU, perhaps by slow emulation.
   package static var isSupported: Bool { Plan(Settings(rows: 1, columns: 1, inner: 1, right: .plain)) != nil }
 
   /// Multiplies each of `batch` matrices in `a` (rows x inner) by the one at the same position in `b` (inner x columns,
@@ -37,7 +38,7 @@ package enum BFloat16Product {
 
   /// Applies dense layers to each of `batch` matrices in `x`, with GELU between one layer and the next, as in the MLP
   /// of a transformer.
-  /// - Parameter layers: at least one, each with weights of inputs x outputs.
+  /// - Parameter layers: at least one layer. The weights of each are a matrix of inputs x outputs.
   /// - Precondition: `isSupported`, and the buffers are in main memory.
   package static func dense(
     _ x: Buffer, batch: Int, rows: Int, layers: [(weights: Buffer, bias: Buffer?)]
@@ -68,7 +69,7 @@ package enum BFloat16Product {
     return result
   }
 
-  /// The product of a matrix of rows x inner and one of inner x columns.
+  /// The sizes and options of a product of a rows x inner matrix and an inner x columns matrix.
   struct Settings: Hashable {
     enum RightOperand {
       case plain, transposed
@@ -83,7 +84,7 @@ package enum BFloat16Product {
     let right: RightOperand
     var hasBias = false
 
-    /// Whether GELU follows, whose result is in bfloat16 for the next product.
+    /// Whether GELU is applied to the product. The result is then stored in bfloat16, as the next product needs it.
     var appliesGELU = false
   }
 
@@ -93,7 +94,8 @@ package enum BFloat16Product {
     private let leftConversion: OneDNNPrimitive
     private let rightConversion: OneDNNPrimitive
 
-    /// A network has few different products, which each image needs again.
+    /// The plans created so far. They are kept, since a network has few different products and repeats them for each
+    /// image.
     private static let known = Mutex<[Settings: Plan]>([:])
 
     static func cached(_ settings: Settings) -> Plan {
@@ -129,12 +131,14 @@ package enum BFloat16Product {
       rightConversion = right
     }
 
-    /// Returns the left operand for some floats, which are a part of a buffer that the caller keeps alive.
+    /// Converts a Float32 matrix to the left operand in bfloat16. `values` points into a buffer that the caller keeps
+    /// alive.
     func left(_ values: UnsafeMutablePointer<Float>) -> Buffer {
       Self.convert(values, by: leftConversion)
     }
 
-    /// Returns the right operand for some floats, which are a part of a buffer that the caller keeps alive.
+    /// Converts a Float32 matrix to the right operand in bfloat16. `values` points into a buffer that the caller keeps
+    /// alive.
     func right(_ values: UnsafeMutablePointer<Float>) -> Buffer {
       Self.convert(values, by: rightConversion)
     }
@@ -145,7 +149,8 @@ package enum BFloat16Product {
       return operand
     }
 
-    /// - Parameter result: a part of a buffer that the caller keeps alive.
+    /// Multiplies two converted operands, and applies the bias and GELU if the settings include them.
+    /// - Parameter result: a pointer into a buffer that the caller keeps alive.
     func multiply(_ left: Buffer, _ right: Buffer, bias: Buffer?, into result: UnsafeMutablePointer<Float>) {
       product.run([
         (DNNL_ARG_SRC, left.pointer), (DNNL_ARG_WEIGHTS, right.pointer), (DNNL_ARG_BIAS, bias?.pointer),

@@ -6,7 +6,7 @@ import Microkernels
 struct MatrixView {
   let pointer: UnsafePointer<Float>
 
-  /// Floats from one stored row to the next.
+  /// The distance from one stored row to the next, in floats.
   let stride: Int
 
   var isTransposed = false
@@ -23,7 +23,7 @@ struct MatrixView {
 ///
 /// Our microkernels are used if B has at most `maxSmallMatrixSize` elements, is not transposed, and has a number of
 /// columns that is a multiple of 16 (`panelWidth`). Otherwise oneDNN is used, which copies the operands first.
-/// - Parameter stride: floats from one row of C to the next.
+/// - Parameter stride: the distance from one row of C to the next, in floats.
 func matrixMultiply(
   rows: Int, columns: Int, inner: Int, _ a: MatrixView, _ b: MatrixView, into c: UnsafeMutablePointer<Float>,
   stride: Int, accumulates: Bool = false
@@ -40,7 +40,8 @@ func matrixMultiply(
       into: .init(c, rowStride: stride, panelStride: panelWidth), accumulates: accumulates))
 }
 
-/// Elements of a right operand for our microkernels, so that it nearly fits the first-level cache.
+/// The maximum number of elements of a right operand for our microkernels. A matrix of this size nearly fits the
+/// first-level cache.
 let maxSmallMatrixSize = 10_000
 
 private func oneDNNMatrixMultiply(
@@ -65,7 +66,8 @@ private let oneDNNProduct = {
 private let notTransposed = CChar(UInt8(ascii: "N"))
 private let transposed = CChar(UInt8(ascii: "T"))
 
-/// The numbers of rows and columns must be multiples of eight.
+/// Writes the transpose of a rows x columns matrix to `target`. The numbers of rows and columns must be multiples of
+/// eight.
 func transpose(
   _ source: UnsafePointer<Float>, rowStride: Int, into target: UnsafeMutablePointer<Float>, rowStride targetStride: Int,
   rows: Int, columns: Int
@@ -89,10 +91,10 @@ func transpose(
   }
 }
 
-/// C = A B for a matrix A with many rows, in blocks that are divided among threads. They do not depend on the number of
-/// threads, since oneDNN may round results differently if a product has another number of rows.
+/// Computes C = A B for a matrix A with many rows, in blocks of rows that are divided among threads. The blocks do not
+/// depend on the number of threads, since oneDNN may round results differently if a product has another number of rows.
 /// - Parameters:
-///   - a: not transposed.
+///   - a: the left operand, which must not be transposed.
 ///   - finish: called with each finished block of C, and its number of floats, while it is in the CPU cache.
 func multiplyRowBlocks(
   rows: Int, columns: Int, inner: Int, _ a: MatrixView, _ b: MatrixView, into c: UnsafeMutablePointer<Float>,
@@ -113,14 +115,16 @@ func multiplyRowBlocks(
   }
 }
 
-/// C = A' B for matrices with many rows, such as the gradient of a loss with respect to the weights of a dense layer.
-/// Up to four parts of the rows are summed separately, so that the order of summation is fixed.
+/// Computes C = A' B, where A' is the transpose of A. This suits operands with many rows and a small result, such as
+/// the gradient of a loss with respect to the weights of a dense layer. The rows are divided into up to four ranges
+/// that are summed separately, so that the order of summation does not depend on the number of threads.
 func multiplyTransposed(
   rows: Int, columns: Int, inner: Int, _ a: UnsafePointer<Float>, _ b: UnsafePointer<Float>,
   into c: UnsafeMutablePointer<Float>
 ) {
   let partCount = min(4, max(1, inner / 1024))
-  // oneDNN copies the operands, so that small blocks fit into the cache. But each block reads and writes the result.
+  // oneDNN copies the operands, and the copies of small blocks fit into the cache. But each block reads and writes the
+  // whole result, so blocks are larger if the result is large.
   let blockSize = rows * columns <= 1_000_000 ? 256 : 1024
   let otherParts = (1..<partCount).map { _ in Buffer(uninitialized: rows * columns) }
   // The array may be released after its last use, although pointers into its buffers are still in use.
@@ -149,7 +153,8 @@ func multiplyTransposed(
 package enum DenseProduct {
   /// Multiplies each of `batch` matrices in `a` (rows x inner, or inner x rows if transposed) by the one at the same
   /// position in `b` (inner x columns, or columns x inner if transposed).
-  /// - Parameter bias: added to each row of a single product; one element per column.
+  /// - Parameter bias: one element per column, which is added to each row. It requires a batch of 1 and an `a` that is
+  ///   not transposed.
   package static func multiply(
     _ a: Buffer, isTransposed aTransposed: Bool, _ b: Buffer, isTransposed bTransposed: Bool, batch: Int = 1, rows: Int,
     columns: Int, inner: Int, bias: Buffer? = nil

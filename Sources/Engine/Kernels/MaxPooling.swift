@@ -13,7 +13,7 @@ package struct PoolingShape: Hashable, Sendable {
   package let outputHeight: Int
   package let outputWidth: Int
 
-  /// The default window leaves out an odd last row or column, as in PyTorch.
+  /// Creates the shape of a pooling. The default 2 x 2 window leaves out an odd last row or column, as in PyTorch.
   package init(batch: Int, height: Int, width: Int, channels: Int, window: Window = Window(2, stride: 2)) {
     self.batch = batch
     self.height = height
@@ -28,11 +28,12 @@ package struct PoolingShape: Hashable, Sendable {
 
   package var outputCount: Int { batch * outputHeight * outputWidth * channels }
 
-  /// The axis of the pixels of each image.
+  /// The pixels of an image as an axis of the input, to which a device's indices of maxima refer.
   var pixels: IndexedAxis { IndexedAxis(outer: batch, size: height * width, inner: channels) }
 }
 
-/// Max-pooling per channel. Functions for pairs of rows are for 2 x 2 windows with stride 2, which are the fastest.
+/// Max-pooling per channel. Windows of 2 x 2 pixels with stride 2 take a faster path, which processes two rows of the
+/// input at a time.
 package enum MaxPooling {
   /// The index of each maximum in its window, by which other values can be gathered and scattered.
   package struct Indices: Sendable {
@@ -44,15 +45,16 @@ package enum MaxPooling {
     let buffer: Buffer
   }
 
-  /// The maxima and their indices. Of equal values, the first in reading order counts as the maximum. NaN counts as
-  /// larger than any number.
+  /// Returns the maximum of each window and its index. Of equal values, the first in reading order counts as the
+  /// maximum. NaN counts as larger than any number.
   /// - Parameter scale: one factor per channel. If it is negative, the smallest input counts as the maximum, as if the
   ///   inputs were scaled before the comparison. The returned values are not scaled.
   package static func maximum(
     _ input: Buffer, shape: PoolingShape, scale: Buffer? = nil
   ) -> (values: Buffer, indices: Indices) {
     if let device = input.device {
-      // 1, or -1 for channels with a negative scale, whose smallest inputs become the largest.
+      // The sign is -1 for channels with a negative scale, so that their smallest inputs become the largest, and 1 for
+      // the others.
       let signs = scale.map { scale -> Buffer in
         let isNegative = device.apply(.isBetween(-.greatestFiniteMagnitude, 0), to: scale)
         return device.apply(.affine(scale: -2, offset: 1), to: isNegative)
@@ -92,6 +94,7 @@ package enum MaxPooling {
     return (values, Indices(shape: shape, buffer: indices))
   }
 
+  /// Returns the elements of `input` at the positions of the maxima of an earlier pooling.
   package static func gather(_ input: Buffer, _ indices: Indices) -> Buffer {
     let shape = indices.shape
     let indices = indices.buffer
@@ -119,7 +122,8 @@ package enum MaxPooling {
     return result
   }
 
-  /// The adjoint of `gather`: for each input, the sum of the values of all outputs whose maximum it was.
+  /// Returns, for each input, the sum of the values of all outputs whose maximum it was. This is the adjoint of
+  /// `gather`.
   package static func scatter(_ values: Buffer, _ indices: Indices) -> Buffer {
     let shape = indices.shape
     let indices = indices.buffer
@@ -135,7 +139,7 @@ package enum MaxPooling {
       return result
     }
     visitPixels(of: shape, isTransposed: true) { offset, taps, channel, access in
-      // Once per cache line of 16 floats, which must be loaded before it can be written.
+      // Each cache line of 16 floats is prefetched once, since it must be loaded before it can be written.
       if channel & 15 == 0 { heatsweep_prefetch_for_writing(result.pointer + offset + PerChannel.prefetchDistance) }
       var sum = Lanes.zero
       for tap in taps {
@@ -158,7 +162,7 @@ package enum MaxPooling {
   }
 }
 
-// Windows of any size, pixel by pixel.
+// Windows of any size are processed pixel by pixel.
 extension MaxPooling {
   /// An element of the window and the pixel under it.
   private struct Tap {
@@ -209,7 +213,7 @@ extension MaxPooling {
   }
 }
 
-// 2 x 2 windows with stride 2, by pairs of rows. Rows are counted over the whole batch.
+// Windows of 2 x 2 pixels with stride 2 are processed by pairs of input rows. Rows are counted over the whole batch.
 extension PoolingShape {
   fileprivate var hasRowPairs: Bool { window == Window(2, stride: 2) }
 
@@ -224,7 +228,8 @@ extension PoolingShape {
     return image * height + 2 * row
   }
 
-  /// Divides the pairs among threads; `row` is the upper one of a pair.
+  /// Calls `body` in parallel for each pair of input rows, with the offset of its output row and the index of its upper
+  /// row.
   @inline(__always) fileprivate func visitRowPairs(_ body: (_ outputOffset: Int, _ row: Int) -> Void) {
     Threads.parallelFor(rowPairCount) { pairs in
       for pair in pairs {
@@ -233,7 +238,8 @@ extension PoolingShape {
     }
   }
 
-  /// Visits the windows of a pair of rows, with the offsets of the output in its row and of the inputs in the pair.
+  /// Calls `body` for each window in a pair of rows, with the offset of the output pixel in its row and the offsets of
+  /// the four input pixels in the pair.
   @inline(__always)
   fileprivate func visitWindowsOfRowPair(_ body: (_ outputOffset: Int, _ inputOffsets: SIMD4<Int>) -> Void) {
     var inputOffsets = SIMD4(0, channels, rowStride, rowStride + channels)
@@ -258,6 +264,7 @@ extension PoolingShape {
 }
 
 extension MaxPooling {
+  /// Writes the maxima of the 2 x 2 windows in two input rows, and their indices, to one output row each.
   static func poolRowPair(
     _ rows: UnsafePointer<Float>, shape: PoolingShape, _ values: UnsafeMutablePointer<Float>,
     _ indices: UnsafeMutablePointer<Float>
@@ -275,6 +282,7 @@ extension MaxPooling {
     }
   }
 
+  /// Copies the elements of two input rows that `indices` selects to one output row.
   static func gatherRowPair(
     _ rows: UnsafePointer<Float>, shape: PoolingShape, _ indices: UnsafePointer<Float>,
     to values: UnsafeMutablePointer<Float>
@@ -291,7 +299,8 @@ extension MaxPooling {
     }
   }
 
-  /// An odd last column is not written.
+  /// Writes each value of an output row to its index in a 2 x 2 window of two input rows, and zeros to the rest of the
+  /// window. An odd last column is not written.
   static func scatterRowPair(
     _ values: UnsafePointer<Float>, _ indices: UnsafePointer<Float>, shape: PoolingShape,
     to rows: UnsafeMutablePointer<Float>

@@ -2,9 +2,11 @@ import COneDNN
 
 /// The code that oneDNN has generated for one operation on operands of fixed sizes.
 ///
-/// `@unchecked Sendable`: oneDNN's primitives are immutable, and each call has temporary memory of its own.
+/// The class is `@unchecked Sendable`, since oneDNN's primitives are immutable, and each call has temporary memory of
+/// its own.
 final class OneDNNPrimitive: @unchecked Sendable {
-  /// Safe, since oneDNN's engines are immutable. It is never destroyed, since the cache of generated code refers to it.
+  /// oneDNN's handle for the CPU. It is safe to share, since oneDNN's engines are immutable. It is never destroyed,
+  /// since the cache of generated code refers to it.
   nonisolated(unsafe) private static let engine: dnnl_engine_t? = {
     InstructionSet.limitOneDNN()
     var engine: dnnl_engine_t?
@@ -15,7 +17,7 @@ final class OneDNNPrimitive: @unchecked Sendable {
   let description: dnnl_primitive_desc_t
   private var primitive: dnnl_primitive_t?
 
-  /// Returns `nil` if the CPU cannot run the operation.
+  /// Generates the code for an operation, or returns `nil` if the CPU cannot run it.
   /// - Parameter describe: returns a new description, which the primitive then owns.
   init?(_ describe: (dnnl_engine_t?) -> dnnl_primitive_desc_t?) {
     // oneDNN's parallel products are not deterministic. OpenMP keeps this setting per calling thread.
@@ -30,14 +32,15 @@ final class OneDNNPrimitive: @unchecked Sendable {
     dnnl_primitive_desc_destroy(description)
   }
 
-  /// Returns memory of the size of an argument, such as `DNNL_ARG_DST`.
+  /// Returns an uninitialized buffer that is large enough for one of the operation's arguments, such as `DNNL_ARG_DST`.
   func buffer(for role: Int32) -> Buffer {
     let bytes = dnnl_memory_desc_get_size(dnnl_primitive_desc_query_md(description, dnnl_query_exec_arg_md, role))
     return Buffer(uninitialized: (bytes + 3) / 4)
   }
 
   /// Runs the operation on the calling thread.
-  /// - Parameter operands: by role, parts of buffers that the caller keeps alive; `nil` for an unused role.
+  /// - Parameter operands: the address of each argument, or `nil` if the argument is unused. The addresses point into
+  ///   buffers that the caller keeps alive.
   func run(_ operands: [(role: Int32, pointer: UnsafeMutablePointer<Float>?)]) {
     omp_set_num_threads(1)
     let scratchpad = buffer(for: DNNL_ARG_SCRATCHPAD)

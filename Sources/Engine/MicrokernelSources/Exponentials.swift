@@ -2,7 +2,8 @@ import CProcessor
 import Microkernels
 
 #if LANES16
-  /// Replace Swift's own operations, which LLVM does not always compile to single instructions on 16 lanes.
+  /// Arithmetic operators that replace Swift's own, which LLVM does not always compile to single instructions on 16
+  /// lanes.
   extension Lanes {
     @inline(__always) fileprivate static func + (a: Self, b: Self) -> Self {
       heatsweep_sum(a, b)
@@ -67,19 +68,20 @@ extension SIMDMicrokernels {
 
   private static var one: Lanes { Lanes(repeating: 1) }
 
-  /// Returns exp(x) = 2^n exp(r), with n the integer nearest to x / ln 2, and r = x - n ln 2. As |r| is at most ln 2 /
-  /// 2, the Taylor polynomial of degree seven is accurate enough for exp(r). x is limited to -87...88, which avoids
-  /// overflow. NaN stays NaN.
+  /// Returns exp(x) = 2^n exp(r), with n the integer nearest to x / ln 2, and r = x - n ln 2.
+  /// Since |r| is at most ln 2 / 2, the Taylor polynomial of degree seven is accurate enough for exp(r). x is limited
+  /// to -87...88, which avoids overflow. NaN stays NaN.
   @inline(__always) private static func exponential(_ x: Lanes) -> Lanes {
     let x = x.replacing(with: 88, where: x .> 88).replacing(with: -87, where: x .< -87)
-    // Rounds to an integer, which is then in the last bits of the sum.
+    // Adding 1.5 * 2^23 rounds x / ln 2 to the integer n, which is then in the lowest bits of the sum.
     let shift = Lanes(repeating: 0x1.8p23)
     let shifted = shift.addingProduct(1.442_695_04, x)
     let n = shifted - shift
-    // ln 2 in two parts; the product of the first with n is exact.
+    // The constant ln 2 is split into two terms, so that the product of the first term with n is exact.
     let r = x.addingProduct(-0.693_359_375, n).addingProduct(2.121_944_4e-4, n)
     let power = polynomial([1 / 5040, 1 / 720, 1 / 120, 1 / 24, 1 / 6, 1 / 2, 1, 1], r)
-    // Multiplies by 2^n: adds n to the exponent, which starts at bit 23.
+    // Adding n to the exponent, which starts at bit 23, multiplies by 2^n. The bit casts are safe, since both vector
+    // types have the same size and every bit pattern is valid.
     let bits =
       unsafeBitCast(power, to: Lanes.MaskStorage.self) &+ (unsafeBitCast(shifted, to: Lanes.MaskStorage.self) &<< 23)
     return unsafeBitCast(bits, to: Lanes.self)
@@ -90,7 +92,8 @@ extension SIMDMicrokernels {
     exponential(x * x * Lanes(repeating: -0.5)) * Lanes(repeating: 0.398_942_28)
   }
 
-  /// Φ(x), from the density at x (Abramowitz and Stegun, 1964, formula 26.2.17).
+  /// Returns Φ(x), the standard normal distribution function, computed from the density at x (Abramowitz and Stegun,
+  /// 1964, formula 26.2.17).
   @inline(__always) private static func normalDistribution(_ x: Lanes, density: Lanes) -> Lanes {
     let isNegative = x .< 0
     let t = one / one.addingProduct(0.231_641_9, x.replacing(with: Lanes(repeating: 0) - x, where: isNegative))
@@ -99,7 +102,7 @@ extension SIMDMicrokernels {
     return (one - tail).replacing(with: tail, where: isNegative)
   }
 
-  /// - Parameter coefficients: highest power first.
+  /// Evaluates a polynomial at x by Horner's method. The coefficients start with that of the highest power.
   @inline(__always)
   private static func polynomial<let count: Int>(_ coefficients: InlineArray<count, Float>, _ x: Lanes) -> Lanes {
     var sum = Lanes(repeating: coefficients[0])

@@ -21,7 +21,8 @@ extension SIMDMicrokernels {
     }
   }
 
-  /// - Parameter margin: pixels by which a window extends beyond its tile on every side, as its outputs depend on them.
+  /// Applies a transform to the window of pixels around each tile.
+  /// - Parameter margin: the number of pixels by which a window extends beyond its tile on every side.
   @inline(__always) private static func transformWindows<T: Transform1D>(
     _: T.Type, _ tiles: ImageTiles, of source: UnsafePointer<Float>, margin: Int, into target: WinogradMatrices
   ) {
@@ -36,7 +37,8 @@ extension SIMDMicrokernels {
         let (rowOfImages, row) = y.quotientAndRemainder(dividingBy: grid.rowPitch)
         let (columnOfImages, column) = x.quotientAndRemainder(dividingBy: grid.columnPitch)
         let (top, left) = (row - margin, column - margin)
-        // The pixels of a window inside a single image are at constant distances. Others need a pointer to each pixel.
+        // The pixels of a window inside a single image are at constant distances. Other windows need a pointer to each
+        // pixel.
         let isInsideImage = top >= 0 && left >= 0 && top + size <= grid.height && left + size <= grid.width
         let pixel = ((rowOfImages * grid.imagesAcross + columnOfImages) * grid.height + top) * grid.width + left
         let window = source + pixel * tiles.channels

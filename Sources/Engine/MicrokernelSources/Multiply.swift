@@ -10,7 +10,7 @@ import Microkernels
 #endif
 
 extension Lanes {
-  /// The address may have any alignment.
+  /// Loads one register of consecutive floats from an address of any alignment.
   @inline(__always) init(at pointer: UnsafePointer<Float>) {
     self = UnsafeRawPointer(pointer).loadUnaligned(as: Self.self)
   }
@@ -74,7 +74,8 @@ package enum SIMDMicrokernels: MicrokernelSet {
       let rows = product.rows
       var panel = 0
       while panel + 4 <= product.panels, rows >= 8 {
-        // The number of rows after the tiles of six, by remainder: at most one tile of five, then tiles of four.
+        // The rows that tiles of six leave over are covered by at most one tile of five, and then by tiles of four.
+        // `lastRows` is the number of these rows, which depends on the remainder.
         let remainder = rows % 6
         let lastRows = [0, 5 + 4 + 4, 4 + 4, 5 + 4, 4, 5][remainder]
         var row = 0
@@ -181,7 +182,7 @@ private enum IndirectRows: LeftLayout {
 /// stays in a register. A row of a tile takes `vectors` registers, and `sumCount` is `rows` times `vectors`.
 enum MatrixTile<let rows: Int, let vectors: Int, let sumCount: Int> {
   /// Computes tiles of C from `row` on, as long as they fit before `end`, and advances `row` past them.
-  /// - Parameter vectorStride: floats from one vector of a row to the next, in B and in C.
+  /// - Parameter vectorStride: the distance in floats from one vector of a row to the next, in B and in C.
   @inline(__always) static func multiply<Layout: LeftLayout>(
     _: Layout.Type, _ product: PanelProduct, _ operands: Operands, panel: Int, _ row: inout Int, before end: Int,
     vectorStride: (right: Int, result: Int)
@@ -229,7 +230,7 @@ enum MatrixTile<let rows: Int, let vectors: Int, let sumCount: Int> {
     var run = a
     var b = b
     for _ in 0..<(isPanelRows ? left.runs : 1) {
-      // Runs are too far apart for the hardware prefetcher.
+      // The run after the next one is prefetched, since runs are too far apart for the hardware prefetcher.
       if isPanelRows {
         for row in 0..<rows {
           heatsweep_prefetch(run + 2 * left.runStride + row * strides.row)
@@ -238,7 +239,8 @@ enum MatrixTile<let rows: Int, let vectors: Int, let sumCount: Int> {
       var a = run
       let length = isPanelRows ? panelWidth : left.runLength
       for _ in 0..<length / 4 {
-        // Written out, since the compiler would unroll a loop too late to fold these additions into addresses.
+        // The four steps are unrolled by hand, since the compiler would unroll a loop too late to fold these additions
+        // into addresses.
         addStep(b, vectorStride, to: &sums) { a[$0 * strides.row] }
         addStep(b + panelWidth, vectorStride, to: &sums) { a[$0 * strides.row + strides.inner] }
         addStep(b + 2 * panelWidth, vectorStride, to: &sums) { a[$0 * strides.row + 2 * strides.inner] }
@@ -255,8 +257,9 @@ enum MatrixTile<let rows: Int, let vectors: Int, let sumCount: Int> {
     }
   }
 
-  /// Keeps one pointer per row, and one index for all. Otherwise the compiler computes each row's address from the
-  /// previous one's, a chain of additions that takes as long as the multiplications.
+  /// Adds the products of runs to the sums, using one pointer per row and one index for all rows. Otherwise the
+  /// compiler computes each row's address from the previous one's, a chain of additions that takes as long as the
+  /// multiplications.
   @inline(__always) private static func addRunsWithRuntimeStrides(
     _ left: PanelProduct.LeftOperand, _ a: UnsafePointer<Float>, _ b: UnsafePointer<Float>, _ bStride: Int,
     _ vectorStride: Int, to sums: inout InlineArray<sumCount, Lanes>
@@ -280,7 +283,7 @@ enum MatrixTile<let rows: Int, let vectors: Int, let sumCount: Int> {
     _ left: PanelProduct.LeftOperand, _ a: UnsafePointer<Float>, _ row: Int, _ b: UnsafePointer<Float>,
     _ vectorStride: Int, to sums: inout InlineArray<sumCount, Lanes>
   ) {
-    // `IndirectRows` is chosen only for products with offsets.
+    // The offsets are not `nil`, since `IndirectRows` is chosen only for products with offsets.
     var offsets = left.offsets.unsafelyUnwrapped + row
     var pointers = InlineArray<rows, UnsafePointer<Float>>(repeating: a)
     var b = b

@@ -33,7 +33,8 @@ extension SIMDMicrokernels {
         transform2D(T.self, scratch: scratch, load: load) { row, column, element in
           guard pixels.rows[row] >= 0, pixels.columns[column] >= 0 else { return }
           let target = (pixels.rows[row] + pixels.columns[column]) * tiles.channels + channel
-          // The same pixel of the next tile: its cache line must be loaded before it can be written.
+          // The same pixel of the next tile is prefetched, since its cache line must be loaded before it can be
+          // written.
           heatsweep_prefetch_for_writing(image + target + T.To.length * tiles.channels)
           apply(epilogue, to: element, channel).store(to: image + target)
         }
@@ -57,7 +58,7 @@ extension SIMDMicrokernels {
             for column in 0..<size / 2 where pixels.columns[column] >= 0 {
               let (value, index) = maximum(outputs + 2 * (row * size + column) * Lanes.scalarCount, rowLength: size)
               let target = (pixels.rows[row] + pixels.columns[column]) * tiles.channels + channel
-              // The same pixel of the next tile, as in `transformOutput`.
+              // The same pixel of the next tile is prefetched, as in `transformOutput`.
               heatsweep_prefetch_for_writing(values + target + size / 2 * tiles.channels)
               heatsweep_prefetch_for_writing(indices + target + size / 2 * tiles.channels)
               // Adding a bias and ReLU preserve the order of values, so they can follow the pooling.
@@ -149,7 +150,8 @@ struct OutputPixels {
     self.columns = columns
   }
 
-  /// The maxima, in images of half the size. An odd last row or column is in no 2 x 2 window.
+  /// Locates the maxima of a tile's 2 x 2 windows in the pooled images, which have half the height and width. An odd
+  /// last row or column is in no 2 x 2 window.
   init(pooled grid: TileGrid, y: Int, x: Int) {
     let (height, width) = (grid.height / 2, grid.width / 2)
     var rows = SIMD8(repeating: -1)

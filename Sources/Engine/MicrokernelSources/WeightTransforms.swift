@@ -21,7 +21,7 @@ extension SIMDMicrokernels {
     _: T.Type, _ weights: WeightPanels, into target: WinogradMatrices
   ) {
     let size = T.To.length
-    // Nine matrices, one for each element of the window.
+    // The weights consist of nine matrices, one for each element of the window.
     let matrixStride = weights.inputChannels * weights.outputChannels
     let frequencyStride = target.frequencyStride
     visit(weights) { offset, panel, panelOffset, scratch in
@@ -41,7 +41,7 @@ extension SIMDMicrokernels {
     _: T.Type, _ weights: WeightPanels, from source: WinogradMatrices
   ) {
     let size = T.From.length
-    // Nine matrices, one for each element of the window.
+    // The weights consist of nine matrices, one for each element of the window.
     let matrixStride = weights.inputChannels * weights.outputChannels
     let frequencyStride = source.frequencyStride
     visit(weights) { offset, panel, panelOffset, scratch in

@@ -42,7 +42,7 @@ protocol Transform1D {
 
 /// Transforms the columns and then the rows of a tile, for one register of channels.
 /// - Parameters:
-///   - scratch: memory for 64 registers between the two passes.
+///   - scratch: memory for 64 registers, which holds the tile between the two passes.
 ///   - prepareColumn: computes what `load` needs for all elements of a column.
 @inline(__always) func transform2D<T: Transform1D, Column>(
   _: T.Type, scratch: UnsafeMutablePointer<Float>, prepareColumn: (_ column: Int) -> Column,
@@ -107,7 +107,7 @@ enum F4x3Transforms {
     }
   }
 
-  /// A y: the adjoint of `Output`.
+  /// The transform of the cotangent, A y, which is the adjoint of `Output`.
   enum OutputAdjoint: Transform1D {
     @inline(__always) static func apply(_ y: Line<4>) -> Line<6> {
       let even = y[0] + y[2]
@@ -129,7 +129,7 @@ enum F4x3Transforms {
     }
   }
 
-  /// G' u: the adjoint of `Weights`.
+  /// The transform to the gradient with respect to the weights, G' u, which is the adjoint of `Weights`.
   enum WeightsAdjoint: Transform1D {
     @inline(__always) static func apply(_ u: Line<6>) -> Line<3> {
       let sum12 = u[1] + u[2]
@@ -183,7 +183,7 @@ enum F6x3Transforms {
     }
   }
 
-  /// A y: the adjoint of `Output`.
+  /// The transform of the cotangent, A y, which is the adjoint of `Output`.
   enum OutputAdjoint: Transform1D {
     @inline(__always) static func apply(_ y: Line<6>) -> Line<8> {
       let even = y[0] + y[2] + y[4]
@@ -214,7 +214,7 @@ enum F6x3Transforms {
     }
   }
 
-  /// G' u: the adjoint of `Weights`.
+  /// The transform to the gradient with respect to the weights, G' u, which is the adjoint of `Weights`.
   enum WeightsAdjoint: Transform1D {
     @inline(__always) static func apply(_ u: Line<8>) -> Line<3> {
       let sum12 = u[1] + u[2]

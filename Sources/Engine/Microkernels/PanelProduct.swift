@@ -1,4 +1,6 @@
 /// A matrix product C = A B in which the columns of B and C are in groups of 16, called panels.
+///
+/// The operands are unsafe pointers into memory that the caller keeps alive, so that the loops need no bounds checks.
 @usableFromInline package struct PanelProduct {
   /// The number of rows of A and C.
   @usableFromInline package var rows: Int
@@ -46,7 +48,7 @@
     }
   }
 
-  /// A. Each row consists of `runs` runs of `runLength` evenly spaced elements.
+  /// The left operand A. Each row consists of `runs` runs of `runLength` evenly spaced elements.
   @usableFromInline package struct LeftOperand {
     @usableFromInline package var pointer: UnsafePointer<Float>
     @usableFromInline package var rowStride: Int
@@ -60,7 +62,7 @@
     /// The distance from one element of a run to the next, in floats.
     @usableFromInline package var innerStride: Int
 
-    /// The offset of each run from `pointer`, runs x rows; `nil` if the strides determine the offsets.
+    /// The offset of each run from `pointer`, as a matrix of runs x rows; `nil` if the strides determine the offsets.
     @usableFromInline package private(set) var offsets: UnsafePointer<Int>?
 
     @usableFromInline package init(

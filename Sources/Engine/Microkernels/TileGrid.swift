@@ -27,6 +27,7 @@
   @usableFromInline package let tilesPerRow: Int
   @usableFromInline package let count: Int
 
+  /// Creates the layout that needs the fewest tiles, with one, two or four images side by side.
   /// - Parameter isPooled: whether 2 x 2 windows of the output are pooled.
   @usableFromInline package init(_ tile: TileSize, batch: Int, height: Int, width: Int, isPooled: Bool) {
     let candidates = [1, 2, 4].filter(batch.isMultiple(of:)).map { imagesAcross in
@@ -43,7 +44,8 @@
   }
 
   private init(_ tile: TileSize, imagesAcross: Int, imagesDown: Int, height: Int, width: Int, isPooled: Bool) {
-    /// Returns the distance between images of a size that are separated by empty pixels.
+    /// Returns the distance from the start of one image to the start of the next, including the empty pixels between
+    /// them.
     func pitch(_ size: Int) -> Int {
       isPooled && size.isMultiple(of: 2) ? size + 2 : size + 1
     }
@@ -72,7 +74,8 @@
     return (tile.outputSize * row, tile.outputSize * column)
   }
 
-  /// `nil` if the canvas is empty there.
+  /// Returns the row of images at a row of the canvas, and the row within those images; `nil` if the canvas is empty
+  /// there.
   /// - Parameter y: the canvas row at which the tile starts. Rows of images that it cannot cover count as empty.
   @inlinable @inline(__always)
   package func locateRow(_ canvasRow: Int, inTileAt y: Int) -> (rowOfImages: Int, row: Int)? {
@@ -90,7 +93,7 @@
   }
 }
 
-/// Some tiles of a batch of images (batch x height x width x channels), with some of their panels.
+/// A range of tiles in a batch of images (batch x height x width x channels), and a range of their panels of channels.
 @usableFromInline package struct ImageTiles {
   @usableFromInline package var grid: TileGrid
   @usableFromInline package var channels: Int

@@ -7,10 +7,12 @@
   /// The number of rows, and of columns, in a tile of outputs.
   @inlinable package var outputSize: Int { rawValue }
 
-  /// Rows, and columns, of the input pixels that a tile of outputs depends on, and of their transform.
+  /// The number of rows, and of columns, of the input pixels that a tile of outputs depends on. Their transform has the
+  /// same size.
   @inlinable package var inputSize: Int { rawValue + 2 }
 
-  /// Elements of a tile's transform, called frequencies as in convolutions by Fourier transform.
+  /// The number of elements of a tile's transform. They are called frequencies, as in convolutions by Fourier
+  /// transform.
   @inlinable package var frequencyCount: Int { inputSize * inputSize }
 }
 
@@ -48,7 +50,8 @@
     tile.frequencyCount * (panels * rows * panelWidth + panelWidth)
   }
 
-  /// `panels` does not change, since it determines the distance between frequencies.
+  /// Returns the matrices without their first `count` panels. The property `panels` does not change, since it
+  /// determines the distance between frequencies.
   @usableFromInline package func droppingPanels(_ count: Int) -> WinogradMatrices {
     WinogradMatrices(pointer + count * panelStride, tile, rows: rows, panels: panels)
   }
@@ -58,7 +61,7 @@
   }
 }
 
-/// A part of 3 x 3 weights, which consist of nine matrices of input channels x output channels.
+/// A block of the channels of 3 x 3 weights. The weights consist of nine matrices of input channels x output channels.
 @usableFromInline package struct WeightPanels {
   /// The start of the weights. The pointer is unsafe so that loops vectorise without bounds checks.
   @usableFromInline package var pointer: UnsafeMutablePointer<Float>

@@ -44,12 +44,13 @@ package struct ConvolutionShape: Hashable, Sendable {
     case winograd, pointwise, depthwise, indirect, im2col
   }
 
-  /// The first three methods require that `groups` is 1.
+  /// The algorithm that computes this convolution on the CPU. The first three in this list require that `groups` is 1.
   ///
   /// - `winograd` for 3 x 3 windows with stride 1 and padding 1, if the numbers of input and output channels are
   ///   multiples of 16, the number that the microkernels process at once.
   /// - `pointwise`, a plain matrix product, for windows of one pixel without padding.
-  /// - `indirect`, a matrix product over the pixels under the window, for whole panels of channels.
+  /// - `indirect`, a matrix product over the pixels under the window, if the numbers of input and output channels are
+  ///   multiples of 16.
   /// - `depthwise`, a loop over channels, if every channel is convolved by itself.
   /// - `im2col`, a matrix product over copied pixels, for the rest, such as images with one or three channels.
   package var method: Method {
@@ -62,9 +63,11 @@ package struct ConvolutionShape: Hashable, Sendable {
   }
 }
 
-/// Convolution, optionally followed by 2 x 2 max-pooling, and its two gradients, each by the algorithm for the shape.
+/// Convolution, optionally followed by 2 x 2 max-pooling, and its two gradients. Each function calls the algorithm that
+/// `ConvolutionShape.method` selects.
 ///
-/// The cotangent is the loss's gradient with respect to the output; if the convolution is pooled, to the pooled output.
+/// The cotangent is the loss's gradient with respect to the output, which is the pooled output if the convolution is
+/// pooled.
 package enum ConvolutionDispatch {
   /// Returns the convolution of the input. With a bias, the result is max(sum + bias, 0).
   package static func forward(input: Buffer, weights: Buffer, bias: Buffer? = nil, shape: ConvolutionShape) -> Buffer {
@@ -77,7 +80,8 @@ package enum ConvolutionDispatch {
     return output
   }
 
-  /// The maxima of 2 x 2 windows; with a bias, max(maximum + bias, 0).
+  /// Returns the convolution after 2 x 2 max-pooling, and the indices of the maxima. With a bias, the values are
+  /// max(maximum + bias, 0).
   package static func pooledForward(
     input: Buffer, weights: Buffer, bias: Buffer? = nil, shape: ConvolutionShape
   ) -> (values: Buffer, indices: MaxPooling.Indices) {
@@ -105,6 +109,7 @@ package enum ConvolutionDispatch {
     return values
   }
 
+  /// The destination of a convolution's result. The pointers point into buffers that the caller keeps alive.
   enum Output {
     case full(UnsafeMutablePointer<Float>)
     case pooled(values: UnsafeMutablePointer<Float>, indices: UnsafeMutablePointer<Float>)
@@ -130,17 +135,18 @@ package enum ConvolutionDispatch {
     case (.pointwise, .full(let target)): PointwiseConvolution.convolve(input, weights, bias, shape, into: target)
     case (.depthwise, .full(let target)): DepthwiseConvolution.convolve(input, weights, bias, shape, into: target)
     case (.indirect, .full(let target)): IndirectConvolution.convolve(input, weights, bias, shape, into: target)
-    // `im2col`. The methods above, except `winograd`, are only called for full outputs.
+    // Only `im2col` remains, since the methods above, except `winograd`, are only called for full outputs.
     default: Im2colConvolution.convolve(input, weights, bias, shape, into: output)
     }
   }
 
   package typealias Gradients = (input: Buffer?, weights: Buffer?)
 
+  /// Returns the gradients with respect to the input and the weights.
   /// - Parameters:
   ///   - input: `nil` if the gradient with respect to the weights is not needed.
   ///   - weights: `nil` if the gradient with respect to the input is not needed.
-  ///   - poolingIndices: if the convolution is pooled.
+  ///   - poolingIndices: the indices of the maxima, or `nil` if the convolution is not pooled.
   package static func gradients(
     input: Buffer?, weights: Buffer?, cotangent: Buffer, poolingIndices: MaxPooling.Indices?, shape: ConvolutionShape
   ) -> Gradients {

@@ -1,5 +1,6 @@
-/// Convolution of each channel by itself: no matrix product, but a sum over the window. Each row is computed for 32
-/// channels at a time, so that their weights and the pixels under the window fit into the first-level cache.
+/// Convolution of each channel by itself, computed as a sum over the window instead of a matrix product. Each row is
+/// computed for 32 channels at a time, so that their weights and the pixels under the window fit into the first-level
+/// cache.
 enum DepthwiseConvolution {
   /// Writes the convolution to `target`. If there is a bias, adds it and applies ReLU.
   static func convolve(
@@ -85,13 +86,14 @@ enum DepthwiseConvolution {
     }
   }
 
-  /// Sums the images separately, so that the order of summation does not depend on the number of threads.
+  /// Returns the gradient with respect to the weights. The images are summed separately, so that the order of summation
+  /// does not depend on the number of threads.
   static func weightGradient(input: Buffer, cotangent: Buffer, _ shape: ConvolutionShape) -> Buffer {
     let channels = shape.inputChannels
     let columns = shape.window.columns
     let sums = Buffer(repeating: 0, count: shape.batch * shape.weightCount)
     let rowTaps = WindowTaps(shape.window.rows, size: shape.height, isTransposed: false)
-    // Where each column of the window is over the image, not over padding.
+    // For each column of the window, these are the positions at which it is over the image and not over padding.
     let columnPositions = (0..<columns.size).map { column -> Range<Int> in
       let inside = (0..<shape.outputWidth).filter { (0..<shape.width).contains(columns.pixel(at: $0, element: column)) }
       guard let first = inside.first, let last = inside.last else { return 0..<0 }
@@ -146,7 +148,7 @@ private struct PixelTile {
   let column: Int
   let isWide: Bool
 
-  /// The source pixels by which the window moves from one pixel to the next.
+  /// The number of source pixels by which the window moves from one pixel to the next.
   let sourceStep: Int
 
   static func dividing(_ taps: WindowTaps, width: Int) -> [PixelTile] {

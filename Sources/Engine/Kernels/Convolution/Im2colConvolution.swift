@@ -48,7 +48,8 @@ enum Im2colConvolution {
     }
   }
 
-  /// Rows are counted over the whole batch. The blocks are the same for any number of threads.
+  /// Calls `body` in parallel for each block of output rows, with a matrix that it may fill. Rows are counted over the
+  /// whole batch. The blocks are the same for any number of threads.
   private static func visitBlocks(of shape: ConvolutionShape, _ body: (Im2colMatrix, Range<Int>) -> Void) {
     let rows = shape.batch * shape.outputHeight
     let rowsPerBlock = Im2colMatrix.rowsPerBlock(shape)
@@ -60,13 +61,13 @@ enum Im2colConvolution {
     }
   }
 
-  /// Sums bands of the output's rows separately, so that the order of summation does not depend on the number of
-  /// threads.
+  /// Returns the gradient with respect to the weights. Bands of the output's rows are summed separately, so that the
+  /// order of summation does not depend on the number of threads.
   static func weightGradient(
     input: Buffer, cotangent: Buffer, poolingIndices: MaxPooling.Indices?, shape: ConvolutionShape
   ) -> Buffer {
     let paddedWeightCount = Im2colMatrix.depth(of: shape) * shape.outputChannels
-    // The sum of each band takes as much memory as the weights.
+    // The sum of each band takes as much memory as the weights, so large weights get few bands.
     let bandCount = paddedWeightCount <= 1 << 14 ? shape.batch * bandsPerImage : bandsForLargeWeights
     let sums = Buffer(repeating: 0, count: bandCount * paddedWeightCount)
     let rowStride = shape.outputWidth * shape.outputChannels
@@ -114,7 +115,7 @@ enum Im2colConvolution {
   private static let bandsPerImage = 4
   private static let bandsForLargeWeights = 4
 
-  /// The rows of a band, counted over the whole batch, or pairs of rows if the convolution is pooled.
+  /// Returns the rows of a band, counted over the whole batch, or pairs of rows if the convolution is pooled.
   private static func rows(ofBand band: Int, of bandCount: Int, height: Int, batch: Int) -> Range<Int> {
     guard bandCount == batch * bandsPerImage else {
       return batch * height * band / bandCount..<batch * height * (band + 1) / bandCount

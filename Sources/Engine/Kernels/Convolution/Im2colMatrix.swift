@@ -14,7 +14,7 @@ struct Im2colMatrix {
   /// or six rows at a time.
   let depth: Int
 
-  /// Output pixels x `depth`; empty if the matrix is implicit.
+  /// The elements of the matrix, output pixels x `depth`. The buffer is empty if the matrix is implicit.
   let storage: Buffer
 
   private let isImplicit: Bool
@@ -29,6 +29,7 @@ struct Im2colMatrix {
   private let groupInputs: Int
   private let groupOutputs: Int
 
+  /// Creates a matrix for `rows` rows of the output.
   /// - Parameter holdsGradient: whether the matrix is filled by `setProduct`, not from images.
   init(shape: ConvolutionShape, rows: Int, holdsGradient: Bool = false) {
     self.shape = shape
@@ -48,9 +49,9 @@ struct Im2colMatrix {
     (shape.window.elementCount * shape.inputChannels / shape.groups + 1) / 2 * 2
   }
 
-  /// The number of output rows that are processed at once: one if the weights are small enough for our microkernels, so
-  /// that the matrix stays in the first-level cache. Otherwise as many rows as the second-level cache holds, but at
-  /// least 512 pixels, since oneDNN copies the weights for each product.
+  /// Returns the number of output rows that are processed at once: one if the weights are small enough for our
+  /// microkernels, so that the matrix stays in the first-level cache. Otherwise it is as many rows as the second-level
+  /// cache holds, but at least 512 pixels, since oneDNN copies the weights for each product.
   static func rowsPerBlock(_ shape: ConvolutionShape) -> Int {
     let depth = depth(of: shape)
     guard depth * shape.outputChannels / shape.groups > maxSmallMatrixSize else { return 1 }
@@ -89,7 +90,7 @@ struct Im2colMatrix {
             target += depth
           }
         } else if runLength == 3 {
-          // Written out for gray images and windows of three.
+          // The copy is unrolled for gray images and windows that are three pixels wide.
           for x in 0..<shape.outputWidth {
             target[0] = source[x * step]
             target[1] = source[x * step + 1]
@@ -106,7 +107,8 @@ struct Im2colMatrix {
     }
   }
 
-  /// Faster than `memcpy` for short runs. The last eight floats may overlap those before.
+  /// Copies floats eight at a time, which is faster than `memcpy` for short runs. If `count` is not a multiple of
+  /// eight, some floats are copied twice.
   @inline(__always)
   private func copy(_ source: UnsafePointer<Float>, to target: UnsafeMutablePointer<Float>, count: Int) {
     guard count >= 8 else {
@@ -121,7 +123,7 @@ struct Im2colMatrix {
     Lanes(at: source + count - 8).store(to: target + count - 8)
   }
 
-  /// The adjoint of `fill` (col2im).
+  /// Adds each element of the matrix to its pixel in `gradient` (col2im). This is the adjoint of `fill`.
   func add(to gradient: Buffer, rows: Range<Int>, group: Int) {
     let axis = shape.window.columns
     for (blockRow, row) in rows.enumerated() {
@@ -166,7 +168,8 @@ struct Im2colMatrix {
     paddedRows.pointer.update(repeating: 0, count: paddedRows.count)
   }
 
-  /// The product is output pixels x output channels of the group.
+  /// Multiplies the matrix by a group's weights, and writes the product to the group's channels of the output pixels at
+  /// `target`.
   func multiply(_ weights: Buffer, rows: Int, into target: UnsafeMutablePointer<Float>, group: Int) {
     if isImplicit {
       return microkernels.multiply(
@@ -207,7 +210,7 @@ struct Im2colMatrix {
       stride: shape.outputChannels, accumulates: true)
   }
 
-  /// The product of rows of the cotangent and the transpose of a group's weights.
+  /// Sets the matrix to the product of rows of the cotangent and the transpose of a group's weights.
   func setProduct(of cotangent: UnsafePointer<Float>, rows: Int, _ weights: Buffer, group: Int) {
     matrixMultiply(
       rows: rows * shape.outputWidth, columns: depth, inner: groupOutputs,
@@ -216,7 +219,7 @@ struct Im2colMatrix {
   }
 
   /// Copies the input row under a row of the window to `paddedRows`, or zeros if it is outside the image.
-  /// - Parameter row: of the output, counted over the whole batch.
+  /// - Parameter row: the row of the output, counted over the whole batch.
   private func fillPaddedRow(from input: Buffer, row: Int, windowRow: Int, group: Int) -> UnsafePointer<Float> {
     let padded = paddedRows.pointer + (isImplicit ? windowRow * paddedRowLength : 0)
     let pixels = padded + shape.window.columns.paddingBefore * groupInputs
@@ -235,7 +238,7 @@ struct Im2colMatrix {
     return UnsafePointer(padded)
   }
 
-  /// The offset of the input row under a row of the window; `nil` if it is outside the image.
+  /// Returns the offset of the input row under a row of the window; `nil` if it is outside the image.
   /// - Parameter row: the row of the output, counted over the whole batch.
   private func imageRowOffset(_ row: Int, windowRow: Int) -> Int? {
     let (image, position) = row.quotientAndRemainder(dividingBy: shape.outputHeight)

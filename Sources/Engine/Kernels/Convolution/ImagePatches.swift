@@ -7,7 +7,7 @@ import Microkernels
 /// a phase for each remainder modulo the stride: with a window of three, a stride of two and a padding of one, even
 /// pixels are only ever under the window's middle element, and odd ones only under its outer two.
 struct StridePhase {
-  /// Positions are `first`, `first + step`, and so on.
+  /// The first position of the phase. Its positions are `first`, `first + step`, and so on.
   let first: Int
 
   let step: Int
@@ -95,7 +95,8 @@ struct ImagePatches {
     zeroPixel = Buffer(repeating: 0, count: channels)
   }
 
-  /// `index` is that in the range; `row` and `column` are those in the phases.
+  /// Calls `body` for each position, with its index within `positions`, its image, and its indices in the phases `rows`
+  /// and `columns`.
   func visit(_ positions: Range<Int>, _ body: (_ index: Int, _ image: Int, _ row: Int, _ column: Int) -> Void) {
     var (row, column) = positions.lowerBound.quotientAndRemainder(dividingBy: columns.count)
     var image: Int
@@ -114,11 +115,13 @@ struct ImagePatches {
     }
   }
 
-  /// The offsets from `source` of the pixels under the window are a matrix of elements x positions.
+  /// Calls `body` with the offsets of the pixels under the window, in floats from the start of `source`. The offsets
+  /// form a matrix of elements x positions, which is valid only during the call.
   func withOffsets(
     ofElements elements: Range<Int>, at positions: Range<Int>, _ body: (UnsafeMutablePointer<Int>) -> Void
   ) {
-    // In another buffer, at a distance of whole floats, since all buffers are aligned.
+    // The pixel of zeros is in another buffer. Its distance from `source` is still a whole number of floats, since all
+    // buffers are aligned.
     let zeroOffset = zeroPixel.pointer - source.pointer
     withUnsafeTemporaryAllocation(of: Int.self, capacity: elements.count * positions.count) { memory in
       // Neither elements nor positions are empty, so there is a base address.

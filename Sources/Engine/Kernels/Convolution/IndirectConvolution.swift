@@ -44,7 +44,8 @@ enum IndirectConvolution {
     return gradient
   }
 
-  /// Divides the panels of the im2col matrix's columns among threads, so that the order of summation is fixed.
+  /// Returns the gradient with respect to the weights. The threads divide the columns of the im2col matrix, not its
+  /// rows, so that the order of summation does not depend on their number.
   static func weightGradient(input: Buffer, cotangent: Buffer, _ shape: ConvolutionShape) -> Buffer {
     let patches = ImagePatches(ofInput: input, shape)
     let outputs = shape.outputChannels
@@ -78,7 +79,7 @@ enum IndirectConvolution {
     return gradient
   }
 
-  /// The product is positions x result channels.
+  /// Multiplies the patches at some positions by the weights. The result is a matrix of positions x result channels.
   private static func multiply(
     _ patches: ImagePatches, _ positions: Range<Int>, _ packedWeights: Buffer, resultChannels: Int,
     into result: UnsafeMutablePointer<Float>
@@ -113,13 +114,15 @@ enum IndirectConvolution {
   /// The maximum number of positions per block.
   private static let maxBlockSize = 512
 
-  /// Four panels of the weights then take at most 16 KiB, half of a first-level cache.
+  /// The maximum inner dimension of one product. With this limit, four panels of the weights take at most 16 KiB, half
+  /// of a first-level cache.
   private static let maxInnerSize = 64
 
-  /// Panels that are copied and multiplied at once.
+  /// The number of panels of the im2col matrix that are copied and multiplied at once.
   private static let panelsPerProduct = 8
 
-  /// The blocks do not depend on the number of threads.
+  /// Divides the positions into blocks of nearly equal size, and calls `body` for each. The blocks do not depend on the
+  /// number of threads.
   private static func visitBlocks(of positions: Int, isParallel: Bool = true, _ body: (Range<Int>) -> Void) {
     let blockCount = (positions + maxBlockSize - 1) / maxBlockSize
 
@@ -136,8 +139,8 @@ enum IndirectConvolution {
     }
   }
 
-  /// The weights of the window's elements that `patches` contains, in panels of 16 result channels: panel x element x
-  /// source channel x 16.
+  /// Returns the weights of the window's elements that `patches` contains, in panels of 16 result channels: panel x
+  /// element x source channel x 16.
   /// - Parameter isTransposed: whether the result is the gradient with respect to the input. Its source, the cotangent,
   ///   has the output's channels.
   private static func packed(

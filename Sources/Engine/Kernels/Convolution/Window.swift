@@ -33,7 +33,8 @@ package struct Window: Codable, Hashable, Sendable {
       }
     }
 
-    /// Negative or past the last pixel if the element is over padding.
+    /// Returns the index of the pixel under an element of the window. The index is negative or past the last pixel if
+    /// the element is over padding.
     @inline(__always)
     func pixel(at position: Int, element: Int) -> Int {
       position * stride + element * dilation - paddingBefore
@@ -62,8 +63,11 @@ package struct Window: Codable, Hashable, Sendable {
   package var elementCount: Int { rows.size * columns.size }
 }
 
-/// Pairs of elements of a window and the pixels under them ("taps") along one axis, by position of the window; or, for
-/// the gradient with respect to the input ("transposed"), by pixel. Elements over padding have no tap.
+/// The taps of a window along one axis. A tap pairs an element of the window with the pixel under it; elements over
+/// padding have no tap.
+///
+/// Taps are grouped by the position of the window. For the gradient with respect to the input ("transposed"), they are
+/// grouped by pixel instead.
 struct WindowTaps {
   struct Tap {
     let elementIndex: Int
@@ -72,7 +76,8 @@ struct WindowTaps {
     let sourceIndex: Int
   }
 
-  /// The taps at one position. Both elements and sources are at equal distances.
+  /// The taps at one position. Their element indices are evenly spaced, as are their source indices, so only the first
+  /// tap and the two steps are stored.
   struct Taps: RandomAccessCollection {
     private var start = Tap(elementIndex: 0, sourceIndex: 0)
     private var elementStep = 0

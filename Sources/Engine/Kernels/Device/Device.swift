@@ -18,25 +18,27 @@ package protocol Device: AnyObject, Sendable {
 
   func apply(_ function: UnaryFunction, to x: Buffer) -> Buffer
 
+  /// Applies a function to corresponding elements of two operands.
   /// - Parameter b: as many elements as `a`, or one element per channel (the last axis) of `a`.
   func apply(_ function: BinaryFunction, to a: Buffer, _ b: Buffer) -> Buffer
 
   func sum(_ x: Buffer, from: Shape, to target: Shape) -> Buffer
 
-  /// The indices refer to the middle axis of outer x size x inner elements.
+  /// Returns the `count` elements of x at the indices, which refer to the middle axis of outer x size x inner elements.
   func gather(_ x: Buffer, at indices: any DeviceMemory, in axis: IndexedAxis, count: Int) -> Buffer
 
-  /// The adjoint of `gather`: zeros to which each element of x is added at its index.
+  /// Returns a buffer of zeros to which each element of x is added at its index. This is the adjoint of `gather`.
   func scatterAdd(_ x: Buffer, at indices: any DeviceMemory, in axis: IndexedAxis) -> Buffer
 
-  /// The index of the first maximum of each row in this row.
+  /// Returns the index of the first maximum of each row, counted from the start of that row.
   func argmax(_ x: Buffer, rowLength: Int) -> any DeviceMemory
 
   func concatenate(_ buffers: [Buffer], rowLengths: [Int]) -> Buffer
 
   func elements(of view: StridedView, in x: Buffer) -> Buffer
 
-  /// Elements are repeated only along axes with a stride of 0.
+  /// Returns x with the values added to the elements that the view selects. The view may repeat elements only along
+  /// axes with a stride of 0.
   func add(_ values: Buffer, to x: Buffer, _ view: StridedView) -> Buffer
 
   func softmax(_ x: Buffer, rowLength: Int) -> Buffer
@@ -50,14 +52,14 @@ package protocol Device: AnyObject, Sendable {
   /// Returns x * scale + offset, with one scale and one offset per channel.
   func channelAffine(_ x: Buffer, scale: Buffer, offset: Buffer) -> Buffer
 
-  /// The gradients with respect to the operands of `channelAffine`: cotangent * scale, and per channel the sums of
-  /// cotangent * x and of the cotangent.
+  /// Returns the gradients with respect to the operands of `channelAffine`: cotangent * scale, and per channel the sums
+  /// of cotangent * x and of the cotangent.
   /// - Parameter scale: `nil` if the gradient with respect to x is not needed.
   func channelAffineGradient(
     _ cotangent: Buffer, x: Buffer, scale: Buffer?, channels: Int
   ) -> (x: Buffer?, scale: Buffer, offset: Buffer)
 
-  /// Batch normalization: (x - mean) / sqrt(variance + epsilon) * scale + shift, per channel.
+  /// Applies batch normalization: (x - mean) / sqrt(variance + epsilon) * scale + shift, per channel.
   func normalize(
     _ x: Buffer, mean: Buffer, variance: Buffer, scale: Buffer, shift: Buffer, epsilon: Float
   ) -> Buffer
@@ -80,14 +82,16 @@ package protocol Device: AnyObject, Sendable {
   /// Returns the stored images at the given indices, with values from -1 (black) to 1 (white).
   func images(_ memory: any DeviceMemory, _ images: StoredImages, at indices: [Int]) -> Buffer
 
-  /// Images at transformed positions, interpolated bilinearly; 0 beyond the edges.
+  /// Returns the images after an affine transform, with bilinear interpolation. Positions outside an image have the
+  /// value 0.
   /// - Parameter transforms: for each image, the 2 x 3 matrix that converts a position (x, y, 1) in the result to the
   ///   position (x, y) in the original. Positions range from -1 to 1, the outer edges of the image.
   func resample(
     _ x: Buffer, size: (batch: Int, height: Int, width: Int, channels: Int), transforms: [Float]
   ) -> Buffer
 
-  /// Indices are among the pixels of the image, in reading order. See `MaxPooling.maximum`.
+  /// Returns the maximum of each window and its index, like `MaxPooling.maximum`. Here, an index counts the pixels of
+  /// the whole image in reading order, not those of the window.
   func maximum(_ input: Buffer, _ shape: PoolingShape) -> (values: Buffer, indices: any DeviceMemory)
 
   func matrixProduct(
@@ -95,11 +99,11 @@ package protocol Device: AnyObject, Sendable {
     columns: Int, inner: Int
   ) -> Buffer
 
-  /// The convolution, plus a bias per output channel unless it is `nil`.
+  /// Returns the convolution of the input, plus a bias per output channel unless it is `nil`.
   func convolution(_ input: Buffer, weights: Buffer, bias: Buffer?, shape: ConvolutionShape) -> Buffer
 
-  /// Returns the gradients of a convolution with respect to its input and its weights. At least one of `input` and
-  /// `weights` is not `nil`.
+  /// Returns the gradients of a convolution with respect to its input and its weights. Each gradient is computed only
+  /// if the other operand is given, and at least one operand must be given.
   func convolutionGradients(
     input: Buffer?, weights: Buffer?, cotangent: Buffer, shape: ConvolutionShape
   ) -> (input: Buffer?, weights: Buffer?)
@@ -113,7 +117,7 @@ package protocol Device: AnyObject, Sendable {
 package protocol DeviceMemory: AnyObject, Sendable {
   var device: any Device { get }
 
-  /// Waits until the device has computed the elements, which must fill `target`.
+  /// Waits until the device has computed the elements, and copies them to `target`, which must have exactly their size.
   func copy(to target: UnsafeMutableRawBufferPointer)
 }
 
@@ -174,7 +178,7 @@ package enum ElementIndices: Sendable {
   case mainMemory([Int])
   case deviceMemory(any DeviceMemory, in: IndexedAxis, count: Int)
 
-  /// Stores indices where a buffer has its elements.
+  /// Stores indices in the same memory as the buffer to which they refer: on its device, or in main memory.
   package init(_ values: [Int], for buffer: Buffer) {
     if let device = buffer.device {
       self = .deviceMemory(device.indices(copying: values), in: IndexedAxis(size: buffer.count), count: values.count)
@@ -197,8 +201,8 @@ package enum ElementIndices: Sendable {
     case .deviceMemory(let memory, let axis, let count):
       [Int](unsafeUninitializedCapacity: count) { values, initializedCount in
         memory.copy(to: UnsafeMutableRawBufferPointer(values))
-        // The position in the buffer of a row's first element. Only pooling has indices with an inner axis, and does
-        // not read them.
+        // The device counts from the start of each row, so the offset of the row is added. The inner axis can be
+        // ignored: only pooling has one, and it does not use this property.
         for index in 0..<count {
           values[index] += index / (count / axis.outer) * axis.size
         }
@@ -215,7 +219,7 @@ package enum DefaultDevice {
 }
 
 extension Device {
-  /// Tensors that `body` creates are stored here, and everything computed from them is computed here.
+  /// Calls `body` with this device as the default: new tensors are stored on it, and operations on them run on it.
   package func run<Result>(_ body: () throws -> Result) rethrows -> Result {
     try DefaultDevice.$current.withValue(self, operation: body)
   }
@@ -232,7 +236,8 @@ extension Buffer {
   }
 }
 
-/// `nil` for the CPU. An operand in main memory is copied to the device of the other one.
+/// Returns the device that holds either operand, or `nil` if both are in main memory. If only one is on the device, the
+/// device's methods copy the other one.
 @inline(__always) func commonDevice(_ a: Buffer, _ b: Buffer) -> (any Device)? {
   a.device ?? b.device
 }

@@ -63,7 +63,9 @@ package enum ElementWise {
     x.device?.apply(.exponential, to: x) ?? map(.exponential(offset: 0), x)
   }
 
-  /// - Parameter factors: multiplied with the values. The result reuses this memory if it is not shared.
+  /// Applies a function that is computed from exponentials to each element, on the CPU.
+  /// - Parameter factors: numbers by which the function's values are multiplied, element by element. The result reuses
+  ///   this memory if it is not shared.
   static func map(_ function: ExponentialFunction, _ x: Buffer, times factors: consuming Buffer? = nil) -> Buffer {
     var reusable = consume factors
     // `reusable` is force-unwrapped, since `if let` would add a reference, and the memory would count as shared.
@@ -77,8 +79,9 @@ package enum ElementWise {
     return result
   }
 
-  /// Applies a function that has no vector form, one element at a time: for the small tensors at the end of a network.
-  /// - Parameter function: the same function for devices.
+  /// Applies a function that has no vector form, one element at a time. This is meant for the small tensors at the end
+  /// of a network.
+  /// - Parameter function: the equivalent of `formula`, which is used if x is on a device.
   package static func mapScalars(_ x: Buffer, as function: UnaryFunction, _ formula: (Float) -> Float) -> Buffer {
     if let device = x.device { return device.apply(function, to: x) }
     let result = Buffer(uninitialized: x.count)

@@ -1,10 +1,12 @@
 import Microkernels
 
 extension ElementWise {
-  /// GELU (Hendrycks and Gimpel, 2016), x Φ(x), or one of its derivatives, with an absolute error of about 1e-7.
+  /// Returns GELU (Hendrycks and Gimpel, 2016), x Φ(x), or one of its derivatives, with an absolute error of about
+  /// 1e-7.
   /// - Parameters:
-  ///   - derivative: 0 for the function itself.
-  ///   - factor: multiplied with the result, which reuses this memory if it is not shared.
+  ///   - derivative: the order of the derivative, or 0 for the function itself.
+  ///   - factor: numbers by which the values are multiplied, element by element. The result reuses this memory if it is
+  ///     not shared.
   package static func gelu(_ x: Buffer, derivative: Int = 0, times factor: consuming Buffer? = nil) -> Buffer {
     if let device = x.device { return gelu(x, derivative: derivative, times: factor, on: device) }
     let function: ExponentialFunction =
@@ -36,10 +38,11 @@ extension ElementWise {
     return device.apply(.multiply, to: value, factor)
   }
 
-  /// The polynomial p by which the density φ is multiplied in the derivatives from the second one on, highest power
-  /// first. The second derivative is (2 - x^2) φ(x), and the derivative of p φ is (p' - x p) φ.
+  /// Returns the coefficients of a polynomial p, highest power first, such that a second or higher derivative of GELU
+  /// is p(x) φ(x), where φ is the standard normal density. The second derivative is (2 - x^2) φ(x), and the derivative
+  /// of p φ is (p' - x p) φ.
   private static func densityFactor(derivative: Int) -> [Float] {
-    // Lowest power first.
+    // Within this function, the coefficients are stored with the lowest power first.
     var polynomial: [Float] = [2, 0, -1]
     for _ in stride(from: 2, to: derivative, by: 1) {
       var next = [0] + polynomial.map { -$0 }

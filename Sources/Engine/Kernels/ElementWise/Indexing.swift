@@ -30,7 +30,7 @@ package enum Indexing {
     }
   }
 
-  /// The index in the whole buffer of the first maximum of each row.
+  /// Returns the index of the first maximum of each row, counted from the start of the buffer.
   package static func maxima(_ x: Buffer, rowLength: Int) -> ElementIndices {
     precondition(rowLength > 0 && x.count.isMultiple(of: rowLength), "rows must be whole and not empty")
     if let device = x.device {
@@ -48,7 +48,8 @@ package enum Indexing {
     return .mainMemory(indices)
   }
 
-  /// Row by row. Each buffer has rows of its own length.
+  /// Joins matrices side by side: each row of the result consists of the corresponding rows of all buffers.
+  /// - Parameter rowLengths: the length of a row in each buffer.
   package static func concatenate(_ buffers: [Buffer], rowLengths: [Int]) -> Buffer {
     if let device = buffers.lazy.compactMap(\.device).first {
       return device.concatenate(buffers, rowLengths: rowLengths)

@@ -29,7 +29,7 @@ package enum PerChannel {
       for row in rows {
         visitChannels(channels) { channel, access in
           let index = row * channels + channel
-          // Once per cache line of 16 floats.
+          // Each cache line of 16 floats is prefetched once.
           if channel & 15 == 0 {
             heatsweep_prefetch(x.pointer + index + prefetchDistance)
             heatsweep_prefetch_for_writing(result.pointer + index + prefetchDistance)
@@ -61,12 +61,13 @@ package enum PerChannel {
     return Buffer(totals)
   }
 
-  /// The gradients with respect to all operands of `affine` with ReLU, in one pass over memory.
+  /// Returns the gradients with respect to all operands of `affine` with ReLU, in one pass over memory.
   ///
   /// ReLU passes the cotangent only where the output is positive. If `passed` is the cotangent there and 0 elsewhere,
-  /// they are passed * scale for x, the sums of passed * x and of passed for scale and offset, and passed for the
-  /// addend.
-  /// - Parameter cotangent: the gradient with respect to x reuses this memory if it is not shared.
+  /// the gradients are `passed * scale` for x, the sum of `passed * x` per channel for the scale, the sum of `passed`
+  /// per channel for the offset, and `passed` itself for the addend.
+  /// - Parameter cotangent: the gradient with respect to the output. The gradient with respect to x reuses this memory
+  ///   if it is not shared.
   package static func affineReluGradient(
     _ cotangent: consuming Buffer, output: Buffer, x: Buffer, scale: Buffer, needsAddendGradient: Bool
   ) -> (x: Buffer, scale: Buffer, offset: Buffer, addend: Buffer?) {
@@ -74,13 +75,14 @@ package enum PerChannel {
     if let device = commonDevice(cotangent, output) {
       let passed = device.apply(.selectWherePositive, to: cotangent, output)
       let gradients = device.channelAffineGradient(passed, x: x, scale: scale, channels: channels)
+      // `gradients.x` is not `nil`, since a scale was passed.
       return (gradients.x!, gradients.scale, gradients.offset, needsAddendGradient ? passed : nil)
     }
     let gradient = Buffer.reusing(&cotangent)
     let addendGradient = needsAddendGradient ? Buffer(uninitialized: x.count) : nil
     let from = cotangent.pointer
     let sums = sums(x.count / channels, channels) { access, index, channel in
-      // Once per cache line of 16 floats.
+      // Each cache line of 16 floats is prefetched once.
       if channel & 15 == 0 {
         heatsweep_prefetch(from + index + prefetchDistance)
         heatsweep_prefetch(output.pointer + index + prefetchDistance)
@@ -98,7 +100,7 @@ package enum PerChannel {
   /// Returns a center near the mean of each channel, and the first two moments of each channel around that center.
   package static func moments(_ x: Buffer, channels: Int) -> (center: Buffer, moments: Buffer) {
     if let device = x.device {
-      // The mean of x - mean is 0.
+      // The center is the exact mean here, so the first moment around it is 0.
       let (mean, variance) = device.channelMoments(x, channels: channels)
       let zeros = device.buffer(repeating: 0, count: channels)
       return (mean, device.concatenate([zeros, variance], rowLengths: [channels, channels]))
@@ -119,7 +121,7 @@ package enum PerChannel {
     let rows = x.count / center.count
     let channels = center.count
     let totals = sums(rows, channels) { access, index, channel in
-      // Once per cache line of 16 floats.
+      // Each cache line of 16 floats is prefetched once.
       if channel & 15 == 0 { heatsweep_prefetch(x.pointer + index + prefetchDistance) }
       let difference = access.load(x.pointer + index) - access.load(center.pointer + channel)
       return [difference, difference * difference]
@@ -135,13 +137,14 @@ package enum PerChannel {
   /// grow with the batch.
   private static let pixelsPerPartialSum = 64
 
-  /// Constant, so that results do not depend on the number of threads.
+  /// The number of ranges of rows that are summed separately. It is constant, so that results do not depend on the
+  /// number of threads.
   private static let partCount = 8
 
   /// Sums one or several terms over all rows. A row consists of the channels of one pixel.
   /// - Parameter terms: computes the terms for a group of channels of a row. The group starts at `channel`, which is at
   ///   `index` in the buffer.
-  /// - Returns: one sum per channel for each term, term by term.
+  /// - Returns: the sums of the first term for all channels, then those of the second term, and so on.
   @inline(__always) private static func sums<let count: Int>(
     _ rows: Int, _ channels: Int,
     _ terms: (_ access: LaneAccess, _ index: Int, _ channel: Int) -> InlineArray<count, Lanes>
@@ -150,7 +153,7 @@ package enum PerChannel {
     let totals = [Double](unsafeUninitializedCapacity: partCount * size) { totals, initialized in
       initialized = partCount * size
       totals.initialize(repeating: 0)
-      // Safe to share: every part writes its own sums.
+      // The pointer is safe to share, since every part writes only its own sums.
       nonisolated(unsafe) let sums = totals
       // Small buffers are summed by a single thread.
       Threads.parallelFor(partCount, grainSize: rows * channels > 1 << 15 ? 1 : partCount) { range in

@@ -1,6 +1,6 @@
 /// Operations on each row of a matrix by itself: softmax and standardization, and their gradients.
 package enum Rows {
-  /// Subtracts each row's maximum first to avoid overflow.
+  /// Returns the softmax of each row. The row's maximum is subtracted first to avoid overflow.
   package static func softmax(_ x: Buffer, rowLength: Int) -> Buffer {
     if let device = x.device { return device.softmax(x, rowLength: rowLength) }
     let result = Buffer(uninitialized: x.count)
@@ -14,7 +14,7 @@ package enum Rows {
     return result
   }
 
-  /// The gradient with respect to the input of `softmax`: y (g - <g, y>).
+  /// Returns the gradient with respect to the input of `softmax`: y (g - <g, y>).
   /// - Parameters:
   ///   - cotangent: g, the gradient with respect to the output. The result reuses this memory if it is not shared.
   ///   - output: y, the result of `softmax`.
@@ -51,7 +51,8 @@ package enum Rows {
     return result
   }
 
-  /// The gradient with respect to the input of `standardize`: (g - mean(g) - y mean(g y)) / sqrt(variance + epsilon).
+  /// Returns the gradient with respect to the input of `standardize`, which is
+  /// (g - mean(g) - y mean(g y)) / sqrt(variance + epsilon).
   /// - Parameters:
   ///   - cotangent: g, the gradient with respect to the output. The result reuses this memory if it is not shared.
   ///   - output: y, the result of `standardize`.
@@ -100,7 +101,8 @@ package enum Rows {
     }
   }
 
-  /// Four vectors are summed separately, so that no addition has to wait for the one before.
+  /// Returns the sum of `term` over a row. Four vectors are summed separately, so that no addition has to wait for the
+  /// one before.
   @inline(__always)
   private static func sum(_ length: Int, _ term: (_ index: Int, _ access: LaneAccess) -> Lanes) -> Float {
     var sums = InlineArray<4, Lanes>(repeating: .zero)
@@ -115,7 +117,7 @@ package enum Rows {
     var rest = Float(0)
     visitChannels(length - start) { index, access in
       let value = term(start + index, access)
-      // With a single element, the other lanes are undefined.
+      // If a single element was loaded, only the first lane is meaningful.
       if access.isFull {
         lanes += value
       } else {

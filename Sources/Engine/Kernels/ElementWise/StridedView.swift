@@ -15,7 +15,7 @@ package struct StridedView: Hashable, Sendable {
     self.strides = strides
   }
 
-  /// A whole buffer with the given shape.
+  /// Creates a view of a whole buffer with the given shape.
   package init(contiguous sizes: [Int]) {
     self.init(sizes: sizes, strides: Shape(sizes).strides)
   }
@@ -32,8 +32,8 @@ package struct StridedView: Hashable, Sendable {
     return StridedView(offset: offset + start * self.strides[axis], sizes: sizes, strides: strides)
   }
 
-  /// Repeats the axes that are missing or have size 1, by NumPy's broadcasting rules. `nil` if the sizes are
-  /// incompatible.
+  /// Returns a view that repeats the axes that are missing or have size 1, by NumPy's broadcasting rules; `nil` if the
+  /// sizes are incompatible.
   package func expanded(to target: [Int]) -> StridedView? {
     let missing = target.count - sizes.count
     guard missing >= 0 else { return nil }
@@ -75,7 +75,7 @@ package struct StridedView: Hashable, Sendable {
 
   /// The view that restores the buffer's order; `nil` unless this view contains each of `count` elements once.
   package var inverse: StridedView? {
-    // Between neighbours in the view.
+    // These are the strides of the view's elements after `read` has made them contiguous.
     let viewStrides = Shape(sizes).strides
     let axes = sizes.indices.filter { sizes[$0] != 1 }.sorted { strides[$0] > strides[$1] }
     var expected = count
@@ -127,7 +127,7 @@ extension Indexing {
     precondition(view.requiredCount <= x.count && values.count == view.count, "the view does not fit its operands")
     if let device = commonDevice(x, values) { return device.add(values, to: x, view) }
     let result = isKnownUniquelyReferenced(&x) ? Buffer.reusing(&x) : Buffer(copying: x)
-    // A single thread, since elements can repeat.
+    // A single thread does the work, since the view may select the same element several times.
     view.visitPlanes(isParallel: false) { plane in
       let vectorized = plane.columnStride == 1 ? plane.columns / 8 * 8 : 0
       for row in 0..<plane.rows {
@@ -149,7 +149,7 @@ extension Indexing {
   }
 
   /// Adds up the elements that a view of a buffer of shape `target` repeats, in memory order: the adjoint of `read`.
-  /// - Parameter x: has the sizes of the view.
+  /// - Parameter x: one value for each element of the view.
   package static func sum(_ x: Buffer, _ view: StridedView, to target: Shape) -> Buffer {
     if let device = x.device { return device.sum(x, from: Shape(view.sizes), to: target) }
     return add(x, to: Buffer(repeating: 0, count: target.count), view)
@@ -183,7 +183,7 @@ extension StridedView {
     Threads.parallelFor(planeCount, grainSize: isParallel ? max(1, (1 << 15) / planeSize) : planeCount) { planes in
       var plane = first
       plane.position = planes.lowerBound * planeSize
-      // Along each outer axis, counted up like an odometer.
+      // The plane has an index along each outer axis. The indices are counted up like an odometer.
       var indices = [Int](repeating: 0, count: outerCount)
       var remainder = planes.lowerBound
       for axis in (0..<outerCount).reversed() {

@@ -27,7 +27,8 @@ package enum InstructionSet: String, Codable, Sendable, CaseIterable {
     #endif
   }()
 
-  /// The pinned set, or else the widest. It does not change after its first use.
+  /// The instruction set that this process uses: the pinned set, or the widest if none is pinned. It does not change
+  /// after its first use.
   package static let current: InstructionSet = pinned.withLock { $0 } ?? widest
 
   private static let pinned = Mutex<InstructionSet?>(nil)

@@ -2,7 +2,7 @@
 typealias Lanes = SIMD8<Float>
 
 extension Lanes {
-  /// The address may have any alignment.
+  /// Loads eight consecutive floats from an address of any alignment.
   @inline(__always) init(at pointer: UnsafePointer<Float>) {
     self = UnsafeRawPointer(pointer).loadUnaligned(as: Lanes.self)
   }

@@ -2,14 +2,18 @@ import Foundation
 import Microkernels
 import Synchronization
 
-/// Contiguous Float32 memory from a pool, or in the memory of a device.
+/// Contiguous Float32 elements, stored either in main memory from `BufferPool` or in the memory of a device.
 ///
-/// `@unchecked Sendable`: after the kernel that allocated a buffer has returned, only a kernel that holds the only
-/// reference may overwrite it (`reusing`). `cache` is behind a lock.
+/// The class is `@unchecked Sendable` because shared buffers are immutable: after the kernel that allocated a buffer
+/// has returned, only a kernel that holds the only reference may overwrite it (`reusing`). A lock protects `cache`.
 package final class Buffer: @unchecked Sendable {
   package let count: Int
 
-  /// Valid for `count` floats; unsafe so that kernels vectorise without bounds checks. `invalidPointer` on a device.
+  /// The address of the `count` elements, or `invalidPointer` if they are on a device. It is valid while the buffer
+  /// lives.
+  ///
+  /// Kernels use unsafe pointers throughout, so that their loops are vectorized without bounds checks. A kernel's
+  /// pointer parameters point into buffers that its caller keeps alive.
   package let pointer: UnsafeMutablePointer<Float>
 
   /// The device memory that holds the elements; `nil` if they are in main memory.
@@ -20,7 +24,7 @@ package final class Buffer: @unchecked Sendable {
 
   private let cache = Mutex<[CacheKey: Buffer]>([:])
 
-  /// The caller must write every element.
+  /// Creates a buffer in main memory with undefined contents. The caller must write every element.
   package init(uninitialized count: Int) {
     precondition(count >= 0, "a buffer's count must not be negative")
     self.count = count
@@ -38,7 +42,7 @@ package final class Buffer: @unchecked Sendable {
   }
 
   /// An address in the first page, which is never mapped: a kernel that reads it by mistake crashes instead of
-  /// computing wrong values. Not zero, so there is a pointer.
+  /// computing wrong values. The force-unwrap cannot fail, since the address is not zero.
   private static var invalidPointer: UnsafeMutablePointer<Float> { UnsafeMutablePointer(bitPattern: 64)! }
 
   package convenience init(repeating value: Float, count: Int) {
@@ -71,7 +75,8 @@ package final class Buffer: @unchecked Sendable {
 
   package var array: [Float] { withBytes { Array($0.bindMemory(to: Float.self)) } }
 
-  /// The bytes are valid only during the call.
+  /// Calls `body` with the bytes of the elements, which are copied first if they are on a device. The pointer is valid
+  /// only during the call.
   package func withBytes<Result>(_ body: (UnsafeRawBufferPointer) throws -> Result) rethrows -> Result {
     let buffer = inMainMemory
     return try withExtendedLifetime(buffer) {
@@ -108,7 +113,7 @@ extension Buffer {
   /// is probably in the CPU's cache.
   static func reusing(_ operand: inout Buffer) -> Buffer {
     guard isKnownUniquelyReferenced(&operand) else { return Buffer(uninitialized: operand.count) }
-    // Outdated, since the caller overwrites the contents.
+    // The cached results become outdated, since the caller overwrites the contents.
     operand.cache.withLock { $0 = [:] }
     return operand
   }
@@ -157,7 +162,8 @@ enum BufferPool {
 
   private static let free = Mutex(FreeLists())
 
-  /// A multiple of 16, so that all blocks stay aligned, with at most four sizes per power of two.
+  /// Returns the size of the block for `count` floats. It is a multiple of 16, so that all blocks stay aligned, and is
+  /// rounded up to one of at most four sizes per power of two.
   static func capacity(for count: Int) -> Int {
     guard count > 16 else { return 16 }
     let power = Int.bitWidth - (count - 1).leadingZeroBitCount
@@ -178,7 +184,8 @@ enum BufferPool {
     free.withLock { $0.blocks[capacity, default: []].append(block.pointer) }
   }
 
-  /// A block of memory. It can be passed into and out of the lock, since a block has a single owner.
+  /// A block of memory that is passed into or out of the lock. The type is `@unchecked Sendable`, since a block has a
+  /// single owner.
   private struct Block: @unchecked Sendable {
     let pointer: UnsafeMutableRawPointer
   }

@@ -2,7 +2,7 @@
 package enum FloatFormat {
   case float64, float32, float16
 
-  /// The upper half of a Float32.
+  /// The format that consists of the upper 16 bits of a Float32.
   case bfloat16
 
   /// The size of one number, in bytes.
@@ -15,6 +15,8 @@ package enum FloatFormat {
   }
 
   /// Converts numbers, which may be unaligned, to Float32. An incomplete number at the end is ignored.
+  /// - Parameter target: memory for `bytes.count / size` floats. It is a pointer, so that numbers can be decoded
+  ///   directly into a buffer.
   package func decode(_ bytes: UnsafeRawBufferPointer, to target: UnsafeMutablePointer<Float>) {
     let count = bytes.count / size
     switch self {
@@ -37,6 +39,7 @@ package enum FloatFormat {
     }
   }
 
+  /// Returns the numbers in `bytes` as an array of Float32.
   package func numbers(_ bytes: UnsafeRawBufferPointer) -> [Float] {
     [Float](unsafeUninitializedCapacity: bytes.count / size) { target, count in
       count = bytes.count / size

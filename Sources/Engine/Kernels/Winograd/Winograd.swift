@@ -6,7 +6,7 @@ import Microkernels
 /// Each element of a transformed tile, called frequency, has its own matrix product over the channels, which are in
 /// groups of 16, called panels. The gradient with respect to the input is the convolution of the cotangent (the loss's
 /// gradient with respect to the output) with the transposed weights. Transformed tiles are not kept for the backward
-/// pass: transforming again, in cache, is faster than memory.
+/// pass: transforming them again in the cache is faster than loading them from main memory.
 enum Winograd {
   static func convolve(
     _ input: Buffer, _ weights: WinogradWeights, _ grid: TileGrid, into output: ConvolutionDispatch.Output,
@@ -20,7 +20,7 @@ enum Winograd {
     let outputPanelCount = weights.outputChannels / panelWidth
     let plan = WinogradPlan.convolution(grid, inputChannels: inputChannels, outputChannels: weights.outputChannels)
     if plan.panelBlockCount == 1 {
-      // Each thread then computes the outputs of its blocks of tiles.
+      // The weights are transformed as a whole, and each thread computes the outputs of its own blocks of tiles.
       let transformedWeights = weights.transformed(grid.tile)
       Threads.parallelFor(plan.tileBlockCount) { blocks in
         let tiles = WinogradStorage(grid.tile, rows: plan.tilesPerBlock, panels: inputPanelCount)
@@ -148,7 +148,8 @@ struct WinogradWeights {
       buffer: buffer, matrices: WinogradMatrices(buffer.pointer, tile, rows: inputChannels, panels: panelCount))
   }
 
-  /// G g G', with G as in Lavin and Gray (2016), for some input channels and panels of output channels.
+  /// Transforms the weights g of some input channels and some panels of output channels to G g G', with G as in Lavin
+  /// and Gray (2016).
   func transform(_ channels: Range<Int>, _ panels: Range<Int>, into target: WinogradMatrices) {
     guard isTransposed else {
       return microkernels.transformWeights(
@@ -159,7 +160,7 @@ struct WinogradWeights {
     }
     let outputCount = panels.count * panelWidth
     let transposed = Buffer(uninitialized: 9 * channels.count * outputCount)
-    // Rotated by 180 degrees: the first element becomes the last.
+    // The window is rotated by 180 degrees, so its first element becomes the last.
     for element in 0..<9 {
       let firstRow = element * outputChannels + panels.lowerBound * panelWidth
       let from = weights.pointer + firstRow * inputChannels + channels.lowerBound

@@ -23,7 +23,7 @@ struct WinogradPlan {
     self.grid = grid
     self.inputChannels = inputChannels
     self.panelCount = panelCount
-    // In floats, transformed.
+    // These are the sizes of the transformed weights and the transformed input, in floats.
     let weightSize = WinogradMatrices.count(grid.tile, rows: inputChannels, panels: panelCount)
     let inputSize = WinogradMatrices.count(grid.tile, rows: grid.count, panels: inputChannels / panelWidth)
     let hasSmallWeights = weightSize <= Self.maxSizeOfSmallWeights && weightSize <= 2 * inputSize
@@ -36,7 +36,7 @@ struct WinogradPlan {
     }
   }
 
-  /// The plan for products of tiles with weights.
+  /// Returns the plan for products of tiles with weights.
   ///
   /// A block's tiles and products fit the second-level cache. Weights that do not fit beside them are loaded from
   /// memory for every block. This is too slow if fewer than 24 tiles fit: a block then has 72 tiles, although these
@@ -44,7 +44,8 @@ struct WinogradPlan {
   static func convolution(_ grid: TileGrid, inputChannels: Int, outputChannels: Int) -> WinogradPlan {
     let areWeightsCached = grid.tile.frequencyCount * inputChannels * outputChannels <= maxSizeOfCachedWeights
     let blockSize = areWeightsCached ? blockSizeWithCachedWeights : blockSizeWithStreamedWeights
-    // A multiple of four, since the microkernels are fastest with four or six tiles at a time.
+    // The number of tiles is rounded down to a multiple of four, since the microkernels are fastest with four or six
+    // tiles at a time.
     let fittingTiles = blockSize / (grid.tile.frequencyCount * (inputChannels + outputChannels)) / 4 * 4
     let tilesPerBlock =
       if areWeightsCached {
@@ -57,9 +58,9 @@ struct WinogradPlan {
       tilesPerBlockForSmallWeights: tilesPerBlock)
   }
 
-  /// The plan for products of input tiles with tiles of the cotangent, the loss's gradient with respect to the output.
-  /// The sums of these products are as large as the weights, and are read and written once per block, so the number of
-  /// tiles per block grows with the number of channels.
+  /// Returns the plan for products of input tiles with tiles of the cotangent, the loss's gradient with respect to the
+  /// output. The sums of these products are as large as the weights, and are read and written once per block, so the
+  /// number of tiles per block grows with the number of channels.
   static func weightGradient(_ grid: TileGrid, inputChannels: Int, outputChannels: Int) -> WinogradPlan {
     let tiles = (inputChannels + outputChannels) * 3 / 16
     return WinogradPlan(
@@ -87,14 +88,14 @@ struct WinogradPlan {
   /// The number of panels per block if the weights are large: as many as the AVX-512 microkernels multiply at once.
   private static let panelsPerBlockForLargeWeights = 4
 
-  /// Input channels per block of large weights: so few that the block and its products stay in the second-level cache.
-  /// For 512 x 512 channels, blocks of one panel and all input channels took 1.4 times as long on an Intel Xeon
-  /// (Skylake).
+  /// The number of input channels per block if the weights are large. It is so small that the block and its products
+  /// stay in the second-level cache. For 512 x 512 channels, blocks of one panel and all input channels took 1.4 times
+  /// as long on an Intel Xeon (Skylake).
   private static let inputChannelsPerBlockForLargeWeights = 64
 
   var tileBlockCount: Int { (grid.count + tilesPerBlock - 1) / tilesPerBlock }
 
-  /// 1 if the weights are small, or have few output channels.
+  /// The number of blocks of output channels. It is 1 if the weights are small or have few output channels.
   var panelBlockCount: Int { (panelCount + panelsPerBlock - 1) / panelsPerBlock }
 
   var inputChannelBlocks: [Range<Int>] {
@@ -113,7 +114,8 @@ struct WinogradPlan {
 }
 
 extension ConvolutionShape {
-  /// 6 x 6 tiles if they save at least an eighth of the multiplications of 4 x 4 and were measured to be faster.
+  /// Returns the grid of tiles for this convolution. Tiles are 4 x 4, unless 6 x 6 tiles save at least an eighth of the
+  /// multiplications and were measured to be faster for these numbers of channels.
   ///
   /// The limits of `channelPairs` (input channels x output channels) were measured with a convolution and its two
   /// gradients, for batches of 8 and 16, with AVX-512 and AVX2. Relative to 4 x 4 tiles, 6 x 6 tiles took:

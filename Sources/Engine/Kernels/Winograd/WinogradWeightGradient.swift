@@ -5,6 +5,7 @@ import Microkernels
 ///
 /// Each frequency has its own matrix product: (input channels x tiles) times (tiles x output channels).
 struct WinogradWeightGradient {
+  // The microkernels take unsafe pointers. These two point into the arguments of `compute`, which outlive this value.
   private let input: UnsafePointer<Float>
   private let cotangent: UnsafePointer<Float>
   private let grid: TileGrid
@@ -41,7 +42,8 @@ struct WinogradWeightGradient {
 
   /// Divides the panels of the output channels among threads, which suits large weights.
   private func parallelizeOverPanels() {
-    // Transformed once for all threads if a single block holds all tiles. Otherwise, each thread transforms the blocks.
+    // The input is transformed once for all threads if a single block holds all tiles. Otherwise, each thread
+    // transforms the blocks.
     let sharedInput = plan.tileBlockCount == 1 ? transformedInput() : nil
     Threads.parallelFor(plan.panelBlockCount) { panelBlocks in
       let inputTiles = sharedInput ?? inputStorage()
@@ -52,8 +54,8 @@ struct WinogradWeightGradient {
         for channels in plan.inputChannelBlocks {
           for block in 0..<plan.tileBlockCount {
             if sharedInput == nil { transformInput(block, 0..<inputChannels / panelWidth, into: inputTiles.matrices) }
-            // Transformed only for the first range of input channels. If there are more ranges, a single block holds
-            // all tiles, and the other ranges reuse its transform.
+            // The cotangent is transformed only for the first range of input channels. If there are more ranges, a
+            // single block holds all tiles, and the other ranges reuse its transform.
             if channels.lowerBound == 0 { transformCotangent(block, panels, into: cotangentTiles.matrices) }
             multiply(
               block, inputTiles.matrices, channels, cotangentTiles.matrices, panels.count, into: sums.matrices,
@@ -121,7 +123,7 @@ struct WinogradWeightGradient {
     WinogradStorage(grid.tile, rows: plan.tilesPerBlock, panels: inputChannels / panelWidth)
   }
 
-  /// A single block must hold all tiles.
+  /// Returns the transform of all input tiles, which must fit into a single block.
   private func transformedInput() -> WinogradStorage {
     let tiles = inputStorage()
     Threads.parallelFor(inputChannels / panelWidth) {
@@ -143,7 +145,7 @@ struct WinogradWeightGradient {
   }
 
   /// Multiplies the transpose of a block's input tiles by its cotangent tiles, separately for each frequency.
-  /// - Parameter frequencies: `nil` for all.
+  /// - Parameter frequencies: the frequencies to multiply, or `nil` for all of them.
   private func multiply(
     _ block: Int, frequencies: Range<Int>? = nil, _ inputTiles: WinogradMatrices, _ channels: Range<Int>,
     _ cotangentTiles: WinogradMatrices, _ panelCount: Int, into sums: WinogradMatrices, accumulates: Bool
