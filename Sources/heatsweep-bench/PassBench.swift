@@ -37,7 +37,7 @@ struct BenchPassCommand: ParsableCommand {
     var network = model.network
     if bfloat16 {
       guard network.gainsFromBFloat16 else {
-        throw HeatsweepError("--bfloat16: \(model) is no transformer, and always runs in Float32; remove the option")
+        throw HeatsweepError("--bfloat16: \(model) is not a transformer and always runs in Float32; remove the option")
       }
       network.bfloat16LayerCount = network.featureLayerIndex + 1
     }

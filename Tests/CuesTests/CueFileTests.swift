@@ -50,6 +50,6 @@ import Testing
     #expect(Self.file([]).remark?.hasPrefix("Nothing stands out: ") == true)
     // 68 % of two classes is 36 % of the way from guessing to perfect.
     let weak = Self.file([Self.cue], learnedFraction: 0.36).remark ?? ""
-    #expect(weak.contains("cannot be told") && weak.contains("only 68 %"), "\(weak)")
+    #expect(weak.contains("Cannot tell what") && weak.contains("only 68 %"), "\(weak)")
   }
 }

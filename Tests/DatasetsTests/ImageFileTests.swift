@@ -137,7 +137,7 @@ private func colorMask(_ colors: [[UInt8]], noise: Bool = false) throws -> Data 
       expectMask([0, 1, 2], prepared)
       #expect(
         prepared.summary.warnings.map(\.text).contains(
-          "6 masks have another size than the image: scaled to it by the nearest pixel."))
+          "6 masks have a different size than the image: resized by nearest neighbor."))
     }
   }
 

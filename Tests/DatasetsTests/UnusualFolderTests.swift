@@ -144,7 +144,7 @@ import Testing
 
       warnings = try folder.prepare("folder: .\ncrop: {size: [40, 40], center: mask}").summary.warnings.map(\.text)
       #expect(warnings.contains("`center: mask` has no effect: no image has a mask."))
-      #expect(warnings.contains("`crop` is larger than 13 images, around which it is black."), "\(warnings)")
+      #expect(warnings.contains("`crop` is larger than 13 images; the rest is filled with black."), "\(warnings)")
       #expect(
         folder.message("folder: .\nintensities: {range: [2000, 3000]}")?.contains("found 0.0 to 999.0") == true)
     }

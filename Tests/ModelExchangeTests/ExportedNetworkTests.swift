@@ -51,8 +51,8 @@ import Testing
     let error = #expect(throws: NetworkError.self) { try read("keras_several_outputs", classCount: 7) }
     #expect(
       error?.description
-        == "keras_several_outputs: found the outputs `Identity:0` (4), `Identity_1:0` (3), and 7 classes; "
-        + "name the output of the classes `logits` in the export")
+        == "keras_several_outputs: no output has one value for each of 7 classes: `Identity:0` (4), "
+        + "`Identity_1:0` (3); export the right one as `logits`")
   }
 
   @Test func `file of Keras is answered with how to export it`() {

@@ -39,7 +39,7 @@ import Testing
     ("sum(map * gradient)", 9, "`map` and `gradient` differ in resolution; put each into its own `sum` or `mean`"),
     (
       "sum(detach(map) * outside)", 1,
-      "training cannot change the result; use `map`, `contrast` or `gradient`, outside of `detach`"
+      "the formula has no gradient; use `map`, `contrast` or `gradient`, outside of `detach`"
     ),
     (
       "sum(map * outside) / sum(map)", 20,

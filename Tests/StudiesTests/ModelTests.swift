@@ -41,7 +41,8 @@ import Training
     #expect(try StudyFile.parse(text: text(""), name: "study.yaml").experiments[0].network.name == "compact")
     #expect(failure("model: resnet19").contains("model: expected `compact`, `vgg16`, `resnet18`"))
     let wrong = failure("model: resnet18\ntarget_layers: layer9")
-    #expect(wrong.contains("target_layers: resnet18 has no layer `layer9` with a map; its layers are conv1, bn1,"))
+    #expect(
+      wrong.contains("target_layers: resnet18 has no layer `layer9` with a feature map; its layers are conv1, bn1,"))
     #expect(failure("model: {onnx: a, layers: [pool]}").contains("model: expected a model's name, `onnx` or `layers`"))
   }
 

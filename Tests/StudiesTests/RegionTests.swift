@@ -196,7 +196,7 @@ import Training
     ("second_pass", "`second_pass` finds the region with a pretrained network; set `weights`"),
     ("{type: region_pooling, mask: shuffled}", "mask: does not apply to `region_pooling`"),
     ("{type: second_pass, weight: 2}", "weight: does not apply to `second_pass`, which adds no loss"),
-    ("[recommended, background_exchange]", "`recommended` is `background_exchange` here"),
+    ("[recommended, background_exchange]", "`recommended` means `background_exchange`"),
     ("[region_pooling, cdep]", "with the head that pools by regions, `cdep` does not support"),
   ])
   func `invalid setting is rejected`(mitigation: String, message: String) {

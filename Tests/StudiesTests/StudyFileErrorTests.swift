@@ -73,8 +73,8 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     (
       "type: energy", "type: energy, target_layers: [conv9]",
       """
-      13: experiments[0].arms[1]: mitigation: compact has no layer `conv9` with a map; its layers are conv1, conv2, \
-      conv3, conv4, conv5
+      13: experiments[0].arms[1]: mitigation: compact has no layer `conv9` with a feature map; its layers are conv1, \
+      conv2, conv3, conv4, conv5
       """
     ),
     (

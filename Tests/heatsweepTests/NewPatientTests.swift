@@ -128,7 +128,7 @@ extension EndToEndTests {
       try GeneratedScans(classes: ["cyst", "cyst"]).write(200..<203, to: url("new"), hasMasks: false)
       try FileManager.default.removeItem(at: url("new/images.csv"))
       let run = try sandbox.succeed("test", "output", "new")
-      #expect(run.errors.contains(/6 images of the class .Malignant. are taken for .malignant./), "\(run.errors)")
+      #expect(run.errors.contains(/6 images of the class .Malignant. are treated as .malignant./), "\(run.errors)")
       #expect(run.errors.contains(/Left out 3 images of the class .cyst./), "\(run.errors)")
       #expect(run.output.contains(/\b12 (external )?(images|patients)/), "\(run.output)")
 
@@ -136,7 +136,7 @@ extension EndToEndTests {
       let again = try sandbox.succeed("test", "output", "again").output
       #expect(!again.contains(/\b24 (external )?(images|patients)/), "\(again)")
       let own = try sandbox.succeed("test", "output", "scans/images.csv")
-      #expect(own.errors.contains("30 of 30 images are no evidence (patient"), "\(own.errors)")
+      #expect(own.errors.contains("30 of 30 images do not count (patient"), "\(own.errors)")
       #expect(!own.output.contains(/\b(42|54) (external )?(images|patients)/), "\(own.output)")
     }
 

@@ -161,7 +161,7 @@ extension EndToEndTests {
     }
 
     @Test(arguments: [
-      (["tiny.yaml", "--retry-failed"], "--retry-failed applies to the output directory of a study"),
+      (["tiny.yaml", "--retry-failed"], "--retry-failed needs the output directory of a study"),
       (["output", "--trials", "1"], "output is an output directory, whose study is resumed unchanged"),
       (["output", "--output", "other"], "output is an output directory, whose study is resumed unchanged"),
       (["output", "--bind", "tcp://127.0.0.1:0"], "--bind requires --hosts"),

@@ -28,7 +28,7 @@ package enum DeviceCheck {
     for (name, expected) in expected.sorted(by: { $0.key < $1.key }) {
       let difference = norm(zip(found[name] ?? [], expected).map { $0 - $1 }) / norm(expected)
       guard difference <= tolerance, found[name]?.count == expected.count else {
-        let amount = difference.isFinite ? "\(Int((100 * difference).rounded(.up))) %" : "an infinite number"
+        let amount = difference.isFinite ? "\(Int((100 * difference).rounded(.up))) %" : "a non-finite amount"
         throw Failure(
           description:
             "it computes wrong results: the gradient of `\(name)` in a test differs from the CPU's by \(amount)")

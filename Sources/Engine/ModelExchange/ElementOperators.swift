@@ -11,7 +11,7 @@ extension ONNXImporter {
     for next in inputs.dropFirst() {
       result = .layer(try combine(function, result, next, op))
     }
-    guard let value = result.layerView else { throw NetworkError("expected at least one output of a layer") }
+    guard let value = result.layerView else { throw NetworkError("expected an input that depends on the image") }
     return value
   }
 
@@ -33,7 +33,7 @@ extension ONNXImporter {
       let second = try layer(of: other.with(view: view), shape: view.sizes, for: name(of: op))
       let inputs = isFirstWhole ? [aligned.layer, second] : [second, aligned.layer]
       return aligned.with(layer: try add(name(of: op), Arithmetic(function), inputs))
-    default: throw NetworkError("expected at least one output of a layer")
+    default: throw NetworkError("expected an input that depends on the image")
     }
   }
 
@@ -116,7 +116,7 @@ extension ONNXImporter {
   mutating func concatenate(_ op: ONNXFile.Operator, _ inputs: [Value?]) throws -> LayerView {
     var values = inputs.compactMap(\.self)
     guard let first = values.lazy.compactMap(\.layerView).first else {
-      throw NetworkError("expected at least one output of a layer")
+      throw NetworkError("expected an input that depends on the image")
     }
     let axis = try op.axis(op.integer("axis") ?? 0, rank: first.sizes.count)
     values = try values.map { value in

@@ -90,7 +90,7 @@ struct ONNXFile {
     guard outputs.count > 1, let classCount else { return outputs[0].name }
     let list = zip(outputs, counts).map { "`\($0.name)` (\($1))" }.joined(separator: ", ")
     throw NetworkError(
-      "found the outputs \(list), and \(classCount) classes; name the output of the classes `logits` in the export")
+      "no output has one value for each of \(classCount) classes: \(list); export the right one as `logits`")
   }
 
   private static func isStandard(_ domain: String) -> Bool {

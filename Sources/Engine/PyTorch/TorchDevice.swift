@@ -103,7 +103,7 @@ package enum DeviceError: Error, Equatable, CustomStringConvertible {
 
   package var description: String {
     switch self {
-    case .outOfMemory(let message): "the GPU has not enough free memory: \(message)"
+    case .outOfMemory(let message): "the GPU does not have enough free memory: \(message)"
     case .failed(let message): "PyTorch: \(message)"
     }
   }

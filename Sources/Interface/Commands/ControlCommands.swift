@@ -57,7 +57,7 @@ struct StopCommand: ParsableCommand {
 
 struct CancelCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "cancel", abstract: "End trials of a study without a result.",
+    commandName: "cancel", abstract: "Cancel unfinished trials of a study.",
     discussion: """
       The other trials go on. The report names the cancelled ones, and leaves out their pairs. They stay cancelled \
       when the study is resumed; 'heatsweep run DIRECTORY --retry ID' continues them.

@@ -26,8 +26,8 @@ struct PredictCommand: ParsableCommand {
       if they are like the study's. The predicted class is the one above its threshold, which for a rare class is far \
       below 0.5. 'disagreement' is the standard deviation of the probability among the models.
       The slices of a volume are classified together, and so are the images of a patient who is known from a table's \
-      column `patient` or from --pattern. Give the table a column `view` or `phase` if that of the training images \
-      had one. Models that look for a region also print its area, and --heatmaps draws it.
+      column `patient` or from --pattern. Give the table a column `view` or `phase` if the training table had one. \
+      Models that look for a region also print its area, and --heatmaps draws it.
       Examples: heatsweep predict photos new/ --output predictions.csv
                 heatsweep predict results a.png --mask a-mask.png --heatmaps maps --method gradcam
                 heatsweep predict results slices.csv --arm baseline --sensitivity 0.95
@@ -70,7 +70,7 @@ struct PredictCommand: ParsableCommand {
 
   @Option(
     help: .value(
-      "pattern", "Finds {patient} and {view} at the end of each path (default: the study's field `images`)."),
+      "pattern", "Pattern that reads {patient} and {view} from the end of each path (default: the study's `images`)."),
     transform: WildcardPattern.init)
   var pattern: WildcardPattern?
 

@@ -58,7 +58,7 @@ struct RunCommand: ParsableCommand {
     if let workers { try requireOption("--workers", workers, in: (hosts.path == nil ? 1 : 0)...1024) }
     guard study.isOutputDirectory else {
       guard let option = resumption.givenOption else { return }
-      throw ValidationError("\(option) applies to the output directory of a study, and \(study.study) is none")
+      throw ValidationError("\(option) needs the output directory of a study, and \(study.study) is not one")
     }
     guard output == nil, subset.isEmpty, draft.options == StudyDraft.Options(), !study.skipDamaged else {
       throw ValidationError(

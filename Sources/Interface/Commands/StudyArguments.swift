@@ -148,7 +148,7 @@ struct DraftOptions: ParsableArguments {
   @Option(help: .value("n", "The number of epochs.")) var epochs: Int?
 
   @Option(
-    help: .value("folder", "Further images, in which a shortcut misleads."), completion: .directory)
+    help: .value("folder", "Images in which the shortcut misleads, to retrain the last layer."), completion: .directory)
   var counterexamples: String?
 
   func validate() throws {

@@ -112,7 +112,7 @@ package struct StudyRun: Sendable {
       let found = try datasets.dataset(dataset.settings, seed: dataset.seed, progress: datasets.report)
       guard found.digest == dataset.digest else {
         throw HeatsweepError(
-          "\(dataset.settings.name): these are not the images of the study; name their new place with --data")
+          "\(dataset.settings.name): these are not the images of the study; give their new location with --data")
       }
     }
   }

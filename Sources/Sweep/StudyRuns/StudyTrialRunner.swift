@@ -51,7 +51,7 @@ package struct StudyTrialRunner: TrialRunner {
     do {
       if let set = trial.instructionSet { try InstructionSet.pin(set) }
       if trial.experiment.usesBFloat16 == true, !BFloat16Product.isFast {
-        session.log("this host has no instructions for the study's bfloat16, and rounds to it at the speed of float32")
+        session.log("this CPU has no bfloat16 instructions; the study's bfloat16 is emulated at the speed of float32")
       }
       pretrainedWeights = try weightsCache.weights(for: trial, remoteData: session.remoteData)
       let start = ContinuousClock.now

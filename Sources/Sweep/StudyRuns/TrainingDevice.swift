@@ -48,7 +48,7 @@ package struct TrainingDevice: Sendable {
   private init(python: String) throws {
     let installation = try GPUSearch.run(python: python)
     guard let slot = try Self.slots.acquire(installation.gpus) else {
-      throw HeatsweepError("the GPUs have not enough memory for more workers")
+      throw HeatsweepError("the GPUs do not have enough memory for more workers")
     }
     try self.init(TorchDevice(installation, slot.gpu.type, index: slot.gpu.index), slot: slot, name: slot.gpu.name)
   }

@@ -55,7 +55,7 @@ package struct CueSearch {
     // A single prediction may change by chance.
     let minExcess = max(Self.minExcess, 1.5 * Double(max(images.format.classes.count, 1)) / Double(images.count))
     for group in 0..<PatchGroups.count {
-      report("Exchanging what images have in common: \(group) of \(PatchGroups.count)")
+      report("Testing candidate cues: \(group) of \(PatchGroups.count)")
       let regions = (0..<images.count).map { image in
         groups.pixels(of: group, image: sets.position(.test, image), images.format)
       }

@@ -83,7 +83,7 @@ extension PatchFeatures {
     values.reserveCapacity(sets.imageCount * transformer.rows * transformer.columns * Self.count)
     for (number, (split, images)) in batches.enumerated() {
       if number.isMultiple(of: 10) {
-        report("Finding out what images show: \(number * Self.batchSize) of \(sets.imageCount)")
+        report("Computing features of images: \(number * Self.batchSize) of \(sets.imageCount)")
       }
       values += components(try sampled[number] ?? transformer.features(split, images))
     }

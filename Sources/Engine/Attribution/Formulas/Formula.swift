@@ -29,7 +29,7 @@ package struct Formula: MapFunction {
     }
     guard expression.hasGradient else {
       throw FormulaError(
-        column: 1, "training cannot change the result; use `map`, `contrast` or `gradient`, outside of `detach`")
+        column: 1, "the formula has no gradient; use `map`, `contrast` or `gradient`, outside of `detach`")
     }
     self.text = tokens.normalizedText
     self.expression = expression

@@ -69,7 +69,7 @@ extension Network {
       return layer.dependsOnImage && !isPooling && (layer.geometry?.cellCount ?? 0) > 1
     }
     guard let mapIndex, let grid = layers[mapIndex].grid, let channels = layers[mapIndex].shape.sizes.last else {
-      throw NetworkError("\(name) has no feature map with several cells")
+      throw NetworkError("\(name) has no feature map larger than 1 x 1, which is needed to locate regions")
     }
     var network = prefix(through: mapIndex)
     if layers[mapIndex].shape.rank == 2 {

@@ -14,7 +14,7 @@ package struct Dense: LayerOperation {
   }
 
   package func outputShape(for inputs: [Shape]) throws -> Shape {
-    guard inputs.count == 1, inputs[0].rank > 0 else { throw NetworkError("expected one input with axes") }
+    guard inputs.count == 1, inputs[0].rank > 0 else { throw NetworkError("expected one non-scalar input") }
     try require(units, in: 1...1_000_000, "units")
     return Shape(inputs[0].sizes.dropLast() + [units])
   }

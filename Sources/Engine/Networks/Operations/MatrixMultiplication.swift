@@ -66,7 +66,7 @@ package struct Softmax: LayerOperation {
   package init() {}
 
   package func outputShape(for inputs: [Shape]) throws -> Shape {
-    guard inputs.count == 1, inputs[0].rank > 0 else { throw NetworkError("expected one input with axes") }
+    guard inputs.count == 1, inputs[0].rank > 0 else { throw NetworkError("expected one non-scalar input") }
     return inputs[0]
   }
 

@@ -138,7 +138,7 @@ package struct LayerNormalization: LayerOperation {
 
   package func outputShape(for inputs: [Shape]) throws -> Shape {
     guard inputs.count == 1, inputs[0].rank > 0, epsilon > 0, epsilon < 1 else {
-      throw NetworkError("expected one input with axes, and an epsilon between 0 and 1")
+      throw NetworkError("expected one non-scalar input, and an epsilon between 0 and 1")
     }
     return inputs[0]
   }

@@ -97,7 +97,7 @@ extension DatasetChecks {
     let smaller = summary.sourceSizes.filter { crop.size.rows > $0.rows || crop.size.columns > $0.columns }
     let count = smaller.reduce(0) { $0 + $1.imageCount }
     if settings.spacing == nil, count > 0 {
-      warn("`crop` is larger than \(count.counted("image")), around which it is black.")
+      warn("`crop` is larger than \(count.counted("image")); the rest is filled with black.")
     }
   }
 }

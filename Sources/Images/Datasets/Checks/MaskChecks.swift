@@ -52,7 +52,7 @@ extension DatasetChecks {
       ": treated as images without a mask")
     warn(
       isSerious: true, samples.filter { $0.maskContent == .unmappedValues }, "has", "have",
-      "only values that stand for no region", ": treated as images without a mask. Check `relevant`")
+      "only values that belong to no region", ": treated as images without a mask. Check `relevant`")
     // Without masks in every class, regions cannot be exchanged between classes.
     let classes = Set(samples.filter { $0.maskPosition != nil }.map(\.classIndex))
     if !classes.isEmpty, let missing = summary.classes.indices.first(where: { !classes.contains($0) }) {
@@ -169,13 +169,13 @@ extension DatasetChecks {
 
     let advice = "Check in the pictures of the report that masks are at the right place."
     warn(
-      count(.resized), "mask has", "masks have", "another size than the image: scaled to it by the nearest pixel.")
+      count(.resized), "mask has", "masks have", "a different size than the image: resized by nearest neighbor.")
     warn(
       count(.noisyColors), "mask has", "masks have",
       "colors that lossy compression has changed: they count as the nearest of black and the colors in the study file.")
     warn(
       count(.placed), "mask has", "masks have",
-      "other voxels than the image, being cropped, shifted or resampled: placed by world coordinates.")
+      "a different voxel grid than the image (cropped, shifted or resampled): placed by world coordinates.")
     warn(isSerious: true, count(.placedOutside), "mask reaches", "masks reach", "beyond the image in space. \(advice)")
     if count(.exchangedSides) > 0 {
       warn(

@@ -119,7 +119,7 @@ extension DatasetChecks {
     var advice = ""
     if revealing.contains(where: { $0.property == ImageProperty.sharpness.rawValue }) {
       advice =
-        "To take the detail from all images that one class lacks, set `resolution`, such as half of the longer side of "
+        "To blur all images to the same sharpness, set `resolution`, for example to half of the longer side of "
         + "`size`. "
     }
     warn(

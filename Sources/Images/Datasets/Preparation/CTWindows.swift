@@ -29,9 +29,10 @@ struct CTWindows {
     guard let common else { return nil }
     let others = counts.filter { $0.window != common }
     return """
-      The CT files state \(counts.count) different windows, which could reveal the class. All are displayed in the \
-      most frequent one, \(common), also for predictions; \(others[0].count.counted("file")) would have \
-      \(others[0].window.map { "\($0)" } ?? "none"). To choose another, set `intensities: {range: [LOW, HIGH]}`.
+      The CT files state \(counts.count) different windows, which could reveal the class. The most frequent window, \
+      \(common), is applied to all files, also in predictions. The next most frequent is \
+      \(others[0].window.map { "\($0)" } ?? "no window"), in \(others[0].count.counted("file")). To choose another, \
+      set `intensities: {range: [LOW, HIGH]}`.
       """
   }
 }

@@ -38,7 +38,7 @@ package struct ImageList {
         omissions.append("Left out \(images), which the model does not know\(nearest ?? "").")
         continue
       }
-      warn("\(dataset.path): \(images) are taken for \(quoted(name))")
+      warn("\(dataset.path): \(images) are treated as \(quoted(name))")
       for index in indices {
         entries[index].label = name
       }

@@ -58,7 +58,7 @@ extension PixelStack {
       throw DatasetError(
         location,
         """
-        all that the mask marks is outside of the image: the mask begins at \(origins[0]) mm, and the image at \
+        the marked region is entirely outside of the image: the mask begins at \(origins[0]) mm, and the image at \
         \(origins[1]) mm. If they belong together voxel by voxel, save the mask with the image's affine
         """)
     }

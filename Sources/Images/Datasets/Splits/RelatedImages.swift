@@ -103,7 +103,7 @@ struct RelatedImages {
       }
       guard areGrouped else { return }
       grouping =
-        "\(copyCount) images are copies of others or show nearly the same. They are in the same split as these."
+        "\(copyCount) images are duplicates or near-duplicates. Each is in the same split as its original."
       return
     }
     var splits: [String: Set<DatasetSplit>] = [:]

@@ -120,8 +120,8 @@ package final class DatasetStore: Sendable {
     throw DatasetError(
       location,
       """
-      the prepared images take \(gigabytes(Double(size))), and the memory has \(gigabytes(memory)). Free disk space \
-      for the cache, or set a smaller `size`
+      the prepared images take \(gigabytes(Double(size))), but this machine has \(gigabytes(memory)) of memory. Free \
+      disk space for the cache, or set a smaller `size`
       """)
   }
 }

@@ -93,7 +93,7 @@ final class MaskEditor: Sendable {
         guard let picture = fields["picture"].flatMap({ Int($0) }), shown.indices.contains(picture),
           let row = fields["row"].flatMap({ Double($0) }), let column = fields["column"].flatMap({ Double($0) }),
           (0..<1).contains(row), (0..<1).contains(column)
-        else { throw HTTPError(status: 400, reason: "expected a place in a picture") }
+        else { throw HTTPError(status: 400, reason: "expected a position within an image") }
         // A click says that the mask is wrong there.
         let format = sets.training.format
         let pixel = Int(row * Double(format.height)) * format.width + Int(column * Double(format.width))

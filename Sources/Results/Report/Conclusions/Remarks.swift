@@ -106,8 +106,8 @@ extension StudyReport {
   private var sliceNote: String? {
     guard study.experiments.contains(where: { $0.source.format.hasVolumes == true }) else { return nil }
     return """
-      Models are tested on whole volumes, as new patients come. Metrics per image therefore include slices that show \
-      nothing: judge by those per patient.
+      Models are tested on all slices of each volume, as they would be for a new patient. Metrics per image therefore \
+      include slices without the relevant region: use the metrics per patient.
       """
   }
 
@@ -256,8 +256,8 @@ extension StudyReport {
         """
     }
     return """
-      These results are from a version of heatsweep that stretched heatmaps over the image, so that they could lie \
-      beside their pixels. Heatmaps are not shown. For new results, run the study file with another --output.
+      These results are from a version of heatsweep that stretched heatmaps over the image, so that they could be \
+      misaligned with it. Heatmaps are not shown. For new results, run the study file with another --output.
       """
   }
 

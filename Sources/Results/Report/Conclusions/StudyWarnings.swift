@@ -68,8 +68,8 @@ extension Study {
     let custom = compared.filter { $0.source.customDataset != nil }
     if let experiment = custom.first(where: { $0.trialsPerArm < 3 }) {
       return """
-        \(experiment.trialsPerArm.counted("trial")) per arm cannot show how much models scatter. Set `trials_per_arm: \
-        \(experiment.source.foldCount ?? 5)`.
+        \(experiment.trialsPerArm.counted("trial")) per arm cannot show the variance between models. Set \
+        `trials_per_arm: \(experiment.source.foldCount ?? 5)`.
         """
     }
     // The others are compared by ranks, whose p-values have a minimum.

@@ -165,7 +165,7 @@ struct HeatmapFigures {
     guard examples.contains(where: { $0.evidence != nil }) else { return "" }
     return """
        An additive head shows its evidence instead, which sums to its decision: orange for the predicted class and \
-       blue gainst it, on one scale for all images.
+      blue against it, on one scale for all images.
       """
   }
 

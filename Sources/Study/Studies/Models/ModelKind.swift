@@ -79,7 +79,7 @@ package enum ModelKind: Codable, Sendable, Equatable {
     // Chosen once, since each forward pass needs them.
     network.attributionLayers = layers.isEmpty ? network.attributionLayers : layers
     guard network.attributionLayerIndex != nil else {
-      throw NetworkError("\(network.name) has no layer with a map; add a convolution")
+      throw NetworkError("\(network.name) has no layer with a spatial feature map; add a convolution")
     }
     return network
   }
@@ -167,7 +167,7 @@ extension Network {
       let maxCount = 24
       let rest = layers.count > maxCount ? " and others (`heatsweep layers \(self.name.shellWord)`)" : ""
       return LayerNameError(
-        description: "\(self.name) has no layer `\(name)` with a map; its layers are "
+        description: "\(self.name) has no layer `\(name)` with a feature map; its layers are "
           + layers.prefix(maxCount).joined(separator: ", ") + rest)
     }
     return nil

@@ -45,7 +45,7 @@ package struct ExternalImages {
     }
     var seen: Set<UInt64> = [0]
     let repeated = fingerprints.indices.filter { !seen.insert(fingerprints[$0]).inserted && fingerprints[$0] != 0 }
-    exclude(repeated, because: "the test set has them twice")
+    exclude(repeated, because: "they repeat other images of this test set")
   }
 
   /// The indices of the images that count as evidence.
@@ -71,7 +71,7 @@ package struct ExternalImages {
     let namesakes = namesakes(among: patients, in: own.subset(0..<learnedCount))
     exclude(
       Array(namesakes.joined()),
-      because: "patients of the training have the same names; if these are other people, rename them")
+      because: "training patients have the same names; if these are different people, rename them")
     let testedCount = evidence.count { originals[$0] != nil }
     if testedCount > 0 {
       omissions.append(
@@ -104,6 +104,6 @@ package struct ExternalImages {
         ? images.names[image] : images.patientNames[image]
     }.uniqued()
     let examples = names.prefix(5).joined(separator: ", ") + (names.count > 5 ? " and \(names.count - 5) more" : "")
-    omissions.append("\(new.count) of \(images.count.counted("image")) are no evidence (\(examples)): \(reason).")
+    omissions.append("\(new.count) of \(images.count.counted("image")) do not count (\(examples)): \(reason).")
   }
 }

@@ -13,7 +13,7 @@ extension MaxTime {
   init(_ field: StudyField) throws {
     if let text = field.node.text {
       let value = StudyField.truncated(text)
-      throw field.error("say what is limited: `{trial: \(value)}` or `{study: \(value)}`")
+      throw field.error("specify whether the limit is per trial or study: `{trial: \(value)}` or `{study: \(value)}`")
     }
     let fields = try field.fields(known: ["trial", "study"])
     trial = try fields["trial"].map(Self.seconds)

@@ -146,7 +146,7 @@ extension StudyDraft {
     let sides: YAMLValue = [.number(size.rows), .number(size.columns)]
     fields.append(.field("size", sides, comment: "rows and columns to which images are resized"))
     if let resolution {
-      let reason = "one class has smaller images: missing detail would reveal it"
+      let reason = "blurs all images alike, since one class has smaller images"
       fields.append(.field("resolution", .number(resolution), comment: reason))
     }
     if let folds {
@@ -174,7 +174,7 @@ extension StudyDraft {
       return arms + [.comment("The surroundings of the masks reveal the class:"), exchange]
     }
     return arms + [
-      .comment("Left out, since it is slow, and pays only if the surroundings reveal the class:"), .disabled(exchange),
+      .comment("Left out, since it is slow, and helps only if the surroundings reveal the class:"), .disabled(exchange),
     ]
   }
 
@@ -246,7 +246,7 @@ extension StudyDraft {
     case .table(let table, let format):
       let columns = format.columns.sorted { $0.key.rawValue < $1.key.rawValue }
         .map { (name: $0.key.rawValue, value: YAMLValue.text($0.value)) }
-      let guess = YAMLEntry.field("columns", .mapping(columns), comment: "a guess by their names")
+      let guess = YAMLEntry.field("columns", .mapping(columns), comment: "guessed from the column names")
       return [.field("table", path(table))] + (columns.isEmpty ? [] : [guess])
     case .folder(let folder): return [.field("folder", path(folder))]
     case .patterns(let source):
@@ -257,7 +257,7 @@ extension StudyDraft {
 
       let fields: [YAMLEntry?] = [
         .comment(
-          "A proposal. {label}, {patient}, {view}, {slice}, {split} and {site} have a meaning; others pair files."),
+          "A guess. Fields other than {label}, {patient}, {view}, {slice}, {split} and {site} only pair files."),
         .field("root", path(source.root)),
         .field("images", .text(source.images.text)),
         source.masks.map { .field("masks", .text($0.text)) },

@@ -222,7 +222,7 @@ extension LaunchHost {
       default.
       """),
     FieldDefinition(
-      "environment", "Environment variables of the workers. Those of `local` have those of `heatsweep run` instead."),
+      "environment", "Environment variables of the workers. Workers of `local` inherit those of `heatsweep run`."),
     FieldDefinition(
       "hours",
       "Times of the day at which workers run, in the host's time zone: `20:00-7:00`, or a list; always by default."),

@@ -217,7 +217,7 @@ package final class LocalLauncher: Launcher {
       if waitingCount > 0 {
         state = "\(use); waiting to start \(waitingCount.counted("worker")) (a run with --workers N does not wait)"
       } else {
-        state = "\(use), so that both are slower"
+        state = "\(use); both studies run more slowly"
       }
     }
     guard state != sharingState else { return [] }

@@ -52,11 +52,11 @@ package struct CueFile: Codable, Sendable, Equatable {
     let models = models.count.counted("model")
     if learnedFraction < Self.minLearnedFraction {
       let accuracy = learnedFraction + (1 - learnedFraction) / Double(max(classes.count, 2))
-      return "What the predictions depend on cannot be told: the \(models) classify only "
+      return "Cannot tell what the predictions depend on: the \(models) classify only "
         + "\(Int((accuracy * 100).rounded())) % of the test images correctly. Train better models first."
     }
     guard cues.isEmpty else { return nil }
-    return "Nothing stands out: no thing that images have in common changes more predictions of the \(models) than any "
+    return "Nothing stands out: no recurring part of the images changes more predictions of the \(models) than any "
       + "other part of the same size."
   }
 }

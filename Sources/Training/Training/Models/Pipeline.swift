@@ -33,7 +33,7 @@ package struct Pipeline: Codable, Sendable {
     let name = url.relativePath
     let file = try Safetensors(contentsOf: url)
     guard file.metadata[Self.digestKey] == file.digest(withoutKey: Self.digestKey) else {
-      throw WeightsError("\(name): the file is damaged, or is no exported model; export it again")
+      throw WeightsError("\(name): the file is damaged or is not an exported model; export it again")
     }
     self = try TensorTable.model(Pipeline.self, in: file, name: name, pretrained: nil)
     guard !models.isEmpty, models.allSatisfy({ $0.fits(preprocessing.format) }) else {

@@ -100,8 +100,8 @@ extension [TrainedModel] {
     }
     guard count > 0 else { return nil }
     return """
-      Without any view of the training images, \(count) of the patients are classified by the mean logits of their \
-      images. Name the views in a column `view`.
+      \(count) of the patients have none of the views that the model was trained on, and are classified by the mean \
+      logits of their images. Name the views in a column `view`.
       """
   }
 }

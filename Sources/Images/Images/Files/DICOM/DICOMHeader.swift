@@ -18,7 +18,7 @@ package struct DICOMHeader: Sendable {
         the file is a DICOM RTSTRUCT, whose contours are not read. Convert it to a mask, for example with \
         `plastimatch convert --input RTSTRUCT.dcm --referenced-ct SERIES --output-labelmap mask.nii.gz`
         """
-      case .other(let modality): "the file is a DICOM object of the modality \(modality) that is no image"
+      case .other(let modality): "the file is a DICOM object of the modality \(modality), not an image"
       }
     }
   }

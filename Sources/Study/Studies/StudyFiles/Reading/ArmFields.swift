@@ -128,7 +128,7 @@ struct ArmFields {
     guard let index = arm.ranges?.firstIndex(where: { $0.sampler == .bayesian }), !arm.learningRate.isChosenBySearch
     else { return }
     guard case .grid(let rates) = arm.learningRate, rates.count == 1 else {
-      throw ranges[index].field.error("a Bayesian search needs a `learning_rate` that is a number or Bayesian, too")
+      throw ranges[index].field.error("a Bayesian search needs a fixed or Bayesian `learning_rate`")
     }
     arm.learningRate = .bayesian(low: rates[0], high: rates[0])
   }

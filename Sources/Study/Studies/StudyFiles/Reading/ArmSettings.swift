@@ -27,7 +27,7 @@ extension Arm {
       "mitigation",
       """
       The method against shortcuts: `none` (default), [`recommended`](mitigations.md), the name of a \
-      [type](reference-mitigations.md), the fields below, or a list of these, which applies all.
+      [type](reference-mitigations.md), the fields below, or a list of these, which are applied together.
       """
     ) { try $0.readMitigations($1) },
     Setting(
@@ -64,8 +64,8 @@ extension Arm {
       "optimizer",
       """
       `adam`, `adamw`, `sgd` (with momentum 0.9), or `lbfgs`, which solves for a linear head on frozen features. That \
-      is the default for such a head, unless a field such as `epochs` asks for steps. Otherwise, the default is `adam` \
-      if `learning_rate` is set, or else `adamw`.
+      is the default for such a head, unless a field for gradient descent, such as `epochs`, is set. Otherwise, the \
+      default is `adam` if `learning_rate` is set, or else `adamw`.
       """
     ) { $0.optimizer = try $1.choice(OptimizerKind.self) },
     Setting(
@@ -132,9 +132,9 @@ extension Arm {
     Setting(
       "refit",
       """
-      Whether the tested head is trained on all images outside its test fold, with the validation images. By default \
-      it is if all arms allow that, so that they learn from the same images: heads on frozen features in a \
-      cross-validation, without `keep` and `patience`.
+      Whether the head is trained again before the test, on the training and validation images together. This needs a \
+      head on frozen features in a cross-validation, without `keep` and `patience`. It is the default if all arms meet \
+      these conditions, so that all arms learn from the same images.
       """
     ) { $0.refit = try $1.bool() ? true : nil },
   ]
@@ -235,7 +235,7 @@ extension Arm {
     mitigations[recommendedIndex] = MitigationSettings(type)
     // Without classes, the images have not been read.
     guard mitigations.count(where: { $0.type == type }) == 1 || source.format.classes.isEmpty else {
-      throw field.error("mitigation: `recommended` is `\(type.name)` here, which the list has already; remove one")
+      throw field.error("mitigation: `recommended` means `\(type.name)`, which is also listed; remove one")
     }
   }
 

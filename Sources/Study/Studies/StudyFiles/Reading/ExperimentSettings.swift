@@ -74,8 +74,8 @@ extension Experiment {
     Setting(
       "min_validation_accuracy",
       """
-      The same for plain validation accuracy, as in the paper. Validation images have the shortcuts of the training \
-      images, so that this may favor the models that use them.
+      Models with a lower plain validation accuracy are excluded from comparisons, as in the paper. Validation images \
+      have the shortcuts of the training images, so that this may favor the models that use them.
       """
     ) { $0.minValidationAccuracy = try $1.number(in: StudyLimits.fraction) },
     Setting(
