@@ -72,6 +72,7 @@ let images = group(
       dependencies: [
         "DatasetSources", "Documents", "Files", "Images", "Parallelism", "Processes", "Randomness", "Statistics",
       ]),
+    .target(name: "Demos", dependencies: ["DatasetSources", "Datasets", "Files", "Images", "Randomness"]),
   ])
 
 let study = group(
@@ -81,9 +82,8 @@ let study = group(
     .target(
       name: "Studies",
       dependencies: [
-        "Attribution", "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "Mitigations",
-        "ModelExchange",
-        "Networks", "Randomness", "Search", "Statistics",
+        "Attribution", "DatasetSources", "Datasets", "Demos", "Documents", "Files", "Images", "Kernels", "Mitigations",
+        "ModelExchange", "Networks", "Randomness", "Search", "Statistics",
       ], swiftSettings: fastBuildSettings),
   ])
 
@@ -209,7 +209,7 @@ let interface = group(
       name: "Commands",
       dependencies: [
         "Attribution", "CProcessor", "Cluster", "Coordination", "Cues", "Dashboard", "DashboardPage",
-        "DatasetSources", "Datasets", "Documents", "Downloads", "Files", "Images", "Kernels", "Mitigations",
+        "DatasetSources", "Datasets", "Demos", "Documents", "Downloads", "Files", "Images", "Kernels", "Mitigations",
         "ModelExchange", "Networks",
         "Processes", "Patches", "PyTorch", "Report", "Statistics", "Studies", "StudyRuns", "TensorBoard", "Training",
         "ZeroMQ",
@@ -255,7 +255,8 @@ let tests: [Target] = [
     dependencies: ["Autodiff", "Coordination", "Files", "Kernels", "Networks", "Processes", "PyTorch", "Randomness"],
     path: "Tests/TestKit"),
   .target(
-    name: "StudyTestKit", dependencies: ["Datasets", "Images", "Mitigations", "Studies"], path: "Tests/StudyTestKit",
+    name: "StudyTestKit", dependencies: ["Datasets", "Demos", "Images", "Mitigations", "Studies"],
+    path: "Tests/StudyTestKit",
     swiftSettings: fastBuildSettings),
 
   .testTarget(name: "FilesTests", dependencies: ["Files"]),
@@ -282,7 +283,7 @@ let tests: [Target] = [
   .testTarget(
     name: "TensorBoardTests", dependencies: ["Files", "TensorBoard", "TestKit"], resources: [.copy("Python")]),
   .testTarget(name: "ImagesTests", dependencies: ["CZlib", "Images", "Randomness"], resources: [.copy("Golden")]),
-  .testTarget(name: "CardiacMRITests", dependencies: ["Files", "Images", "Randomness"]),
+  .testTarget(name: "CardiacMRITests", dependencies: ["Demos", "Files", "Images", "Randomness"]),
   .testTarget(name: "ParallelismTests", dependencies: ["Parallelism"]),
   .testTarget(name: "RandomnessTests", dependencies: ["Randomness"]),
   .testTarget(name: "RegistryTests", dependencies: ["Registry"]),
@@ -292,7 +293,7 @@ let tests: [Target] = [
   .testTarget(name: "DocumentsTests", dependencies: ["Documents"]),
   .testTarget(
     name: "DatasetsTests",
-    dependencies: ["DatasetSources", "Datasets", "Documents", "Files", "Images", "Randomness"],
+    dependencies: ["DatasetSources", "Datasets", "Demos", "Documents", "Files", "Images", "Randomness"],
     resources: [.copy("Golden")]),
   .testTarget(
     name: "StudiesTests",

@@ -1,3 +1,4 @@
+import Demos
 import Files
 import Images
 import Randomness
@@ -13,8 +14,8 @@ extension ImageDataset {
   }
 
   var pixelsWithoutMarker: [UInt8] {
-    guard let markers else { return pixels }
-    return if case .uint8(let values) = markers.unmarked {
+    guard let variants else { return pixels }
+    return if case .uint8(let values) = variants.background {
       values
     } else {
       []

@@ -1,3 +1,4 @@
+import Demos
 import Images
 import Testing
 
@@ -93,9 +94,9 @@ import Testing
     #expect(with.pixels != plain.pixels)
   }
 
-  @Test func `interventions intervention only the marker`() throws {
+  @Test func `variants change only the marker`() throws {
     let (images, marked) = markers(nil, count: 40)
-    for intervention in MarkerIntervention.allCases {
+    for intervention in ImageVariant.builtIn {
       let changed = try #require(images.applying(intervention))
       #expect(changed.pixelsWithoutMarker == images.pixelsWithoutMarker)
       for image in 0..<40 {
@@ -105,7 +106,7 @@ import Testing
           switch intervention {
           case .removed: false
           case .added: true
-          case .swapped: !marked[image]
+          default: !marked[image]
           }
         #expect(isMarked == expected, "\(intervention)")
         if isMarked {
@@ -118,7 +119,7 @@ import Testing
 
   @Test func `each dataset has its own interventions`() throws {
     let size = ImageDataset(synthetic: .size, count: 4, seed: 1)
-    #expect(MarkerIntervention.allCases.allSatisfy { size.applying($0) == nil })
+    #expect(ImageVariant.builtIn.allSatisfy { size.applying($0) == nil })
     let corner = ImageDataset(synthetic: .corner, count: 4, seed: 1)
     #expect(corner.applying(.added) == nil)
     #expect(corner.applying(.removed)?.pixels == corner.pixelsWithoutMarker)
@@ -131,7 +132,7 @@ import Testing
     let images = markers(0.9, count: 8).images
     let read = try #require(ImageDataset(encoded: images.encoded, synthetic: .marker, count: 8))
     #expect(read.pixels == images.pixels && read.digest == images.digest)
-    for intervention in MarkerIntervention.allCases {
+    for intervention in ImageVariant.builtIn {
       #expect(read.applying(intervention)?.pixels == images.applying(intervention)?.pixels)
     }
   }

@@ -1,3 +1,4 @@
+import Demos
 import Images
 import Randomness
 import Testing

@@ -1,4 +1,5 @@
 import Datasets
+import Demos
 import Files
 import Foundation
 import Images
@@ -69,11 +70,11 @@ import Testing
     try withDataset { folder in
       let source = try decoys(folder)
       let test = try source.generate(training: 60, validation: 20, test: 40, seed: 3).test
-      let again = try #require(source.images(encoded: test.encoded, count: 40))
+      let again = try #require(source.images(encoded: test.encoded, count: 40, split: .test, seed: 3))
       #expect(again.digest == test.digest)
       let clean = try decoys(folder, hasDecoys: false).generate(training: 60, validation: 20, test: 40, seed: 3).test
       #expect(again.applying(.removed)?.intensities == clean.intensities)
-      #expect(clean.markers == nil && !clean.hasRegion(.marker, image: 0))
+      #expect(clean.variants == nil && !clean.hasRegion(.marker, image: 0))
     }
   }
 
@@ -149,7 +150,7 @@ import Testing
       #expect(images.format.groups == ["land", "water"])
       #expect(Set(images.groupNames) == ["land", "water"])
       let again = try #require(
-        ImageDataset(encoded: images.encoded, images.format, hasMarkers: false, count: images.count))
+        ImageDataset(encoded: images.encoded, images.format, hasVariants: false, count: images.count))
       #expect(again.groupIndices == images.groupIndices && again.digest == images.digest)
     }
   }

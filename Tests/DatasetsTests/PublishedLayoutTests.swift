@@ -1,5 +1,6 @@
 import DatasetSources
 import Datasets
+import Demos
 import Foundation
 import Images
 import Testing

@@ -1,4 +1,5 @@
 import Datasets
+import Demos
 import Files
 import Foundation
 import Images

@@ -6,7 +6,9 @@ import Testing
 private func sample(channels: Int = 1, bits: Int = 8, count: Int = 3) -> ImageDataset {
   let format = ImageFormat(
     height: 4, width: 5, channels: channels, bits: bits, classes: ["a", "b"],
-    segments: [Segment(value: 2, name: "lesion", region: .inside), Segment(value: 9, name: "marker", region: .marker)])
+    segments: [
+      Segment(value: 2, name: "lesion", region: .inside), Segment(value: 9, name: "marker", region: .named("marker")),
+    ])
   let values = (0..<count * format.valuesPerImage).map { $0 * 37 % (bits == 8 ? 256 : 65_536) }
   return ImageDataset(
     format: format,
@@ -20,7 +22,7 @@ private func sample(channels: Int = 1, bits: Int = 8, count: Int = 3) -> ImageDa
   func `decoded dataset equals the encoded one`(channels: Int, bits: Int) throws {
     let dataset = sample(channels: channels, bits: bits)
     let again = try #require(
-      ImageDataset(encoded: dataset.encoded, dataset.format, hasMarkers: false, count: dataset.count))
+      ImageDataset(encoded: dataset.encoded, dataset.format, hasVariants: false, count: dataset.count))
     #expect(again.intensities == dataset.intensities)
     #expect(again.masks == dataset.masks)
     #expect(again.classIndices == dataset.classIndices)
@@ -32,15 +34,15 @@ private func sample(channels: Int = 1, bits: Int = 8, count: Int = 3) -> ImageDa
     let dataset = sample()
     let bytes = dataset.encoded
     for length in [0, 7, bytes.count - 1] {
-      #expect(ImageDataset(encoded: bytes.prefix(length), dataset.format, hasMarkers: false, count: 3) == nil)
+      #expect(ImageDataset(encoded: bytes.prefix(length), dataset.format, hasVariants: false, count: 3) == nil)
     }
-    #expect(ImageDataset(encoded: bytes + [0], dataset.format, hasMarkers: false, count: 3) == nil)
-    #expect(ImageDataset(encoded: bytes, dataset.format, hasMarkers: false, count: 2) == nil)
+    #expect(ImageDataset(encoded: bytes + [0], dataset.format, hasVariants: false, count: 3) == nil)
+    #expect(ImageDataset(encoded: bytes, dataset.format, hasVariants: false, count: 2) == nil)
     // An invalid class index, mask value and flag.
     for (position, value) in [(bytes.count - 6, 2), (8 + 60, 77), (bytes.count - 1, 2)] {
       var changed = bytes
       changed[position] = UInt8(value)
-      #expect(ImageDataset(encoded: changed, dataset.format, hasMarkers: false, count: 3) == nil)
+      #expect(ImageDataset(encoded: changed, dataset.format, hasVariants: false, count: 3) == nil)
     }
   }
 
@@ -145,12 +147,13 @@ private func sample(channels: Int = 1, bits: Int = 8, count: Int = 3) -> ImageDa
     #expect(dataset.subset([1]).hasMask == [false])
   }
 
-  @Test func `intervention changes only the markers`() throws {
+  @Test func `variant changes only its rectangles`() throws {
     var dataset = sample(channels: 3, bits: 16)
     let position = PixelRectangle(rows: 1..<3, columns: 3..<5)
-    dataset.markers = MarkerData(unmarked: dataset.intensities, positions: [.added: [position, nil, position]])
-    let changed = try #require(dataset.applying(.added))
-    #expect(dataset.applying(.removed) == nil)
+    let added = ImageVariant(region: .named("marker"), change: "added", title: "", action: "")
+    #expect(dataset.applying(added) == nil)
+    dataset.variants = ImageVariants(background: dataset.intensities, rectangles: [added: [position, nil, position]])
+    let changed = try #require(dataset.applying(added))
     #expect(
       changed.intensities.slice(changed.valueRange(of: 1)) == dataset.intensities.slice(dataset.valueRange(of: 1)))
     let before = dataset.bytes(of: 2)

@@ -1,6 +1,7 @@
 import Attribution
 import Report
 import Studies
+import StudyTestKit
 import Testing
 
 /// Reports of incomplete studies, which state what is missing.

@@ -1,4 +1,5 @@
 import Datasets
+import Demos
 import Foundation
 import Images
 import Mitigations

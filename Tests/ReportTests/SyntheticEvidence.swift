@@ -1,4 +1,5 @@
 import Attribution
+import Demos
 import Images
 import Mitigations
 import Studies

@@ -1,4 +1,5 @@
 import Attribution
+import Demos
 import Foundation
 import Images
 import Mitigations
@@ -156,7 +157,7 @@ struct SyntheticStudy {
     }
     return TrialResult(
       divergence: nil, epochs: epochs, test: evaluation(trial, profile, final, images: 300), testByClass: byClass,
-      markerInterventions: profile.isMarker ? markerInterventions(profile, final) : nil,
+      variantResults: profile.isMarker ? variantResults(profile, final) : nil,
       robustness: Self.robustness(trial, profile, final),
       imageDigest: String(repeating: "5f3a", count: 16),
       trainingSeconds: 11 + random.uniform(), evaluationSeconds: 1.5)
@@ -188,12 +189,12 @@ struct SyntheticStudy {
     }
   }
 
-  private mutating func markerInterventions(_ profile: HeatmapProfile, _ accuracy: Double) -> MarkerInterventionResult {
+  private mutating func variantResults(_ profile: HeatmapProfile, _ accuracy: Double) -> VariantResults {
     let loss = (profile.isGuided ? 0.01 : 0.12) * (0.5 + random.uniform())
-    return MarkerInterventionResult(outcomes: [
-      .removed: MarkerInterventionResult.Outcome(accuracy: accuracy - loss, flipRate: loss),
-      .added: MarkerInterventionResult.Outcome(accuracy: accuracy - 0.7 * loss, flipRate: 0.8 * loss),
-      .swapped: MarkerInterventionResult.Outcome(accuracy: accuracy - 1.5 * loss, flipRate: 1.6 * loss),
+    return VariantResults(outcomes: [
+      .removed: VariantResults.Outcome(accuracy: accuracy - loss, flipRate: loss),
+      .added: VariantResults.Outcome(accuracy: accuracy - 0.7 * loss, flipRate: 0.8 * loss),
+      .swapped: VariantResults.Outcome(accuracy: accuracy - 1.5 * loss, flipRate: 1.6 * loss),
     ])
   }
 

@@ -1,4 +1,5 @@
 import Autodiff
+import Demos
 import Foundation
 import Images
 import Kernels

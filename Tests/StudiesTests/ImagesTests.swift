@@ -1,6 +1,7 @@
 import Attribution
 import DatasetSources
 import Datasets
+import Demos
 import Images
 import Mitigations
 import Networks
@@ -206,7 +207,7 @@ import Training
     let map = UpsampledMap([0, 1, 1, 0], upsampling: BilinearUpsampling(geometry))
     let metrics = MaskedHeatmap(map, ImageMasks(images, image: 0)).metrics()
     #expect(relativeError([.inside, .lift].map { Float(metrics[$0] ?? .nan) }, [0.4, 0.4 / 0.45]) < 1e-6)
-    #expect(ImageDataset(encoded: images.encoded, format, hasMarkers: false, count: 1)?.digest == images.digest)
+    #expect(ImageDataset(encoded: images.encoded, format, hasVariants: false, count: 1)?.digest == images.digest)
   }
 
   @Test func `whole has no irrelevant region`() {

@@ -2,6 +2,7 @@ import Foundation
 import Images
 import Networks
 import Studies
+import StudyTestKit
 import TestKit
 import Testing
 import Training

@@ -1,11 +1,13 @@
 import Attribution
 import Autodiff
+import Demos
 import Foundation
 import Images
 import Kernels
 import Networks
 import Statistics
 import Studies
+import StudyTestKit
 import Testing
 import Training
 
@@ -36,7 +38,7 @@ struct ResultLimitTests {
     result.predictionMetrics = PredictionMetrics(
       overall: estimates, byClass: ["NOR": estimates], byGroup: ["with marker": estimates])
     result.probabilities = ClassProbabilities(Array(repeating: 0.25, count: 32), classCount: 4)
-    result.markerInterventions = MarkerInterventionResult(outcomes: [.swapped: .init(accuracy: 0.5, flipRate: 0.5)])
+    result.variantResults = VariantResults(outcomes: [.swapped: .init(accuracy: 0.5, flipRate: 0.5)])
     result.robustness = Robustness(
       robustAccuracy: 0.5, accuracyRegionRemoved: 0.5, accuracyRegionAdded: 0.5, unreliability: .fewMasks,
       accuracyByGroup: ["NOR with marker": 0.5])

@@ -5,6 +5,7 @@ import Documents
 import Foundation
 import Images
 import Studies
+import StudyTestKit
 import Testing
 
 @Suite struct ResultsTableTests {

@@ -1,5 +1,6 @@
 import Attribution
 import Autodiff
+import Demos
 import Foundation
 import Images
 import Kernels

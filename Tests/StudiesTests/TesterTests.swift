@@ -1,10 +1,12 @@
 import Attribution
 import Autodiff
+import Demos
 import Foundation
 import Images
 import Kernels
 import Networks
 import Studies
+import StudyTestKit
 import TestKit
 import Testing
 import Training
@@ -141,7 +143,7 @@ import Training
       result.test?[.hirescam]?.value(of: .onMarker) == nil && result.test?[.gradcam]?.value(of: .onMarker) == nil)
     #expect(result.testByClass.values.allSatisfy { $0[.hirescam]?.value(of: .onMarker) == nil })
     #expect(result.test?[.hirescam]?.inside != nil)
-    #expect(result.markerInterventions == nil)
+    #expect(result.variantResults == nil)
   }
 
   @Test func `all methods are evaluated`() throws {
@@ -151,7 +153,7 @@ import Training
       #expect(metrics.imageCount == (method.isSlow ? 4 : 24))
       #expect(result.iouThresholds[method].map { (0.05...0.95).contains($0) } == true, "\(method)")
       // Deletion and insertion are computed for four images.
-      for quantity in Metric.Quantity.mapQuantities where ![.onMarker, .lift].contains(quantity) {
+      for quantity in Metric.Quantity.mapQuantities where quantity != .lift {
         #expect(metrics.value(of: quantity).map { (0...1).contains($0) } == true, "\(method) \(quantity.rawValue)")
       }
       let images = try #require(result.imageMetrics[method])
@@ -170,20 +172,20 @@ import Training
 
   @Test func `marker interventions agree with single predictions`() throws {
     let result = try test()
-    let check = try #require(result.markerInterventions)
-    for change in MarkerIntervention.allCases {
+    let check = try #require(result.variantResults)
+    for change in ImageVariant.builtIn {
       let changed = try #require(Self.images.test.applying(change))
       let after: [Int] = (0..<24).map { image in
         Self.network(changed.tensor([image], channels: 1), Self.parameters).predictedClasses[0]
       }
       let right = (0..<24).count { after[$0] == changed.classIndices[$0] }
-      let outcome = try #require(check.outcomes[change])
+      let outcome = try #require(check[change])
       #expect(outcome.accuracy == Double(right) / 24)
       let touched = (0..<24).filter { image in
         switch change {
         case .removed: Self.singles[image].hasMarker
         case .added: !Self.singles[image].hasMarker
-        case .swapped: true
+        default: true
         }
       }
       let flips = touched.count { after[$0] != Self.singles[$0].predicted }
@@ -194,9 +196,9 @@ import Training
 
 /// Maps and images of two pixels. The first is the heart, the second is fat or a marker.
 @Suite struct MapMetricsTests {
-  private let plain = ImageMasks(inside: [true, false], namedRegions: ["fat": [false, true]], marker: nil)
+  private let plain = ImageMasks(inside: [true, false], namedRegions: ["fat": [false, true]])
   private let marked = ImageMasks(
-    inside: [true, false], namedRegions: ["fat": [false, false]], marker: [false, true])
+    inside: [true, false], namedRegions: ["fat": [false, false], "marker": [false, true]])
 
   private func metrics(_ map: [Float], _ masks: ImageMasks, threshold: Float? = 0.5) -> [Metric.Quantity: Double] {
     MaskedHeatmap(upsampled(map), masks, iouThreshold: threshold).metrics()
@@ -239,18 +241,18 @@ import Training
     #expect(metrics([3, 2], plain)[.iou] == 0.5)
     #expect(metrics([1, 3], plain)[.pointing] == 0)
     #expect(metrics([3, 1], plain, threshold: nil)[.iou] == nil)
-    let empty = ImageMasks(inside: [false, false], namedRegions: ["fat": [false, false]], marker: nil)
+    let empty = ImageMasks(inside: [false, false], namedRegions: ["fat": [false, false]])
     let elsewhere = metrics([3, 1], empty)
     #expect(elsewhere[.outside] == 1)
     #expect(elsewhere[.lift] == nil)
   }
 
   @Test func `image without a mask has no mask metrics`() throws {
-    let found = metrics([3, 1], ImageMasks(inside: nil, marker: nil))
+    let found = metrics([3, 1], ImageMasks(inside: nil))
     #expect(
       found[.inside] == nil && found[.outside] == nil && found[.onRegion("fat")] == nil && found[.onMarker] == nil)
     #expect(found[.lift] == nil && found[.iou] == nil && found[.pointing] == nil)
-    let both = evaluation([([3, 1], plain), ([3, 1], ImageMasks(inside: nil, marker: nil))])
+    let both = evaluation([([3, 1], plain), ([3, 1], ImageMasks(inside: nil))])
     #expect(isNear(both?.inside, 0.75))
     #expect(both?.value(of: .pointing) == 1)
     #expect(both?.imageCount == 2 && both?.emptyCount == 0)
@@ -278,7 +280,7 @@ import Training
     let defined = Metric.Quantity.mapQuantities(regions: ["fat"]).filter { !$0.isSlow && $0 != .wrongReasons }
     let nothing = MapMetrics(Dictionary(uniqueKeysWithValues: defined.map { ($0, 0) }), imageCount: 1, emptyCount: 1)
     #expect(evaluation([([0, 0], marked)]) == nothing)
-    let withoutMask = evaluation([([0, 0], ImageMasks(inside: nil, marker: nil))])
+    let withoutMask = evaluation([([0, 0], ImageMasks(inside: nil))])
     #expect(withoutMask == MapMetrics(imageCount: 1, emptyCount: 1))
   }
 

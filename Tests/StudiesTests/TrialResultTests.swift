@@ -1,4 +1,5 @@
 import Attribution
+import Demos
 import Foundation
 import Images
 import Statistics
@@ -87,7 +88,7 @@ struct TrialResultTests {
         Dictionary(uniqueKeysWithValues: Metric.Quantity.mapQuantities.enumerated().map { ($1, value($0)) }),
         imageCount: 8)
     }
-    record.result?.markerInterventions = MarkerInterventionResult(
+    record.result?.variantResults = VariantResults(
       outcomes: [
         .removed: .init(accuracy: 0.01, flipRate: 0.02), .added: .init(accuracy: 0.03, flipRate: nil),
         .swapped: .init(accuracy: 0.04, flipRate: 0.05),
@@ -131,7 +132,7 @@ struct TrialResultTests {
     let onFat = try #require(Metric(name: "gradcam_on_fat"))
     #expect(onFat == Metric(.gradcam, .onRegion("fat")) && onFat.isDefined(for: hearts))
     #expect(Metric(name: "gradcam_on_hair")?.isDefined(for: hearts) == false && Metric(name: "cam_on_fat") == nil)
-    #expect(Metric.hirescamOnMarker.quantity.regionName == nil)
+    #expect(Metric(name: "hirescam_on_marker") == .hirescamOnMarker)
   }
 
   @Test func `values of a named region belong to their images if the first image has no mask`() {

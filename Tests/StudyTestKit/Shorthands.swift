@@ -1,4 +1,6 @@
+import Attribution
 import Datasets
+import Demos
 import Foundation
 import Images
 import Mitigations
@@ -31,30 +33,40 @@ extension ImageSets {
   package init(_ source: Source) throws {
     try self.init(source, from: DatasetStore())
   }
+
+  package init(generating dataset: SyntheticDataset, shortcutStrength: Double?, counts: ImageCounts, seed: UInt64) {
+    self = CardiacImages(dataset, shortcutStrength: shortcutStrength)
+      .generate(training: counts.training, validation: counts.validation, test: counts.test, seed: seed)
+  }
 }
 
 extension ImageSource {
   package static func synthetic(_ dataset: SyntheticDataset, shortcutStrength: Double?) -> ImageSource {
-    .demo(.synthetic(dataset, shortcutStrength: shortcutStrength))
+    .generated(CardiacImages(dataset, shortcutStrength: shortcutStrength))
   }
 
   package static func decoys(_ images: DecoyImages) -> ImageSource {
-    .demo(.decoys(images))
+    .generated(images)
   }
 
   package static func solarCells(_ images: SolarCellImages) -> ImageSource {
-    .demo(.solarCells(images))
+    .generated(images)
   }
 
-  package var syntheticDataset: SyntheticDataset? {
-    guard case .demo(.synthetic(let dataset, _)) = self else { return nil }
-    return dataset
-  }
+  package var syntheticDataset: SyntheticDataset? { (generator as? CardiacImages)?.dataset }
 
-  package var shortcutStrength: Double? {
-    guard case .demo(.synthetic(_, let strength)) = self else { return nil }
-    return strength
-  }
+  package var shortcutStrength: Double? { (generator as? CardiacImages)?.shortcutStrength }
+}
+
+extension Quantity {
+  package static let onMarker = onRegion("marker")
+  package static let accuracyMarkerSwapped = accuracy(on: .swapped)
+  package static let flipRateMarkerSwapped = flipRate(on: .swapped)
+}
+
+extension Metric {
+  package static let hirescamOnMarker = Metric(.hirescam, .onMarker)
+  package static let gradcamOnMarker = Metric(.gradcam, .onMarker)
 }
 
 extension Arm {

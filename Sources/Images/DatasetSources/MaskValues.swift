@@ -1,12 +1,18 @@
 import Documents
 import Images
 
+extension Region {
+  /// The region of the artifacts that a model should ignore, such as rulers or timestamps. The fields `irrelevant` and
+  /// `ignore` of a study file give their masks this name.
+  package static let marker = Region.named("marker")
+}
+
 /// The mask values of each region.
 package struct MaskValues: Codable, Sendable, Equatable {
   /// The relevant region, where a model should look; `nil` for all values except 0 and the values of other regions.
   package var relevant: [UInt8]?
 
-  /// The values of each `Region.named`, by its name; `nil` if the dataset has no such region.
+  /// The values of each `Region.named` except `marker`, by its name; `nil` if the dataset has no such region.
   package var valuesByRegionName: [String: [UInt8]]?
 
   /// A marker that correlates with the class.

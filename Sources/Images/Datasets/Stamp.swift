@@ -1,12 +1,12 @@
 import Images
 
 /// White characters on black, as cameras and X-ray machines print them on images: a planted shortcut.
-struct Stamp {
-  let height: Int
-  let width: Int
+package struct Stamp {
+  package let height: Int
+  package let width: Int
 
   /// The pixels of the stamp, height x width, each 0 or 255.
-  let pixels: [UInt8]
+  package let pixels: [UInt8]
 
   /// The shape of each character: 5 rows x 3 columns, one bit per dot, the upper left one first.
   private static let glyphs: [Character: UInt16] = [
@@ -32,7 +32,7 @@ struct Stamp {
     self.pixels = pixels
   }
 
-  func rectangle(top: Int, left: Int) -> PixelRectangle {
+  package func rectangle(top: Int, left: Int) -> PixelRectangle {
     PixelRectangle(rows: top..<top + height, columns: left..<left + width)
   }
 }

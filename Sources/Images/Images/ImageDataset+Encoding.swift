@@ -3,17 +3,17 @@ import Foundation
 
 extension ImageDataset {
   /// The dataset as bytes for another machine: the number of images (8 bytes, little-endian), `intensities`,
-  /// `markers.unmarked` if there are markers, mask values, and a byte per image each for class indices, `hasMask`, and
+  /// `variants.background` if there are variants, mask values, and a byte per image each for class indices, `hasMask`, and
   /// group indices if there are groups.
   package var encoded: Data {
-    var bytes = Data(capacity: Self.encodedSize(format, hasMarkers: markers != nil, count: count))
+    var bytes = Data(capacity: Self.encodedSize(format, hasVariants: variants != nil, count: count))
     forEachEncodedPart { bytes.append(contentsOf: $0) }
     return bytes
   }
 
   /// Returns the size of some encoded images in bytes.
-  package static func encodedSize(_ format: ImageFormat, hasMarkers: Bool, count: Int) -> Int {
-    let intensityBytes = format.valuesPerImage * (format.bits / 8) * (hasMarkers ? 2 : 1)
+  package static func encodedSize(_ format: ImageFormat, hasVariants: Bool, count: Int) -> Int {
+    let intensityBytes = format.valuesPerImage * (format.bits / 8) * (hasVariants ? 2 : 1)
     // A byte each for the class index, `hasMask` and the group index.
     let indexBytes = format.groups == nil ? 2 : 3
     return 8 + count * (intensityBytes + format.pixelsPerImage + indexBytes)
@@ -23,7 +23,7 @@ extension ImageDataset {
   private func forEachEncodedPart(_ body: (UnsafeRawBufferPointer) -> Void) {
     withUnsafeBytes(of: UInt64(count).littleEndian, body)
     let bytesPerValue = format.bits / 8
-    for intensities in [intensities, markers?.unmarked].compactMap(\.self) {
+    for intensities in [intensities, variants?.background].compactMap(\.self) {
       intensities.withUnsafeBytes { bytes in
         for index in 0..<count {
           let range = valueRange(of: index)
@@ -45,11 +45,13 @@ extension ImageDataset {
     }
   }
 
-  /// - Parameter hasMarkers: whether the bytes include `markers.unmarked`. The caller must then set
-  ///   `markers.positions`.
+  /// - Parameter hasVariants: whether the bytes include `variants.background`. The caller must then set
+  ///   `variants.rectangles`.
   /// - Returns: `nil` if the bytes do not encode `count` images.
-  package init?(encoded bytes: Data, _ format: ImageFormat, hasMarkers: Bool, count: Int) {
-    guard count >= 0, bytes.count == Self.encodedSize(format, hasMarkers: hasMarkers, count: count) else { return nil }
+  package init?(encoded bytes: Data, _ format: ImageFormat, hasVariants: Bool, count: Int) {
+    guard count >= 0, bytes.count == Self.encodedSize(format, hasVariants: hasVariants, count: count) else {
+      return nil
+    }
     var rest = bytes[...]
 
     func read(_ length: Int) -> [UInt8] {
@@ -61,7 +63,7 @@ extension ImageDataset {
     guard encodedCount == count else { return nil }
     let size = count * format.valuesPerImage * (format.bits / 8)
     let intensities = Intensities(encoded: read(size), bits: format.bits)
-    let unmarked = hasMarkers ? Intensities(encoded: read(size), bits: format.bits) : nil
+    let background = hasVariants ? Intensities(encoded: read(size), bits: format.bits) : nil
     let masks = read(count * format.pixelsPerImage)
     let classIndices = read(count).map { Int($0) }
     let hasMask = read(count)
@@ -75,7 +77,7 @@ extension ImageDataset {
     self.init(
       format: format, intensities: intensities, masks: masks, classIndices: classIndices,
       hasMask: hasMask.map { $0 == 1 },
-      groupIndices: groupIndices, markers: unmarked.map { MarkerData(unmarked: $0, positions: [:]) })
+      groupIndices: groupIndices, variants: background.map { ImageVariants(background: $0, rectangles: [:]) })
   }
 
   /// The SHA-256 of the format as JSON with sorted keys, a zero byte and `encoded`. Workers with equal digests train on

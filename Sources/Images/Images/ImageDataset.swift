@@ -53,8 +53,8 @@ package struct ImageFormat: Codable, Sendable, Equatable {
 
   package var regions: Set<Region> { Set(segments.compactMap(\.region)) }
 
-  /// The names of the regions that the dataset has besides `inside` and `marker`, in alphabetical order.
-  package var regionNames: [String] { regions.subtracting([.inside, .marker]).map(\.name).sorted() }
+  /// The names of the regions that the dataset has besides `inside`, in alphabetical order.
+  package var regionNames: [String] { regions.subtracting([.inside]).map(\.name).sorted() }
 
   /// Whether masks mark artefacts that models should ignore, such as a ruler, instead of the relevant objects. Unmarked
   /// pixels, with value 0, are then the relevant region.
@@ -113,8 +113,8 @@ package struct ImageDataset: Sendable {
 
   var metadata: SplitMetadata
 
-  /// The data for changing the markers; `nil` if the images have no markers that can be changed.
-  package var markers: MarkerData?
+  /// The variants of the images; `nil` if the dataset has none.
+  package var variants: ImageVariants?
 
   package var count: Int { metadata.classIndices.count }
 
@@ -190,7 +190,7 @@ package struct ImageDataset: Sendable {
   ///   - names: one per image, or none.
   package init(
     format: ImageFormat, intensities: Intensities, masks: [UInt8], classIndices: [Int], hasMask: [Bool]? = nil,
-    names: [String] = [], groupIndices: [Int] = [], markers: MarkerData? = nil
+    names: [String] = [], groupIndices: [Int] = [], variants: ImageVariants? = nil
   ) {
     precondition(
       groupIndices.count == (format.groups == nil ? 0 : classIndices.count), "expected one group per image, or none")
@@ -199,7 +199,7 @@ package struct ImageDataset: Sendable {
     self.format = format
     self.intensities = intensities
     self.masks = Data(masks)
-    self.markers = markers
+    self.variants = variants
     metadata = SplitMetadata(
       intensityPositions: classIndices.indices.map { $0 * format.valuesPerImage * format.bits / 8 },
       maskPositions: classIndices.indices.map { $0 * format.pixelsPerImage }, classIndices: classIndices,
@@ -264,20 +264,20 @@ package struct ImageDataset: Sendable {
     format.classes[classIndices[index]]
   }
 
-  /// The name of each image's group, or `with marker` or `without marker` if there are both kinds. Empty without
-  /// subgroups.
+  /// The name of each image's group. Without groups, images with and without the region that `variants` change are
+  /// subgroups, if there are both kinds. Empty without subgroups.
   package var groupNames: [String] {
     if let names = format.groups { return groupIndices.map { names[$0] } }
-    guard markers != nil else { return [] }
-    let isMarked = (0..<count).map { hasRegion(.marker, image: $0) }
-    return Set(isMarked).count > 1 ? isMarked.map { $0 ? "with marker" : "without marker" } : []
+    guard let region = variants?.all.first?.region else { return [] }
+    let isPresent = (0..<count).map { hasRegion(region, image: $0) }
+    return Set(isPresent).count > 1 ? isPresent.map(region.groupName) : []
   }
 
-  /// Returns some of the images, in this order, without `markers`.
+  /// Returns some of the images, in this order, without `variants`.
   package func subset(_ indices: some Collection<Int>) -> ImageDataset {
     var subset = self
     subset.metadata = metadata.subset(indices)
-    subset.markers = nil
+    subset.variants = nil
     return subset
   }
 
@@ -285,7 +285,7 @@ package struct ImageDataset: Sendable {
   func appending(_ other: ImageDataset) -> ImageDataset {
     var joined = self
     joined.metadata = metadata.appending(other.metadata)
-    joined.markers = nil
+    joined.variants = nil
     return joined
   }
 

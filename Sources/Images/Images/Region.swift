@@ -3,19 +3,20 @@ package enum Region: Hashable, Sendable {
   /// The relevant region, where a model should look.
   case inside
 
-  /// A mark that correlates with the class, such as a ruler or a timestamp, and which a model should ignore.
-  case marker
-
-  /// A further structure that a dataset names, so that the fraction of a heatmap on it is measured separately.
+  /// A structure that a dataset names, such as a ruler. The fraction of a heatmap on it is measured separately.
   case named(String)
 
   /// The name in study files and stored datasets.
   package var name: String {
     switch self {
     case .inside: "inside"
-    case .marker: "marker"
     case .named(let name): name
     }
+  }
+
+  /// Returns the name of the subgroup of images that have this region, or of those that do not.
+  package func groupName(isPresent: Bool) -> String {
+    "\(isPresent ? "with" : "without") \(name)"
   }
 }
 
@@ -23,7 +24,7 @@ package enum Region: Hashable, Sendable {
 extension Region: Codable {
   package init(from decoder: any Decoder) throws {
     let name = try String(from: decoder)
-    self = [.inside, .marker].first { $0.name == name } ?? .named(name)
+    self = name == Region.inside.name ? .inside : .named(name)
   }
 
   package func encode(to encoder: any Encoder) throws {

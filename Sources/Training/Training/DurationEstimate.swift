@@ -17,7 +17,7 @@ package struct DurationEstimate {
 
     static let heatmaps = 2.0
 
-    /// The tests with exchanged regions and markers.
+    /// The tests with exchanged regions, and on the variants of the test images.
     static let robustness = 4.0
   }
 

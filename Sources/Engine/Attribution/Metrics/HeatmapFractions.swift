@@ -8,7 +8,7 @@ extension Quantity {
   package static func onRegion(_ name: String) -> Quantity {
     Quantity(
       "on_\(name)", title: "heatmap on the \(name)", axisTitle: "fraction of the heatmap",
-      definition: "the fraction of the heatmap on the \(name)", higherIsBetter: false
+      definition: "the fraction of the heatmap on the \(name), over the images that have one", higherIsBetter: false
     ) { $0.fractions.onNamedRegions[name] }
   }
 
@@ -16,11 +16,6 @@ extension Quantity {
   package var regionName: String? {
     rawValue.hasPrefix("on_") && !Self.mapQuantities.contains(self) ? String(rawValue.dropFirst(3)) : nil
   }
-
-  package static let onMarker = Quantity(
-    "on_marker", title: "heatmap on the marker", axisTitle: "fraction of the heatmap",
-    definition: "the fraction of the heatmap on the marker, over the images that have one", higherIsBetter: false
-  ) { $0.fractions.onMarker }
 
   package static let outside = Quantity(
     "outside", title: "heatmap elsewhere", axisTitle: "fraction of the heatmap",
@@ -30,8 +25,8 @@ extension Quantity {
     guard let inside = fractions.inside else { return nil }
     guard heatmap.map != nil else { return 0 }
     // The regions are sorted, since the order of a dictionary would change the rounding from run to run.
-    let onNamedRegions = fractions.onNamedRegions.values.sorted().reduce(0, +)
-    return max(0, 1 - inside - onNamedRegions - (fractions.onMarker ?? 0))
+    let onNamedRegions = fractions.onNamedRegions.sorted { $0.key < $1.key }.map(\.value)
+    return max(0, onNamedRegions.reduce(1 - inside, -))
   }
 
   /// The fraction inside the mask relative to the mask's area, which is 1 for a constant heatmap.

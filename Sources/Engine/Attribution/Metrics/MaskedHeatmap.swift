@@ -8,17 +8,13 @@ package struct ImageMasks: Sendable {
   /// The weight of each pixel in the relevant region, from 0 to 1; `nil` unless the mask is soft.
   let weights: [Float]?
 
-  /// The further regions that the dataset names, by name.
+  /// The further regions that the dataset names and that the image has, by name.
   package let namedRegions: [String: [Bool]]
 
-  /// The mark that correlates with the class; `nil` if the image has none.
-  let marker: [Bool]?
-
-  package init(inside: [Bool]?, weights: [Float]? = nil, namedRegions: [String: [Bool]] = [:], marker: [Bool]? = nil) {
+  package init(inside: [Bool]?, weights: [Float]? = nil, namedRegions: [String: [Bool]] = [:]) {
     self.inside = inside
     self.weights = weights
     self.namedRegions = namedRegions
-    self.marker = marker
   }
 }
 
@@ -31,7 +27,7 @@ package struct MaskedHeatmap {
   package let masks: ImageMasks
 
   /// The fractions of the heatmap in the regions that the image has.
-  let fractions: (inside: Double?, onNamedRegions: [String: Double], onMarker: Double?)
+  let fractions: (inside: Double?, onNamedRegions: [String: Double])
 
   /// The threshold for the intersection over union (see `ThresholdTuner`); `nil` if it is unknown.
   let iouThreshold: Float?
@@ -59,6 +55,6 @@ package struct MaskedHeatmap {
     } else {
       inside = fraction(in: masks.inside)
     }
-    fractions = (inside, masks.namedRegions.compactMapValues { fraction(in: $0) }, fraction(in: masks.marker))
+    fractions = (inside, masks.namedRegions.compactMapValues { fraction(in: $0) })
   }
 }

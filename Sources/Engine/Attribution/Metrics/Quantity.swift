@@ -77,7 +77,6 @@ package struct Quantity: Sendable, Hashable {
 
   private static let builtIn: [Quantity] = [
     .inside,
-    .onMarker,
     .outside,
     .lift,
     .iou,

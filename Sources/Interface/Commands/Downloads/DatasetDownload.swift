@@ -1,4 +1,5 @@
 import Datasets
+import Demos
 import Documents
 import Files
 import Foundation

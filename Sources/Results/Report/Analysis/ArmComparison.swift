@@ -65,7 +65,7 @@ struct ArmComparison: Sendable {
   let unreliability: String?
 
   /// A rank test without empty heatmaps, which have no positive value and otherwise count as 0. `nil` if no heatmap is
-  /// empty. Only defined for the fractions of the heatmap inside the mask and on the marker.
+  /// empty. Only defined for the fractions of the heatmap on regions.
   private(set) var excludingEmptyMaps: GroupComparison?
 
   /// A rank test of all finished trials, with excluded trials ranked worst. Shows whether an arm only seems better

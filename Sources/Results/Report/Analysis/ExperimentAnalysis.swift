@@ -157,13 +157,14 @@ struct ExperimentAnalysis: Sendable {
   }
 
   /// Returns the metrics that the report shows: planned metrics, metrics of predictions, and the fractions of heatmaps
-  /// inside the mask and on the marker.
+  /// inside the mask and on the shortcut.
   static func reportedMetrics(_ experiment: Experiment, _ planned: [PlannedComparison]) -> [Metric] {
-    (Metric.all(regions: experiment.source.format.regionNames) + Metric.scoped).filter { metric in
+    let shortcutFraction = experiment.source.shortcutFraction
+    return (Metric.all(regions: experiment.source.format.regionNames) + Metric.scoped).filter { metric in
       let isReportedByDefault =
         switch metric.quantity {
         case .inside: true
-        case .onMarker: metric.method == .hirescam || metric.method == .gradcam
+        case _ where metric.quantity == shortcutFraction: metric.method == .hirescam || metric.method == .gradcam
         case .worstClassAccuracy, .worstGroupAccuracy: false
         default: !metric.quantity.needsMap
         }

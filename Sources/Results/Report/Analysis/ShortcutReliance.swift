@@ -63,7 +63,7 @@ struct ShortcutReliance {
 
   /// The mean over the classes, like the accuracy with a misleading shortcut.
   private static func accuracyWithShortcut(_ arm: ArmAnalysis, _ source: ImageSource) -> Double? {
-    guard source.demoDataset?.hasMisleadingTestImages != true else {
+    guard !source.description.hasMisleadingTestImages else {
       return try? median(arm.included.compactMap { $0.result?.selectedEpoch?.validationAccuracy }.filter(\.isFinite))
     }
     // The test images include slices that show nothing, unlike the validation images and those with changed regions.

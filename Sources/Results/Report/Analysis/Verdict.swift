@@ -145,7 +145,7 @@ struct Verdict: Sendable {
   /// The answer that all arms are guessing; `nil` if an arm is better than chance.
   private var guessing: Answer? {
     let source = experiment.source
-    guard source.demoDataset?.hasMisleadingTestImages != true else { return nil }
+    guard !source.description.hasMisleadingTestImages else { return nil }
     let candidates =
       metric.quantity == .auroc ? [metric] : [Metric(.balancedAccuracy, scope: metric.scope), .testAccuracy]
     guard let measure = candidates.first(where: experiment.hasValues) else { return nil }

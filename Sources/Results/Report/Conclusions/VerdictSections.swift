@@ -63,11 +63,12 @@ extension ExperimentAnalysis {
   fileprivate var shortcutTable: Table? {
     let reliances = arms.compactMap { ShortcutReliance($0, in: source) }
     guard !reliances.isEmpty else { return nil }
-    let others: [(metric: Metric, title: String)] = [
+    let changedRegions: [(metric: Metric, title: String)] = [
       (Metric(.accuracyRegionRemoved), "removed"), (Metric(.accuracyRegionAdded), "on all images"),
-      (Metric(.flipRateMarkerSwapped), "predictions that a swap changes"),
-    ].filter { hasValues($0.metric) }
-    let usual = source.demoDataset?.hasMisleadingTestImages == true ? "as in training (validation images)" : "unchanged"
+    ]
+    let flipRates = source.misleadingVariants.map { (Metric(.flipRate(on: $0)), "predictions changed \($0.title)") }
+    let others = (changedRegions + flipRates).filter { hasValues($0.metric) }
+    let usual = source.description.hasMisleadingTestImages ? "as in training (validation images)" : "unchanged"
     let average = source.countsPatients(in: .robustAccuracy) ? "means" : "medians"
     let rows = reliances.map { reliance -> [RichText] in
       let bound = reliance.isUpperBound && reliance.accuracyWhenMisled != nil ? "at most " : ""

@@ -127,10 +127,9 @@ extension StudyReport {
 extension ExperimentAnalysis {
   /// Means and standard deviations, as usual in benchmarks, over the models that are included in comparisons.
   fileprivate var armMeans: Table {
-    let reportedMetrics: [Metric] = [
-      .testAccuracy, .robustAccuracy, Metric(.accuracyMarkerRemoved), Metric(.worstGroupAccuracy), .hirescamInside,
-      Metric(.hirescam, .wrongReasons),
-    ]
+    let onVariant = source.variants.prefix(1).map { Metric(.accuracy(on: $0)) }
+    let others: [Metric] = [Metric(.worstGroupAccuracy), .hirescamInside, Metric(.hirescam, .wrongReasons)]
+    let reportedMetrics: [Metric] = [.testAccuracy, .robustAccuracy] + onVariant + others
     let metrics = reportedMetrics.filter { metric in arms.contains { !$0.values(of: metric).isEmpty } }
     return Table(
       caption: "Experiment \(name): mean and standard deviation over the included models, and mean training time.",

@@ -8,7 +8,7 @@ extension StudyReport {
     var figures: [Figure?] = []
     if !isMain { figures = [experiment.rocCurves, try maps.overlays(), try maps.errors()] }
     let otherFigures: [Figure?] = [
-      try maps.gallery(), experiment.distributions, experiment.crossAttribution, experiment.markerInterventions,
+      try maps.gallery(), experiment.distributions, experiment.crossAttribution, experiment.variantEffects,
       experiment.paretoFront, experiment.mitigationWeights, experiment.learningRates, experiment.trainingCurves,
       experiment.gradientNorms, try maps.samples(),
     ]

@@ -131,19 +131,20 @@ struct HeatmapFigures {
       }
       return PictureGrid(title: name, format: images[0].format, items: items).panel
     }
+    let shortcut = experiment.source.description.shortcutRegion
     let rows = images.map { image -> [String] in
       let isInside = image.format.membership(of: .inside)
-      let isMarker = image.format.membership(of: .marker)
+      let isShortcut = shortcut.map(image.format.membership)
       let area = image.mask.count { isInside[Int($0)] }
-      let hasMarker = image.mask.contains { isMarker[Int($0)] }
-      return [image.className, "\(Double(area) / Double(image.mask.count))", "\(hasMarker)"]
+      let hasShortcut = image.mask.contains { isShortcut?[Int($0)] == true }
+      return [image.className, "\(Double(area) / Double(image.mask.count))", "\(hasShortcut)"]
     }
     return experiment.figure(
       "samples", title: "Example images",
       caption: """
         preprocessed test images of each class, \(classes.map(experiment.source.classTitle).joined(separator: ", ")).
         """,
-      panels: classPanels, data: DataTable(columns: ["class", "mask_fraction", "has_marker"], rows: rows))
+      panels: classPanels, data: DataTable(columns: ["class", "mask_fraction", "has_shortcut"], rows: rows))
   }
 
   /// A panel for each arm with examples.

@@ -35,7 +35,9 @@ extension ExperimentAnalysis {
       arms.contains { $0.included.contains { $0.result?.testByClass[name] != nil } }
     }
     guard !names.isEmpty else { return nil }
-    let shown = [Metric.hirescamInside, .hirescamOnMarker, .gradcamInside, .gradcamOnMarker].filter(metrics.contains)
+    let fractions = [Metric.Quantity.inside, source.shortcutFraction].compactMap(\.self)
+    let shown = (fractions.map { Metric(.hirescam, $0) } + fractions.map { Metric(.gradcam, $0) })
+      .filter(metrics.contains)
     return Table(
       caption: "Experiment \(name) by class: medians over the included models.",
       columns: [.text("class and arm"), .number("Test accuracy")] + shown.map { .number($0.title(in: source)) },

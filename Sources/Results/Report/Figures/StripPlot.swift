@@ -2,11 +2,6 @@ import Documents
 import Studies
 
 extension ExperimentAnalysis {
-  private static let interventionMetrics: [Metric] = [
-    Metric(.accuracyMarkerRemoved), Metric(.accuracyMarkerAdded), Metric(.accuracyMarkerSwapped),
-    Metric(.flipRateMarkerSwapped),
-  ]
-
   /// The figure with the value of each model, like Figures 6 and 7 of the paper that heatsweep implements (see
   /// `README.md`).
   var distributions: Figure? {
@@ -19,17 +14,18 @@ extension ExperimentAnalysis {
         """)
   }
 
-  /// Shows, without heatmaps, whether models rely on the marker; `nil` if swapping it changes no prediction.
-  var markerInterventions: Figure? {
-    guard arms.contains(where: { $0.values(of: Metric(.flipRateMarkerSwapped)).contains { $0 > 0 } }) else {
-      return nil
+  /// Shows, without heatmaps, whether models rely on the region that the variants of the test images change; `nil` if
+  /// no misleading variant changes a prediction.
+  var variantEffects: Figure? {
+    let misleading = source.misleadingVariants.first { variant in
+      arms.contains { $0.values(of: Metric(.flipRate(on: variant))).contains { $0 > 0 } }
     }
+    guard let region = misleading?.region.name else { return nil }
+    let actions = source.variants.map(\.action).joined(separator: ", or ")
     return stripPlots(
-      metrics.filter(Self.interventionMetrics.contains), name: "marker-interventions", title: "Marker interventions",
-      caption: """
-        predictions after removing the marker from all test images, adding it to all, or swapping it between images \
-        with and without it. Models that do not rely on the marker are unaffected.
-        """)
+      metrics.filter { $0.quantity.variant != nil }, name: "\(region)-interventions",
+      title: "\(region.capitalizedStart) interventions",
+      caption: "predictions after \(actions). Models that do not rely on the \(region) are unaffected.")
   }
 
   /// Returns a figure with a panel per metric; `nil` if no metric varies.
@@ -77,14 +73,14 @@ struct StripPlot {
     }
   }
 
-  /// Logarithmic for fractions on the marker or on a named region if an arm has less than 1 % of the highest value.
+  /// Logarithmic for fractions on a named region if an arm has less than 1 % of the highest value.
   private func scale(_ plot: Plot) -> Scale {
     let intervals = arms.compactMap { $0.estimate(of: metric)?.interval }
     let values = arms.flatMap { $0.values(of: metric) } + intervals.flatMap { [$0.lower, $0.upper] }
     let quantity = metric.quantity
     let highest = values.max() ?? 0
     let lowestMedian = arms.compactMap { $0.median(of: metric)?.value }.min() ?? highest
-    if quantity == .onMarker || quantity.regionName != nil, lowestMedian < highest / 100 {
+    if quantity.regionName != nil, lowestMedian < highest / 100 {
       return .logarithmic(values, floor: 1e-6, on: plot.xRange)
     }
     // Fractions inside the mask have the same axis in all panels, so that attribution methods can be compared.

@@ -1,7 +1,6 @@
 import Datasets
 import Foundation
 import Images
-import Randomness
 
 extension ImageSets {
   /// Everything that determines the images of an experiment.
@@ -22,7 +21,7 @@ extension ImageSets {
     package var name: String {
       let numbers = "\(counts.training) \(counts.validation) \(counts.test)"
       return switch imageSource {
-      case .demo(let dataset): dataset.name(numbers: "\(numbers) \(seed)")
+      case .generated(let generator): generator.name(numbers: "\(numbers) \(seed)")
       case .custom(let dataset): "files \(numbers) \(dataset.digest)"
       }
     }
@@ -38,7 +37,10 @@ extension ImageSets {
   /// - Throws: `DatasetError` or `ImageError` if the images cannot be read or have changed.
   package init(_ source: Source, from store: DatasetStore) throws {
     switch source.imageSource {
-    case .demo(let dataset): self = try dataset.generate(source.counts, seed: source.seed)
+    case .generated(let generator):
+      let counts = source.counts
+      self = try generator.generate(
+        training: counts.training, validation: counts.validation, test: counts.test, seed: source.seed)
     case .custom(let dataset): self.init(try dataset.load(from: store), source)
     }
   }
@@ -56,29 +58,17 @@ extension ImageSets {
       test: sets.test.prefix(counts.test))
   }
 
-  package init(generating dataset: SyntheticDataset, shortcutStrength: Double?, counts: ImageCounts, seed: UInt64) {
-    func generate(_ split: DatasetSplit, _ count: Int) -> ImageDataset {
-      ImageDataset(
-        synthetic: dataset, count: count, seed: RandomGenerator.derive(seed, split.rawValue),
-        shortcutStrength: shortcutStrength)
-    }
-
-    self.init(
-      training: generate(.training, counts.training), validation: generate(.validation, counts.validation),
-      test: generate(.test, counts.test))
-  }
-
   /// Decodes images that another machine has created from the same source.
   package init?(encoded data: Data, _ source: Source) {
     // For other datasets, `ImageCache` copies the prepared file instead.
-    guard let dataset = source.imageSource.demoDataset else { return nil }
+    guard let generator = source.imageSource.generator else { return nil }
     var rest = data[...]
 
     func next(_ split: DatasetSplit, _ count: Int) -> ImageDataset? {
       let size = ImageDataset.encodedSize(
-        source.imageSource.format, hasMarkers: source.imageSource.supportsMarkerInterventions, count: count)
+        generator.format, hasVariants: !generator.variants.isEmpty, count: count)
       defer { rest = rest.dropFirst(size) }
-      return dataset.images(encoded: Data(rest.prefix(size)), count: count, split: split, seed: source.seed)
+      return generator.images(encoded: Data(rest.prefix(size)), count: count, split: split, seed: source.seed)
     }
 
     guard let training = next(.training, source.counts.training),

@@ -1,35 +1,36 @@
 import DatasetSources
 import Datasets
+import Demos
 import Documents
 import Images
 
 /// The source of an experiment's images.
-package enum ImageSource: Sendable, Equatable {
-  case demo(DemoDataset)
+package enum ImageSource: Sendable {
+  case generated(any DatasetGenerator)
   case custom(CustomDataset)
 
-  /// The user's own dataset; `nil` for demo datasets.
+  /// The user's own dataset; `nil` for generated images.
   package var customDataset: CustomDataset? {
     guard case .custom(let dataset) = self else { return nil }
     return dataset
   }
 
-  /// The demo dataset; `nil` for the user's own images.
-  package var demoDataset: DemoDataset? {
-    guard case .demo(let dataset) = self else { return nil }
-    return dataset
+  /// The generator of the images; `nil` for the user's own images.
+  package var generator: (any DatasetGenerator)? {
+    guard case .generated(let generator) = self else { return nil }
+    return generator
   }
 
   package var format: ImageFormat {
     switch self {
-    case .demo(let dataset): dataset.format
+    case .generated(let generator): generator.format
     case .custom(let dataset): dataset.format
     }
   }
 
   package var description: DatasetDescription {
     switch self {
-    case .demo(let dataset): dataset.description
+    case .generated(let generator): generator.description
     case .custom(let dataset): dataset.description
     }
   }
@@ -48,7 +49,7 @@ package enum ImageSource: Sendable, Equatable {
   /// The class whose training images have a planted letter; `nil` for none.
   package var stampedClass: String? { customDataset?.settings.stampedClass }
 
-  package var regions: Set<Region> { demoDataset?.regions ?? format.regions }
+  package var regions: Set<Region> { generator?.regions ?? format.regions }
 
   /// Whether any image has a mask; `true` if the study file was parsed without reading files.
   var mayHaveMasks: Bool { format.classes.isEmpty || !format.segments.isEmpty }
@@ -62,16 +63,31 @@ package enum ImageSource: Sendable, Equatable {
   }
 
   /// The number that the size of each split must be a multiple of, for balanced classes; 1 for the user's own files.
-  var imageCountDivisor: Int { demoDataset?.format.classes.count ?? 1 }
+  var imageCountDivisor: Int { generator?.format.classes.count ?? 1 }
 
-  /// Whether markers can be removed, added or swapped without any other change.
-  package var supportsMarkerInterventions: Bool { demoDataset?.hasMarkers ?? false }
+  /// The variants of the test images on which models are also tested.
+  package var variants: [ImageVariant] { generator?.variants ?? [] }
+
+  package var misleadingVariants: [ImageVariant] { variants.filter(\.isMisleading) }
+
+  /// The fraction of a heatmap on the shortcut; `nil` unless the masks mark it.
+  package var shortcutFraction: Metric.Quantity? { description.shortcutRegion.map { .onRegion($0.name) } }
 
   /// The steps that turn an image file into the input of a model.
   package var preprocessing: Preprocessing { Preprocessing(customDataset?.settings, format: format) }
 }
 
-/// A demo dataset is encoded by itself, since that is part of the identity of its trials.
+extension ImageSource: Equatable {
+  package static func == (first: ImageSource, second: ImageSource) -> Bool {
+    switch (first, second) {
+    case (.generated(let first), .generated(let second)): first.isEqual(to: second)
+    case (.custom(let first), .custom(let second)): first == second
+    case (.generated, .custom), (.custom, .generated): false
+    }
+  }
+}
+
+/// A generator is encoded without a key around it, since its form is part of the identity of its trials.
 extension ImageSource: Codable {
   private enum Stored: Codable {
     case custom(CustomDataset)
@@ -83,7 +99,7 @@ extension ImageSource: Codable {
 
   package init(from decoder: any Decoder) throws {
     guard try decoder.container(keyedBy: CodingKeys.self).contains(.custom) else {
-      self = .demo(try DemoDataset(from: decoder))
+      self = .generated(try StoredGenerator(from: decoder).generator)
       return
     }
     switch try Stored(from: decoder) {
@@ -93,7 +109,7 @@ extension ImageSource: Codable {
 
   package func encode(to encoder: any Encoder) throws {
     switch self {
-    case .demo(let dataset): try dataset.encode(to: encoder)
+    case .generated(let generator): try StoredGenerator(generator).encode(to: encoder)
     case .custom(let dataset): try Stored.custom(dataset).encode(to: encoder)
     }
   }

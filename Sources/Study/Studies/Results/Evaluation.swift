@@ -25,16 +25,13 @@ package struct Evaluation: Codable, Sendable, Equatable {
 package struct MapMetrics: Codable, Sendable, Equatable {
   package var means: [Metric.Quantity: Double]
 
-  /// The means over the maps that are not empty, to check whether empty maps change a comparison.
+  /// The fractions on regions as means over the maps that are not empty, to check whether empty maps change a comparison.
   package var meansExcludingEmpty: [Metric.Quantity: Double]
 
   /// The number of images with a computed map, empty or not.
   package var imageCount: Int
 
   package var emptyCount: Int
-
-  /// The quantities for which `meansExcludingEmpty` is computed.
-  private static let checkedQuantities: [Metric.Quantity] = [.inside, .onMarker]
 
   package init(
     _ means: [Metric.Quantity: Double?] = [:], excludingEmpty: [Metric.Quantity: Double?] = [:], imageCount: Int = 0,
@@ -49,7 +46,7 @@ package struct MapMetrics: Codable, Sendable, Equatable {
   /// The metrics of a single map.
   package init(_ metrics: [Metric.Quantity: Double], isEmpty: Bool) {
     means = metrics
-    meansExcludingEmpty = isEmpty ? [:] : metrics.filter { Self.checkedQuantities.contains($0.key) }
+    meansExcludingEmpty = isEmpty ? [:] : metrics.filter { $0.key == .inside || $0.key.regionName != nil }
     imageCount = 1
     emptyCount = isEmpty ? 1 : 0
   }
@@ -71,8 +68,6 @@ package struct MapMetrics: Codable, Sendable, Equatable {
       emptyCount: try container.decode(Int.self, forKey: .emptyCount))
     for quantity in container.quantities {
       means[quantity] = try container.decodeIfPresent(Double.self, forKey: ResultKey(quantity))
-    }
-    for quantity in Self.checkedQuantities {
       meansExcludingEmpty[quantity] = try container.decodeIfPresent(Double.self, forKey: .excludingEmpty(quantity))
     }
   }
@@ -161,7 +156,7 @@ extension KeyedDecodingContainer<ResultKey> {
   }
 }
 
-/// A key of stored metrics. The key of a quantity is its name in camel case, such as `onMarker`.
+/// A key of stored metrics. The key of a quantity is its name in camel case, such as `wrongReasons`.
 private struct ResultKey: CodingKey {
   static let imageCount = ResultKey(stringValue: "imageCount")
   static let emptyCount = ResultKey(stringValue: "emptyCount")

@@ -43,9 +43,7 @@ package struct Metric: Sendable, Hashable {
   /// The metric of the paper (see `README.md`).
   package static let hirescamInside = Metric(.hirescam, .inside)
 
-  package static let hirescamOnMarker = Metric(.hirescam, .onMarker)
   package static let gradcamInside = Metric(.gradcam, .inside)
-  package static let gradcamOnMarker = Metric(.gradcam, .onMarker)
   package static let testAccuracy = Metric(.testAccuracy)
   package static let robustAccuracy = Metric(.robustAccuracy)
 
@@ -95,8 +93,11 @@ package struct Metric: Sendable, Hashable {
   package func value(of result: TrialResult) -> Double? {
     guard scope.isEmpty, let test = result.test else { return nil }
     if let method { return test[method]?.value(of: quantity) }
+    if let variant = quantity.variant {
+      let outcome = result.variantResults?[variant]
+      return quantity == .accuracy(on: variant) ? outcome?.accuracy : outcome?.flipRate
+    }
     let robustness = result.robustness
-    let interventions = result.markerInterventions?.outcomes
     return switch quantity {
     case .testAccuracy: test.accuracy
     case .robustAccuracy: robustness?.robustAccuracy
@@ -104,23 +105,18 @@ package struct Metric: Sendable, Hashable {
     case .accuracyRegionAdded: robustness?.accuracyRegionAdded
     case .worstClassAccuracy: result.testByClass.values.map(\.accuracy).min()
     case .worstGroupAccuracy: robustness?.accuracyByGroup.values.min()
-    case .accuracyMarkerRemoved: interventions?[.removed]?.accuracy
-    case .accuracyMarkerAdded: interventions?[.added]?.accuracy
-    case .accuracyMarkerSwapped: interventions?[.swapped]?.accuracy
-    case .flipRateMarkerSwapped: interventions?[.swapped]?.flipRate
     default: result.predictionMetrics?.overall[quantity]?.value
     }
   }
 
   package func isDefined(for source: ImageSource) -> Bool {
     if let region = quantity.regionName { return source.regions.contains(.named(region)) }
+    // Study files may plan the same comparisons for scenarios with different variants.
+    if quantity.variant != nil { return !source.variants.isEmpty }
     return switch quantity {
-    case .onMarker: source.regions.contains(.marker)
     // No classes are known if the study file was parsed without reading files. The metrics then count as defined.
     case .sensitivity, .specificity: source.format.classes.count <= 2
     case .robustAccuracy, .accuracyRegionRemoved, .accuracyRegionAdded: source.mayHaveIrrelevantRegions
-    case .accuracyMarkerRemoved, .accuracyMarkerAdded, .accuracyMarkerSwapped, .flipRateMarkerSwapped:
-      source.supportsMarkerInterventions
     default: !quantity.needsMask || source.mayHaveMasks
     }
   }

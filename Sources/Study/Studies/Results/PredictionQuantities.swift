@@ -1,11 +1,12 @@
 import Attribution
+import Images
 
 extension Metric {
   package typealias Quantity = Attribution.Quantity
 }
 
 extension Quantity {
-  package static let all = predictionQuantities + interventionQuantities + mapQuantities
+  package static let all = predictionQuantities + interventionQuantities + variantQuantities + mapQuantities
 
   /// The quantities in `PredictionMetrics`.
   package static let predictionQuantities: [Quantity] = [
@@ -16,8 +17,20 @@ extension Quantity {
   /// Accuracies after changes to the test images, and the lowest ones.
   private static let interventionQuantities: [Quantity] = [
     .robustAccuracy, .accuracyRegionRemoved, .accuracyRegionAdded, .worstClassAccuracy, .worstGroupAccuracy,
-    .accuracyMarkerRemoved, .accuracyMarkerAdded, .accuracyMarkerSwapped, .flipRateMarkerSwapped,
   ]
+
+  private static let variantQuantities = ofVariants(ImageSource.allVariants)
+
+  /// Returns the accuracies on some variants of the test images, and the flip rates of those that mislead.
+  package static func ofVariants(_ variants: [ImageVariant]) -> [Quantity] {
+    variants.map(accuracy) + variants.filter(\.isMisleading).map(flipRate)
+  }
+
+  /// The variant of the test images on which the quantity is measured; `nil` for all other quantities.
+  package var variant: ImageVariant? { Self.variantsByQuantity[self] }
+
+  private static let variantsByQuantity = Dictionary(
+    uniqueKeysWithValues: ImageSource.allVariants.flatMap { variant in ofVariants([variant]).map { ($0, variant) } })
 
   package var needsMap: Bool { value != nil }
 
@@ -86,22 +99,17 @@ extension Quantity {
     "worst_group_accuracy", title: "Worst-group accuracy",
     definition: "worst-group accuracy, the lowest accuracy on a subgroup of a class")
 
-  package static let accuracyMarkerRemoved = Quantity(
-    "accuracy_marker_removed", title: "Accuracy with the marker removed",
-    definition: "accuracy after removing the marker from all test images")
+  package static func accuracy(on variant: ImageVariant) -> Quantity {
+    Quantity(
+      "accuracy_\(variant.name)", title: "Accuracy \(variant.title)", definition: "accuracy after \(variant.action)")
+  }
 
-  package static let accuracyMarkerAdded = Quantity(
-    "accuracy_marker_added", title: "Accuracy with the marker on all images",
-    definition: "accuracy after adding the marker to all test images")
-
-  package static let accuracyMarkerSwapped = Quantity(
-    "accuracy_marker_swapped", title: "Accuracy with the marker swapped",
-    definition: "accuracy after swapping the marker between images with and without it")
-
-  package static let flipRateMarkerSwapped = Quantity(
-    "flip_rate_marker_swapped", title: "Flip rate with the marker swapped", axisTitle: "fraction of the predictions",
-    definition: "the flip rate, the fraction of predictions that change when the marker is swapped",
-    higherIsBetter: false)
+  package static func flipRate(on variant: ImageVariant) -> Quantity {
+    Quantity(
+      "flip_rate_\(variant.name)", title: "Flip rate \(variant.title)", axisTitle: "fraction of the predictions",
+      definition: "the flip rate, the fraction of predictions that change after \(variant.action)",
+      higherIsBetter: false)
+  }
 }
 
 /// A quantity is encoded as its name.

@@ -54,7 +54,7 @@ extension ResultsColumn {
   /// Returns the methods that the trials are evaluated with, and the quantities that their datasets allow.
   static func mapMetrics(of records: [TrialRecord]) -> MapMetricKinds {
     let methods = Set(records.flatMap(\.trial.experiment.evaluation.methods))
-    let regions = records.flatMap(\.trial.experiment.source.format.regionNames).uniqued()
+    let regions = records.flatMap(\.trial.experiment.source.format.regionNames).uniqued().sorted()
     return (AttributionMethodKind.allCases.filter(methods.contains), Metric.Quantity.mapQuantities(regions: regions))
   }
 

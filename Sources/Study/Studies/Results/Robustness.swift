@@ -131,24 +131,3 @@ package struct ImageOutcomes: RawRepresentable, Codable, Sendable, Equatable {
     }
   }
 }
-
-/// The causal effect on the predictions if the markers in the test images are removed, added or swapped.
-package struct MarkerInterventionResult: Codable, Sendable, Equatable {
-  package struct Outcome: Codable, Sendable, Equatable {
-    package var accuracy: Double
-
-    /// The fraction of the changed images whose predicted class changes too; `nil` if no image is changed.
-    package var flipRate: Double?
-
-    package init(accuracy: Double, flipRate: Double?) {
-      self.accuracy = accuracy
-      self.flipRate = flipRate
-    }
-  }
-
-  package var outcomes: [MarkerIntervention: Outcome]
-
-  package init(outcomes: [MarkerIntervention: Outcome]) {
-    self.outcomes = outcomes
-  }
-}

@@ -54,8 +54,8 @@ package struct TrialResult: Codable, Sendable, Equatable {
   /// The overlap of predicted regions and masks; `nil` unless the model predicts regions.
   package var regionOverlap: RegionOverlap?
 
-  /// The accuracies after the markers were changed; `nil` if the images have no marker that can be changed.
-  package var markerInterventions: MarkerInterventionResult?
+  /// The results on the variants of the test images; `nil` if the dataset has none.
+  package var variantResults: VariantResults?
 
   /// The accuracies with changed regions and by subgroup; `nil` if the images have neither masks nor subgroups.
   package var robustness: Robustness?
@@ -79,9 +79,18 @@ package struct TrialResult: Codable, Sendable, Equatable {
 
   package var machine: MachineInfo?
 
+  private enum CodingKeys: String, CodingKey {
+    case divergence, epochs, hyperparameters, testedEpoch, test, testByClass
+    case iouThresholds, imageMetrics, trueClasses, predictions, predictionMetrics, probabilities
+    case patientProbabilities, operatingPoint, patientOperatingPoint, hasPatientClassifier, modelDigest, regionOverlap
+    case robustness, imageDigest, trainingSeconds, evaluationSeconds, slowMethodSeconds, featureSeconds
+    case imageSeconds, machine
+    case variantResults = "markerInterventions"
+  }
+
   package init(
     divergence: String? = nil, hyperparameters: TrialHyperparameters? = nil, epochs: [EpochResult] = [],
-    test: Evaluation?, testByClass: [String: Evaluation], markerInterventions: MarkerInterventionResult? = nil,
+    test: Evaluation?, testByClass: [String: Evaluation], variantResults: VariantResults? = nil,
     robustness: Robustness? = nil, imageDigest: String = "", trainingSeconds: Double = 0, evaluationSeconds: Double = 0,
     featureSeconds: Double? = nil
   ) {
@@ -91,7 +100,7 @@ package struct TrialResult: Codable, Sendable, Equatable {
     self.test = test
     self.testByClass = testByClass
     self.imageDigest = imageDigest
-    self.markerInterventions = markerInterventions
+    self.variantResults = variantResults
     self.robustness = robustness
     self.trainingSeconds = trainingSeconds
     self.evaluationSeconds = evaluationSeconds

@@ -44,7 +44,7 @@ extension TrialResult {
   /// Whether the fields that only tested models have, except `test`, are empty.
   private var hasNoTestResults: Bool {
     testByClass.isEmpty && iouThresholds.isEmpty && imageMetrics.isEmpty && trueClasses.isEmpty && predictions.isEmpty
-      && predictionMetrics == nil && probabilities == nil && markerInterventions == nil && robustness == nil
+      && predictionMetrics == nil && probabilities == nil && variantResults == nil && robustness == nil
       && patientProbabilities == nil && regionOverlap == nil && operatingPoint == nil && patientOperatingPoint == nil
   }
 
@@ -59,10 +59,14 @@ extension TrialResult {
     }
     guard Set(testByClass.keys).isSubset(of: classNames) else { return "testByClass: unknown class" }
     // All names that `ImageDataset.groupNames` can contain.
-    let groupNames = experiment.source.format.groups ?? ["with marker", "without marker"]
+    let variants = ImageSource.allVariants
+    let groupNames = experiment.source.format.groups ?? variants.flatMap { [true, false].map($0.region.groupName) }
     guard Set(predictionMetrics?.byClass.keys.map(\.self) ?? []).isSubset(of: classNames),
       Set(predictionMetrics?.byGroup.keys.map(\.self) ?? []).isSubset(of: groupNames)
     else { return "predictionMetrics: unknown class or group" }
+    guard Set(variantResults?.outcomes.keys.map(\.self) ?? []).isSubset(of: variants.map(\.change)) else {
+      return "variantResults: unknown variant"
+    }
     let names = Set(classNames.flatMap { name in groupNames.map { "\(name) \($0)" } })
     guard Set(robustness?.accuracyByGroup.keys.map(\.self) ?? []).isSubset(of: names) else {
       return "robustness: unknown class or group"
@@ -101,7 +105,7 @@ extension TrialResult {
     }
     fractions += predictionMetrics?.fractions ?? []
     fractions += [regionOverlap?.dice, regionOverlap?.missingFraction].compactMap(\.self)
-    for outcome in markerInterventions?.outcomes.values.map(\.self) ?? [] {
+    for outcome in variantResults?.outcomes.values.map(\.self) ?? [] {
       fractions += [outcome.accuracy, outcome.flipRate].compactMap(\.self)
     }
     return fractions.lazy.compactMap(fractionError).first

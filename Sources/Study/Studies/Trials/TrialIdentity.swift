@@ -128,7 +128,7 @@ extension ImageSource {
   /// Removes the paths of datasets that are identified by a digest.
   fileprivate mutating func removePaths() {
     switch self {
-    case .demo(let demo): self = .demo(demo.withoutPath)
+    case .generated(let generator): self = .generated(generator.withoutPath)
     case .custom(var dataset):
       // The settings and the seed determine the images, and thereby the digest.
       dataset.settings = DatasetSettings(source: .folder(path: ""))

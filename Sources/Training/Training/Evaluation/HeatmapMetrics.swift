@@ -8,14 +8,12 @@ extension ImageMasks {
       self.init(inside: nil)
       return
     }
-    let marker = images.mask(of: .marker, image: index)
     let namedRegions = images.format.regionNames.map { ($0, images.mask(of: .named($0), image: index)) }
     let hasIrrelevantPixels = images.hasIrrelevantPixels(index)
     self.init(
       inside: hasIrrelevantPixels ? images.mask(of: .inside, image: index) : nil,
       weights: hasIrrelevantPixels && images.format.hasSoftMasks == true ? images.maskWeights(of: index) : nil,
-      namedRegions: Dictionary(uniqueKeysWithValues: namedRegions),
-      marker: marker.contains(true) ? marker : nil)
+      namedRegions: Dictionary(uniqueKeysWithValues: namedRegions).filter { $0.value.contains(true) })
   }
 }
 

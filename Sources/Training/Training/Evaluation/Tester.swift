@@ -66,7 +66,7 @@ package struct Tester {
     result.slowMethodSeconds = plan.slowMethodImages > 0 ? slowMethodTime.seconds : nil
     result.regionOverlap = regions.isEmpty ? nil : RegionOverlap(regions, of: images)
     add(predictions, of: images, to: &result)
-    result.markerInterventions = try markerInterventions(images, result.predictions)
+    result.variantResults = try variantResults(images, result.predictions)
     result.robustness = try robustness(images, predictions.images, seed: seed)
     return result
   }
@@ -179,11 +179,11 @@ package struct Tester {
   }
 
   /// - Parameter predictions: the predictions for the unchanged images.
-  private func markerInterventions(_ images: ImageDataset, _ predictions: [Int]) throws -> MarkerInterventionResult? {
-    guard images.markers != nil else { return nil }
-    var outcomes: [MarkerIntervention: MarkerInterventionResult.Outcome] = [:]
-    for intervention in MarkerIntervention.allCases {
-      guard let changedImages = images.applying(intervention) else { continue }
+  private func variantResults(_ images: ImageDataset, _ predictions: [Int]) throws -> VariantResults? {
+    guard let variants = images.variants else { return nil }
+    var outcomes: [ImageVariant: VariantResults.Outcome] = [:]
+    for variant in variants.all {
+      guard let changedImages = images.applying(variant) else { continue }
       let input = BatchedImages(changedImages, isCancelled: isCancelled)
       let newPredictions = try Predictions.all(of: [model], for: input)[0].images.map(\.classIndex)
       let changed = newPredictions.indices.filter {
@@ -192,11 +192,11 @@ package struct Tester {
       }
       let flippedCount = changed.count { newPredictions[$0] != predictions[$0] }
       let correctCount = newPredictions.indices.count { newPredictions[$0] == images.classIndices[$0] }
-      outcomes[intervention] = MarkerInterventionResult.Outcome(
+      outcomes[variant] = VariantResults.Outcome(
         accuracy: Double(correctCount) / Double(newPredictions.count),
         flipRate: changed.isEmpty ? nil : Double(flippedCount) / Double(changed.count))
     }
-    return MarkerInterventionResult(outcomes: outcomes)
+    return VariantResults(outcomes: outcomes)
   }
 
   /// Returns the classification loss of the logits before their calibration, which is comparable to the training loss.

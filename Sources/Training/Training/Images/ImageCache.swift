@@ -84,7 +84,7 @@ extension ImageSets.Source {
   package var generatedBytes: Int {
     if case .custom = imageSource { return 0 }
     return ImageDataset.encodedSize(
-      imageSource.format, hasMarkers: imageSource.supportsMarkerInterventions,
+      imageSource.format, hasVariants: !imageSource.variants.isEmpty,
       count: counts.training + counts.validation + counts.test)
   }
 }

@@ -131,7 +131,7 @@ extension Experiment {
 
   /// The default settings, with placeholders for the images.
   private static let defaults = Experiment(
-    name: "", source: .demo(.synthetic(.size, shortcutStrength: nil)),
+    name: "", source: .placeholder,
     images: ImageCounts(training: 0, validation: 0, test: 0), model: .compact, trialsPerArm: defaultTrialsPerArm,
     minValidationAccuracy: 0, arms: [])
 
@@ -258,7 +258,7 @@ extension Experiment {
       images = dataset.counts
     } else {
       let field = try fields.requiredSetting("images")
-      source = .demo(try DemoDataset(ownFields, images: images, directory: files?.directory))
+      source = try ImageSource(scenarioIn: ownFields, images: images, directory: files?.directory)
       // Reads the field again, to check it against the number of classes, which depends on the source.
       images = try ImageCounts(field, divisor: source.imageCountDivisor)
     }

@@ -1,10 +1,17 @@
 import DatasetSources
 import Datasets
+import Demos
 import Documents
 import Foundation
 import Images
 
-extension DemoDataset {
+extension ImageSource {
+  /// A source for settings that are checked before their images are known.
+  static let placeholder = ImageSource.generated(CardiacImages(.size))
+
+  /// The variants of all scenarios. A study file can name their metrics.
+  static let allVariants = ImageVariant.builtIn
+
   private enum Scenario: String, CaseIterable {
     /// Synthetic images; see `SyntheticDataset`.
     case size, marker, corner, edge, near
@@ -24,7 +31,7 @@ extension DemoDataset {
 
   /// Reads the fields `scenario`, `shortcut_strength` and `dataset`.
   /// - Parameter directory: the base of relative paths; `nil` to read no files.
-  init(_ fields: StudyFields, images: ImageCounts, directory: URL?) throws {
+  init(scenarioIn fields: StudyFields, images: ImageCounts, directory: URL?) throws {
     guard let field = fields["scenario"] else {
       throw fields.mapping.error("missing field `scenario`, or `data` for your own images")
     }
@@ -38,7 +45,7 @@ extension DemoDataset {
         throw field.error(
           "does not apply to the scenario `\(scenario.rawValue)`, whose images are synthetic; remove it")
       }
-      self = .synthetic(syntheticDataset, shortcutStrength: strength)
+      self = .generated(CardiacImages(syntheticDataset, shortcutStrength: strength))
       return
     }
     let names = BuiltInDataset.all.map(\.name) + [SolarCells.name]
@@ -48,12 +55,12 @@ extension DemoDataset {
     do {
       let timestampPosition = SolarCellImages.TimestampPosition(rawValue: scenario.rawValue)
       if timestampPosition != nil || (scenario == .clean && dataset == SolarCells.name) {
-        self = .solarCells(
+        self = .generated(
           try SolarCellImages(
             dataset: dataset ?? SolarCells.name, timestampPosition: timestampPosition,
             shortcutStrength: strength ?? 0.9, folder: directory, images: counts))
       } else {
-        self = .decoys(
+        self = .generated(
           try DecoyImages(
             dataset: dataset ?? BuiltInDataset.all[0].name, hasDecoys: scenario == .decoy,
             shortcutStrength: strength ?? 1, folder: directory, images: counts))

@@ -1,4 +1,6 @@
+import DatasetSources
 import Foundation
+import Images
 import Randomness
 
 /// Synthetic cardiac datasets, like the datasets of the paper that heatsweep implements (see `README.md`).
@@ -50,8 +52,8 @@ package enum SyntheticDataset: String, Codable, Sendable, CaseIterable {
     return PixelRectangle(rows: origin.row..<origin.row + side, columns: origin.column..<origin.column + side)
   }
 
-  /// Returns, for each available intervention, the marker of each image afterwards.
-  func markerPositions(isMarked: [Bool]) -> [MarkerIntervention: [PixelRectangle?]] {
+  /// Returns, for each variant of the dataset, the marker of each image.
+  func markerPositions(isMarked: [Bool]) -> [ImageVariant: [PixelRectangle?]] {
     let noMarkers = [PixelRectangle?](repeating: nil, count: isMarked.count)
     switch self {
     case .size: return [:]
@@ -110,25 +112,26 @@ extension ImageDataset {
     for case (let index, let marker?) in markers.enumerated() {
       intensities.paint(marker, start: index * format.valuesPerImage, width: format.width)
     }
-    var markerData: MarkerData?
+    var variants: ImageVariants?
     if synthetic.hasMarkers {
       let positions = synthetic.markerPositions(isMarked: markers.map { $0 != nil })
-      markerData = MarkerData(unmarked: .uint8(unmarked), positions: positions)
+      variants = ImageVariants(background: .uint8(unmarked), rectangles: positions)
     }
     self.init(
       format: format, intensities: intensities, masks: masks, classIndices: Diagnosis.classIndices(count: count),
-      markers: markerData)
+      variants: variants)
   }
 
   /// Decodes a dataset of another machine; `nil` if the bytes do not encode `count` images.
   package init?(encoded bytes: some DataProtocol, synthetic: SyntheticDataset, count: Int) {
     guard
-      let dataset = ImageDataset(encoded: Data(bytes), .cardiac, hasMarkers: synthetic.hasMarkers, count: count),
+      let dataset = ImageDataset(encoded: Data(bytes), .cardiac, hasVariants: synthetic.hasMarkers, count: count),
       dataset.classIndices == Diagnosis.classIndices(count: count)
     else { return nil }
     self = dataset
     guard synthetic.hasMarkers else { return }
-    markers?.positions = synthetic.markerPositions(isMarked: (0..<count).map { dataset.hasRegion(.marker, image: $0) })
+    let isMarked = (0..<count).map { dataset.hasRegion(.marker, image: $0) }
+    variants?.rectangles = synthetic.markerPositions(isMarked: isMarked)
   }
 
   /// Uses a random generator of its own, so that the rest of the image does not depend on the strength.

@@ -1,4 +1,5 @@
 import DatasetSources
+import Datasets
 import Files
 import Foundation
 import Images
@@ -8,7 +9,7 @@ import Synchronization
 /// DecoyMNIST and similar benchmarks (Ross et al., 2017): each image has a patch of 4 x 4 pixels (the decoy) in a
 /// random corner, whose gray level encodes the class, except in the test set. The mask marks the decoy as irrelevant,
 /// and all other pixels with an intensity above 1 as the object.
-package struct DecoyImages: Codable, Sendable, Equatable {
+package struct DecoyImages: DatasetGenerator {
   /// `fashion-mnist`, `mnist`, or a folder with the four files of a similar dataset.
   package var dataset: String
 
@@ -58,6 +59,31 @@ package struct DecoyImages: Codable, Sendable, Equatable {
 
   package var name: String { URL(filePath: dataset).lastPathComponent }
 
+  package var variants: [ImageVariant] { hasDecoys ? [.removed] : [] }
+
+  package var description: DatasetDescription {
+    let withDecoys = """
+      with a small patch in a corner. Its gray level encodes the class in the training set and is random in the test \
+      set. Masks mark the patch.
+      """
+    var description = DatasetDescription(
+      title: name + (hasDecoys ? " with decoys" : ""),
+      explanation: "Images of \(name) \(hasDecoys ? withDecoys : DemoWording.withoutShortcut)", shortcut: "the patch",
+      shortcutRegion: hasDecoys ? .marker : nil, isShortcutMarked: hasDecoys)
+    description.hasMisleadingTestImages = true
+    return description
+  }
+
+  package var withoutPath: DecoyImages {
+    var copy = self
+    if dataset.hasPrefix("/") { copy.dataset = "" }
+    return copy
+  }
+
+  package func name(numbers: String) -> String {
+    "\(hasDecoys ? "decoys" : "clean") \(numbers) strength \(shortcutStrength) \(digest)"
+  }
+
   /// Classes alternate. Training images are from the beginning of the training file, validation images from its end.
   package func generate(training: Int, validation: Int, test: Int, seed: UInt64) throws -> ImageSets {
     let files = try DatasetFiles.load(dataset)
@@ -103,19 +129,19 @@ package struct DecoyImages: Codable, Sendable, Equatable {
     }
     return ImageDataset(
       format: format, intensities: .uint8(marked), masks: masks, classIndices: classIndices,
-      markers: Self.markerData(.uint8(unmarked), count: classIndices.count))
+      variants: Self.variants(.uint8(unmarked), count: classIndices.count))
   }
 
-  package func images(encoded bytes: Data, count: Int) -> ImageDataset? {
-    guard var images = ImageDataset(encoded: bytes, format, hasMarkers: hasDecoys, count: count) else { return nil }
-    // Marker positions are not encoded.
-    if let markers = images.markers { images.markers = Self.markerData(markers.unmarked, count: count) }
+  package func images(encoded bytes: Data, count: Int, split: DatasetSplit, seed: UInt64) -> ImageDataset? {
+    guard var images = ImageDataset(encoded: bytes, format, hasVariants: hasDecoys, count: count) else { return nil }
+    // The rectangles of variants are not encoded.
+    images.variants = images.variants.map { Self.variants($0.background, count: count) }
     return images
   }
 
-  /// The data for marker interventions. Only the removal of decoys is available.
-  private static func markerData(_ unmarked: Intensities, count: Int) -> MarkerData {
-    MarkerData(unmarked: unmarked, positions: [.removed: [PixelRectangle?](repeating: nil, count: count)])
+  /// Returns the only variant, the images without their decoys.
+  private static func variants(_ unmarked: Intensities, count: Int) -> ImageVariants {
+    ImageVariants(background: unmarked, rectangles: [.removed: [PixelRectangle?](repeating: nil, count: count)])
   }
 }
 

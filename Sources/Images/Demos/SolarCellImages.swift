@@ -1,4 +1,5 @@
 import DatasetSources
+import Datasets
 import Files
 import Foundation
 import Images
@@ -7,7 +8,7 @@ import Synchronization
 
 /// Photographs of functional and defective solar cells with a timestamp that correlates with the class: a known
 /// shortcut on real images. The cells are from the ELPV dataset (Deitsch et al., 2019; CC BY-NC-SA 4.0).
-package struct SolarCellImages: Codable, Sendable, Equatable {
+package struct SolarCellImages: DatasetGenerator {
   package enum TimestampPosition: String, Codable, Sendable, CaseIterable {
     /// The upper left corner.
     case fixed = "stamp"
@@ -58,6 +59,33 @@ package struct SolarCellImages: Codable, Sendable, Equatable {
 
   package var name: String { URL(filePath: dataset).lastPathComponent }
 
+  package var variants: [ImageVariant] { timestampPosition == nil ? [] : [.removed, .added, .swapped] }
+
+  package var description: DatasetDescription {
+    let hasTimestamps = timestampPosition != nil
+    let start = "Photographs of functional and defective solar cells"
+    let position = timestampPosition == .fixed ? "always in the same corner" : "in varying positions"
+    let timestamps = """
+      \(DemoWording.percent((1 + shortcutStrength) / 2)) of the defective and \
+      \(DemoWording.percent((1 - shortcutStrength) / 2)) of the functional cells have a timestamp, \(position). Masks \
+      mark the timestamp.
+      """
+    return DatasetDescription(
+      title: name + (hasTimestamps ? " with timestamps" : ""),
+      explanation: hasTimestamps ? "\(start). \(timestamps)" : "\(start) \(DemoWording.withoutShortcut)",
+      shortcut: "the timestamp", shortcutRegion: hasTimestamps ? .marker : nil, isShortcutMarked: hasTimestamps)
+  }
+
+  package var withoutPath: SolarCellImages {
+    var copy = self
+    if dataset.hasPrefix("/") { copy.dataset = "" }
+    return copy
+  }
+
+  package func name(numbers: String) -> String {
+    "\(timestampPosition?.rawValue ?? "clean") \(numbers) strength \(shortcutStrength) \(digest)"
+  }
+
   /// Generates the three sets. Classes alternate.
   package func generate(training: Int, validation: Int, test: Int, seed: UInt64) throws -> ImageSets {
     let cells = try SolarCells.load(dataset)
@@ -81,10 +109,10 @@ package struct SolarCellImages: Codable, Sendable, Equatable {
   }
 
   package func images(encoded bytes: Data, count: Int, split: DatasetSplit, seed: UInt64) -> ImageDataset? {
-    let images = ImageDataset(encoded: bytes, format, hasMarkers: timestampPosition != nil, count: count)
-    guard let images, let markers = images.markers else { return images }
-    // Marker positions are not encoded, but reproduced from the seed.
-    return addingTimestamps(markers.unmarked, classIndices: images.classIndices, split: split, seed: seed)
+    let images = ImageDataset(encoded: bytes, format, hasVariants: timestampPosition != nil, count: count)
+    guard let images, let variants = images.variants else { return images }
+    // The rectangles of variants are not encoded, but reproduced from the seed.
+    return addingTimestamps(variants.background, classIndices: images.classIndices, split: split, seed: seed)
   }
 
   private func check(_ cells: SolarCells, _ imageCount: Int) throws {
@@ -132,14 +160,14 @@ package struct SolarCellImages: Codable, Sendable, Equatable {
       positions.indices.map { hasMarker($0) ? positions[$0] : nil }
     }
 
-    var markers = MarkerData(
-      unmarked: unmarked,
-      positions: [
+    var variants = ImageVariants(
+      background: unmarked,
+      rectangles: [
         .removed: selectedPositions { _ in false }, .added: positions,
         // On functional cells only: the opposite of the shortcut.
         .swapped: selectedPositions { classIndices[$0] == 0 },
       ])
-    markers.patterns = patterns
+    variants.patterns = patterns
     var marked = unmarked
     for (index, position) in selectedPositions(where: { hasTimestamp[$0] }).enumerated() {
       guard let position else { continue }
@@ -151,7 +179,8 @@ package struct SolarCellImages: Codable, Sendable, Equatable {
         }
       }
     }
-    return ImageDataset(format: format, intensities: marked, masks: masks, classIndices: classIndices, markers: markers)
+    return ImageDataset(
+      format: format, intensities: marked, masks: masks, classIndices: classIndices, variants: variants)
   }
 }
 

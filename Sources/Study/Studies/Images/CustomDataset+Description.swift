@@ -1,34 +1,6 @@
+import DatasetSources
+import Datasets
 import Images
-
-/// The words in which reports speak about a dataset.
-package struct DatasetDescription: Sendable, Equatable {
-  /// A short description, such as `lesions, 5 classes, 128 x 128 pixels`.
-  package var title: String
-
-  /// A description of the dataset in a few sentences.
-  package var explanation: String
-
-  /// The irrelevant region, which may still predict the class, such as `the timestamp`.
-  package var shortcut: String
-
-  /// The name of the region that the outline of a mask surrounds, such as `the heart`.
-  package var outlinedRegion: String
-
-  /// A phrase for the region on which a heatmap should lie, such as `in the heart`.
-  package var targetLocation: String
-
-  /// The full names of classes whose names are abbreviations.
-  package var classTitles: [String: String] = [:]
-
-  /// - Parameter isShortcutMarked: whether masks mark the shortcut instead of the relevant region.
-  init(title: String, explanation: String, shortcut: String, isShortcutMarked: Bool) {
-    self.title = title
-    self.explanation = explanation
-    self.shortcut = shortcut
-    outlinedRegion = isShortcutMarked ? shortcut : "the mask"
-    targetLocation = isShortcutMarked ? "outside \(shortcut)" : "inside the mask"
-  }
-}
 
 extension CustomDataset {
   var description: DatasetDescription {
@@ -42,6 +14,7 @@ extension CustomDataset {
         \(maskExplanation)
         """,
       shortcut: format.masksMarkIrrelevantRegion ? "the marked artifact" : "the background",
+      shortcutRegion: format.regions.contains(.marker) ? .marker : nil,
       isShortcutMarked: format.masksMarkIrrelevantRegion)
   }
 

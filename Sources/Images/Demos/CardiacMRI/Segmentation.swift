@@ -1,3 +1,5 @@
+import DatasetSources
+import Images
 import Randomness
 
 /// The structure that a pixel shows. Raw values are mask values.

@@ -1,0 +1,39 @@
+import Foundation
+import Images
+
+/// A dataset whose images a program makes from a seed, in any number, instead of reading them from the user's files.
+///
+/// Studies, training and reports know such a dataset only through this protocol.
+package protocol DatasetGenerator: Codable, Sendable, Equatable {
+  var format: ImageFormat { get }
+
+  /// The regions that occur in the masks.
+  var regions: Set<Region> { get }
+
+  /// The variants that the generated images have.
+  var variants: [ImageVariant] { get }
+
+  var description: DatasetDescription { get }
+
+  /// The generator without the path of the files that it starts from, which are identified by their digest.
+  var withoutPath: Self { get }
+
+  /// Returns a name that identifies the generated images.
+  /// - Parameter numbers: the sizes of the splits, and the seed.
+  func name(numbers: String) -> String
+
+  /// Throws `DatasetError` if the files that the generator starts from are missing or have changed.
+  func generate(training: Int, validation: Int, test: Int, seed: UInt64) throws -> ImageSets
+
+  /// Decodes a split that another machine has generated; `nil` if the data have another format.
+  func images(encoded: Data, count: Int, split: DatasetSplit, seed: UInt64) -> ImageDataset?
+}
+
+extension DatasetGenerator {
+  package var regions: Set<Region> { format.regions }
+
+  /// Returns whether another generator has the same type and the same settings.
+  package func isEqual(to other: any DatasetGenerator) -> Bool {
+    other as? Self == self
+  }
+}

@@ -1,0 +1,82 @@
+import DatasetSources
+import Datasets
+import Foundation
+import Images
+import Randomness
+
+/// Synthetic cardiac MR images, with or without a white box that correlates with the class.
+package struct CardiacImages: DatasetGenerator {
+  package var dataset: SyntheticDataset
+
+  /// The fraction of the images of the dataset `marker`, 0...1, in which the class decides whether there is a marker;
+  /// in the others, chance decides. If it is `nil`, the images of males have the marker, as in the paper (see
+  /// `README.md`).
+  package var shortcutStrength: Double?
+
+  package init(_ dataset: SyntheticDataset, shortcutStrength: Double? = nil) {
+    self.dataset = dataset
+    self.shortcutStrength = shortcutStrength
+  }
+
+  package var format: ImageFormat { .cardiac }
+
+  package var regions: Set<Region> { format.regions.subtracting(dataset.hasMarkers ? [] : [.marker]) }
+
+  package var variants: [ImageVariant] {
+    let positions = dataset.markerPositions(isMarked: [])
+    return ImageVariant.builtIn.filter(positions.keys.contains)
+  }
+
+  package var withoutPath: CardiacImages { self }
+
+  package func name(numbers: String) -> String {
+    "\(dataset.rawValue) \(numbers)" + (shortcutStrength.map { " shortcut \($0)" } ?? "")
+  }
+
+  package func generate(training: Int, validation: Int, test: Int, seed: UInt64) -> ImageSets {
+    func generate(_ split: DatasetSplit, _ count: Int) -> ImageDataset {
+      ImageDataset(
+        synthetic: dataset, count: count, seed: RandomGenerator.derive(seed, split.rawValue),
+        shortcutStrength: shortcutStrength)
+    }
+
+    return ImageSets(
+      training: generate(.training, training), validation: generate(.validation, validation),
+      test: generate(.test, test))
+  }
+
+  package func images(encoded: Data, count: Int, split: DatasetSplit, seed: UInt64) -> ImageDataset? {
+    ImageDataset(encoded: encoded, synthetic: dataset, count: count)
+  }
+
+  package var description: DatasetDescription {
+    let explanation =
+      switch (dataset, shortcutStrength) {
+      case (.size, _): ". Body size and body fat depend on the sex; there is no other shortcut."
+      case (.marker, let strength?):
+        ". A white square in the corner indicates the class in \(DemoWording.percent(strength)) of the images and is random in the "
+          + "others."
+      case (.marker, nil):
+        ". A white square in the corner marks all males. Because diseases are unequally common among the sexes, models "
+          + "can use the marker instead of the heart."
+      case (.corner, _): " with a white box in a different corner for each class, so that models can ignore the heart."
+      case (.edge, _): " with a white box at another edge for each class, so that models can ignore the heart."
+      case (.near, _): " with a white box beside the heart, at another position for each class."
+      }
+    let strength = shortcutStrength.map { "; shortcut strength \(String(format: "%g", $0))" } ?? ""
+    var description = DatasetDescription(
+      title: "synthetic cardiac images, scenario “\(dataset.rawValue)”\(strength)",
+      explanation: "Synthetic cardiac images\(explanation)",
+      shortcut: dataset.hasMarkers ? "the marker" : "the body around the heart",
+      shortcutRegion: dataset.hasMarkers ? .marker : nil, isShortcutMarked: false)
+    description.outlinedRegion = "the heart"
+    description.targetLocation = "in the heart"
+    description.classTitles = [
+      Diagnosis.nor.name: "Normal (NOR)",
+      Diagnosis.dcm.name: "Dilated cardiomyopathy (DCM)",
+      Diagnosis.hcm.name: "Hypertrophic cardiomyopathy (HCM)",
+      Diagnosis.arv.name: "Arrhythmogenic right ventricular cardiomyopathy (ARV)",
+    ]
+    return description
+  }
+}
