@@ -45,7 +45,7 @@ struct Advice: Sendable {
       winners = better.filter { $0.name != bet.name }.filter { arm in
         var comparison = ArmComparison(
           experiment: experiment.settings, metric: metric, arm: arm, reference: bet, role: .unplanned)
-        comparison.adjustedP = comparison.effect.map { min($0.p * Double(rows.count), 1) }
+        comparison.applyBonferroniCorrection(comparisonCount: rows.count)
         return comparison.isSignificant && comparison.isAhead
       }
     }

@@ -63,7 +63,8 @@ struct Analysis: Sendable {
 
   var comparisons: [ArmComparison] { experiments.flatMap(\.comparisons) }
 
-  var familySize: Int { (comparisons.first { $0.role == .planned } ?? comparisons.first)?.familySize ?? 0 }
+  /// The number of comparisons that the planned ones are corrected for; `nil` without comparisons.
+  var familySize: Int? { (comparisons.first { $0.role == .planned } ?? comparisons.first)?.familySize }
 
   /// Applies Holm's correction, separately for the main tests and for those in `ArmComparison.worstRank`.
   ///
@@ -93,19 +94,14 @@ struct Analysis: Sendable {
     for experiment in experiments.indices {
       for index in experiments[experiment].comparisons.indices {
         let isPlanned = experiments[experiment].comparisons[index].role == .planned
-        experiments[experiment].comparisons[index].familySize =
-          (isPlanned ? plannedCount : compared.count) + removedCount
-        experiments[experiment].comparisons[index].adjustedP = adjustedP.removeFirst()
-        experiments[experiment].comparisons[index].adjustedWorstRankP = adjustedWorstRankP.removeFirst()
+        experiments[experiment].comparisons[index].correction = ArmComparison.Correction(
+          comparisonCount: (isPlanned ? plannedCount : compared.count) + removedCount, p: adjustedP.removeFirst(),
+          worstRankP: adjustedWorstRankP.removeFirst())
       }
       // Bonferroni's correction, since these must not change the order of the others.
       let count = compared.count + unplannedCount + removedCount
-      experiments[experiment].unplannedComparisons = experiments[experiment].unplannedComparisons.map { comparison in
-        var comparison = comparison
-        comparison.familySize = count
-        comparison.adjustedP = comparison.effect.map { min($0.p * Double(count), 1) }
-        comparison.adjustedWorstRankP = comparison.worstRank.map { min($0.mannWhitney.p * Double(count), 1) }
-        return comparison
+      for index in experiments[experiment].unplannedComparisons.indices {
+        experiments[experiment].unplannedComparisons[index].applyBonferroniCorrection(comparisonCount: count)
       }
     }
   }

@@ -20,23 +20,33 @@ struct ArmComparison: Sendable {
     case unplanned
   }
 
-  /// The values of both arms and their difference.
+  /// The means of both arms and their difference.
   struct Effect: Sendable {
     let reference: Double
     let arm: Double
 
-    /// The estimated difference; `nil` if a rank test has no estimate.
-    let difference: Estimate?
+    /// The difference of the means. It has no interval if there are too few models.
+    let difference: Estimate
 
     let p: Double
   }
 
+  /// The test of the means. Its interval is the one that reports show, so that the two agree.
   enum Test: Sendable {
-    /// A test of medians, over the models. Group `a` is the reference, group `b` the arm.
-    case ranks(GroupComparison)
+    /// A test over the models alone. The rank test, whose group `a` is the reference, only describes the two groups.
+    case models(PooledDifference, ranks: GroupComparison)
 
-    /// A test of means, over patients and models.
+    /// A test over patients and models.
     case pooled(PooledDifference)
+  }
+
+  /// The result of a correction for multiple comparisons.
+  struct Correction: Sendable {
+    /// The number of comparisons that the p-values are corrected for.
+    let comparisonCount: Int
+
+    let p: Double?
+    var worstRankP: Double?
   }
 
   let experiment: Experiment
@@ -46,7 +56,7 @@ struct ArmComparison: Sendable {
   let role: Role
 
   /// Whether this is the first comparison of the two arms.
-  var isPrimary = false
+  var isFirstOfPair = false
 
   /// Whether the trials are compared in matched pairs. Matched pairs of trials have the same replicate number, and
   /// differ only in the arms' settings.
@@ -54,12 +64,6 @@ struct ArmComparison: Sendable {
 
   /// The statistical test; `nil` if the arms couldn't be compared.
   let test: Test?
-
-  /// The means of both arms and their difference; `nil` if the arms couldn't be compared.
-  ///
-  /// Verdicts show means even if the test is by ranks, since a reader can check their difference against the two
-  /// figures. That is not true of the estimate of a rank test, which is not the difference of the medians.
-  private(set) var means: PooledDifference?
 
   /// The reason why the metric can't be determined from the masks, as a clause; `nil` if it can.
   let unreliability: String?
@@ -72,15 +76,19 @@ struct ArmComparison: Sendable {
   /// because its bad models were excluded. `nil` if the test is pooled, if the metric is unreliable, if no model has a
   /// value, or without finished trials.
   ///
-  /// Unlike in `test`, group `a` is the arm, and matched arms are compared as independent groups: the signed-rank test
+  /// Unlike in `statistics`, group `a` is the arm, and matched arms are compared as independent groups: the signed-rank test
   /// would need the size of the difference between a value and a failure.
   private(set) var worstRank: WorstRankComparison?
 
-  /// The p-value after Holm's correction for `familySize` comparisons.
-  var adjustedP: Double?
+  /// The correction of the p-values; `nil` until it is known with which others the comparison is corrected.
+  var correction: Correction?
 
-  var adjustedWorstRankP: Double?
-  var familySize = 0
+  var adjustedP: Double? { correction?.p }
+
+  var adjustedWorstRankP: Double? { correction?.worstRankP }
+
+  /// The number of comparisons that are corrected together, this one included.
+  var familySize: Int { max(correction?.comparisonCount ?? 1, 1) }
 
   init(experiment: Experiment, metric: Metric, arm: ArmAnalysis, reference: ArmAnalysis, role: Role) {
     self.experiment = experiment
@@ -98,11 +106,11 @@ struct ArmComparison: Sendable {
       let difference = PooledDifference(
         arm.scores(of: metric), minus: reference.scores(of: metric), isMatched: isMatched)
       test = difference.map(Test.pooled)
-      means = difference
       return
     }
-    test = Self.rankTest(experiment, arm, reference) { metric.value(of: $0) }.map(Test.ranks)
-    means = Self.meansOfModels(arm, reference, by: metric, isMatched: isMatched)
+    let ranks = Self.rankTest(experiment, arm, reference) { metric.value(of: $0) }
+    let means = Self.meansOfModels(arm, reference, by: metric, isMatched: isMatched)
+    test = if let ranks, let means { .models(means, ranks: ranks) } else { nil }
     let outcomes = [arm, reference].map { group in
       group.outcomes { metric.value(of: $0) }.sorted { $0.key < $1.key }.map(\.value)
     }
@@ -114,6 +122,17 @@ struct ArmComparison: Sendable {
         record.result?.test?[method]?.meansExcludingEmpty[metric.quantity]
       }
     }
+  }
+
+  /// Applies Bonferroni's correction, which does not depend on the p-values of the other comparisons.
+  mutating func applyBonferroniCorrection(comparisonCount count: Int) {
+    func corrected(_ p: Double) -> Double {
+      min(p * Double(count), 1)
+    }
+
+    correction = Correction(
+      comparisonCount: count, p: effect.map { corrected($0.p) },
+      worstRankP: worstRank.map { corrected($0.mannWhitney.p) })
   }
 
   /// Returns the difference of the means with an interval over the models alone, as matched pairs if there are any.
@@ -151,9 +170,9 @@ struct ArmComparison: Sendable {
     return try? compareGroups(values(referenceOutcomes), values(armOutcomes), pairs: pairs)
   }
 
-  /// The statistics of the rank test; `nil` unless the test is by ranks.
+  /// The statistics of the rank test; `nil` unless the test is over the models alone.
   var statistics: GroupComparison? {
-    guard case .ranks(let statistics) = test else { return nil }
+    guard case .models(_, let statistics) = test else { return nil }
     return statistics
   }
 
@@ -164,46 +183,44 @@ struct ArmComparison: Sendable {
   }
 
   var effect: Effect? {
+    func effect(_ means: PooledDifference, interval: ConfidenceInterval?, p: Double) -> Effect {
+      let difference = Estimate(value: means.arm - means.reference, interval: interval)
+      return Effect(reference: means.reference, arm: means.arm, difference: difference, p: p)
+    }
+
     switch test {
-    case .ranks(let test):
-      Effect(reference: test.medianA ?? 0, arm: test.medianB ?? 0, difference: test.estimate, p: test.p)
-    case .pooled(let test):
-      Effect(
-        reference: test.reference, arm: test.arm,
-        difference: Estimate(value: test.arm - test.reference, interval: test.interval), p: test.p)
-    case nil: nil
+    case .models(let means, let ranks):
+      // A few models can agree exactly by chance, and a t test would then be certain. They are no more evidence than
+      // the most extreme order of so many models.
+      let minP = ranks.smallestPossibleP ?? 0
+      let hasInterval = minP < GroupComparison.significanceLevel
+      return effect(means, interval: hasInterval ? means.interval : nil, p: max(means.p, minP))
+    case .pooled(let means): return effect(means, interval: means.interval, p: means.p)
+    case nil: return nil
     }
   }
-
-  /// The mean of the arm minus the mean of the reference, with its interval.
-  var meanDifference: Estimate? { means.map { Estimate(value: $0.arm - $0.reference, interval: $0.interval) } }
 
   var isExploratory: Bool { role == .exploratory }
 
+  /// Whether the test is about the arms. Single models say nothing about their arms.
+  var describesArms: Bool { pooled.map { $0.modelVariance != nil } ?? (test != nil) }
+
   /// Whether the difference is significant after the correction for multiple comparisons.
-  var isSignificant: Bool {
-    switch test {
-    case .ranks(let test): test.isSignificant(adjustedP: adjustedP ?? 1)
-    // Single models say nothing about their arms.
-    case .pooled(let test): test.modelVariance != nil && (adjustedP ?? 1) < GroupComparison.significanceLevel
-    case nil: false
-    }
+  var isSignificant: Bool { describesArms && (adjustedP ?? 1) < GroupComparison.significanceLevel }
+
+  /// Whether the interval excludes 0, but the difference is not significant among so many comparisons.
+  var isLostToCorrection: Bool {
+    describesArms && !isSignificant && (effect?.p ?? 1) < GroupComparison.significanceLevel
   }
 
-  /// The estimated difference or, if it is 0, the rank-biserial correlation: positive if the arm has higher values.
-  var direction: Double {
-    let difference = effect?.difference?.value ?? 0
-    return difference != 0 ? difference : statistics?.rankBiserial ?? 0
-  }
+  /// The mean of the arm minus the mean of the reference; 0 if the arms couldn't be compared.
+  var direction: Double { effect?.difference.value ?? 0 }
 
   /// The improvement of the mean over the reference's mean, in the metric's unit; negative if the arm is worse.
-  var gain: Double {
-    let difference = meanDifference?.value ?? 0
-    return metric.quantity.higherIsBetter ? difference : -difference
-  }
+  var gain: Double { metric.quantity.higherIsBetter ? direction : -direction }
 
   /// Whether the arm has the better values.
-  var isAhead: Bool { direction != 0 && (direction > 0) == metric.quantity.higherIsBetter }
+  var isAhead: Bool { gain > 0 }
 
   /// Whether a significant difference may be due to the exclusion of trials.
   var dependsOnExclusions: Bool {

@@ -59,7 +59,7 @@ struct ExperimentAnalysis: Sendable {
         }
       var comparison = ArmComparison(
         experiment: experiment, metric: planned.metric, arm: arm, reference: reference, role: role)
-      comparison.isPrimary = pairs.insert([planned.arm, planned.reference]).inserted
+      comparison.isFirstOfPair = pairs.insert([planned.arm, planned.reference]).inserted
       return comparison
     }
     let compared = Set(decidingComparisons.map(\.arm.name) + [mainReference.name])
@@ -198,8 +198,7 @@ extension ExperimentAnalysis {
       return arms.filter { $0.name != reference.name }.map { arm in
         var comparison = ArmComparison(
           experiment: settings, metric: metric, arm: arm, reference: reference, role: .unplanned)
-        comparison.familySize = count
-        comparison.adjustedP = comparison.effect.map { min($0.p * Double(count), 1) }
+        comparison.applyBonferroniCorrection(comparisonCount: count)
         return (test.name, comparison)
       }
     }

@@ -38,22 +38,19 @@ extension ArmComparison {
   func outcome(margin: Double) -> Outcome {
     guard let test else { return .undecided(.values) }
     guard arm.counts.pending + reference.counts.pending == 0 else { return .undecided(.remainingTrials) }
-    // With outliers, the ranks and the means can favor different arms. Neither arm is then called better.
-    if isSignificant, isAhead == (gain > 0) {
+    if isSignificant {
       // Harm counts even if exclusions may have caused it.
       if dependsOnEmptyMaps { return .undecided(.fewerEmptyHeatmaps) }
       guard isAhead else { return .worse }
       return dependsOnExclusions ? .undecided(.fewerExclusions) : .better
     }
-    let interval = meanDifference?.interval
-    let describesArms = pooled.map { $0.modelVariance != nil } ?? true
-    if let interval, describesArms, -margin < interval.lower, interval.upper < margin {
+    if let interval = effect?.difference.interval, describesArms, -margin < interval.lower, interval.upper < margin {
       // The models that are left say nothing about those that were lost.
       return arm.hasLostManyMoreModels(than: reference) ? .undecided(.fewerExclusions) : .equivalent
     }
     guard role != .unplanned else { return .undecided(.plannedComparison) }
     return switch test {
-    case .ranks(let statistics): .undecided(need(statistics, margin: margin))
+    case .models(let means, let ranks): .undecided(need(means, modelCount: ranks.sampleSize, margin: margin))
     case .pooled(let difference): .undecided(need(difference, margin: margin))
     }
   }
@@ -67,21 +64,19 @@ extension ArmComparison {
   /// The variance at which the difference, if it is true, would be significant or be within the margin.
   private func decisiveVariance(margin: Double) -> Double {
     let size = abs(gain)
-    let correctedZ = -NormalDistribution.quantile(GroupComparison.significanceLevel / 2 / Double(max(familySize, 1)))
+    let correctedZ = -NormalDistribution.quantile(GroupComparison.significanceLevel / 2 / Double(familySize))
     let standardError = max(size / (correctedZ + Self.zOfPower), (margin - size) / (Self.z + Self.zOfPower))
     return standardError * standardError
   }
 
-  private func need(_ statistics: GroupComparison, margin: Double) -> Outcome.Need {
-    let count = statistics.sampleSize
-    // With fewer models, even the most extreme ranks are not significant. 50 are always enough.
+  private func need(_ means: PooledDifference, modelCount count: Int, margin: Double) -> Outcome.Need {
+    // With fewer models, even the most extreme result is not significant. 50 are always enough.
     let minCount =
       (1...50).first { count in
         let p = smallestPossibleP((count, count), isMatched: isMatched) ?? 0
-        return p * Double(max(familySize, 1)) < GroupComparison.significanceLevel
+        return p * Double(familySize) < GroupComparison.significanceLevel
       } ?? 50
-    let standardError = statistics.interval.map { ($0.upper - $0.lower) / 2 / Self.z } ?? 0
-    let estimate = Double(count) * standardError * standardError / decisiveVariance(margin: margin)
+    let estimate = Double(count) * means.variance / decisiveVariance(margin: margin)
     return .modelsPerArm(max(roundedUp(estimate), minCount, count + 1))
   }
 

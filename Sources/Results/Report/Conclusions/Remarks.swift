@@ -421,7 +421,7 @@ extension ExperimentAnalysis {
           + "(\(arm.counts.exclusionSummary)). "
           + (arm.included.isEmpty ? "The arm is not compared." : "The included models may not be representative."))
     }
-    for comparison in comparisons where comparison.isPrimary {
+    for comparison in comparisons where comparison.isFirstOfPair {
       let pair = "\(comparison.arm.name) and \(comparison.reference.name)"
       let settings = comparison.arm.settings.differences(from: comparison.reference.settings).map(\.title)
       if settings.count > 1 {

@@ -72,7 +72,7 @@ extension Study {
         \(experiment.source.foldCount ?? 5)`.
         """
     }
-    // The others are compared by ranks, whose p-values have a minimum.
+    // The others are compared over the models alone, by p-values that have a minimum.
     guard custom.isEmpty, !compared.isEmpty else { return nil }
     let planned = plannedComparisons
 

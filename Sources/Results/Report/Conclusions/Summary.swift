@@ -121,8 +121,8 @@ struct Summary: Encodable {
   }
 }
 
-/// The summary of a comparison. It has the fields of its test, which `heatsweep compare` also writes for rank tests,
-/// and the fields that only studies have. `a` is the reference and `b` the arm. Undefined statistics are null.
+/// The summary of a comparison. `a` is the reference and `b` the arm. Undefined statistics are null. A test over the
+/// models alone has a field `rank_test` with what `heatsweep compare` writes.
 struct ComparisonSummary: Encodable {
   let comparison: ArmComparison
 
@@ -144,37 +144,38 @@ struct ComparisonSummary: Encodable {
     let metric = comparison.metric
     let arm = comparison.arm
     let reference = comparison.reference
-    if let statistics = comparison.statistics {
-      try Comparison(
-        experiment: comparison.experiment.name, metric: metric.name, a: reference.name, b: arm.name,
-        statistics: statistics
-      ).encode(to: encoder)
-    }
-    // Adds keys to the same JSON object.
     var container = encoder.container(keyedBy: Key.self)
 
     func add(_ key: String, _ value: some Encodable) throws {
       try container.encode(value, forKey: Key(stringValue: key))
     }
 
+    try add("experiment", comparison.experiment.name)
+    try add("metric", metric.name)
+    try add("a", reference.name)
+    try add("b", arm.name)
+    if let effect = comparison.effect {
+      try add("test", comparison.pooled == nil ? "models" : "patients_and_models")
+      try add("mean_a", effect.reference)
+      try add("mean_b", effect.arm)
+      try add("shift", effect.difference.value)
+      try add("shift_lower", effect.difference.interval?.lower)
+      try add("shift_upper", effect.difference.interval?.upper)
+      try add("p", effect.p)
+    }
+    if let statistics = comparison.statistics {
+      let rankTest = Comparison(
+        experiment: comparison.experiment.name, metric: metric.name, a: reference.name, b: arm.name,
+        statistics: statistics)
+      try add("rank_test", rankTest)
+    }
     if let pooled = comparison.pooled {
-      try add("experiment", comparison.experiment.name)
-      try add("metric", metric.name)
-      try add("a", reference.name)
-      try add("b", arm.name)
-      try add("test", "patients_and_models")
-      try add("mean_a", pooled.reference)
-      try add("mean_b", pooled.arm)
-      try add("shift", pooled.arm - pooled.reference)
-      try add("shift_lower", pooled.interval?.lower)
-      try add("shift_upper", pooled.interval?.upper)
-      try add("p", pooled.p)
       try add("patients", pooled.patientCount)
       try add("units", pooled.unitCount)
       try add("patient_variance", pooled.patientVariance)
       try add("model_variance", pooled.modelVariance)
     }
-    try add("is_primary", comparison.isPrimary)
+    try add("is_primary", comparison.isFirstOfPair)
     try add("is_exploratory", comparison.isExploratory)
     try add("is_significant", comparison.isSignificant)
     try add("p_holm", comparison.adjustedP)
@@ -230,7 +231,7 @@ struct VerdictSummary: Encodable {
     margin = verdict.margin
     model = ModelTable(verdict)
     arms = verdict.rows.map { row in
-      let difference = row.comparison.meanDifference
+      let difference = row.comparison.effect?.difference
       return Row(
         arm: row.comparison.arm.name, value: verdict.value(of: row.comparison.arm),
         difference: difference?.value, lower: difference?.interval?.lower, upper: difference?.interval?.upper,

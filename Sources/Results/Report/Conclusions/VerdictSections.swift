@@ -30,7 +30,8 @@ extension StudyReport {
     let metric = verdict.metric
     let arms = verdict.experiment.arms.filter { !$0.values(of: metric).isEmpty }
     guard arms.contains(where: { $0.values(of: metric).count > 1 }) else { return nil }
-    let plot = StripPlot(metric: metric, source: verdict.experiment.source, arms: arms, width: 560)
+    let plot = StripPlot(
+      metric: metric, source: verdict.experiment.source, arms: arms, width: 560, showsMeans: !verdict.rows.isEmpty)
     return Figure(
       name: "finding", title: "All models", caption: RichText("Each point is a model. \(StripPlot.legend(of: [plot]))"),
       panels: [plot.panel], data: StripPlot.data([metric], arms))

@@ -84,7 +84,7 @@ extension Verdict {
       "\(comparison.direction > 0 ? "raises" : "lowers") \(name(comparison.metric))"
     }
 
-    let (before, after) = metric.quantity.unit.texts(best.means?.reference ?? 0, best.means?.arm ?? 0)
+    let (before, after) = metric.quantity.unit.texts(best.effect?.reference ?? 0, best.effect?.arm ?? 0)
     var changes: [String] = []
     if before != after { changes.append("from \(before) to \(after)") }
     changes.append("by \(best.amount)")

@@ -13,6 +13,7 @@ struct VerdictTable {
     let difference: String
 
     let outcome: Outcome?
+    var qualification: String?
     let need: String?
   }
 
@@ -28,11 +29,11 @@ struct VerdictTable {
       difference: verdict.rows.isEmpty ? unit.text(estimate?.interval) ?? "–" : "", outcome: nil, need: nil)
     let others = verdict.rows.map { row -> Row in
       let arm = row.comparison.arm
-      let difference = row.comparison.meanDifference
+      let difference = row.comparison.effect?.difference
       return Row(
         arm: arm, value: unit.text(verdict.value(of: arm)),
         difference: NumberText.difference(difference?.value, difference?.interval, unit).text, outcome: row.outcome,
-        need: row.needText)
+        qualification: row.qualification, need: row.needText)
     }
     rows = [first] + others
   }
@@ -74,10 +75,9 @@ struct VerdictTable {
     let margin = unit == .fraction ? "\(NumberText.short(verdict.margin * 100))\u{A0}points" : "\(verdict.margin)"
     let familySize = (compared.first { $0.role != .unplanned } ?? first).familySize
     let correction = familySize > 1 ? ", corrected for \(familySize) comparisons" : ""
-    let test = isPooled ? "" : " in a rank test"
     return """
       \(start) (\(sizes)).\(matching) Intervals cover the uncertainty from \(sources). Better, worse: \
-      significant\(test)\(correction). Equivalent: the interval is within ±\(margin).
+      significant\(correction). Equivalent: the interval is within ±\(margin).
       """
   }
 
@@ -86,14 +86,17 @@ struct VerdictTable {
       [1, 2].contains(index) ? .number(title) : .text(title, isHiddenOnPhones: index == 4)
     }
     let cells = rows.map { row -> [RichText] in
-      let outcome = row.outcome.map { RichText.outcome($0) } ?? "reference"
+      let outcome = row.outcome.map { RichText.outcome($0).noting(row.qualification) } ?? "reference"
       return [.arm(row.arm), RichText(row.value), RichText(row.difference), outcome, RichText(row.need ?? "")]
     }
     return Table(caption: RichText(caption), columns: columns, rows: cells)
   }
 
   var lines: [String] {
-    let cells = rows.map { [$0.arm.name, $0.value, $0.difference, $0.outcome?.word ?? "reference", $0.need ?? ""] }
+    let cells = rows.map { row -> [String] in
+      let outcome = [row.outcome?.word ?? "reference", row.qualification].compactMap(\.self).joined(separator: " ")
+      return [row.arm.name, row.value, row.difference, outcome, row.need ?? ""]
+    }
     return TextTable([titles] + cells.map { Array($0.prefix(titles.count)) }, textColumns: titles.count).lines
   }
 }

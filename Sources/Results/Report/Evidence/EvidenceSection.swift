@@ -4,11 +4,11 @@ import Studies
 
 extension StudyReport {
   var evidenceSection: Section? {
-    guard !analysis.comparisons.isEmpty else { return nil }
+    guard let familySize = analysis.familySize else { return nil }
     let figures = analysis.experiments.compactMap(\.forestPlot).map { Block.figure($0) }
     let means = analysis.experiments.filter { $0.arms.count > 2 }.map { Block.table($0.armMeans) }
     let count = analysis.comparisons.count
-    let table = Block.table(comparisonTable)
+    let table = Block.table(comparisonTable(familySize: familySize))
     let comparisons: Block = count > 12 ? .details(summary: "Table of all \(count) comparisons", [table]) : table
     let others = [worstRankTable, effectSizeTable].compactMap(\.self).map { Block.table($0) }
     let details: [Block] = others.isEmpty ? [] : [.details(summary: "Other tests and effect sizes", others)]
@@ -30,7 +30,7 @@ extension StudyReport {
       .noting("\(comparison.arm.name) vs. \(comparison.reference.name)\(context)\(note)")
   }
 
-  private var comparisonTable: Table {
+  private func comparisonTable(familySize: Int) -> Table {
     let others: [(role: ArmComparison.Role, subject: String)] = [
       (.exploratory, "Comparisons that were added when their results were known"), (.secondary, "Secondary metrics"),
     ]
@@ -39,18 +39,15 @@ extension StudyReport {
         " \(subject) are corrected for \($0.familySize) comparisons."
       }
     }
-    let averages = analysis.comparisons.compactMap(\.test).map { test in
-      if case .pooled = test { "means" } else { "medians" }
-    }
     return Table(
       caption: """
         Planned comparisons of the included models. Small print: 95 % confidence intervals (not corrected) and \
-        p-values after Holm’s correction for \(analysis.familySize.counted("comparison")).\(notes.joined()) \
+        p-values after Holm’s correction for \(familySize.counted("comparison")).\(notes.joined()) \
         Bold: significant.
         """,
       columns: [
         .text("metric, arm vs. reference"),
-        .number("\(averages.uniqued().enumeration ?? "values") of reference and arm", isHiddenOnPhones: true),
+        .number("means of reference and arm", isHiddenOnPhones: true),
         .number("difference"), .number("p"), .text("sample", isHiddenOnPhones: true),
       ],
       rows: analysis.comparisons.map { comparison in
@@ -74,7 +71,7 @@ extension StudyReport {
       })
   }
 
-  /// The table of effect sizes; `nil` without rank tests.
+  /// The table of effect sizes; `nil` unless arms are compared over the models alone.
   private var effectSizeTable: Table? {
     guard analysis.comparisons.contains(where: { $0.statistics != nil }) else { return nil }
     return Table(

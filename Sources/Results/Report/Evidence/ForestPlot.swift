@@ -6,11 +6,11 @@ extension ExperimentAnalysis {
   /// comparisons; for single comparisons, the table suffices. Leaves out metrics for which all differences and the ends
   /// of their intervals are 0.
   var forestPlot: Figure? {
-    let compared = comparisons.filter { $0.effect?.difference != nil }
+    let compared = comparisons.filter { $0.effect != nil }
     let metrics = compared.filter { !$0.effects.allSatisfy { $0 == 0 } }.map(\.metric).uniqued()
     // If there are more comparisons than metrics, at least one metric has several comparisons.
     guard compared.count(where: { metrics.contains($0.metric) }) > metrics.count else { return nil }
-    let hasIntervals = compared.contains { metrics.contains($0.metric) && $0.effect?.difference?.interval != nil }
+    let hasIntervals = compared.contains { metrics.contains($0.metric) && $0.effect?.difference.interval != nil }
     let intervals = hasIntervals ? ", with 95\u{A0}% confidence intervals (not corrected)" : ""
     let rows = compared.map { comparison -> [String] in
       let effect = comparison.effect
@@ -52,9 +52,9 @@ extension ExperimentAnalysis {
       for (index, comparison) in comparisons.enumerated() {
         let y = plot.top + rowHeight * (Double(index) + 0.5)
         plot.rowLabel(comparison.arm, y: y, note: notes[index])
-        Plot.interval(comparison.effect?.difference?.interval, y: y, scale, comparison.arm.style)
+        Plot.interval(comparison.effect?.difference.interval, y: y, scale, comparison.arm.style)
         comparison.arm.style.mark(
-          x: scale.position(comparison.effect?.difference?.value ?? 0), y: y, radius: 4.5,
+          x: scale.position(comparison.effect?.difference.value ?? 0), y: y, radius: 4.5,
           filled: comparison.isSignificant,
           title: texts[index])
       }

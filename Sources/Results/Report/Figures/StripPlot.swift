@@ -1,4 +1,5 @@
 import Documents
+import Statistics
 import Studies
 
 extension ExperimentAnalysis {
@@ -45,17 +46,25 @@ struct StripPlot {
   let arms: [ArmAnalysis]
   var width = Plot.defaultWidth
 
+  /// Whether the lines are means even if the arms are compared over the models alone, as in the table of a verdict.
+  var showsMeans = false
+
   private static let rowHeight = 34.0
 
   /// A sentence about the lines that some plots of an experiment have.
   static func legend(of plots: [StripPlot]) -> String {
     let isPooled = plots.contains { $0.source.countsPatients(in: $0.metric) }
     let hasIntervals = plots.contains { plot in
-      plot.arms.contains { arm in arm.estimate(of: plot.metric)?.interval.map { $0.lower < $0.upper } == true }
+      plot.arms.contains { arm in plot.average(of: arm)?.interval.map { $0.lower < $0.upper } == true }
     }
     let intervals =
       hasIntervals ? ", with 95\u{A0}% confidence intervals over the \(isPooled ? "test set" : "models")" : ""
-    return "Lines: \(isPooled ? "means" : "medians")\(intervals)."
+    return "Lines: \(isPooled || plots.contains(where: \.showsMeans) ? "means" : "medians")\(intervals)."
+  }
+
+  private func average(of arm: ArmAnalysis) -> Estimate? {
+    guard showsMeans, !source.countsPatients(in: metric) else { return arm.estimate(of: metric) }
+    return (try? mean(arm.values(of: metric))).map { Estimate(value: $0) }
   }
 
   var panel: Panel {
@@ -75,7 +84,7 @@ struct StripPlot {
 
   /// Logarithmic for fractions on a named region if an arm has less than 1 % of the highest value.
   private func scale(_ plot: Plot) -> Scale {
-    let intervals = arms.compactMap { $0.estimate(of: metric)?.interval }
+    let intervals = arms.compactMap { average(of: $0)?.interval }
     let values = arms.flatMap { $0.values(of: metric) } + intervals.flatMap { [$0.lower, $0.upper] }
     let quantity = metric.quantity
     let highest = values.max() ?? 0
@@ -89,7 +98,7 @@ struct StripPlot {
 
   private var description: String {
     let texts = arms.map { arm -> String in
-      guard let average = arm.estimate(of: metric) else { return "\(arm.label.title): no value" }
+      guard let average = average(of: arm) else { return "\(arm.label.title): no value" }
       let unit = metric.quantity.unit
       let models = arm.values(of: metric).count.counted("model")
       let interval = unit.text(average.interval).map { " (\($0))" } ?? ""
@@ -110,7 +119,7 @@ struct StripPlot {
           x: positions[index], y: top + 13 + beeswarm.offsets[index], radius: beeswarm.diameter / 2 - 0.2,
           title: "\(record.trial.id): \(metric.quantity.unit.text(values[index]))")
       }
-      if let average = arm.estimate(of: metric) {
+      if let average = average(of: arm) {
         let x = scale.position(average.value)
         Plot.interval(average.interval, y: top + 28, scale, arm.style)
         Plot.line(from: (x, top + 24), to: (x, top + 32), style: "median \(arm.style.stroke)")

@@ -7,7 +7,7 @@ import Studies
 /// A methods section for publications, generated from the study file and the tests that were done.
 extension StudyReport {
   var methodsSection: Section {
-    let texts = [models, training, losses, formulas, patients, metrics, pooledTests, rankTests, software]
+    let texts = [models, training, losses, formulas, patients, metrics, pooledTests, testsOverModels, software]
       .compactMap { $0 }
     let references = Reference.all.filter { reference in texts.contains { $0.contains(reference.citation) } }
     var blocks: [Block] = texts.map { .paragraph(RichText($0)) }
@@ -175,25 +175,24 @@ extension StudyReport {
       """
   }
 
-  private var rankTests: String? {
+  private var testsOverModels: String? {
     let statistics = analysis.comparisons.compactMap(\.statistics)
     guard !statistics.isEmpty else { return nil }
     var texts: [String] = []
-    if statistics.contains(where: { $0.test == .signedRank }) {
-      texts.append("matched arms were compared by two-sided Wilcoxon signed-rank tests (Wilcoxon, 1945)")
+    if statistics.contains(where: { $0.pairs != nil }) {
+      texts.append("the means of matched arms were compared by two-sided paired t tests over the models")
     }
-    if statistics.contains(where: { $0.test == .mannWhitney }) {
-      texts.append("independent arms were compared by two-sided Mann–Whitney U tests (Mann and Whitney, 1947)")
+    if statistics.contains(where: { $0.pairs == nil }) {
+      texts.append("the means of independent arms were compared by two-sided t tests over the models")
     }
     // A single comparison needs no correction.
     let isCorrected = statistics.count > 1
     let correction = isCorrected ? "The \(statistics.count) p-values were adjusted by Holm’s method (Holm, 1979). " : ""
     return """
-      \(texts.joined(separator: "; ").capitalizedStart). \(correction)Differences are called significant if \
-      \(isCorrected ? "the adjusted p" : "p") is below \(NumberText.short(GroupComparison.significanceLevel)) and the \
-      95 % confidence interval of the Hodges–Lehmann estimate excludes 0, which is computed from the \
-      distribution of the rank statistic (Hodges and Lehmann, 1963). Verdicts state the differences of the means, with \
-      t intervals over the models. Intervals of medians are bias-corrected and \
+      \(texts.joined(separator: "; ").capitalizedStart). No p-value is smaller than the smallest one that an exact rank \
+      test can reach with as many models (Wilcoxon, 1945; Mann and Whitney, 1947). \(correction)Differences are called \
+      significant if \(isCorrected ? "the adjusted p" : "p") is below \
+      \(NumberText.short(GroupComparison.significanceLevel)). Intervals of medians are bias-corrected and \
       accelerated bootstrap intervals (Efron, 1987) from \(analysis.resampling.count) resamples. Intervals are not \
       corrected for multiple comparisons. To account for excluded trials (diverged, below the accuracy threshold, or \
       failed), all comparisons were repeated with these trials ranked worst (Lachin, 1999), by Mann–Whitney U tests \

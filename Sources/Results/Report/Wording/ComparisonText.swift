@@ -8,7 +8,7 @@ extension ArmComparison {
   var title: String { metric.title(in: experiment.source) }
 
   var difference: NumberText.Difference {
-    NumberText.difference(effect?.difference?.value, effect?.difference?.interval, metric.quantity.unit)
+    NumberText.difference(effect?.difference.value, effect?.difference.interval, metric.quantity.unit)
   }
 
   /// The size of the difference without its sign: "12 points", "0.4 points".
@@ -35,7 +35,7 @@ extension ArmComparison {
   var sampleSizes: String {
     switch test {
     case nil: return ""
-    case .ranks(let statistics):
+    case .models(_, let statistics):
       if let pairs = statistics.pairs { return pairs.counted("matched pair") }
       guard statistics.countA != statistics.countB else { return "\(statistics.countA.counted("model")) per arm" }
       return "\(statistics.countB) and \(statistics.countA) models"
@@ -73,6 +73,17 @@ extension Outcome {
 }
 
 extension Verdict.Row {
+  /// The reason why the comparison is undecided although its interval looks decisive; `nil` if there is none.
+  var qualification: String? {
+    guard case .undecided(let need) = outcome, need != .remainingTrials else { return nil }
+    if comparison.isLostToCorrection { return "after correction for \(comparison.familySize) comparisons" }
+    return switch need {
+    case .fewerExclusions: "due to excluded models"
+    case .fewerEmptyHeatmaps: "due to empty heatmaps"
+    default: nil
+    }
+  }
+
   /// A description of what would decide the comparison; `nil` if it is decided.
   var needText: String? {
     guard case .undecided(let need) = outcome else { return nil }
