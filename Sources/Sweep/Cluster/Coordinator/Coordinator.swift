@@ -4,119 +4,62 @@ import Foundation
 import Processes
 import ZeroMQ
 
-package struct CoordinatorOptions: Sendable {
-  /// The address to listen on; `nil` for a private socket that only local workers can use.
-  package var endpoint: Endpoint?
-
-  package var subset: String?
-
-  /// The shell command that resumes the study, for its status.
-  package var resumeCommand: String?
-
-  /// The directory of keys, which network endpoints require.
-  package var keyDirectory: KeyDirectory?
-
-  package var localWorkers: Int
-
-  /// Path and first arguments of the worker executable. `--connect ENDPOINT` and other options are appended.
-  package var workerCommand: [String]
-
-  package var build: String
-
-  /// Data that workers on other machines request by name (`RemoteData`). `path`: a file with these bytes, if any.
-  /// Called once per known name. Errors stop the coordinator.
-  package var loadData: @Sendable (_ name: String) throws -> (bytes: Data, path: String?)? = { _ in nil }
-
-  /// Answers a query of a trial. The same query must always get the same answer. Errors stop the coordinator.
-  package var answerQuery: @Sendable (_ query: String, _ trialID: String) throws -> Data? = { _, _ in nil }
-
-  /// `files` is the directory of the result's artifacts, if they are stored. Called on several threads.
-  package var rejectionReason: @Sendable (PlannedTrial, ResultReport, _ files: URL?) -> String? = { _, _, _ in nil }
-
-  package var maxFileSize: @Sendable (_ trial: PlannedTrial, _ kind: FileOffer.Kind) -> Int = { _, _ in .max }
-  package var verification: ResultVerification?
-  package var deviceMatching = DeviceMatching()
-  package var timing = Timing()
-  package var timeLimits = TimeLimits()
-
-  /// The settings for sharing files, which have no effect unless workers can connect through a network.
-  package var fileSharing: FileSharing?
-
-  /// The numbers of all trials, in the order in which they are assigned; `nil` for ascending numbers.
-  package var order: [Int]?
-
-  /// The numbers of the trials that are trained elsewhere; `nil` for the same ones as in the previous run.
-  package var otherShards: Set<Int>?
-
-  /// The part of this machine that each local worker occupies; `nil` to disregard other studies.
-  package var machineShare: MachineShare?
-
-  /// The maximum size of the database in pages, for tests of full disks.
-  package var maxStorePages: Int?
-
-  package init(localWorkers: Int, workerCommand: [String], build: String) {
-    self.localWorkers = localWorkers
-    self.workerCommand = workerCommand
-    self.build = build
-  }
-}
-
 /// A coordinator process: connects the state machine to sockets, clock, store and launchers. One instance per process.
 package final class Coordinator {
   /// The number of bytes that are transferred per iteration of the event loop, so that heartbeats are not delayed.
-  private static let maxBytesPerRound = 4 << 20
+  static let maxBytesPerRound = 4 << 20
 
-  private static let stopReason = "the study was stopped"
+  static let stopReason = "the study was stopped"
 
-  private let directory: URL
+  let directory: URL
   private let outputDirectory: OutputDirectory
-  private let options: CoordinatorOptions
-  private let observers: [any StudyObserver]
+  let options: CoordinatorOptions
+  let observers: [any StudyObserver]
   private let start = ContinuousClock.now
 
   /// `start` in seconds since 1970. Event times are derived from it, so that they are monotonic.
   private let startTime = Date().timeIntervalSince1970
 
   private let lock: FileLock
-  private let store: StudyStore
-  private let files: FileTransfers
+  let store: StudyStore
+  let files: FileTransfers
 
   /// The directory for a private socket, or for the key of local workers.
   private let socketDirectory: PrivateDirectory?
 
-  private let socket: Socket
-  private let accessControl: AccessControl?
+  let socket: Socket
+  let accessControl: AccessControl?
 
   /// The limits on the logs of clients, by key name. All clients without a key share the empty name.
-  private var logLimiters: [String: LogRateLimiter] = [:]
+  var logLimiters: [String: LogRateLimiter] = [:]
 
-  private let localLauncher: LocalLauncher
-  private let launchers: [any Launcher]
-  private var stateMachine: CoordinatorStateMachine
-  private var pendingActions = CoordinatorActions()
-  package private(set) var status: StudyStatus
-  private var isInterrupted = false
+  let localLauncher: LocalLauncher
+  let launchers: [any Launcher]
+  var stateMachine: CoordinatorStateMachine
+  var pendingActions = CoordinatorActions()
+  package internal(set) var status: StudyStatus
+  var isInterrupted = false
 
   /// Whether workers that were started by other processes wait for the next coordinator.
-  private var keepsExternalWorkers = false
+  var keepsExternalWorkers = false
 
   /// The files of control requests whose effects are in `pendingActions`.
-  private var pendingRequestFiles: [String] = []
+  var pendingRequestFiles: [String] = []
 
-  private var nextControlCheck: Duration = .zero
+  var nextControlCheck: Duration = .zero
   private var drainDeadline: Duration?
-  private var nextRefresh: Duration = .zero
-  private var nextStatus: Duration = .zero
+  var nextRefresh: Duration = .zero
+  var nextStatus: Duration = .zero
 
   package var endpoint: String { socket.lastEndpoint }
 
   /// Whether the study is complete, and all of it is stored.
   private var isComplete: Bool { stateMachine.isComplete && pendingActions.changes.isEmpty }
 
-  private var now: Duration { .now - start }
+  var now: Duration { .now - start }
 
   /// The current time in seconds since 1970.
-  private var time: Double { (startTime + now / .seconds(1)).rounded(places: 3) }
+  var time: Double { (startTime + now / .seconds(1)).rounded(places: 3) }
 
   /// Throws `HeatsweepError` or `ZeroMQError`. `launchers` are for other machines.
   package init(
@@ -252,7 +195,7 @@ package final class Coordinator {
   }
 
   /// Errors are ignored, since they would hide the reason why the study has ended.
-  private func saveFinalStatus() {
+  func saveFinalStatus() {
     try? store.save(status: status.json())
   }
 
@@ -309,225 +252,8 @@ package final class Coordinator {
     return haveAllExited || now >= deadline
   }
 
-  private func step(_ input: CoordinatorStateMachine.Input) {
+  func step(_ input: CoordinatorStateMachine.Input) {
     pendingActions += stateMachine.step(input, at: now)
-  }
-
-  private func receiveMessages() throws {
-    try socket.receiveMessages(
-      atMost: 1000, bytes: Self.maxBytesPerRound,
-      warn: { line, message in warn(line, from: message.map(keyName) ?? "") }, receive)
-  }
-
-  private func receive(_ received: ReceivedMessage) throws {
-    guard let sender = received.frames.first, !sender.isEmpty else { return }
-    let identity = PeerIdentity(bytes: sender)
-    guard admit(received, from: identity) else { return }
-    let keyName = keyName(of: received)
-    let message = try MessageCodec.decodeWorkerMessage(Array(received.frames.dropFirst()))
-    guard case .result(let report) = message, report.payloadFile == nil,
-      stateMachine.needsContent(of: report, from: identity)
-    else {
-      step(.message(message, from: identity, keyName: keyName))
-      return
-    }
-    let trial = stateMachine.trials[report.attempt.trialNumber].stored
-    if report.artifacts.isEmpty {
-      step(.message(.result(files.checked(report, of: trial)), from: identity, keyName: keyName))
-    } else {
-      // On another thread, since reading files may take long.
-      files.check(report, of: trial, from: identity)
-    }
-  }
-
-  /// Returns `false` if the client's key was revoked since it connected, or if it uses the identity of another worker.
-  private func admit(_ message: ReceivedMessage, from identity: PeerIdentity) -> Bool {
-    guard let accessControl else { return true }
-    let keyName = keyName(of: message)
-    let identityRejection = stateMachine.rejectionReason(for: identity, keyName: keyName)
-    guard let reason = identityRejection ?? accessControl.rejectionReason(for: message) else { return true }
-    // If a client uses the identity of another worker, only its message is dropped: the worker keeps its access.
-    if identityRejection == nil {
-      // A registered worker stays connected for now, so that it receives the reason.
-      if stateMachine.workers[identity] == nil { accessControl.disconnect(senderOf: message) }
-      step(.accessRevoked(identity, reason: reason))
-    }
-    warn("dropped a message from \(message.address ?? "an unknown address"): \(reason)", from: keyName)
-    return false
-  }
-
-  private func keyName(of message: ReceivedMessage) -> String {
-    accessControl?.keyName(of: message) ?? ""
-  }
-
-  private func handleFileEvents() throws {
-    for event in files.dequeueEvents() {
-      switch event {
-      case .input(let input): step(input)
-      case .reply(let message): pendingActions.messages.append(message)
-      // If the disk is full, workers repeat their requests.
-      case .failed(let error): _ = try waitingForSpace { () -> Void in throw error }
-      }
-    }
-  }
-
-  private func pollLaunchers() throws {
-    // Checked before polling, so that the events that led to a failure are published first.
-    if !stateMachine.isComplete, !isInterrupted, stateMachine.workers.isEmpty, !launchers.contains(where: \.isRunning) {
-      // The study fails only if no launcher can start workers any more.
-      let failures = launchers.filter(\.hasWorkers).map(\.failure)
-      if !failures.contains(nil), let failure = failures.first ?? nil { throw HeatsweepError(failure) }
-    }
-    for launcher in launchers {
-      for event in try launcher.poll(at: now) {
-        switch event {
-        case .workerExited(let identity, let description, let crash):
-          step(.workerExited(identity, description: description, crash: crash))
-        case .formerWorkerEnded(let name): step(.formerWorkerEnded(name: name))
-        case .notification(let event): pendingActions.events.append(event)
-        }
-      }
-    }
-  }
-
-  private var localWorkers: [PeerIdentity] { stateMachine.workers.map(\.identity).filter(localLauncher.owns) }
-
-  private func handle(_ signals: SignalPipe) {
-    // SIGCHLD only wakes up the event loop, which then polls the launchers.
-    for number in signals.receiveSignals() where number != SIGCHLD {
-      isInterrupted = true
-      // A second Ctrl-C exits immediately. A second SIGTERM does not, because Slurm may send several.
-      signals.restore(SIGINT)
-      notice("stopping; workers are saving checkpoints (press Ctrl-C again to exit immediately)")
-      let reason = Self.stopReason
-      if number == SIGTERM, options.endpoint != nil, launchers.count == 1 {
-        // A system such as Slurm may restart this process elsewhere, so other workers keep running.
-        keepsExternalWorkers = true
-        for identity in localWorkers {
-          pendingActions.messages.append(OutgoingMessage(.drain(Reason(reason)), to: identity))
-        }
-      } else {
-        step(.drain(reason: reason))
-      }
-    }
-  }
-
-  private func handleControlRequests() {
-    guard now >= nextControlCheck, pendingRequestFiles.isEmpty else { return }
-    nextControlCheck = now + .milliseconds(200)
-    for (path, request) in StudyControl(directory: directory).receive() {
-      pendingRequestFiles.append(path)
-      switch request {
-      case .stop:
-        notice("stopping on request; workers are saving checkpoints")
-        step(.drain(reason: Self.stopReason))
-      case .stopAfterRunningTrials:
-        notice("stopping on request, once the running trials are finished")
-        step(.drainWhenIdle(reason: Self.stopReason))
-      case .cancel(let trialIDs):
-        let ids = Set(trialIDs)
-        // Those that are not running first, which would otherwise be assigned to the workers that become idle.
-        let trials = stateMachine.trials.filter { ids.contains($0.id) }.sorted { $0.leases.count < $1.leases.count }
-        for trial in trials {
-          step(.cancel(trial: trial.number))
-        }
-      }
-    }
-  }
-
-  private func applyActions() throws {
-    let actions = pendingActions
-    let time = time
-    // Otherwise, the next call tries again, and nothing is sent before it is stored.
-    let newEvents = try waitingForSpace { try store.apply(actions.changes, events: actions.events, at: time) }
-    guard let newEvents else {
-      // The protocol repeats lost messages. If the disk stays full for days, heartbeats would fill the memory.
-      if pendingActions.messages.count > 10_000 { pendingActions.messages = [] }
-      return
-    }
-    pendingActions = CoordinatorActions()
-    for path in pendingRequestFiles {
-      unlink(path)
-    }
-    pendingRequestFiles = []
-    for task in actions.fileTasks {
-      files.perform(task, stateMachine.trials)
-    }
-    // If a queue is full or a peer has left, the protocol repeats the message.
-    for outgoing in actions.messages {
-      _ = try socket.send([outgoing.recipient.bytes] + MessageCodec.encode(outgoing.message))
-    }
-    for event in newEvents {
-      try publish(event, at: time)
-    }
-    if !actions.changes.isEmpty { FaultPoint.messagesSent.hit() }
-  }
-
-  /// Returns `nil` and tells the user if the disk is full. Local workers need space, too, so that the study ends then.
-  private func waitingForSpace<Value>(_ write: () throws -> Value) throws -> Value? {
-    do {
-      return try write()
-    } catch let error where error.isDiskFull && options.localWorkers == 0 {
-      let line = "\(directory.path): no space left on the disk; the study continues as soon as there is some"
-      if let line = logLimiters["", default: LogRateLimiter()].filter(line, at: now) {
-        try publish(.notice(line), at: time)
-      }
-      return nil
-    }
-  }
-
-  private func publish(_ event: Event, at time: Double) throws {
-    status.apply(event, at: time)
-    for observer in observers {
-      observer.handle(event, status: status)
-    }
-    for launcher in launchers {
-      launcher.handle(event)
-    }
-    // Local workers share the coordinator's disk and executable: another local worker would fail in the same way.
-    switch event {
-    case .workerFault(let worker, let reason) where localLauncher.owns(worker.identity):
-      throw HeatsweepError(reason)
-    case .rejected(let worker, let reason) where localLauncher.owns(worker.identity):
-      throw HeatsweepError("\(worker.name) was rejected: \(reason)")
-    default:
-      break
-    }
-  }
-
-  /// Logs a warning that untrusted peers can cause, at a limited rate.
-  private func warn(_ line: String, from keyName: String = "") {
-    if let line = logLimiters[keyName, default: LogRateLimiter()].filter(line, at: now) { notice("warning: \(line)") }
-  }
-
-  private func notice(_ line: String) {
-    pendingActions.events.append(.notice(line))
-  }
-
-  private func refreshDisplays() throws {
-    if now >= nextRefresh {
-      nextRefresh = now + .milliseconds(200)
-      status.advance(to: time)
-      for observer in observers {
-        observer.refresh(status)
-        for line in observer.dequeueNotices() {
-          notice(line)
-        }
-      }
-    }
-    guard now >= nextStatus else { return }
-    nextStatus = now + .seconds(1)
-    status.advance(to: time)
-    let json = try status.json()
-    _ = try waitingForSpace { try store.save(status: json) }
-  }
-
-  private func publishEnd(_ error: HeatsweepError? = nil) throws {
-    status.advance(to: time)
-    status.end(error: error?.description)
-    saveFinalStatus()
-    pendingActions.events.append(.ended(seconds: now / .seconds(1), error: error?.description))
-    try applyActions()
   }
 
   /// Gives local workers time to save their checkpoints.
@@ -543,45 +269,5 @@ package final class Coordinator {
       usleep(50_000)
       _ = try localLauncher.poll(at: now)
     }
-  }
-}
-
-/// A study's output directory, held open to notice if it is moved.
-private final class OutputDirectory {
-  private let path: String
-  private let descriptor: Int32
-
-  init(_ url: URL) throws {
-    path = url.path
-    descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-    guard descriptor >= 0 else { throw FileError(path: path, action: "open", code: errno) }
-  }
-
-  deinit {
-    close(descriptor)
-  }
-
-  /// The error if the path no longer leads to the directory.
-  var moveError: HeatsweepError? {
-    var opened = stat()
-    var current = stat()
-    if stat(path, &current) == 0 {
-      guard fstat(descriptor, &opened) == 0, (opened.st_dev, opened.st_ino) != (current.st_dev, current.st_ino) else {
-        return nil
-      }
-    } else if errno != ENOENT {
-      // A network file system may be unavailable for a moment.
-      return nil
-    }
-    // This link contains the current path of an open directory, with the suffix ` (deleted)` if it was removed.
-    let newPath = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/fd/\(descriptor)")) ?? path
-    if newPath == path || newPath.hasSuffix(" (deleted)") {
-      return HeatsweepError("\(path): the output directory was replaced or removed during the study")
-    }
-    return HeatsweepError(
-      """
-      \(path): the output directory was moved to \(newPath) during the study; nothing was lost. To resume, run the \
-      same command with --output \(newPath)
-      """)
   }
 }
