@@ -57,7 +57,7 @@ final class StoreTests {
         .compared(trial: 0, comparison(2), difference: "b differs"),
         .leased(TrialAttempt(trialNumber: 2, number: 2), worker: "b"),
         .leased(TrialAttempt(trialNumber: 2, number: 12), worker: "a"),
-        .givenUp(TrialAttempt(trialNumber: 2, number: 2)),
+        .closed(TrialAttempt(trialNumber: 2, number: 2)),
         .leased(TrialAttempt(trialNumber: 2, number: 1), worker: "b"),
       ])
       token = try store.tokenGenerator()(1, 2, "lab1")

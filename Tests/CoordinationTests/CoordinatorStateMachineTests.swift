@@ -352,7 +352,7 @@ struct CoordinatorStateMachineTests {
     #expect(
       actions.changes == [
         .failed(first, failures: 1, reason: "signal 11", domains: [FailureDomain(host: "h")], state: .leased),
-        .givenUp(first),
+        .closed(first),
       ])
     // The crash is stored before the worker may delete its record, and counts once if it is reported again.
     guard case .welcome = actions.messages.last?.message, actions.messages.last?.recipient == c else {

@@ -6,9 +6,10 @@ struct DeviceMatchingTests {
   /// Two arms with two replicates each: trials 0 and 2 are a pair, and 1 and 3.
   private static let pairs: @Sendable (Int) -> [Int] = { [$0 % 2, $0 % 2 + 2] }
 
-  private func lab(usedGPU: [Int: Bool] = [:], requiresGPU: Bool = false) -> CoordinatorLab {
+  private func lab(usedDevices: [Int: DeviceKind] = [:], requiresGPU: Bool = false) -> CoordinatorLab {
     CoordinatorLab(
-      trials: 4, deviceMatching: DeviceMatching(matches: Self.pairs, usedGPU: usedGPU, requiresGPU: requiresGPU))
+      trials: 4, deviceMatching: DeviceMatching(matches: Self.pairs, usedDevices: usedDevices, requiresGPU: requiresGPU)
+    )
   }
 
   private func trial(_ worker: String, _ lab: CoordinatorLab) -> Int? {
@@ -38,7 +39,7 @@ struct DeviceMatchingTests {
   }
 
   @Test func `results of an earlier run determine the device`() {
-    var lab = lab(usedGPU: [0: true])
+    var lab = lab(usedDevices: [0: .gpu])
     lab.join("cpu")
     #expect(trial("cpu", lab) == 1)
   }

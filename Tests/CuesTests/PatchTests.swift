@@ -7,7 +7,7 @@ import Testing
 
 /// Features of patches, and masks made from them.
 @Suite struct PatchTests {
-  private static let size = PatchFeatures.count
+  private static let size = PatchFeatures.dimension
 
   /// Against scikit-learn: `LogisticRegression(C=0.5, tol=1e-12).fit(x, y, sample_weight=w).decision_function(x[:4])`.
   @Test func `classifier equals logistic regression of scikit-learn`() {

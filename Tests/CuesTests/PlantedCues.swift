@@ -56,7 +56,7 @@ struct PlantedCue {
         return (0..<256).flatMap { patch -> [Float] in
           let start = patch / 16 * 2 * side + patch % 16 * 2
           let sum = [0, 1, side, side + 1].reduce(0) { $0 + Int(bytes[start + $1]) }
-          return [Float(sum) / 256] + [Float](repeating: 0, count: PatchFeatures.count - 1)
+          return [Float(sum) / 256] + [Float](repeating: 0, count: PatchFeatures.dimension - 1)
         }
       }
     }

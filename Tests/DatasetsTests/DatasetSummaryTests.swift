@@ -84,7 +84,10 @@ import Testing
   @Test func `summary has a warning for each problem`() throws {
     #expect(
       try prepare().summary.warnings.map(\.text) == [
-        "Training classes are imbalanced: 7 images of usual, 1 of rare. Consider setting `balance`.",
+        """
+        Training classes are imbalanced: 7 images of usual, 1 of rare. Arms that do not weight them may need \
+        `class_weights: balanced`.
+        """,
         """
         1 image has a duplicate in another split, such as i11.npy (test) and i0.npy (training): the splits are not \
         independent.

@@ -151,7 +151,7 @@ private struct MaskedFolder {
           return UInt8(255 * exp(-distance * distance / 16))
         }
       }
-      #expect(try folder.prepare("").training.format.hasSoftMasks == true)
+      #expect(try folder.prepare("").training.format.hasSoftMasks)
     }
   }
 
@@ -174,7 +174,7 @@ private struct MaskedFolder {
         }
       }
       let prepared = try folder.prepare("")
-      #expect(prepared.training.format.hasSoftMasks == nil)
+      #expect(!prepared.training.format.hasSoftMasks)
       #expect(prepared.summary.warnings.contains { $0.text.contains("all except 0 count as relevant") })
     }
   }

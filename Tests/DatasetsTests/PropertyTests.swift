@@ -31,7 +31,7 @@ import Testing
   }
 
   private func revealed(_ summary: DatasetSummary) -> [String] {
-    summary.warnings.filter(\.canOverturnConclusion).compactMap(\.doubt)
+    summary.warnings.filter(\.canOverturnConclusion).compactMap(\.testSetBias)
   }
 
   @Test func `an object that differs between the classes is no warning`() throws {

@@ -117,7 +117,7 @@ private func expectLesions(
         try set.write(weights, to: LesionFolder.path("\(folder)/C/N.png", number))
       }
       let prepared = try set.survey()
-      #expect(prepared.training.format.hasSoftMasks == true)
+      #expect(prepared.training.format.hasSoftMasks)
       #expect(prepared.hasWarning("are used as weights"))
     }
   }

@@ -35,7 +35,7 @@ import Testing
     try withSites(sites) { folder in
       let prepared = try folder.prepare(images)
       #expect(prepared.summary.sites?.patientCounts == [[18, 2], [2, 18]])
-      let warning = prepared.summary.warnings.first { $0.doubt == "the site alone reveals the class" }
+      let warning = prepared.summary.warnings.first { $0.testSetBias == "the site alone reveals the class" }
       #expect(warning?.text.contains("predicts it in 90 % of the patients") == true)
     }
   }

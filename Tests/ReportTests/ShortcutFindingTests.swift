@@ -38,10 +38,8 @@ import Testing
       let noise = 0.0002 * Double(trial.replicate)
       result.test?.accuracy = models.test + noise
       result.epochs[0].validationAccuracy = validation
-      result.robustness = Robustness(
-        robustAccuracy: models.unreliability == nil ? models.robust.map { $0 + noise * (1 + models.test) } : nil,
-        unreliability: models.unreliability
-      )
+      let measured = models.robust.map { Robustness.MisledAccuracy.measured($0 + noise * (1 + models.test)) }
+      result.robustness = Robustness(models.unreliability.map { .unreliable($0) } ?? measured ?? .undefined)
       study.records.append(
         TrialRecord(trial: trial, state: .done, result: result, failure: nil, worker: "local-1", attempts: 1))
     }
@@ -144,7 +142,7 @@ import Testing
   @Test func `a finding about masks does not cover other shortcuts`() throws {
     let study = Self.study(try Self.stamps(), [("plain", Models(robust: 0.99))])
     let warning = DatasetWarning(
-      "Color alone predicts the class.", canOverturnConclusion: true, doubt: "color alone reveals the class")
+      "Color alone predicts the class.", canOverturnConclusion: true, testSetBias: "color alone reveals the class")
     let report = StudyReport(
       study: study.study, studyText: "", records: study.records, images: [], examples: [],
       datasets: [DatasetRecord(experiment: "photos", warnings: [warning])], versions: SyntheticStudy.versions,
@@ -156,7 +154,7 @@ import Testing
   /// All models are tested on the same masks.
   @Test func `problem with the masks counts only if most models have it`() throws {
     var study = Self.study(try Self.stamps(), [("plain", Models(robust: 0.97)), ("cured", Models(robust: 0.98))])
-    let robustness = Robustness(robustAccuracy: nil, unreliability: .fewMasks)
+    let robustness = Robustness(.unreliable(.fewMasks))
     study.records[3].result?.robustness = robustness
     #expect(caveats(study).isEmpty)
     for index in study.records.indices {
@@ -169,7 +167,7 @@ import Testing
     let source = try Self.photos("", [Segment(value: 1, name: "1", region: .inside)])
     var study = Self.study(source, ["plain", "cured"].map { ($0, Models(unreliability: .uncheckedObjects)) })
     for index in study.records.indices {
-      study.records[index].result?.robustness?.maxRobustAccuracy = index < 10 ? 0.25 : 0.96
+      study.records[index].result?.robustness = Robustness(.atMost(index < 10 ? 0.25 : 0.96, because: .relatedObjects))
     }
     let cells = try cells(study)
     #expect(cells.contains(["98.1 %", "at most 25.0 %", "relies on it"]))

@@ -207,7 +207,7 @@ struct SyntheticStudy {
       accuracy - factor * loss - 0.01 * noise.uniform()
     }
 
-    return Robustness(robustAccuracy: with(1), accuracyRegionRemoved: with(0.5), accuracyRegionAdded: with(0.6))
+    return Robustness(.measured(with(1)), accuracyRegionRemoved: with(0.5), accuracyRegionAdded: with(0.6))
   }
 
   private mutating func evaluation(_ trial: Trial, _ profile: HeatmapProfile, _ accuracy: Double, images: Int)

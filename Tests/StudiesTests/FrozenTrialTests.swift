@@ -150,7 +150,7 @@ import Training
     trial.experiment.source = .custom(dataset)
     trial.arm.refit = true
     let refit = try weights(trial, sets)
-    trial.arm.refit = nil
+    trial.arm.refit = false
     dataset.foldCounts = nil
     trial.experiment.source = .custom(dataset)
     let plain = try weights(trial, sets)

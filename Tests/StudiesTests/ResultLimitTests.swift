@@ -40,7 +40,7 @@ struct ResultLimitTests {
     result.probabilities = ClassProbabilities(Array(repeating: 0.25, count: 32), classCount: 4)
     result.variantResults = VariantResults(outcomes: [.swapped: .init(accuracy: 0.5, flipRate: 0.5)])
     result.robustness = Robustness(
-      robustAccuracy: 0.5, accuracyRegionRemoved: 0.5, accuracyRegionAdded: 0.5, unreliability: .fewMasks,
+      .measured(0.5), accuracyRegionRemoved: 0.5, accuracyRegionAdded: 0.5,
       accuracyByGroup: ["NOR with marker": 0.5])
     result.slowMethodSeconds = 1
     result.featureSeconds = 1

@@ -52,7 +52,9 @@ struct ResultSummaryTests {
 
   @Test func `robust accuracy counts with every instruction set, and exactly without a known one`() {
     func robust(_ accuracy: Double, _ instructionSet: String?) -> ResultSummary {
-      summary(instructionSet: instructionSet) { $0.robustness = Robustness(robustAccuracy: accuracy) }
+      summary(instructionSet: instructionSet) {
+        $0.robustness = Robustness(accuracy.map { .measured($0) } ?? .undefined)
+      }
     }
 
     let honest = robust(0.25, "avx2")
@@ -108,12 +110,12 @@ struct VerifiedTrialsTests {
   #if arch(x86_64)
     @Test func `verified trials round alike on all hosts, unless the study file says otherwise`() throws {
       let exact = try study("0.1")
-      #expect(exact.trials().allSatisfy { $0.instructionSet == .avx2 && $0.usesGPU == false })
+      #expect(exact.trials().allSatisfy { $0.instructionSet == .avx2 && $0.requiredDevice == .cpu })
       #expect(exact.verificationNotice?.contains("bit by bit") == true)
       for line in ["instruction_set: native", "device: auto"] {
         #expect(try study("0.1\n\(line)").verificationNotice?.hasPrefix("warning: ") == true)
       }
-      #expect(try study("0").trials().allSatisfy { $0.instructionSet == nil && $0.usesGPU == nil })
+      #expect(try study("0").trials().allSatisfy { $0.instructionSet == nil && $0.requiredDevice == nil })
     }
 
     @Test(arguments: [("0", "0.1"), ("0.1", "0")])

@@ -134,7 +134,7 @@ import Testing
         let experiment = try StudyFile.parse(text: frozen.text, name: "photos.yaml").experiments[0]
         let names = ["baseline", "recommended", "heatmap_loss"] + (isRevealed ? ["exchange"] : [])
         #expect(experiment.arms.map(\.name) == names && frozen.text.contains("background_exchange"))
-        #expect((experiment.evaluation.skipsRobustness == nil) == isRevealed)
+        #expect((!experiment.evaluation.skipsRobustness) == isRevealed)
       }
     }
   }

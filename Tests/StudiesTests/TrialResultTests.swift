@@ -94,7 +94,7 @@ struct TrialResultTests {
         .swapped: .init(accuracy: 0.04, flipRate: 0.05),
       ])
     record.result?.robustness = Robustness(
-      robustAccuracy: 0.06, accuracyRegionRemoved: 0.07, accuracyRegionAdded: 0.11,
+      .measured(0.06), accuracyRegionRemoved: 0.07, accuracyRegionAdded: 0.11,
       accuracyByGroup: ["NOR with marker": 0.08])
     record.result?.testByClass = ["NOR": Evaluation(imageCount: 8, accuracy: 0.09, loss: 0.2, mapMetrics: [:])]
     let quantities = Metric.Quantity.predictionQuantities.filter { $0 != .testAccuracy }

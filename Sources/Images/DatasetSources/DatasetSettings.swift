@@ -94,8 +94,8 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
     filePattern = try fields["files"].map(PathPattern.files)
     labelPattern = try fields["labels"].map(PathPattern.labels)
     try readMasks(fields, directory: directory)
-    counterexampleFolder = try fields["counterexamples"]?.path(directory, expected: "a folder", isDirectory: true)
-    annotations = try fields["annotations"]?.path(directory, expected: "annotations", isDirectory: nil)
+    counterexampleFolder = try fields["counterexamples"]?.path(directory, expected: "a folder", kind: .directory)
+    annotations = try fields["annotations"]?.path(directory, expected: "annotations", kind: .fileOrDirectory)
     ignoredBoxes = try fields["ignore"].map(PixelBox.list)
     spacing = try fields["spacing"]?.number(in: 0.01...100)
     crop = try fields["crop"].map(Crop.init)
@@ -124,7 +124,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
     }
     maskSearch = field.node.text.flatMap(MaskSearch.init)
     guard maskSearch != nil else {
-      maskFolder = try field.path(directory, expected: "a folder of masks", isDirectory: true)
+      maskFolder = try field.path(directory, expected: "a folder of masks", kind: .directory)
       return
     }
     if fields["annotations"] != nil { try field.reject("`annotations` already defines the masks") }

@@ -92,7 +92,7 @@ package enum DatasetSource: Codable, Sendable, Equatable {
     }
     switch name {
     case "images": self = .patterns(try PatternSource(fields, directory: directory))
-    case "folder": self = .folder(path: try field.path(directory, expected: "a directory", isDirectory: true))
+    case "folder": self = .folder(path: try field.path(directory, expected: "a directory", kind: .directory))
     case "table":
       self = .table(
         path: try field.path(directory, expected: "a CSV file"), format: try TableFormat(fields, directory: directory))
@@ -108,7 +108,7 @@ package enum DatasetSource: Codable, Sendable, Equatable {
       guard names.images != nil else { throw field.error("missing field `images`") }
       guard names.labels != nil else { throw field.error("missing field `labels`") }
       self = .arrays(names)
-    default: self = .acdc(directory: try field.path(directory, expected: "a directory", isDirectory: true))
+    default: self = .acdc(directory: try field.path(directory, expected: "a directory", kind: .directory))
     }
   }
 }
@@ -191,9 +191,14 @@ private func isPath(_ text: String) -> Bool {
   !text.isEmpty && !text.utf8.contains(0)
 }
 
+/// What a path in a study file has to lead to.
+package enum PathKind: Sendable {
+  case file, directory, fileOrDirectory
+}
+
 extension DocumentField {
   /// A path. If `directory` is set, the path is resolved against it and must exist.
-  package func path(_ directory: URL?, expected: String, isDirectory: Bool? = false) throws -> String {
+  package func path(_ directory: URL?, expected: String, kind: PathKind = .file) throws -> String {
     let path = try text(expected: "the path of \(expected)", where: isPath)
     guard let directory else { return path }
     let expanded = UserDirectory.expandingTilde(in: path)
@@ -203,7 +208,7 @@ extension DocumentField {
     guard FileManager.default.fileExists(atPath: url.path, isDirectory: &foundDirectory) else {
       throw error("file not found: \(Self.sanitized(url.path.unicodeScalars))")
     }
-    guard isDirectory == nil || foundDirectory.boolValue == isDirectory else {
+    guard kind == .fileOrDirectory || foundDirectory.boolValue == (kind == .directory) else {
       throw error(
         expected: expected,
         found: "a \(foundDirectory.boolValue ? "directory" : "file") at \(Self.sanitized(url.path.unicodeScalars))")

@@ -63,7 +63,7 @@ struct FolderLayout {
     return try layout.manifest()
   }
 
-  fileprivate static func unlabeledManifest(path: String) throws -> DatasetManifest {
+  fileprivate static func manifestWithOptionalClasses(path: String) throws -> DatasetManifest {
     var settings = DatasetSettings(source: .folder(path: path))
     settings.maskSearch = .automatic
     var layout = try FolderLayout(path: path, settings)
@@ -477,6 +477,6 @@ struct FolderLayout {
 extension DatasetManifest {
   /// Lists all images below a folder, whatever their classes, with the masks that are recognized among its files.
   package init(unlabeledImagesIn path: String) throws {
-    self = try FolderLayout.unlabeledManifest(path: path)
+    self = try FolderLayout.manifestWithOptionalClasses(path: path)
   }
 }

@@ -269,7 +269,7 @@ package struct TableFormat: Codable, Sendable, Equatable {
         columns[column] = try names[column.rawValue]?.text(expected: "the name of a column") { !$0.isEmpty }
       }
     }
-    root = try fields["root"]?.path(directory, expected: "a directory", isDirectory: true)
+    root = try fields["root"]?.path(directory, expected: "a directory", kind: .directory)
     labelThreshold = try fields["label_threshold"]?.number(in: -1e30...1e30)
     singleLabel = try fields["single_label"]?.text(expected: ClassName.requirement, where: ClassName.isValid)
     if labelThreshold != nil { try fields["single_label"]?.reject("`label_threshold` already defines the classes") }

@@ -1,5 +1,6 @@
 import DatasetSources
 import Documents
+import Files
 import Foundation
 import Images
 import Statistics
@@ -122,12 +123,20 @@ package struct DatasetWarning: Codable, Sendable, Equatable {
   package var canOverturnConclusion: Bool
 
   /// A clause that says why test images do not represent new images, such as `color alone reveals the class`, or `nil`.
-  package var doubt: String?
+  package var testSetBias: String?
 
-  package init(_ text: String, canOverturnConclusion: Bool = false, doubt: String? = nil) {
+  /// Whether the problem disappears if the loss weights the classes.
+  @OmittedIfFalse package var isSolvedByClassWeights = false
+
+  private enum CodingKeys: String, CodingKey {
+    case text, canOverturnConclusion, isSolvedByClassWeights
+    case testSetBias = "doubt"
+  }
+
+  package init(_ text: String, canOverturnConclusion: Bool = false, testSetBias: String? = nil) {
     self.text = text
     self.canOverturnConclusion = canOverturnConclusion
-    self.doubt = doubt
+    self.testSetBias = testSetBias
   }
 }
 

@@ -106,7 +106,7 @@ package struct DatasetSurvey: Sendable {
       // Only a second table can list masks that have not been found.
       let lacksMasks = layout.settings.annotations == nil && layout.manifest.entries.allSatisfy { $0.mask == nil }
       guard lacksMasks, DatasetTables.names(in: folder).count > 1, let source = PatternProposal(folder: folder)?.source,
-        source.maskTable != nil, let manifest = try? source.unlabeledManifest()
+        source.maskTable != nil, let manifest = try? source.manifestWithOptionalClasses()
       else { return layout }
       return (DatasetSettings(source: .patterns(source)), manifest, [])
     }
@@ -119,7 +119,7 @@ package struct DatasetSurvey: Sendable {
     let proposed = DatasetSettings(source: .patterns(proposal.source))
     guard proposal.hasClass, let manifest = try? proposed.manifest() else {
       if let layout = try? table.get() { return layout }
-      guard let unlabeled = try? proposal.source.unlabeledManifest() else { return try withoutPatterns() }
+      guard let unlabeled = try? proposal.source.manifestWithOptionalClasses() else { return try withoutPatterns() }
       // The study file gets the patterns, and reading it lists what could be the class.
       let open: Layout = (proposed, unlabeled, [])
       guard !proposal.doubtsFolders, !proposal.omitsOtherFolders, proposal.source.table == nil else { return open }

@@ -33,7 +33,7 @@ package struct ExternalDataset: Sendable, Equatable {
   /// - Parameter directory: the base of relative paths; `nil` to keep paths as written, without looking for files.
   package init(_ field: DocumentField, directory: URL?) throws {
     guard field.node.fields != nil else {
-      self.init(path: try field.path(directory, expected: "a folder of images", isDirectory: nil))
+      self.init(path: try field.path(directory, expected: "a folder of images", kind: .fileOrDirectory))
       return
     }
     let sources = ["images", "folder", "table"]
@@ -56,7 +56,7 @@ package struct ExternalDataset: Sendable, Equatable {
       patterns = source
     }
     if let masks = fields["masks"], !masks.isPattern, masks.node.text != MaskSearch.automatic.rawValue {
-      maskFolder = try masks.path(directory, expected: "a folder of masks", isDirectory: true)
+      maskFolder = try masks.path(directory, expected: "a folder of masks", kind: .directory)
     }
   }
 

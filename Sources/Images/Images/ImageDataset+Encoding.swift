@@ -69,7 +69,7 @@ extension ImageDataset {
     let hasMask = read(count)
     let groupIndices = read(format.groups == nil ? 0 : count).map { Int($0) }
     let knownValues = [0] + format.segments.map(\.value)
-    let isKnown = (0...255).map { format.hasSoftMasks == true || knownValues.contains(UInt8($0)) }
+    let isKnown = (0...255).map { format.hasSoftMasks || knownValues.contains(UInt8($0)) }
     guard classIndices.allSatisfy({ $0 < format.classes.count }), hasMask.allSatisfy({ $0 <= 1 }),
       groupIndices.allSatisfy({ $0 < format.groups?.count ?? 0 }),
       masks.allSatisfy({ isKnown[Int($0)] })

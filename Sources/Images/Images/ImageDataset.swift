@@ -20,16 +20,15 @@ package struct ImageFormat: Codable, Sendable, Equatable {
   /// Subgroups within classes, such as the background behind a bird; `nil` if the dataset has none.
   package var groups: [String]?
 
-  /// `true` if mask values are weights, from 0 for irrelevant to 255 for relevant pixels, as in eye-gaze maps;
-  /// otherwise `nil`. The region `inside` then consists of the pixels with at least `minSoftMaskValue`.
-  package var hasSoftMasks: Bool?
+  /// Whether mask values are weights, from 0 for irrelevant to 255 for relevant pixels, as in eye-gaze maps. The region `inside` then consists of the pixels with at least `minSoftMaskValue`.
+  @OmittedIfFalse package var hasSoftMasks = false
 
   /// The window in which all CT files are displayed, if the windows of the dataset's files differ; `nil` if each file
   /// has its own.
   package var ctWindow: DisplayWindow?
 
-  /// `true` if the images are slices of volumes, all of which are tested; otherwise `nil`.
-  package var hasVolumes: Bool?
+  /// Whether the images are slices of volumes, all of which are tested.
+  @OmittedIfFalse package var hasVolumes = false
 
   /// Half of the maximum weight.
   package static let minSoftMaskValue: UInt8 = 128
@@ -63,7 +62,7 @@ package struct ImageFormat: Codable, Sendable, Equatable {
   /// Returns whether each of the 256 mask values belongs to a region.
   package func membership(of region: Region) -> [Bool] {
     var isMember = [Bool](repeating: false, count: 256)
-    if hasSoftMasks == true, region == .inside {
+    if hasSoftMasks, region == .inside {
       for value in Self.minSoftMaskValue...255 {
         isMember[Int(value)] = true
       }
@@ -76,7 +75,7 @@ package struct ImageFormat: Codable, Sendable, Equatable {
 
   /// The weight of each of the 256 mask values in the relevant region, from 0 to 1.
   package var maskWeights: [Float] {
-    var weights = (0...255).map { hasSoftMasks == true ? Float($0) / 255 : 0 }
+    var weights = (0...255).map { hasSoftMasks ? Float($0) / 255 : 0 }
     for segment in segments {
       weights[Int(segment.value)] = segment.region == .inside ? 1 : 0
     }

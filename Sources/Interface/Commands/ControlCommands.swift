@@ -40,7 +40,7 @@ struct StopCommand: ParsableCommand {
 
   private func stopWithoutCoordinator() throws {
     let status = try StudyDirectory.status(of: results.url)
-    guard status.state == .died || status.mayHaveWorkers == true else {
+    guard status.state == .died || status.mayHaveWorkers else {
       throw HeatsweepError(
         "\(results.directory): the study is not running (\(status.state.rawValue)); see 'heatsweep list'"
       )

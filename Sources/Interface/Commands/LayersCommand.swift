@@ -25,18 +25,24 @@ struct LayersCommand: ParsableCommand {
 
   @Option(help: .value("size", "Input height and width (default: 105x135).")) var size: String?
 
+  @Option(help: .value("count", "Channels of the images for an architecture: 1 (gray) or 3 (color).")) var channels = 1
+
+  @Option(help: .value("count", "Number of classes for an architecture.")) var classes = 4
+
   func run() throws {
     let inputSize = (size ?? "105x135").split(separator: "x", omittingEmptySubsequences: false).map { Int($0) ?? 0 }
     guard inputSize.count == 2, inputSize.allSatisfy({ (1...4096).contains($0) }) else {
       throw ValidationError("--size: expected HEIGHTxWIDTH, such as 224x224, found '\(size ?? "")'")
     }
+    guard [1, 3].contains(channels) else { throw ValidationError("--channels: expected 1 or 3, found \(channels)") }
+    guard classes >= 2 else { throw ValidationError("--classes: expected at least 2, found \(classes)") }
     print(Self.table(of: try loadNetwork(inputSize: inputSize)))
   }
 
   private func loadNetwork(inputSize: [Int]) throws -> Network {
     if let architecture = Architecture(named: model) {
       return try architecture.network(
-        imageHeight: inputSize[0], imageWidth: inputSize[1], imageChannels: 1, classCount: 4)
+        imageHeight: inputSize[0], imageWidth: inputSize[1], imageChannels: channels, classCount: classes)
     }
     guard FileManager.default.fileExists(atPath: model) else {
       let isPath = model.contains("/") || model.contains(".")
@@ -69,7 +75,8 @@ struct LayersCommand: ParsableCommand {
     }
     let parameters = network.parameterDeclarations.reduce(0) { $0 + $1.shape.count }
     return "\(TextTable(rows, textColumns: 4))\n\n"
-      + "\(network.name), input shape \(network.inputShape.text): \(parameters) parameters, "
+      + "\(network.name), input shape \(network.inputShape.text), \(network.classCount) classes: "
+      + "\(parameters) parameters, "
       + String(format: "%.1f million multiply-accumulate operations (MACs) per image", totalMACs / 1e6)
   }
 }

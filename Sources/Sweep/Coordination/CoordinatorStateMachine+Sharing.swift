@@ -80,11 +80,12 @@ extension CoordinatorStateMachine {
     guard let worker = workers[identity], !workers.isUnreliable(worker.domain),
       needsUpload(ofShared: offer, from: worker)
     else { return false }
-    var isVerified = false
-    if let isSelected = configuration.fileSharing?.isVerified {
-      isVerified = sharedFiles.isEmpty || isSelected(offer.file.name)
+    var needsVerification = false
+    if let isSelected = configuration.fileSharing?.selectsForVerification {
+      needsVerification = sharedFiles.isEmpty || isSelected(offer.file.name)
     }
-    store(SharedFile(file: offer.file, domain: worker.domain, state: isVerified ? .awaitingVerification : .trusted))
+    store(
+      SharedFile(file: offer.file, domain: worker.domain, state: needsVerification ? .awaitingVerification : .trusted))
     return true
   }
 

@@ -7,7 +7,7 @@ extension CoordinatorStateMachine {
     guard let worker = workers[identity], status.requestNumber >= worker.requestNumber else { return }
     if status.requestNumber > worker.requestNumber {
       // The worker is not running the trial that was assigned for its earlier request.
-      giveUpAttempts(of: identity)
+      closeAttempts(of: identity)
       workers.update(identity) {
         $0.requestNumber = status.requestNumber
         $0.isWaiting = false
@@ -36,7 +36,7 @@ extension CoordinatorStateMachine {
       lease(attempt, to: worker)
       trials[attempt.trialNumber].recordProgress(of: identity, at: now)
       actions.changes.append(.leased(attempt, worker: worker.hello.name))
-      emit(.reattached(named(attempt), Event.Worker(worker)))
+      emit(.reattached(eventAttempt(attempt), Event.Worker(worker)))
     } else {
       // The worker may finish before it receives the message, so its token stays valid.
       if !worker.formerAttempts.contains(attempt), hasValidToken(attempt, from: identity) {
@@ -60,12 +60,12 @@ extension CoordinatorStateMachine {
     trials[report.attempt.trialNumber].recordProgress(of: identity, report, at: now)
     emit(
       .progressed(
-        named(report.attempt), Event.Worker(worker), fraction: report.fraction, description: report.description))
+        eventAttempt(report.attempt), Event.Worker(worker), fraction: report.fraction, description: report.description))
   }
 
   mutating func handle(_ line: LogLine, from identity: PeerIdentity) {
     guard let worker = workers[identity], hasValidToken(line.attempt, from: identity) else { return }
-    emit(.logged(named(line.attempt), Event.Worker(worker), text: line.text))
+    emit(.logged(eventAttempt(line.attempt), Event.Worker(worker), text: line.text))
     // All workers of a machine have the same problems, and may have them in every trial.
     guard line.isAboutMachine, warnings[worker.domain, default: []].count < Self.maxWarningsPerMachine,
       warnings[worker.domain, default: []].insert(line.text).inserted
@@ -96,27 +96,27 @@ extension CoordinatorStateMachine {
       if let worker = workers.firstWaiting(where: trials[number].isNew) { return (number, worker) }
     }
     // If a worker with and one without a GPU could get the same trial, the first one does.
-    let candidates = [true, false].compactMap { usesGPU -> (index: Int, worker: WorkerEntry)? in
-      guard let index = nextPendingIndex(usingGPU: usesGPU) else { return nil }
-      return workers.firstWaiting { $0.usesGPU == usesGPU }.map { (index, $0) }
+    let candidates = [DeviceKind.gpu, .cpu].compactMap { device -> (index: Int, worker: WorkerEntry)? in
+      guard let index = nextPendingIndex(for: device) else { return nil }
+      return workers.firstWaiting { $0.device == device }.map { (index, $0) }
     }
     return candidates.min { $0.index < $1.index }.map { (order[$0.index], $0.worker) }
   }
 
   /// Returns the index in `order` of the next pending trial for a worker with or without a GPU; `nil` if there is none.
-  private func nextPendingIndex(usingGPU usesGPU: Bool) -> Int? {
+  private func nextPendingIndex(for device: DeviceKind) -> Int? {
     // Trials do not wait forever for a kind of device that is gone.
-    let takesAll = workers.areGone(usingGPU: !usesGPU, for: timing.coordinatorTimeout)
+    let takesAll = workers.areGone(using: device.other, for: timing.coordinatorTimeout)
     return order[finishedPrefixLength...].firstIndex {
-      trials[$0].state == .pending && (takesAll || (trials[$0].usesGPU ?? usesGPU) == usesGPU)
+      trials[$0].state == .pending && (takesAll || (trials[$0].requiredDevice ?? device) == device)
         && !(trials[$0].isWaitingForOtherDomain && workers.isExpected(where: trials[$0].isNew))
     }
   }
 
   /// Lets the trials that are compared with this one be trained on the same kind of device.
-  mutating func matchDevice(of number: Int, usesGPU: Bool) {
-    for match in configuration.deviceMatching.matches(number) where trials[match].usesGPU == nil {
-      trials[match].usesGPU = usesGPU
+  mutating func matchDevice(of number: Int, to device: DeviceKind) {
+    for match in configuration.deviceMatching.matches(number) where trials[match].requiredDevice == nil {
+      trials[match].requiredDevice = device
     }
   }
 
@@ -134,9 +134,9 @@ extension CoordinatorStateMachine {
   private func findBackup(for lease: Lease) -> (worker: WorkerEntry, reason: String)? {
     guard let owner = workers[lease.owner] else { return nil }
     let isStalled = now - max(lease.lastProgress ?? lease.startTime, lastPauseEnd) >= timing.backupDelay
-    let otherHost = workers.firstWaiting { $0.domain != owner.domain && $0.usesGPU == owner.usesGPU }
+    let otherHost = workers.firstWaiting { $0.domain != owner.domain && $0.device == owner.device }
     if owner.isSuspect || isStalled {
-      let worker = otherHost ?? workers.firstWaiting { $0.usesGPU == owner.usesGPU }
+      let worker = otherHost ?? workers.firstWaiting { $0.device == owner.device }
       guard let worker else { return nil }
       let problem = owner.isSuspect ? "does not respond" : "makes no progress"
       return (worker, "\(owner.hello.name) \(problem)")
@@ -155,7 +155,7 @@ extension CoordinatorStateMachine {
   /// - Parameter reason: the reason for a backup.
   private mutating func assign(_ number: Int, to worker: WorkerEntry, reason: String? = nil) {
     let isVerification = trials[number].needsVerification
-    matchDevice(of: number, usesGPU: worker.usesGPU)
+    matchDevice(of: number, to: worker.device)
     trials[number].beginAttempt()
     let token = configuration.token(number, trials[number].stored.attempts, worker.domain.keyName)
     let attempt = TrialAttempt(trialNumber: number, number: trials[number].stored.attempts, token: token)
@@ -164,9 +164,9 @@ extension CoordinatorStateMachine {
     if !isVerification { recordHost(of: attempt, worker.domain) }
     sendAssignment(lease)
     if isVerification {
-      emit(.verifying(named(attempt), Event.Worker(worker)))
+      emit(.verifying(eventAttempt(attempt), Event.Worker(worker)))
     } else {
-      emit(.assigned(named(attempt), Event.Worker(worker), backupReason: reason))
+      emit(.assigned(eventAttempt(attempt), Event.Worker(worker), backupReason: reason))
     }
   }
 
@@ -200,7 +200,7 @@ extension CoordinatorStateMachine {
       // result, and neither is the repeated report of a verification.
       let isVerification = trial.stored.wasCompared(attempt: report.attempt.number)
       if trial.stored.acceptedAttempt != report.attempt.number, !isVerification {
-        emit(.duplicate(named(report.attempt), Event.Worker(worker)))
+        emit(.duplicate(eventAttempt(report.attempt), Event.Worker(worker)))
       }
     } else if let reason = rejectionReason(of: report, for: trial) {
       status = .attemptFailed
@@ -208,7 +208,7 @@ extension CoordinatorStateMachine {
     } else if trial.stored.resultDigest != nil {
       status = .mismatch
       if storeMismatch(report, from: worker) {
-        emit(.resultMismatch(named(report.attempt), Event.Worker(worker), digest: report.digest))
+        emit(.resultMismatch(eventAttempt(report.attempt), Event.Worker(worker), digest: report.digest))
       }
     } else {
       status = .accepted
@@ -229,7 +229,7 @@ extension CoordinatorStateMachine {
     let duration = now - (lease?.startTime ?? now)
     longestDuration = max(longestDuration, duration)
     let seconds = duration / .seconds(1)
-    emit(.finished(named(report.attempt), Event.Worker(worker), seconds: seconds, isDiverged: report.isDiverged))
+    emit(.finished(eventAttempt(report.attempt), Event.Worker(worker), seconds: seconds, isDiverged: report.isDiverged))
     _ = compare(report, from: worker)
   }
 
@@ -251,7 +251,7 @@ extension CoordinatorStateMachine {
     finishedPrefixLength = 0
     removeUnreferenced(trial.stored.checkpoints, of: number)
     actions.changes.append(.restarted(trial: number))
-    if trial.state != .cancelled { emit(.requeued(named(trial.stored.latestAttempt), nil, reason: nil)) }
+    if trial.state != .cancelled { emit(.requeued(eventAttempt(trial.stored.latestAttempt), nil, reason: nil)) }
   }
 
   func rejectionReason(of report: ResultReport, for trial: ScheduledTrial) -> String? {
@@ -272,7 +272,7 @@ extension CoordinatorStateMachine {
   private mutating func finishRequest(_ requestNumber: Int, of identity: PeerIdentity) {
     guard let worker = workers[identity], requestNumber >= worker.requestNumber else { return }
     // If a trial is still leased to the worker, it is not running that trial: the report was about another attempt.
-    giveUpAttempts(of: identity)
+    closeAttempts(of: identity)
     workers.update(identity) { [now] in
       $0.isWaiting = false
       $0.lastFinished = now
@@ -281,7 +281,7 @@ extension CoordinatorStateMachine {
   }
 
   /// Ends the lease of a worker that is no longer training its trial, and invalidates the tokens of its attempts.
-  mutating func giveUpAttempts(of identity: PeerIdentity) {
+  mutating func closeAttempts(of identity: PeerIdentity) {
     if let lease = lease(of: identity) {
       // The trial may run anywhere again: a host that returns every trial must not block it.
       trials[lease.attempt.trialNumber].avoidsFailedDomains = false
@@ -290,18 +290,18 @@ extension CoordinatorStateMachine {
     let attempts = workers[identity]?.formerAttempts ?? []
     workers.update(identity) { $0.formerAttempts = [] }
     for attempt in attempts {
-      giveUp(attempt)
+      close(attempt)
     }
   }
 
   /// The tokens of accepted and compared results stay valid, because copies of the reports may still arrive.
-  mutating func giveUp(_ attempt: TrialAttempt) {
+  mutating func close(_ attempt: TrialAttempt) {
     guard let trial = trials.find(attempt.trialNumber), trial.stored.acceptedAttempt != attempt.number,
       !trial.stored.wasCompared(attempt: attempt.number),
       let index = trial.stored.openAttempts.firstIndex(of: attempt.number)
     else { return }
     trials[attempt.trialNumber].stored.openAttempts.remove(at: index)
-    actions.changes.append(.givenUp(attempt))
+    actions.changes.append(.closed(attempt))
   }
 
   /// Ends a lease without counting a failure. Requeues the trial, unless another worker holds it or it is finished.
@@ -309,11 +309,11 @@ extension CoordinatorStateMachine {
     let number = lease.attempt.trialNumber
     let owner = workers[lease.owner]
     remove(lease)
-    giveUpInterruptedVerification(of: number)
+    abandonInterruptedVerification(of: number)
     if trials[number].leases.isEmpty, !trials[number].state.isFinal {
       requeue(lease.attempt, by: owner)
     } else if let owner {
-      emit(.stopped(named(lease.attempt), Event.Worker(owner)))
+      emit(.stopped(eventAttempt(lease.attempt), Event.Worker(owner)))
     }
   }
 
@@ -336,7 +336,7 @@ extension CoordinatorStateMachine {
       trials[number].requeueTime = now + timing.failureBackoff.delay(forAttempt: losses - 2)
     }
     actions.changes.append(.requeued(trial: number))
-    emit(.requeued(named(attempt), worker.map { Event.Worker($0) }, reason: reason))
+    emit(.requeued(eventAttempt(attempt), worker.map { Event.Worker($0) }, reason: reason))
   }
 
   /// Makes trials pending when their backoff ends, or when their worker has not reconnected in time after a restart.
@@ -358,7 +358,7 @@ extension CoordinatorStateMachine {
         recordFailure(of: report.attempt, on: worker, reason: report.reason)
       }
       if report.cause == .worker {
-        giveUpAttempts(of: identity)
+        closeAttempts(of: identity)
         emit(.workerFault(Event.Worker(worker), reason: report.reason.firstLine))
       }
       finishRequest(report.requestNumber, of: identity)
@@ -418,10 +418,10 @@ extension CoordinatorStateMachine {
     trials[trial.number] = failed
     let state = failed.state == .running ? .leased : failed.state
     actions.changes.append(.failed(attempt, failures: failures, reason: reason, domains: domains, state: state))
-    emit(.failed(named(attempt), Event.Worker(worker), reason: reason.firstLine, willRetry: !isFinal))
+    emit(.failed(eventAttempt(attempt), Event.Worker(worker), reason: reason.firstLine, willRetry: !isFinal))
     // Such as the backtrace of a crash.
     for line in reason.split(whereSeparator: \.isNewline).dropFirst() {
-      emit(.logged(named(attempt), Event.Worker(worker), text: String(line).firstLine))
+      emit(.logged(eventAttempt(attempt), Event.Worker(worker), text: String(line).firstLine))
     }
   }
 

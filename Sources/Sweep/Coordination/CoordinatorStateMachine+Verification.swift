@@ -27,7 +27,7 @@ extension CoordinatorStateMachine {
   }
 
   /// Abandons a verification that is interrupted repeatedly, so that the study can end.
-  mutating func giveUpInterruptedVerification(of number: Int) {
+  mutating func abandonInterruptedVerification(of number: Int) {
     let stored = trials[number].stored
     guard stored.attempts - (stored.acceptedAttempt ?? 0) > timing.maxWorkerLosses else { return }
     trials[number].needsVerification = false
@@ -42,7 +42,7 @@ extension CoordinatorStateMachine {
       return .attemptFailed
     }
     cancelLeases(of: trial.number, except: worker.identity)
-    if outcome.difference == nil { emit(.verified(named(report.attempt), Event.Worker(worker))) }
+    if outcome.difference == nil { emit(.verified(eventAttempt(report.attempt), Event.Worker(worker))) }
     return outcome.difference == nil || report.digest == trial.stored.resultDigest ? .duplicate : .mismatch
   }
 
@@ -70,7 +70,8 @@ extension CoordinatorStateMachine {
     _ = storeMismatch(report, from: worker)
     emit(
       .hostsDisagree(
-        named(report.attempt), Event.Worker(worker), difference: difference, needsOtherHost: outcome.needsOtherHost))
+        eventAttempt(report.attempt), Event.Worker(worker), difference: difference,
+        needsOtherHost: outcome.needsOtherHost))
     for domain in outcome.wrongDomains {
       exclude(domain, reason: difference)
     }

@@ -38,7 +38,7 @@ extension CoordinatorStateMachine {
       hasValidToken(crash.attempt, from: identity), let worker = workers[identity]
     {
       recordFailure(of: crash.attempt, on: worker, reason: crash.reason)
-      giveUp(crash.attempt)
+      close(crash.attempt)
     }
     send(.welcome(configuration.welcome), to: identity)
     if let drainReason { send(.drain(Reason(drainReason)), to: identity) }
@@ -117,7 +117,7 @@ extension CoordinatorStateMachine {
     // `worker` may be an outdated copy: its trial may have failed in the meantime.
     let held = lease(of: worker.identity)
     if !mayReturn {
-      giveUpAttempts(of: worker.identity)
+      closeAttempts(of: worker.identity)
     } else if let held {
       release(held)
     }
@@ -127,7 +127,7 @@ extension CoordinatorStateMachine {
   }
 
   private mutating func deregister(leaving worker: WorkerEntry) {
-    giveUpAttempts(of: worker.identity)
+    closeAttempts(of: worker.identity)
     workers.remove(worker.identity)
     workers.recordDeparture(from: worker.domain)
     cancelUpload(from: worker.identity)

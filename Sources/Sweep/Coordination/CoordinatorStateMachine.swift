@@ -198,8 +198,8 @@ package struct CoordinatorStateMachine: Sendable {
   }
 
   private mutating func recover() {
-    for (number, usedGPU) in configuration.deviceMatching.usedGPU {
-      matchDevice(of: number, usesGPU: usedGPU)
+    for (number, device) in configuration.deviceMatching.usedDevices {
+      matchDevice(of: number, to: device)
     }
     excludeFormerlyFaultyHosts()
     for entry in trials {
@@ -248,7 +248,7 @@ package struct CoordinatorStateMachine: Sendable {
   }
 
   /// Returns the form of an attempt that events use, which includes the ID of its trial.
-  func named(_ attempt: TrialAttempt) -> Event.Attempt {
+  func eventAttempt(_ attempt: TrialAttempt) -> Event.Attempt {
     Event.Attempt(trialID: trials[attempt.trialNumber].id, trialNumber: attempt.trialNumber, number: attempt.number)
   }
 
@@ -331,7 +331,7 @@ package enum DurableChange: Sendable, Equatable {
   case sharedFileStored(SharedFile)
 
   /// The attempt has ended without a result and is no longer open, so its token is invalid.
-  case givenUp(TrialAttempt)
+  case closed(TrialAttempt)
 
   /// An attempt has failed. `domains` lists all domains in which the trial has failed so far. `state` is `leased` if
   /// another worker still trains it.

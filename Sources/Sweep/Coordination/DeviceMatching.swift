@@ -1,19 +1,26 @@
+/// The kind of device on which a worker trains.
+package enum DeviceKind: Sendable {
+  case cpu, gpu
+
+  var other: DeviceKind { self == .cpu ? .gpu : .cpu }
+}
+
 /// The sets of trials that are trained on the same kind of device, so that comparisons of their results are fair.
 package struct DeviceMatching: Sendable {
   /// The trials that are compared with each other, this one included; empty if it may be trained on any device.
   package var matches: @Sendable (_ trialNumber: Int) -> [Int]
 
-  /// Whether trials with a result were trained on a GPU, by number.
-  package var usedGPU: [Int: Bool]
+  /// The devices on which the trials with a result were trained, by number.
+  package var usedDevices: [Int: DeviceKind]
 
   package var requiresGPU: Bool
 
   package init(
-    matches: @escaping @Sendable (_ trialNumber: Int) -> [Int] = { _ in [] }, usedGPU: [Int: Bool] = [:],
+    matches: @escaping @Sendable (_ trialNumber: Int) -> [Int] = { _ in [] }, usedDevices: [Int: DeviceKind] = [:],
     requiresGPU: Bool = false
   ) {
     self.matches = matches
-    self.usedGPU = usedGPU
+    self.usedDevices = usedDevices
     self.requiresGPU = requiresGPU
   }
 }

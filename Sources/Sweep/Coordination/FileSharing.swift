@@ -8,15 +8,15 @@ package struct FileSharing: Sendable {
   package var maxBytes: Int
 
   /// Selects the files that a second host computes again, in addition to the first file. If `nil`, none is.
-  package var isVerified: (@Sendable (_ key: String) -> Bool)?
+  package var selectsForVerification: (@Sendable (_ key: String) -> Bool)?
 
   package init(
     isUsed: @escaping @Sendable (_ trialNumber: Int) -> Bool, maxBytes: Int,
-    isVerified: (@Sendable (_ key: String) -> Bool)? = nil
+    selectsForVerification: (@Sendable (_ key: String) -> Bool)? = nil
   ) {
     self.isUsed = isUsed
     self.maxBytes = maxBytes
-    self.isVerified = isVerified
+    self.selectsForVerification = selectsForVerification
   }
 }
 

@@ -32,7 +32,7 @@ package struct ScheduledTrial: Sendable, Equatable {
   var avoidsFailedDomains = true
 
   /// The kind of device that `DeviceMatching` requires; `nil` for any.
-  var usesGPU: Bool?
+  var requiredDevice: DeviceKind?
 
   /// The end of the backoff or of the time in which the worker has to reconnect.
   var requeueTime: Duration?
@@ -64,7 +64,7 @@ package struct ScheduledTrial: Sendable, Equatable {
   /// kind of device.
   func isNew(to worker: WorkerEntry) -> Bool {
     let usedDomains = stored.domainsWithFailures + stored.comparedDomains
-    let hasMatchingDevice = usesGPU == nil || usesGPU == worker.usesGPU
+    let hasMatchingDevice = requiredDevice == nil || requiredDevice == worker.device
     return !usedDomains.contains(worker.domain) && (needsVerification || hasMatchingDevice)
   }
 

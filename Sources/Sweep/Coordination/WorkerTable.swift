@@ -57,7 +57,7 @@ package struct WorkerEntry: Sendable {
 
   var joinOrder = 0
 
-  var usesGPU: Bool { hello.gpu != nil }
+  var device: DeviceKind { hello.gpu == nil ? .cpu : .gpu }
 
   /// Whether the worker is waiting for a trial, holds one, or has just finished one. No trial is reserved for other
   /// workers.
@@ -79,7 +79,7 @@ package struct WorkerTable: Sendable, Sequence {
   private var queue: [PeerIdentity] = []
 
   /// The time at which the last worker left, separately for workers with and without a GPU.
-  private var lossTimesByDevice: [Bool: Duration] = [:]
+  private var lossTimesByDevice: [DeviceKind: Duration] = [:]
 
   /// The last workers that became inactive or were lost, and when.
   private var lostWorkers: [FailureDomain: (worker: WorkerEntry, time: Duration)] = [:]
@@ -128,13 +128,13 @@ package struct WorkerTable: Sendable, Sequence {
   mutating func remove(_ identity: PeerIdentity) {
     guard let worker = entries.removeValue(forKey: identity) else { return }
     queue.removeAll { $0 == identity }
-    lossTimesByDevice[worker.usesGPU] = now
+    lossTimesByDevice[worker.device] = now
     if worker.isActive { lostWorkers[worker.domain] = (worker, now) }
   }
 
   /// Whether there has been no worker with this kind of device for some time.
-  func areGone(usingGPU usesGPU: Bool, for duration: Duration) -> Bool {
-    !entries.values.contains { $0.usesGPU == usesGPU } && now - lossTimesByDevice[usesGPU, default: .zero] >= duration
+  func areGone(using device: DeviceKind, for duration: Duration) -> Bool {
+    !entries.values.contains { $0.device == device } && now - lossTimesByDevice[device, default: .zero] >= duration
   }
 
   /// The number of trials that the workers with each key hold.

@@ -10,8 +10,8 @@ final class ClientConnection: ChannelInboundHandler {
   private enum Stage: Equatable {
     case awaitingRequest
 
-    /// Sends events. The client has the state with this `DashboardHub.updateNumber`; 0 if it has none.
-    case streaming(Int)
+    /// Sends events. The client has the state with this `DashboardHub.updateNumber`; `nil` if it has none yet.
+    case streaming(sentUpdate: Int?)
 
     /// Sends the response, then waits until the client closes the connection.
     case closing
@@ -45,7 +45,7 @@ final class ClientConnection: ChannelInboundHandler {
   private(set) var hasAccess = false
 
   /// Whether a response or an event has yet to be written to the socket.
-  private(set) var hasOutput = false
+  private(set) var isWriting = false
 
   /// Takes over a channel that has just been accepted.
   init(_ channel: any Channel, hub: DashboardHub) throws {
@@ -71,8 +71,8 @@ final class ClientConnection: ChannelInboundHandler {
 
   /// Sends the state unless the client has it already. A client that is still reading gets the latest state later.
   func sendState() {
-    guard case .streaming(let number) = stage, !hasOutput, number != hub.updateNumber else { return }
-    stage = .streaming(hub.updateNumber)
+    guard case .streaming(let number) = stage, !isWriting, number != hub.updateNumber else { return }
+    stage = .streaming(sentUpdate: hub.updateNumber)
     write(.body(.byteBuffer(hub.event())))
   }
 
@@ -138,13 +138,13 @@ final class ClientConnection: ChannelInboundHandler {
 
   /// Starts a stream of server-sent events (WHATWG HTML, section 9.2).
   private func startStream() {
-    stage = .streaming(0)
+    stage = .streaming(sentUpdate: nil)
     hub.viewersChanged()
     write(.head(HTTPResponse(status: 200, contentType: "text/event-stream").head))
   }
 
   private func write(_ part: HTTPServerResponsePart) {
-    hasOutput = true
+    isWriting = true
     close(after: Self.readingTimeout)
     channel.writeAndFlush(part).assumeIsolated().whenComplete { result in
       switch result {
@@ -155,7 +155,7 @@ final class ClientConnection: ChannelInboundHandler {
   }
 
   private func didWrite() {
-    hasOutput = false
+    isWriting = false
     switch stage {
     case .streaming:
       schedule(in: Self.heartbeatInterval) { self.write(.body(.byteBuffer(ByteBuffer(string: ":\n\n")))) }

@@ -120,7 +120,7 @@ final class DashboardHub {
   }
 
   func finishIfAllIsSent() {
-    if !connections.contains(where: \.hasOutput) { completion?.succeed() }
+    if !connections.contains(where: \.isWriting) { completion?.succeed() }
   }
 
   func accept(_ channel: any Channel) throws {

@@ -26,8 +26,8 @@ package struct StudyRun: Sendable {
   /// Whether the study is resumed with files at other paths than the stored ones.
   private(set) var hasMovedFiles = false
 
-  /// The study file, for commands in messages.
-  package var file = "STUDY"
+  /// The study file, for commands in messages; `nil` if the study is resumed from its directory.
+  package var file: String?
 
   /// The numbers of the trials that other shards train; `nil` for the same ones as in the previous run.
   private let otherShards: Set<Int>?
@@ -138,9 +138,10 @@ package struct StudyRun: Sendable {
     let sharingTrials = Set(TrialOrder.featureKeys(of: trials).keys)
     let fraction = study.verifiedFraction
     // Not derived from the study's seed, which workers know.
-    let isVerified: @Sendable (String) -> Bool = { _ in Double.random(in: 0..<1) < fraction }
+    let selectsForVerification: @Sendable (String) -> Bool = { _ in Double.random(in: 0..<1) < fraction }
     return FileSharing(
-      isUsed: { sharingTrials.contains($0) }, maxBytes: maxBytes, isVerified: fraction > 0 ? isVerified : nil)
+      isUsed: { sharingTrials.contains($0) }, maxBytes: maxBytes,
+      selectsForVerification: fraction > 0 ? selectsForVerification : nil)
   }
 
   /// A line for the user if trials remain, and the stored results are from another build than this one.
@@ -247,7 +248,7 @@ package struct StudyRun: Sendable {
         let summary = ResultSummary(
           record, weightsDigest: report.artifacts.first?.digest,
           instructionSet: trial.instructionSet?.name ?? worker.instructionSet,
-          gpu: trial.usesGPU == false ? nil : worker.gpu,
+          gpu: trial.requiredDevice == .cpu ? nil : worker.gpu,
           plannedMetric: planned.first { $0.experiment == trial.experiment.name }?.metric)
         return try? JSONEncoder.stable.encode(summary)
       },
@@ -273,7 +274,8 @@ package struct StudyRun: Sendable {
     var matching = DeviceMatching(matches: { [matches] in matches[$0] })
     // A new study has no results yet.
     for record in (try? StudyDirectory(directory))?.records ?? [] {
-      if let machine = record.result?.machine { matching.usedGPU[record.trial.number] = machine.gpu != nil }
+      guard let machine = record.result?.machine else { continue }
+      matching.usedDevices[record.trial.number] = machine.gpu == nil ? .cpu : .gpu
     }
     return matching
   }

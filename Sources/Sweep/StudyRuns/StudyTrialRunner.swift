@@ -50,7 +50,7 @@ package struct StudyTrialRunner: TrialRunner {
     let imageSeconds: Double
     do {
       if let set = trial.instructionSet { try InstructionSet.pin(set) }
-      if trial.experiment.usesBFloat16 == true, !BFloat16Product.isFast {
+      if trial.experiment.usesBFloat16, !BFloat16Product.isFast {
         session.log("this host has no instructions for the study's bfloat16, and rounds to it at the speed of float32")
       }
       pretrainedWeights = try weightsCache.weights(for: trial, remoteData: session.remoteData)
@@ -79,7 +79,7 @@ package struct StudyTrialRunner: TrialRunner {
     }
     trainer.didSaveCheckpoint = { try session.didSaveCheckpoint($0) }
     // A study for CPUs may have workers that could use a GPU.
-    let device = trial.usesGPU == false ? .cpu : device
+    let device = trial.requiredDevice == .cpu ? .cpu : device
     var result: TrialResult
     do {
       result = try device.run(trainer.run)

@@ -26,7 +26,7 @@ package struct PatchClassifier: Sendable {
   ///   - penalty: the penalty on the squared weights, as 1 / C in scikit-learn.
   package init(_ features: PatchFeatures, _ examples: [Example], penalty: Double) {
     // The last input is 1, for the bias, which is not penalized.
-    let size = PatchFeatures.count + 1
+    let size = PatchFeatures.dimension + 1
     let inputs = Tensor([examples.count, size], examples.flatMap { features.features(ofPatch: $0.patch) + [1] })
     var weights = [Double](repeating: 0, count: size)
 
@@ -61,7 +61,7 @@ package struct PatchClassifier: Sendable {
 
   /// Positive for the patches that are more like the positive examples.
   package func score(_ features: ArraySlice<Float>) -> Float {
-    var sum = weights[PatchFeatures.count]
+    var sum = weights[PatchFeatures.dimension]
     for (feature, weight) in zip(features, weights) {
       sum += Double(feature) * weight
     }

@@ -13,10 +13,10 @@ import Training
 /// components. Patches that show the same kind of thing, such as grass, have similar features in all images.
 package struct PatchFeatures: Sendable {
   /// The dimension of each patch's feature vector. More dimensions do not improve masks.
-  package static let count = 64
+  package static let dimension = 64
 
   /// The name of the repository on the Hugging Face Hub that has the transformer's pretrained weights.
-  package static let weights = "facebook/dinov2-small"
+  package static let weightsRepository = "facebook/dinov2-small"
 
   /// The number of rows of patches per image.
   package let rows: Int
@@ -24,7 +24,7 @@ package struct PatchFeatures: Sendable {
   /// The number of columns of patches per image.
   package let columns: Int
 
-  /// The features, images x rows x columns x `count`. The training images come first, followed by the validation
+  /// The features, images x rows x columns x `dimension`. The training images come first, followed by the validation
   /// and test images.
   let values: [Float]
 
@@ -42,7 +42,7 @@ package struct PatchFeatures: Sendable {
   }
 
   package func features(ofPatch patch: Int) -> ArraySlice<Float> {
-    values[patch * Self.count..<(patch + 1) * Self.count]
+    values[patch * Self.dimension..<(patch + 1) * Self.dimension]
   }
 }
 
@@ -78,9 +78,9 @@ extension PatchFeatures {
     }
     let vectors = sampled.keys.sorted().compactMap { sampled[$0] }
     let shape = Shape([vectors.reduce(0) { $0 + $1.shape[0] }, vectors.first?.shape[1] ?? 0])
-    let components = PrincipalComponents(of: Tensor(shape, vectors.flatMap(\.array)), count: Self.count)
+    let components = PrincipalComponents(of: Tensor(shape, vectors.flatMap(\.array)), count: Self.dimension)
     var values: [Float] = []
-    values.reserveCapacity(sets.imageCount * transformer.rows * transformer.columns * Self.count)
+    values.reserveCapacity(sets.imageCount * transformer.rows * transformer.columns * Self.dimension)
     for (number, (split, images)) in batches.enumerated() {
       if number.isMultiple(of: 10) {
         report("Finding out what images show: \(number * Self.batchSize) of \(sets.imageCount)")
@@ -127,7 +127,7 @@ private struct PatchTransformer {
     let ownSize = PixelSize(rows: format.height, columns: format.width)
     size = Self.size(for: ownSize)
     guard let architecture = Architecture(named: "dinov2_small"),
-      let weights = HubWeights(repository: PatchFeatures.weights)
+      let weights = HubWeights(repository: PatchFeatures.weightsRepository)
     else { preconditionFailure("the names are valid") }
     let model = try weights.model(architecture, size: size, channels: format.channels)
 

@@ -29,7 +29,7 @@ package struct PatchGroups: Codable, Sendable, Equatable {
   }
 
   package init(_ features: PatchFeatures, seed: UInt64) {
-    let patchCount = features.values.count / PatchFeatures.count
+    let patchCount = features.values.count / PatchFeatures.dimension
     var random = RandomGenerator(seed: RandomGenerator.derive(seed, "patch groups"))
     let sampled = (0..<min(patchCount, Self.maxSampledPatches)).map { _ in random.uniform(below: patchCount) }
     let centers = Self.clusterCenters(sampled.map { Array(features.features(ofPatch: $0)) }, &random)

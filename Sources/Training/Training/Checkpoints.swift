@@ -42,7 +42,7 @@ package struct Checkpoints {
     let whole = result.hyperparameters.map(trial.applying) ?? trial
     let branch = whole.branches[0]
     var state = TrainingState(of: branch)
-    guard branch.arm.refit != true else { return try save(state, of: branch) }
+    guard !branch.arm.refit else { return try save(state, of: branch) }
     state.parameters = try whole.parameters(contentsOf: weights)
     // The stored weights of an arm with `ema` are its average, which is what the next evaluation takes.
     for name in state.average?.values.keys.sorted() ?? [] {

@@ -42,14 +42,14 @@ struct ModelFitting {
 
     var heldOut = (images: HeldOut(), patients: HeldOut())
     var model = try completed(runs.map(\.branch), trainedOn: images.sets)
-    if trial.arm.refit == true, trial.arm.isSolved {
+    if trial.arm.refit, trial.arm.isSolved {
       for sets in images.sets.innerFolds(maxCount: Self.maxInnerFoldCount) {
         try add(validationOf: sets, by: try refitted(to: sets), to: &heldOut)
       }
     } else {
       try add(validationOf: images.withWholeVolumes, by: model, to: &heldOut)
     }
-    if trial.arm.refit == true { model = try refitted(to: images.sets.trainingWithValidation) }
+    if trial.arm.refit { model = try refitted(to: images.sets.trainingWithValidation) }
     model.rule = heldOut.images.rule ?? model.rule
     model.patientRule = heldOut.patients.rule
     return trial.experiment.evaluation.sensitivity.flatMap(model.withSensitivity) ?? model
@@ -97,7 +97,7 @@ struct ModelFitting {
   /// volumes, or if the network has no map of features.
   private func sliceLocator(for run: TrainingRun) throws -> RegionLocator? {
     let format = images.training.format
-    guard format.hasVolumes == true, !format.masksMarkIrrelevantRegion, images.training.hasMask.contains(true),
+    guard format.hasVolumes, !format.masksMarkIrrelevantRegion, images.training.hasMask.contains(true),
       (try? trial.backbone.locating(regionCount: 1)) != nil
     else { return nil }
     let branch = run.branch

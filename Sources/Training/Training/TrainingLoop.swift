@@ -24,7 +24,7 @@ struct TrainingLoop {
 
   var checkpointInterval: Duration = .seconds(30)
 
-  /// Whether the results of the epochs are kept. If not, they have no gradient norms, and no validation.
+  /// Whether the results of the epochs are kept. If not, the epochs are only counted.
   private var isRecorded = true
 
   /// Returns the robust accuracy on the validation images for some weights; `nil` if it is not measured.
@@ -54,7 +54,7 @@ struct TrainingLoop {
   /// Throws `TrialTrainer.Cancelled`, `Divergence`, and the errors of `save` and of the device.
   func run(_ state: inout TrainingState) throws {
     // A resumed run may need no training images.
-    guard !trial.arm.isComplete(after: state.epochs) else { return }
+    guard !isComplete(state) else { return }
     let training = try input(.training, &state)
     let validation = try input(.validation, &state)
     guard !trial.arm.isSolved else {
@@ -63,10 +63,14 @@ struct TrainingLoop {
       return
     }
     let step = TrainingStep(trial: trial, network: network, images: images, input: training)
-    while !trial.arm.isComplete(after: state.epochs) {
+    while !isComplete(state) {
       try trainEpoch(&state, step, validation: validation)
       try save(state)
     }
+  }
+
+  private func isComplete(_ state: TrainingState) -> Bool {
+    isRecorded ? trial.arm.isComplete(after: state.epochs) : state.completedEpochCount >= trial.arm.epochs
   }
 
   /// The images of a split, with the outputs of frozen layers if these are the same in every epoch.
@@ -75,7 +79,7 @@ struct TrainingLoop {
     guard plan != .recomputed else { return images.input(split) }
     let start = ContinuousClock.now
     defer { state.featureSeconds += (ContinuousClock.now - start) / .seconds(1) }
-    let fraction = Double(state.epochs.count) / Double(trial.arm.epochs)
+    let fraction = Double(state.completedEpochCount) / Double(trial.arm.epochs)
 
     func progress(_ text: String?) throws {
       if isCancelled() { throw TrialTrainer.Cancelled() }
@@ -114,7 +118,7 @@ struct TrainingLoop {
     var progress = EpochProgress(random: state.random)
     progress.lossSum = result.loss * Double(classes.count)
     progress.correctCount = Int((result.accuracy * Double(classes.count)).rounded())
-    state.epochs.append(try validate(state, validation, after: progress))
+    try completeEpoch(&state, validation, after: progress)
     state.trainingSeconds += (ContinuousClock.now - start) / .seconds(1)
   }
 
@@ -126,8 +130,7 @@ struct TrainingLoop {
     try checkWeights(state)
     let validationStart = ContinuousClock.now
     do {
-      let result = try validate(state, validation, after: epoch.progress)
-      state.epochs.append(result)
+      try completeEpoch(&state, validation, after: epoch.progress)
     } catch let cancelled as TrialTrainer.Cancelled {
       // With all batches completed, the resumed run starts with the validation.
       if epoch.progress.completedBatches > previouslyCompleted { try saveCheckpoint(&epoch, &state) }
@@ -151,7 +154,7 @@ struct TrainingLoop {
       Array(order[$0..<min(order.count, $0 + trial.arm.batchSize)])
     }
     return RunningEpoch(
-      title: "epoch \(state.epochs.count + 1)/\(trial.arm.epochs)", batches: batches, progress: progress,
+      title: "epoch \(state.completedEpochCount + 1)/\(trial.arm.epochs)", batches: batches, progress: progress,
       scheduler: scheduler)
   }
 
@@ -159,7 +162,7 @@ struct TrainingLoop {
     _ epoch: inout RunningEpoch, _ state: inout TrainingState, _ step: TrainingStep
   ) throws {
     let firstIndex = epoch.progress.completedBatches
-    let completedEpochs = state.epochs.count
+    let completedEpochs = state.completedEpochCount
     if isRecorded, firstIndex == 0, let batch = epoch.batches.first {
       epoch.progress.gradientNorms = try step.gradientNorms(state, batch: batch, epoch: completedEpochs)
     }
@@ -207,7 +210,17 @@ struct TrainingLoop {
   private func checkWeights(_ state: TrainingState) throws {
     let areFinite = state.parameters.areFinite(trial.arm.updatedParameterNames(of: network))
     try DefaultDevice.current?.throwPendingError()
-    guard areFinite else { throw Divergence(reason: "a weight is not finite after epoch \(state.epochs.count + 1)") }
+    guard areFinite else {
+      throw Divergence(reason: "a weight is not finite after epoch \(state.completedEpochCount + 1)")
+    }
+  }
+
+  private func completeEpoch(_ state: inout TrainingState, _ input: ModelInput, after progress: EpochProgress) throws {
+    if isRecorded {
+      state.epochs.append(try validate(state, input, after: progress))
+    } else {
+      state.unrecordedEpochCount += 1
+    }
   }
 
   /// The result of an epoch whose batches are completed.
@@ -217,12 +230,8 @@ struct TrainingLoop {
     let imageCount = Double(images.training.count)
     let trainingLoss = progress.lossSum / imageCount
     let trainingAccuracy = Double(progress.correctCount) / imageCount
-    guard isRecorded else {
-      return EpochResult(
-        trainingLoss: trainingLoss, trainingAccuracy: trainingAccuracy, validationLoss: .nan, validationAccuracy: .nan)
-    }
     let parameters = state.evaluatedParameters
-    let number = state.epochs.count + 1
+    let number = state.completedEpochCount + 1
     let result = try evaluator.validate(parameters, input)
     let robustAccuracy = trial.arm.comparesEpochs && result.loss.isFinite ? try robustAccuracy(parameters) : nil
     try DefaultDevice.current?.throwPendingError()

@@ -18,6 +18,11 @@ package struct TrainingState {
   package var random: RandomGenerator
   package var epochs: [EpochResult]
 
+  /// The number of completed epochs without a result, in a training that neither validates nor saves them.
+  var unrecordedEpochCount = 0
+
+  var completedEpochCount: Int { epochs.count + unrecordedEpochCount }
+
   /// The progress within the current epoch; `nil` between epochs.
   package var currentEpoch: EpochProgress?
 

@@ -122,7 +122,7 @@ package struct TrialTrainer {
   private var comparesModelsByRobustness: Bool {
     // These must not depend on `evaluation`, which is no part of a trial's identity.
     if trial.experiment.minSelectionAccuracy != nil || trial.arm.learningRate.isChosenBySearch { return true }
-    return trial.experiment.evaluation.skipsRobustness != true && RelatedObjects.unreliability(in: images.sets) == nil
+    return !trial.experiment.evaluation.skipsRobustness && RelatedObjects.unreliability(in: images.sets) == nil
   }
 
   /// Returns the accuracy on validation images with misleading regions; `nil` if they have no such regions.

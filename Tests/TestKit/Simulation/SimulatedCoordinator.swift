@@ -21,10 +21,10 @@ extension SimulatedCluster {
     configuration.timeLimits = timeLimits
     configuration.order = order
     configuration.formerOwners = store.owners.filter { store.trials[$0.key].state == .leased }
-    let isVerified: @Sendable (String) -> Bool = { _ in true }
+    let selectsForVerification: @Sendable (String) -> Bool = { _ in true }
     configuration.fileSharing = FileSharing(
       isUsed: { [trials] in trials[$0].sharedFileCount > 0 }, maxBytes: .max,
-      isVerified: verifiesSharedFiles ? isVerified : nil)
+      selectsForVerification: verifiesSharedFiles ? selectsForVerification : nil)
     coordinator = CoordinatorStateMachine(
       trials: store.trials, sharedFiles: Array(store.sharedFiles.values), configuration: configuration, timing: timing,
       reattachmentTimeout: timing.leaseDuration)
@@ -224,7 +224,7 @@ extension SimulatedCluster {
     switch change {
     case .leased(let attempt, _):
       recordLease(of: attempt, events)
-    case .givenUp, .comparisonsRemoved: break
+    case .closed, .comparisonsRemoved: break
     case .cancelled(let trial, let reason): record(.cancelled(trial: trial, reason: reason))
     case .sharedFileStored(let shared):
       if store.sharedData[shared.file.digest] == nil { record(.invariantViolated("a recorded shared file is missing")) }

@@ -44,7 +44,7 @@ struct SimulatedStore: Sendable {
       if !trials[attempt.trialNumber].openAttempts.contains(attempt.number) {
         trials[attempt.trialNumber].openAttempts.append(attempt.number)
       }
-    case .givenUp(let attempt): trials[attempt.trialNumber].openAttempts.removeAll { $0 == attempt.number }
+    case .closed(let attempt): trials[attempt.trialNumber].openAttempts.removeAll { $0 == attempt.number }
     case .requeued(let trial): trials[trial].state = .pending
     case .restarted(let trial): trials[trial].restart()
     case .failed(let attempt, let failures, _, let domains, let state):

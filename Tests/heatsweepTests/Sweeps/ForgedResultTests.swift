@@ -24,7 +24,7 @@ extension EndToEndTests {
         let stored = try StoredStudy(directory: honestRun).trials[session.trialNumber]
         var result = try JSONDecoder().decode(TrialResult.self, from: try #require(stored.result))
         let honest = try #require(result.robustness?.robustAccuracy)
-        result.robustness?.robustAccuracy = honest + (honest < 0.5 ? 0.025 : -0.025)
+        result.robustness?.misledAccuracy = .measured(honest + (honest < 0.5 ? 0.025 : -0.025))
         for name in TrialResult.fileNames {
           try FileManager.default.copyItem(
             at: honestRun.appending(path: "models/\(stored.id)/\(name)"),

@@ -265,18 +265,18 @@ struct PatternLayout {
 
 extension PatternSource {
   /// Lists the images, even if no field is their class.
-  package func unlabeledManifest() throws -> DatasetManifest {
-    try PatternLayout(self).unlabeledManifest()
+  package func manifestWithOptionalClasses() throws -> DatasetManifest {
+    try PatternLayout(self).manifestWithOptionalClasses()
   }
 }
 
 extension PatternLayout {
   func manifest() throws -> DatasetManifest {
     guard records.contains(where: { $0.values["label"] != nil }) else { throw missingClassError }
-    return try unlabeledManifest()
+    return try manifestWithOptionalClasses()
   }
 
-  fileprivate func unlabeledManifest() throws -> DatasetManifest {
+  fileprivate func manifestWithOptionalClasses() throws -> DatasetManifest {
     guard records.count <= DatasetManifest.maxImages else {
       throw DatasetError(
         source.root, expected: "at most \(DatasetManifest.maxImages) images", found: "\(records.count)")

@@ -42,8 +42,8 @@ final class DatasetChecks {
   }
 
   /// - Parameter isSerious: see `DatasetWarning.canOverturnConclusion`.
-  func warn(isSerious: Bool = false, _ text: String, doubt: String? = nil) {
-    warnings.append(DatasetWarning(text, canOverturnConclusion: isSerious, doubt: doubt))
+  func warn(isSerious: Bool = false, _ text: String, testSetBias: String? = nil) {
+    warnings.append(DatasetWarning(text, canOverturnConclusion: isSerious, testSetBias: testSetBias))
   }
 
   /// Warns of a number of images or files, unless it is 0.

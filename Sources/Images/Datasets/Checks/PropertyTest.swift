@@ -128,6 +128,6 @@ extension DatasetChecks {
         + "(\((others + ["chance: \(percent(chance))"]).joined(separator: "; "))). Unless \(best.property) is what "
         + "distinguishes the classes, it is a shortcut, and accuracy on images from elsewhere may be far lower. "
         + "\(advice)Test the models on such images: heatsweep test STUDY FOLDER",
-      doubt: "\(best.property) alone reveals the class")
+      testSetBias: "\(best.property) alone reveals the class")
   }
 }

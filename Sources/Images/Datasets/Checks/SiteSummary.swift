@@ -92,7 +92,7 @@ extension DatasetChecks {
         sites.areFolds ? "" : " To test each site by models that have not seen it, set `split: {folds: site}`."
       warn(
         isSerious: true, "\(sites.finding) Models can learn the site instead.\(advice)",
-        doubt: sites.areFolds ? nil : "the site alone reveals the class")
+        testSetBias: sites.areFolds ? nil : "the site alone reveals the class")
     }
     guard sites.areFolds, let site = sites.patientCounts.firstIndex(where: { $0.contains(0) }),
       let missing = sites.patientCounts[site].firstIndex(of: 0)

@@ -13,9 +13,13 @@ extension DatasetChecks {
     guard settings.balance == .none, let counts = summary.splits.first?.imageCounts, let maxCount = counts.max(),
       let minCount = counts.min(), maxCount > Self.maxImbalance * minCount
     else { return }
-    warn(
-      "Training classes are imbalanced: \(maxCount) images of \(className(maxCount, in: counts)), \(minCount) of "
-        + "\(className(minCount, in: counts)). Consider setting `balance`.")
+    var warning = DatasetWarning(
+      """
+      Training classes are imbalanced: \(maxCount) images of \(className(maxCount, in: counts)), \(minCount) of \
+      \(className(minCount, in: counts)). Arms that do not weight them may need `class_weights: balanced`.
+      """)
+    warning.isSolvedByClassWeights = true
+    warnings.append(warning)
   }
 
   func checkFoldCount() {
@@ -86,7 +90,7 @@ extension DatasetChecks {
     warn(
       isSerious: true,
       "The \(test.count) test images show only \(patients): accuracy on other patients may be far lower or higher.",
-      doubt: "the test images show only \(patients)")
+      testSetBias: "the test images show only \(patients)")
   }
 
   /// Returns the number of patients of each class.

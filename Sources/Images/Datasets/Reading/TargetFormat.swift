@@ -29,7 +29,7 @@ struct TargetFormat: Sendable {
       settings.maskValues = MaskValues()
     }
     if settings.slices == .masked, !settings.needsMasks { settings.slices = .all }
-    if format.hasSoftMasks == true { settings.maskValues.areSoft = true }
+    if format.hasSoftMasks { settings.maskValues.areSoft = true }
     let drawn = settings.drawnMaskValues(format)
     if let drawn { settings.maskValues = drawn.maskValues }
     let region = format.masksMarkIrrelevantRegion ? Region.marker : .inside
@@ -73,7 +73,7 @@ struct TargetFormat: Sendable {
 
   /// Returns the masks of a file with the values of the training masks.
   func converted(_ masks: [[UInt8]]) -> [[UInt8]] {
-    guard format.hasSoftMasks != true else { return MaskEncoding.weights.normalized(masks) }
+    guard !format.hasSoftMasks else { return MaskEncoding.weights.normalized(masks) }
     return masks.map { mask in
       var isPresent = [Bool](repeating: false, count: 256)
       for value in mask {

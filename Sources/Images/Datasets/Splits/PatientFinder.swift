@@ -17,7 +17,7 @@ struct PatientFinder {
     var plural: String { noun == "series" ? noun : "\(noun)s" }
 
     /// The source of the keys, such as `file names`.
-    var place: String
+    var source: String
 
     /// Whether the keys identify people, so that they must not be displayed.
     var isPrivate = false
@@ -43,18 +43,18 @@ struct PatientFinder {
     case .none?: return nil
     case .pattern(let pattern)?:
       let keys = PatientRule.pattern(pattern).patients(inPaths: samples.map(\.path))
-      return Naming(keys: keys, noun: "patient", place: "expression `\(pattern)`")
+      return Naming(keys: keys, noun: "patient", source: "expression `\(pattern)`")
     case nil: break
     }
     // Anonymized files can have the same patient, or none.
     for identifier in [\FileOrigin.patient, \.study] {
       let keys = samples.map { $0.file.stack.origin[keyPath: identifier] }.map { $0.isEmpty ? nil : $0 }
-      if isGrouping(keys) { return Naming(keys: keys, noun: "patient", place: "DICOM files", isPrivate: true) }
+      if isGrouping(keys) { return Naming(keys: keys, noun: "patient", source: "DICOM files", isPrivate: true) }
     }
     let names = samples.map { ImageNameParts(path: $0.path, className: classes[$0.classIndex]) }
     for word in ImageNameParts.words {
       let keys = names.map { $0.number(after: word).map { "\(word[0])\($0)" } }
-      if isGrouping(keys) { return Naming(keys: keys, noun: word[0], place: "names of files and folders") }
+      if isGrouping(keys) { return Naming(keys: keys, noun: word[0], source: "names of files and folders") }
     }
     return numbering(names)
   }
@@ -96,7 +96,7 @@ struct PatientFinder {
       }
     }
     guard keys.contains(where: { $0 != nil }) else { return nil }
-    return Naming(keys: keys, noun: "series", place: "names of files and folders")
+    return Naming(keys: keys, noun: "series", source: "names of files and folders")
   }
 
   /// Whether images with the same key look more alike than random groups, and most similar images have the same key.

@@ -80,7 +80,7 @@ struct RelatedImages {
       warn(
         naming,
         """
-        By the \(naming.place), the images of \(name) show only \(count) \(naming.plural), too few to keep each in one \
+        By the \(naming.source), the images of \(name) show only \(count) \(naming.plural), too few to keep each in one \
         split. Models are tested on \(naming.plural) that they were trained on: accuracy on new ones is unknown.
         """)
       return
@@ -110,19 +110,19 @@ struct RelatedImages {
     for (sample, key) in zip(samples, naming.keys) {
       if let key, let split = sample.split { splits[key, default: []].insert(split) }
     }
-    var place = naming.place
+    var source = naming.source
     if !naming.isPrivate, let (sample, key) = zip(samples, naming.keys).first(where: { $1 != nil }) {
-      place += ", such as \(quoted(key ?? "")) in \(sample.name)"
+      source += ", such as \(quoted(key ?? "")) in \(sample.name)"
     }
     let dividedCount = splits.values.count { $0.count > 1 }
     if dividedCount > 0 {
       warn(
         naming,
-        "\(dividedCount) of \(splits.count) \(naming.plural) are in several splits, by the \(place): models are tested "
+        "\(dividedCount) of \(splits.count) \(naming.plural) are in several splits, by the \(source): models are tested "
           + "on \(naming.plural) that they were trained on, and accuracy on new ones may be far lower.")
     } else if isRandom {
       grouping =
-        "All images of a \(naming.noun) are in the same split: \(splits.count) \(naming.plural), by the \(place). "
+        "All images of a \(naming.noun) are in the same split: \(splits.count) \(naming.plural), by the \(source). "
         + Self.remedy
     }
   }
@@ -131,7 +131,7 @@ struct RelatedImages {
     warnings.append(
       DatasetWarning(
         "\(text) \(Self.remedy)", canOverturnConclusion: true,
-        doubt: "test images show \(naming.plural) that models were trained on"))
+        testSetBias: "test images show \(naming.plural) that models were trained on"))
   }
 
   private static let minCopies = 0.01

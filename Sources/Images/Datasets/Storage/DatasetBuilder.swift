@@ -30,9 +30,9 @@ struct DatasetBuilder {
     var format = ImageFormat(
       height: stored.size.rows, width: stored.size.columns, channels: stored.channels, bits: stored.bits,
       classes: classes, segments: segments, groups: try groups())
-    format.hasSoftMasks = images.maskEncoding == .weights ? true : nil
+    format.hasSoftMasks = images.maskEncoding == .weights
     format.ctWindow = settings.ctWindow
-    format.hasVolumes = settings.slices != .middle && images.files.contains(where: \.stack.isVolume) ? true : nil
+    format.hasVolumes = settings.slices != .middle && images.files.contains(where: \.stack.isVolume)
     // All images without a mask share a mask of zeros.
     let emptyMaskPosition = try [UInt8](repeating: 0, count: format.pixelsPerImage).withUnsafeBytes {
       try draft.add($0)
@@ -43,7 +43,7 @@ struct DatasetBuilder {
     // Other patients are only recognized, possibly by identifiers in DICOM files, which must not be displayed.
     let namesPatients = settings.patients?.pattern != nil || manifest.entries.contains(where: \.patient.isNamed)
     // The slices of a volume are classified together, even if nothing names their patient.
-    let volumeNames = format.hasVolumes == true ? images.samples.patientNames : [:]
+    let volumeNames = format.hasVolumes ? images.samples.patientNames : [:]
     let hasViews = images.samples.contains { $0.view != nil }
     let hasSites = images.samples.contains { $0.site != nil }
     let stamper = try stamper(for: draft, seed: seed)

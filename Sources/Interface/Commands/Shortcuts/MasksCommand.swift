@@ -62,7 +62,7 @@ struct MasksCommand: ParsableCommand {
 
   func run() throws {
     let file = try study.studyFile()
-    try WeightsDownload.fetchMissing([PatchFeatures.weights])
+    try WeightsDownload.fetchMissing([PatchFeatures.weightsRepository])
     let original = try DerivedStudy(file, experiment: experiment)
     let url = URL(filePath: output ?? "heatsweep-masks-\(original.name)")
     Threads.setCount(AvailableCores.count)

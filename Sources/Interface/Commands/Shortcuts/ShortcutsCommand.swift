@@ -62,7 +62,7 @@ struct ShortcutsCommand: ParsableCommand {
   func run() throws {
     let file = try study.studyFile()
     try WeightsDownload.fetchMissing(for: file)
-    try WeightsDownload.fetchMissing([PatchFeatures.weights])
+    try WeightsDownload.fetchMissing([PatchFeatures.weightsRepository])
     let original = try DerivedStudy(file, experiment: experiment)
     let directory = CueDirectory(url: URL(filePath: output ?? "heatsweep-shortcuts-\(original.name)"), command: command)
     let examined = try examinedModels(of: original, arm: arm ?? original.plainArm, training: directory.url)

@@ -67,7 +67,7 @@ struct ShortcutReliance {
       return try? median(arm.included.compactMap { $0.result?.selectedEpoch?.validationAccuracy }.filter(\.isFinite))
     }
     // The test images include slices that show nothing, unlike the validation images and those with changed regions.
-    guard source.format.hasVolumes != true else {
+    guard !source.format.hasVolumes else {
       return try? mean(
         arm.included.compactMap(\.result?.selectedEpoch).map { $0.balancedAccuracy ?? $0.validationAccuracy })
     }

@@ -36,21 +36,22 @@ enum NextStep {
       }
   }
 
-  /// The purpose as a phrase, and the command.
-  func text(directory: String, studyFile: String) -> (purpose: String, command: String) {
-    let directory = directory.shellWord
+  /// The purpose as a phrase, and the command, which has placeholders for paths that are `nil`.
+  func text(directory: String?, studyFile: String?) -> (purpose: String, command: String) {
+    let directory = directory?.shellWord ?? "DIRECTORY"
+    let studyFile = studyFile?.shellWord ?? "STUDY"
     switch self {
     case .resume: return ("unless the study is running, resume it", "heatsweep run \(directory)")
     case .retry: return ("run the failed trials again", "heatsweep run \(directory) --retry-failed")
     case .trainMoreModels(let count):
-      let command = "heatsweep run \(studyFile.shellWord) --output \(directory)"
+      let command = "heatsweep run \(studyFile) --output \(directory)"
       return ("set `trials_per_arm: \(count)`, and train the new models", command)
     case .testExternally: return ("test on images from another source", "heatsweep test \(directory) FOLDER")
     case .predict(let experiment, let arm):
       let experimentOption = experiment.map { " --experiment \($0.shellWord)" } ?? ""
       return ("classify new images", "heatsweep predict \(directory) IMAGES\(experimentOption) --arm \(arm.shellWord)")
     case .checkImages:
-      return ("look at the images and labels as the models see them", "heatsweep check \(studyFile.shellWord)")
+      return ("look at the images and labels as the models see them", "heatsweep check \(studyFile)")
     case .useOwnImages: return ("try your own images, in a folder per class", "heatsweep run FOLDER")
     }
   }

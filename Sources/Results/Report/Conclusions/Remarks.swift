@@ -104,7 +104,7 @@ extension StudyReport {
   }
 
   private var sliceNote: String? {
-    guard study.experiments.contains(where: { $0.source.format.hasVolumes == true }) else { return nil }
+    guard study.experiments.contains(where: { $0.source.format.hasVolumes }) else { return nil }
     return """
       Models are tested on whole volumes, as new patients come. Metrics per image therefore include slices that show \
       nothing: judge by those per patient.
@@ -115,15 +115,15 @@ extension StudyReport {
   private var harmCaveat: String? {
     let harms = analysis.verdicts.enumerated().flatMap { index, verdict in
       let inTable = index == 0 ? [] : verdict.comparisons(.worse).filter { $0.metric.method == nil }
-      let place = index == 0 ? "" : "experiment \(verdict.experiment.name), "
-      return (inTable + verdict.otherHarms).map { (comparison: $0, place: place) }
+      let experimentPrefix = index == 0 ? "" : "experiment \(verdict.experiment.name), "
+      return (inTable + verdict.otherHarms).map { (comparison: $0, experimentPrefix: experimentPrefix) }
     }
 
-    func heading(_ harm: (comparison: ArmComparison, place: String)) -> String {
+    func heading(_ harm: (comparison: ArmComparison, experimentPrefix: String)) -> String {
       let comparison = harm.comparison
       let isInternal = isVerdictExternal && !comparison.metric.scope.contains(.external)
       let metric = (isInternal ? "internal " : "") + comparison.metric.phrase(in: comparison.experiment.source)
-      return "Worse than \(comparison.reference.quotedName) in \(harm.place)\(metric)"
+      return "Worse than \(comparison.reference.quotedName) in \(harm.experimentPrefix)\(metric)"
     }
 
     let sentences = harms.map(heading).uniqued().map { title in
@@ -207,8 +207,8 @@ extension StudyReport {
     guard dataWarning.warning.canOverturnConclusion, !isVerdictExternal else {
       return [Remark(kind: .datasetNote, text: text)]
     }
-    guard let doubt = dataWarning.warning.doubt else { return [Remark(kind: .caveat, text: text)] }
-    let caveat = "Accuracy on images from elsewhere may be far lower: \(doubt)."
+    guard let bias = dataWarning.warning.testSetBias else { return [Remark(kind: .caveat, text: text)] }
+    let caveat = "Accuracy on images from elsewhere may be far lower: \(bias)."
     return [Remark(kind: .caveat, text: caveat), Remark(kind: .datasetNote, text: text)]
   }
 

@@ -40,13 +40,14 @@ extension [DatasetRecord] {
 
 extension Study {
   /// Warnings to print before a run: serious ones in full; minor ones are only counted if there are several.
-  /// - Parameter file: the study file.
-  package func lines(for warnings: [DataWarning], in file: String) -> [String] {
+  /// - Parameter file: the study file; `nil` if it is unknown.
+  package func lines(for warnings: [DataWarning], in file: String?) -> [String] {
     let serious = warnings.filter(\.warning.canOverturnConclusion).map { "warning: \(text($0))" }
     let minor = warnings.filter { !$0.warning.canOverturnConclusion && !$0.isNotice }
     let notes: [String]
     if minor.count > 1 {
-      notes = ["\(minor.count) notes on the dataset; to list them, run: heatsweep check \(file.shellWord)"]
+      let command = "heatsweep check \(file?.shellWord ?? "STUDY")"
+      notes = ["\(minor.count) notes on the dataset; to list them, run: \(command)"]
     } else {
       notes = minor.map(text)
     }

@@ -4,9 +4,9 @@ import Studies
 extension StudyReport {
   /// Returns the beginning of the report as lines for a terminal.
   /// - Parameters:
-  ///   - directory: the output directory, for the next command.
-  ///   - studyFile: the path of the study file, as suggested commands show it.
-  package func summary(directory: String = "DIRECTORY", studyFile: String = "STUDY") -> [String] {
+  ///   - directory: the output directory, for the next command; `nil` if it is unknown.
+  ///   - studyFile: the path of the study file, for the next command; `nil` if it is unknown.
+  package func summary(directory: String? = nil, studyFile: String? = nil) -> [String] {
     guard let verdict, !isInterim else { return [finding] }
     let table = VerdictTable(verdict)
     let others = analysis.verdicts.dropFirst().map { "\($0.experiment.name): \($0.sentence(counts: analysis.counts))" }

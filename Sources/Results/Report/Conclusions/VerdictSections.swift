@@ -8,7 +8,7 @@ extension StudyReport {
 
   var nextStepSection: Section? {
     guard let verdict else { return nil }
-    let next = NextStep(verdict, in: analysis).text(directory: "DIRECTORY", studyFile: "STUDY")
+    let next = NextStep(verdict, in: analysis).text(directory: nil, studyFile: nil)
     let text = RichText.strong("Next") + RichText(", \(next.purpose): ") + .code(next.command)
     return Section(id: "next", title: "Next step", style: .finding, blocks: [.paragraph(text)])
   }

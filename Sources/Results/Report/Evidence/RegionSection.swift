@@ -45,7 +45,7 @@ extension ExperimentAnalysis {
   /// - Parameter examples: the examples of one test set.
   fileprivate func regionFigure(_ examples: [RegionExample], number: Int) throws -> Figure? {
     var format = source.format
-    format.hasSoftMasks = nil
+    format.hasSoftMasks = false
     format.segments = [Segment(value: 255, name: "mask", region: .inside)]
     let panels = try examples.map(\.arm).uniqued().map { arm in
       // Each shard of a study has saved the examples of one model.

@@ -36,10 +36,10 @@ extension StudyReport {
     let isStoppedEarly = study.experiments.flatMap(\.arms).contains { $0.patience != nil }
     var paragraph = "Training: \(textsWithArms.joined(separator: "; "))."
     if !isStoppedEarly { paragraph += " Trials were not stopped early." }
-    if analysis.records.contains(where: { $0.trial.arm.refit == true }) {
+    if analysis.records.contains(where: { $0.trial.arm.refit }) {
       paragraph += " After its validation, the head was trained again, on all images outside the test fold."
     }
-    if study.experiments.contains(where: { $0.usesBFloat16 == true }) {
+    if study.experiments.contains(where: { $0.usesBFloat16 }) {
       paragraph += " The matrix products of frozen layers took their operands in bfloat16."
     }
     guard analysis.records.contains(where: { $0.result?.operatingPoint != nil }) else { return paragraph }
@@ -108,7 +108,7 @@ extension StudyReport {
       guard let result = record.result, result.patientProbabilities != nil else {
         return "the mean probabilities of their images"
       }
-      guard result.hasPatientClassifier == true || result.operatingPoint == nil else {
+      guard result.hasPatientClassifier || result.operatingPoint == nil else {
         return "the mean logits of their images"
       }
       return """
@@ -116,7 +116,7 @@ extension StudyReport {
         views side by side (on its outputs, if a mitigation changed only the head)
         """
     }
-    let hasVolumes = study.experiments.map(\.source.format).contains { $0.hasVolumes == true && !$0.segments.isEmpty }
+    let hasVolumes = study.experiments.map(\.source.format).contains { $0.hasVolumes && !$0.segments.isEmpty }
     let slices = hasVolumes ? " Slices were weighted by the area of the region that the model found in them." : ""
     return texts.uniqued().enumeration.map { "Patients were classified by \($0).\(slices)" }
   }

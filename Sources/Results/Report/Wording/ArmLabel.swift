@@ -108,7 +108,7 @@ extension Arm {
     case .patience: patience.map { $0.counted("epoch") }
     case .keep: keep.rawValue
     case .batchSize: "\(batchSize)"
-    case .refit: refit == true ? "yes" : "no"
+    case .refit: refit ? "yes" : "no"
     }
   }
 }

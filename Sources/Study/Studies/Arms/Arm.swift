@@ -1,3 +1,4 @@
+import Files
 import Foundation
 import Mitigations
 import Networks
@@ -64,8 +65,8 @@ package struct Arm: Codable, Sendable, Equatable {
   /// The decay of the `WeightAverage` that is evaluated and saved; `nil` for the weights of the last step.
   package var averageDecay: Double?
 
-  /// `true` if the tested head is trained on the validation images too; otherwise `nil`.
-  package var refit: Bool?
+  /// Whether the tested head is trained on the validation images too.
+  @OmittedIfFalse package var refit = false
 
   /// The arm's own model; `nil` if all arms have the model, the target layers and the augmentation of the experiment.
   package var model: ArmModel?

@@ -1,5 +1,6 @@
 import Attribution
 import Documents
+import Files
 import Networks
 
 /// The attribution methods that the trained models of an experiment are evaluated with.
@@ -9,9 +10,9 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
   /// Test images per class for slow methods and the metrics `deletion` and `insertion`; 0 to skip them.
   package var slowMethodImages: Int
 
-  /// `true` if models are not tested on images with changed regions, which takes most of the time if only the head is
-  /// trained; otherwise `nil`.
-  package var skipsRobustness: Bool?
+  /// Whether to skip the tests on images with changed regions, which takes most of the time if only the head is
+  /// trained.
+  @OmittedIfFalse package var skipsRobustness = false
 
   /// The sensitivity for which the threshold is chosen; `nil` for the best balanced accuracy.
   package var sensitivity: Double?
@@ -48,7 +49,7 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
       }
     }
     slowMethodImages = try fields["slow_method_images"]?.integer(in: 0...ImageCounts.maxCount) ?? 0
-    skipsRobustness = try fields["robustness"]?.bool() == false ? true : nil
+    skipsRobustness = try fields["robustness"]?.bool() == false
     sensitivity = try fields["sensitivity"]?.number(in: 0.01...1)
     if let slow = methods.first(where: \.isSlow), slowMethodImages == 0 {
       throw list.error(

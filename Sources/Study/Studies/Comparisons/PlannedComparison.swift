@@ -145,7 +145,7 @@ extension Experiment {
   package func evaluates(_ metric: Metric) -> Bool {
     guard metric.isDefined(for: source) else { return false }
     guard let method = metric.method else {
-      return evaluation.skipsRobustness != true || !metric.quantity.changesMaskedRegions
+      return !evaluation.skipsRobustness || !metric.quantity.changesMaskedRegions
     }
     let isSlow = method.isSlow || metric.quantity.isSlow
     return evaluation.methods.contains(method) && (!isSlow || evaluation.slowMethodImages > 0)

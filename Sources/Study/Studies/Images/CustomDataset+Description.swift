@@ -21,7 +21,7 @@ extension CustomDataset {
   private var maskExplanation: String {
     guard !format.segments.isEmpty else { return "There are no masks." }
     guard !format.masksMarkIrrelevantRegion else { return "Masks mark an irrelevant artifact." }
-    guard format.hasSoftMasks != true else { return "Masks are soft: their values are weights." }
+    guard !format.hasSoftMasks else { return "Masks are soft: their values are weights." }
     let names = format.segments.filter { $0.region == .inside }.map(\.name)
     let maxCount = 10
     let listed = names.prefix(maxCount).joined(separator: ", ")

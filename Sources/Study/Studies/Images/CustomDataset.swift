@@ -16,8 +16,8 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   /// The numbers of images in each fold of a cross-validation, of which `counts` is the first; `nil` without folds.
   package var foldCounts: [ImageCounts]?
 
-  /// `true` if some classes have so few test images that accuracy hides errors in them; otherwise `nil`.
-  package var hasRareClasses: Bool?
+  /// Whether some classes have so few test images that accuracy hides errors in them.
+  @OmittedIfFalse package var hasRareClasses = false
 
   /// SHA-256 over the digests of the three splits; empty if the study file was parsed without reading files.
   package var digest: String

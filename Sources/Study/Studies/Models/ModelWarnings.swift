@@ -12,11 +12,13 @@ extension Study {
     }
 
     let reducedExperiments = experiments.flatMap { experiment in
-      experiment.arms.map { (experiment.reduced(to: $0), $0) }
+      let hasRecommendedArm = experiment.arms.contains(where: \.isRecommended)
+      return experiment.arms.map { (experiment.reduced(to: $0), $0, hasRecommendedArm) }
     }
-    for (experiment, arm) in reducedExperiments {
+    for (experiment, arm, hasRecommendedArm) in reducedExperiments {
       add(experiment.zeroMapWarning)
-      add(experiment.receptiveFieldWarning(for: arm))
+      // A study with a recommended arm follows the advice of this warning already.
+      if !hasRecommendedArm { add(experiment.receptiveFieldWarning(for: arm)) }
       if arm.mitigations.contains(where: { $0.weight == 0 || $0.maskFraction == 0 }) {
         add("arm \(arm.name): the mitigation is switched off, since its `weight` or `mask_fraction` is 0")
       }

@@ -1,7 +1,7 @@
 import Images
 
 /// Accuracies on the test images after their irrelevant regions were changed, and accuracies by subgroup.
-package struct Robustness: Codable, Sendable, Equatable {
+package struct Robustness: Sendable, Equatable {
   /// The reason why the accuracies after changes to masked regions are unreliable, and are therefore not reported.
   ///
   /// It is a code instead of a text, since what a worker sends must not become the wording of the study's finding.
@@ -49,22 +49,26 @@ package struct Robustness: Codable, Sendable, Equatable {
     }
   }
 
-  /// The accuracy after each image got the irrelevant region of an image of another class; `nil` if there are no such
-  /// regions.
-  package var robustAccuracy: Double?
+  /// What is known of the accuracy after each image got the irrelevant region of an image of another class.
+  package enum MisledAccuracy: Sendable, Equatable {
+    /// The images have no irrelevant regions.
+    case undefined
+
+    case measured(Double)
+
+    /// A part of the shortcut has remained in the images, so that the true accuracy is at most the measured one.
+    case atMost(Double, because: Unreliability)
+
+    case unreliable(Unreliability)
+  }
+
+  package var misledAccuracy: MisledAccuracy
 
   /// The accuracy after all artefacts were removed; `nil` if the masks mark objects.
   package var accuracyRegionRemoved: Double?
 
   /// The accuracy after images without an artefact got one; `nil` if there are no such images.
   package var accuracyRegionAdded: Double?
-
-  /// The reason why the accuracies above are `nil`; `nil` if they are reliable.
-  package var unreliability: Unreliability?
-
-  /// The measured `robustAccuracy` if it is unreliable only because a part of the shortcut has remained. The true
-  /// accuracy is then at most as high.
-  package var maxRobustAccuracy: Double?
 
   /// Whether each test image was classified correctly, for each of the accuracies; `nil` for generated images.
   package var outcomes: [Metric.Quantity: ImageOutcomes]?
@@ -75,32 +79,77 @@ package struct Robustness: Codable, Sendable, Equatable {
   /// The accuracy by class and subgroup, such as `HCM with marker`; empty if there are no subgroups.
   package var accuracyByGroup: [String: Double]
 
-  private enum CodingKeys: String, CodingKey {
-    case robustAccuracy, accuracyRegionRemoved, accuracyRegionAdded, maxRobustAccuracy, outcomes, accuracyByGroup
-    case unreliability = "doubt"
-  }
-
   package init(
-    robustAccuracy: Double?, accuracyRegionRemoved: Double? = nil, accuracyRegionAdded: Double? = nil,
-    unreliability: Unreliability? = nil, accuracyByGroup: [String: Double] = [:]
+    _ misledAccuracy: MisledAccuracy, accuracyRegionRemoved: Double? = nil, accuracyRegionAdded: Double? = nil,
+    accuracyByGroup: [String: Double] = [:]
   ) {
-    self.robustAccuracy = robustAccuracy
+    self.misledAccuracy = misledAccuracy
     self.accuracyRegionRemoved = accuracyRegionRemoved
     self.accuracyRegionAdded = accuracyRegionAdded
-    self.unreliability = unreliability
     self.accuracyByGroup = accuracyByGroup
+  }
+
+  /// The accuracy with misleading regions; `nil` unless it was measured reliably.
+  package var robustAccuracy: Double? {
+    guard case .measured(let accuracy) = misledAccuracy else { return nil }
+    return accuracy
+  }
+
+  /// The upper bound of the accuracy with misleading regions; `nil` unless only that is known.
+  package var maxRobustAccuracy: Double? {
+    guard case .atMost(let accuracy, _) = misledAccuracy else { return nil }
+    return accuracy
+  }
+
+  /// The reason why the accuracies after changes to masked regions are unreliable; `nil` if there is none.
+  package var unreliability: Unreliability? {
+    switch misledAccuracy {
+    case .undefined, .measured: nil
+    case .atMost(_, let reason), .unreliable(let reason): reason
+    }
   }
 
   /// Turns the measured `robustAccuracy` into an upper bound of the true one.
   package mutating func limitToUpperBound(because reason: Unreliability) {
-    maxRobustAccuracy = robustAccuracy
-    robustAccuracy = nil
-    unreliability = reason
+    misledAccuracy = robustAccuracy.map { .atMost($0, because: reason) } ?? .unreliable(reason)
   }
 
   package var accuracies: [Double] {
     [robustAccuracy, maxRobustAccuracy, accuracyRegionRemoved, accuracyRegionAdded].compactMap(\.self)
       + accuracyByGroup.values
+  }
+}
+
+extension Robustness: Codable {
+  private struct Stored: Codable {
+    var robustAccuracy: Double?
+    var maxRobustAccuracy: Double?
+    var doubt: Unreliability?
+    var accuracyRegionRemoved: Double?
+    var accuracyRegionAdded: Double?
+    var outcomes: [Metric.Quantity: ImageOutcomes]?
+    var accuracyByGroup: [String: Double]
+  }
+
+  package init(from decoder: any Decoder) throws {
+    let stored = try Stored(from: decoder)
+    if let reason = stored.doubt {
+      misledAccuracy = stored.maxRobustAccuracy.map { .atMost($0, because: reason) } ?? .unreliable(reason)
+    } else {
+      misledAccuracy = stored.robustAccuracy.map(MisledAccuracy.measured) ?? .undefined
+    }
+    accuracyRegionRemoved = stored.accuracyRegionRemoved
+    accuracyRegionAdded = stored.accuracyRegionAdded
+    outcomes = stored.outcomes
+    accuracyByGroup = stored.accuracyByGroup
+  }
+
+  package func encode(to encoder: any Encoder) throws {
+    let stored = Stored(
+      robustAccuracy: robustAccuracy, maxRobustAccuracy: maxRobustAccuracy, doubt: unreliability,
+      accuracyRegionRemoved: accuracyRegionRemoved, accuracyRegionAdded: accuracyRegionAdded, outcomes: outcomes,
+      accuracyByGroup: accuracyByGroup)
+    try stored.encode(to: encoder)
   }
 }
 

@@ -119,7 +119,7 @@ package struct TrialSetting: Sendable {
     Self("patience", number: { Double($0.arm.patience ?? 0) }),
     Self("keep", text: { $0.arm.keep.rawValue }),
     Self("batch_size", number: { $0.arm.isSolved ? nil : Double($0.arm.batchSize) }),
-    Self("refit", text: { "\($0.arm.refit == true)" }),
+    Self("refit", text: { "\($0.arm.refit)" }),
   ]
 }
 

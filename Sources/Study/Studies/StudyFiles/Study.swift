@@ -1,4 +1,5 @@
 import Datasets
+import Files
 import Images
 import Kernels
 import Networks
@@ -61,10 +62,11 @@ package enum StudyDevice: String, Codable, Sendable, CaseIterable {
   case gpu
   case any
 
-  var usesGPU: Bool? {
+  /// The device that every trial needs; `nil` if both will do.
+  var requiredDevice: RequiredDevice? {
     switch self {
-    case .gpu: return true
-    case .cpu: return false
+    case .gpu: return .gpu
+    case .cpu: return .cpu
     case .auto, .any: return nil
     }
   }
@@ -93,8 +95,8 @@ package struct Experiment: Codable, Sendable, Equatable {
   /// The field `precision`; `nil` for `.auto`.
   package var precision: Precision?
 
-  /// `true` if frozen layers compute in bfloat16, on every host; otherwise `nil`. Fixed when the study begins.
-  package var usesBFloat16: Bool?
+  /// Whether frozen layers compute in bfloat16, on every host. Fixed when the study begins.
+  @OmittedIfFalse package var usesBFloat16 = false
 
   /// Replicate k has the same random initial weights and order of images in every arm.
   package var trialsPerArm: Int

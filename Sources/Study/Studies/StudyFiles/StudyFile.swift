@@ -139,13 +139,13 @@ extension Study {
     verifiedFraction = try fields["verify"]?.number(in: StudyLimits.fraction) ?? 0
     // Training amplifies rounding errors until no tolerance tells them from a forgery, so that verified results have to
     // be equal. All CPUs of other architectures round alike.
-    let isVerified = verifiedFraction > 0
+    let verifiesResults = verifiedFraction > 0
     let commonSet = InstructionSet(rawValue: InstructionSet.avx2.name)
     // `native` means the widest set of each worker's CPU.
     let setName = try fields["instruction_set"]?.choice(among: ["native"] + InstructionSet.allCases.map(\.rawValue))
     namesInstructionSet = setName != nil
-    instructionSet = setName.map(InstructionSet.init(rawValue:)) ?? (isVerified ? commonSet : nil)
-    device = try fields["device"]?.choice(StudyDevice.self) ?? (isVerified ? .cpu : .auto)
+    instructionSet = setName.map(InstructionSet.init(rawValue:)) ?? (verifiesResults ? commonSet : nil)
+    device = try fields["device"]?.choice(StudyDevice.self) ?? (verifiesResults ? .cpu : .auto)
     maxTime = try fields["max_time"].map { try MaxTime($0) }
     question = try fields["question"]?.text(expected: "a line of at most 400 characters") { text in
       (1...400).contains(text.count) && text.unicodeScalars.allSatisfy { $0.properties.generalCategory != .control }

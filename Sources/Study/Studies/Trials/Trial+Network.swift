@@ -13,7 +13,7 @@ extension Trial {
   /// The network of the experiment with its own head.
   package var backbone: Network {
     var network = experiment.network
-    guard experiment.usesBFloat16 == true, weights != nil, network.gainsFromBFloat16 else { return network }
+    guard experiment.usesBFloat16, weights != nil, network.gainsFromBFloat16 else { return network }
     network.bfloat16LayerCount =
       switch arm.trainableLayers {
       case .all: 0

@@ -26,8 +26,13 @@ package struct Trial: Codable, Sendable, Equatable {
   package var arm: Arm
   package var instructionSet: InstructionSet?
 
-  /// Whether the trial has to run on a GPU or on a CPU; `nil` if both will do.
-  package var usesGPU: Bool?
+  /// The device that the trial needs; `nil` if both a GPU and a CPU will do.
+  package var requiredDevice: RequiredDevice?
+
+  private enum CodingKeys: String, CodingKey {
+    case number, id, replicate, learningRate, seed, imageSeed, experiment, arm, instructionSet
+    case requiredDevice = "usesGPU"
+  }
 
   package var weights: WeightsFile? { experiment.weights(of: arm) }
 
@@ -39,7 +44,7 @@ package struct Trial: Codable, Sendable, Equatable {
 
   package init(
     number: Int, id: String, replicate: Int, learningRate: Double, seed: UInt64, imageSeed: UInt64,
-    experiment: Experiment, arm: Arm, instructionSet: InstructionSet? = nil, usesGPU: Bool? = nil
+    experiment: Experiment, arm: Arm, instructionSet: InstructionSet? = nil, requiredDevice: RequiredDevice? = nil
   ) {
     self.number = number
     self.id = id
@@ -50,7 +55,7 @@ package struct Trial: Codable, Sendable, Equatable {
     self.experiment = experiment
     self.arm = arm
     self.instructionSet = instructionSet
-    self.usesGPU = usesGPU
+    self.requiredDevice = requiredDevice
   }
 }
 
@@ -77,7 +82,8 @@ extension Study {
             number: trials.count, id: "\(experiment.name)-\(arm.name)-\(padding)\(suffix)", replicate: replicate,
             learningRate: 0,
             seed: RandomGenerator.derive(seed, "experiment", experiment.name, "training", suffix), imageSeed: imageSeed,
-            experiment: trialExperiment, arm: arm, instructionSet: instructionSet, usesGPU: device.usesGPU)
+            experiment: trialExperiment, arm: arm, instructionSet: instructionSet, requiredDevice: device.requiredDevice
+          )
           let hyperparameters = arm.hyperparameters(replicate: replicate, rateSeed: rateSeed, searchSeed: searchSeed)
           let sampledValues = arm.sampledValues(replicate: replicate, seed: searchSeed)
           trials.append(trial.applying(sampledValues).applying(hyperparameters))
@@ -163,7 +169,7 @@ extension Study {
     if let trial = trials.first {
       // The defaults of both depend on `verify`, which may have been edited, or may have had no such effect.
       study.instructionSet = trial.instructionSet
-      if device == .cpu, trial.usesGPU == nil { study.device = .auto }
+      if device == .cpu, trial.requiredDevice == nil { study.device = .auto }
     }
     return study
   }

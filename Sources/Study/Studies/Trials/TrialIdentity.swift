@@ -23,7 +23,7 @@ extension Trial {
     // Results on other devices differ only by rounding, and the report names the device.
     trial.number = 0
     trial.id = ""
-    trial.usesGPU = nil
+    trial.requiredDevice = nil
     trial.experiment.name = ""
     trial.experiment.trialsPerArm = 0
     trial.experiment.arms = []

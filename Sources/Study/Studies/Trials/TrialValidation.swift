@@ -47,7 +47,7 @@ extension Trial {
       {
         return "optimizer: \(obstacle)"
       }
-      if arm.refit == true, let obstacle = arm.obstacleToRefitting(in: experiment, isPretrained: weights != nil) {
+      if arm.refit, let obstacle = arm.obstacleToRefitting(in: experiment, isPretrained: weights != nil) {
         return "refit: \(obstacle)"
       }
       if let error = experiment.evaluation.unsupportedMethod(of: network) { return "evaluation: \(error)" }

@@ -4,6 +4,9 @@ import ZeroMQ
 
 /// Files that only this user can access: with mode 0600, in directories with mode 0700.
 package enum SecretFile {
+  private static let fileMode: mode_t = 0o600
+  private static let directoryMode: mode_t = 0o700
+
   /// Returns the secret in a file; `nil` if the file does not exist. Throws `HeatsweepError` if other users can access
   /// it.
   package static func read(_ path: String) throws -> String? {
@@ -18,17 +21,17 @@ package enum SecretFile {
     guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG, status.st_size <= 1 << 20,
       let text = String(data: (try? file.readToEnd()) ?? Data(), encoding: .utf8)
     else { throw HeatsweepError("\(path): expected a key file") }
-    try requirePrivate(status, path, mode: 600)
+    try requirePrivate(status, path, mode: fileMode)
     return text
   }
 
   package static func write(_ text: String, to path: String) throws {
-    try DurableFile.write(Data(text.utf8), to: path, mode: 0o600)
+    try DurableFile.write(Data(text.utf8), to: path, mode: fileMode)
   }
 
   /// Creates a private directory, or checks an existing one. Throws `HeatsweepError`.
   static func prepareDirectory(_ url: URL) throws {
-    try url.makeDirectory(mode: 0o700)
+    try url.makeDirectory(mode: Int(directoryMode))
     try requirePrivateDirectory(url.path)
   }
 
@@ -38,14 +41,14 @@ package enum SecretFile {
     guard stat(path, &status) == 0 else { throw HeatsweepError("\(path): \(String(cString: strerror(errno)))") }
     guard status.st_mode & S_IFMT == S_IFDIR else { throw HeatsweepError("\(path): expected a directory") }
     guard status.st_uid == geteuid() else { throw HeatsweepError("\(path): belongs to another user") }
-    try requirePrivate(status, path, mode: 700)
+    try requirePrivate(status, path, mode: directoryMode)
   }
 
-  private static func requirePrivate(_ status: stat, _ path: String, mode: Int) throws {
+  private static func requirePrivate(_ status: stat, _ path: String, mode: mode_t) throws {
     guard status.st_mode & 0o077 != 0 else { return }
     let current = "0" + String(status.st_mode & 0o777, radix: 8)
     throw HeatsweepError(
-      "\(path): other users can access it (mode \(current)); run: chmod \(mode) \(path.shellWord)")
+      "\(path): other users can access it (mode \(current)); run: chmod \(String(mode, radix: 8)) \(path.shellWord)")
   }
 }
 

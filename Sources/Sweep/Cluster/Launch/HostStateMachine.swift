@@ -210,7 +210,7 @@ package struct HostStateMachine {
       } else {
         failedWorkers.insert(number)
       }
-      return [action] + workerGivenUp(description.sanitized(), now)
+      return [action] + handleFinalExit(description.sanitized(), now)
     case .warning(let reason): return [.notify(reason.sanitized())]
     }
   }
@@ -308,7 +308,7 @@ package struct HostStateMachine {
   }
 
   /// Handles the exit of a worker that the agent does not restart.
-  private mutating func workerGivenUp(_ description: String, _ now: Duration) -> [HostAction] {
+  private mutating func handleFinalExit(_ description: String, _ now: Duration) -> [HostAction] {
     guard failedWorkers.count + dismissedWorkers.count == workerCount else {
       // The copy of the program may be damaged, so the host is checked again soon. Meanwhile the other workers keep
       // running.

@@ -93,15 +93,15 @@ package final class TrialLogWriter: StudyObserver {
   }
 
   private static func entry(for event: Event) -> (attempt: Event.Attempt, text: String)? {
-    func place(_ worker: Event.Worker) -> String {
+    func location(of worker: Event.Worker) -> String {
       "\(worker.name) (host \(worker.host), \(worker.gpu ?? "CPU"))"
     }
 
     return switch event {
     case .assigned(let attempt, let worker, let backupReason):
-      (attempt, "started on \(place(worker))" + (backupReason.map { ", since \($0)" } ?? ""))
-    case .verifying(let attempt, let worker): (attempt, "started on \(place(worker)), to verify the result")
-    case .reattached(let attempt, let worker): (attempt, "continues on \(place(worker))")
+      (attempt, "started on \(location(of: worker))" + (backupReason.map { ", since \($0)" } ?? ""))
+    case .verifying(let attempt, let worker): (attempt, "started on \(location(of: worker)), to verify the result")
+    case .reattached(let attempt, let worker): (attempt, "continues on \(location(of: worker))")
     case .progressed(let attempt, _, _, let text), .logged(let attempt, _, let text): (attempt, text)
     case .lost(let worker, let attempt?, let reason): (attempt, "lost \(worker.name): \(reason)")
     case .requeued(let attempt, _, let reason): (attempt, "requeued" + (reason.map { ": \($0)" } ?? ""))

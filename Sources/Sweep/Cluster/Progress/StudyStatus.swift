@@ -164,8 +164,8 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
   /// The shell command that resumes the study, if it is known.
   package var resumeCommand: String?
 
-  /// `true` if a launch has ended without stopping the workers on all its hosts, otherwise `nil`.
-  package var mayHaveWorkers: Bool?
+  /// Whether a launch has ended without stopping the workers on all its hosts.
+  @OmittedIfFalse package var mayHaveWorkers = false
 
   /// The number of coordinators that were started for this study.
   package var generation: Int
@@ -291,7 +291,7 @@ extension StudyStatus {
     if state == .died || state == .stopped || error != nil, let resumeCommand {
       lines.append("to resume, run: \(resumeCommand)")
     }
-    if mayHaveWorkers == true, state != .complete {
+    if mayHaveWorkers, state != .complete {
       lines.append("workers may be left on its hosts, where they wait for ten minutes; 'heatsweep stop' ends them")
     }
     return lines

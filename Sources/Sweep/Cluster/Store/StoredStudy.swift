@@ -162,7 +162,7 @@ extension StudyStatus {
         state = .died
         error = nil
       }
-      mayHaveWorkers = LaunchedHosts(directory: directory).exists ? true : nil
+      mayHaveWorkers = LaunchedHosts(directory: directory).exists
       return
     }
     // The remaining values are known only to a running coordinator, which saves them.

@@ -294,7 +294,7 @@ extension DurableChange {
           worker = iif(state = 'done', worker, ?2),
           open_attempts = trim(replace(' ' || open_attempts || ' ', ' ' || ?1 || ' ', ' ') || ?1) WHERE number = ?3
         """, [attempt.number, worker, attempt.trialNumber])
-    case .givenUp(let attempt):
+    case .closed(let attempt):
       try database.writeRows(
         of: "trial",
         """

@@ -205,7 +205,7 @@ extension StoredTrial {
   /// The changes that give a new trial the outcome of this one; empty if it has none.
   fileprivate var outcomeChanges: [DurableChange] {
     let latest = TrialAttempt(trialNumber: number, number: attempts)
-    let start: [DurableChange] = [.leased(latest, worker: worker ?? ""), .givenUp(latest)]
+    let start: [DurableChange] = [.leased(latest, worker: worker ?? ""), .closed(latest)]
     let reason = failureReason ?? ""
     switch state {
     case .done:

@@ -21,7 +21,7 @@ package struct ExternalRun: Sendable {
   private let maxDistance: Float
 
   /// The work and the chunk of each trial, by trial number.
-  private let places: [(work: Int, chunk: Int)]
+  private let trialChunks: [(work: Int, chunk: Int)]
 
   /// The data that workers can request, by name.
   private let data: [String: @Sendable () throws -> (bytes: Data, path: String?)?]
@@ -51,7 +51,7 @@ package struct ExternalRun: Sendable {
     }
     self.works = works
     self.data = data
-    places = works.indices.flatMap { work in works[work].chunks.indices.map { (work, $0) } }
+    trialChunks = works.indices.flatMap { work in works[work].chunks.indices.map { (work, $0) } }
     verifiedFraction = results.study.verifiedFraction
     maxDistance = results.study.isIndependentOfCPU ? 0 : Self.maxRoundingDistance
     sweep = try Sweep(name: "\(results.study.name)-test", studyText: "", trials: trials)
@@ -63,16 +63,16 @@ package struct ExternalRun: Sendable {
     // A chunk has neither checkpoints nor weights. The limit of artifacts does not apply to its result.
     options.maxFileSize = { _, _ in 0 }
     options.rejectionReason = { trial, report, _ in
-      let (work, chunk) = places[trial.number]
+      let (work, chunk) = trialChunks[trial.number]
       let images = works[work].images(ofChunk: chunk)
       let all = Self.predictions(in: report.payload) ?? []
       let isValid = all.count == works[work].records.count && all.allSatisfy { $0.isPossible(for: images) }
       return isValid ? nil : "expected the probabilities of each model for \(images.count) images"
     }
-    let count = Int((verifiedFraction * Double(places.count)).rounded(.up))
+    let count = Int((verifiedFraction * Double(trialChunks.count)).rounded(.up))
     guard count > 0 else { return }
     options.verification = ResultVerification(
-      trialNumbers: Set(places.indices.shuffled().prefix(count)), summary: { report, _ in report.payload },
+      trialNumbers: Set(trialChunks.indices.shuffled().prefix(count)), summary: { report, _ in report.payload },
       difference: { first, second in
         let pairs = zip(Self.predictions(in: first) ?? [], Self.predictions(in: second) ?? [])
         let distance = pairs.map { $0.distance(to: $1) }.max() ?? 1
@@ -83,12 +83,12 @@ package struct ExternalRun: Sendable {
   /// Returns the results of the finished sweep by experiment, chunk and model.
   package func predictions() throws -> [[[ChunkPredictions]]] {
     var all = works.map { _ in [[ChunkPredictions]]() }
-    for (trial, place) in zip(try StoredStudy(directory: directory).trials, places) {
+    for (trial, chunk) in zip(try StoredStudy(directory: directory).trials, trialChunks) {
       guard let predictions = trial.result.flatMap(Self.predictions(in:)) else {
         throw HeatsweepError(
           "\(directory.path): \(trial.id) has no result: \(trial.failureReason?.firstLine ?? trial.state.rawValue)")
       }
-      all[place.work].append(predictions)
+      all[chunk.work].append(predictions)
     }
     return all
   }

@@ -44,7 +44,7 @@ package struct LocatorFit {
       let patients = images.patientIndices
       let maskedPatients = Set(patients.isEmpty ? [] : masked.map { patients[$0] })
       return (0..<images.count).map { image in
-        let isEmptySlice = images.format.hasVolumes == true && !patients.isEmpty && !images.hasMask[image]
+        let isEmptySlice = images.format.hasVolumes && !patients.isEmpty && !images.hasMask[image]
         return masked.contains(image) || (isEmptySlice && maskedPatients.contains(patients[image]))
       }
     }
@@ -72,7 +72,7 @@ package struct LocatorFit {
   /// The training images, and the other slices of their volumes.
   private var trainingPositions: [Int] {
     let training = sets.positions(of: .training)
-    guard sets.training.format.hasVolumes == true, !sets.training.patientIndices.isEmpty else { return training }
+    guard sets.training.format.hasVolumes, !sets.training.patientIndices.isEmpty else { return training }
     let patients = Set(sets.training.patientIndices)
     let others = isUsed.indices.filter { position in
       let image = sets.image(at: position)

@@ -14,7 +14,7 @@ package struct MaskRegions: Sendable {
     let values = format.segments.filter { $0.region == .inside }.map(\.value)
     // Binary masks have 1 in some file formats and 255 in others, and a dataset may mix these.
     let areBinary = Set(values) == [1, 255]
-    let marksStructures = format.hasSoftMasks != true && !format.masksMarkIrrelevantRegion && !areBinary
+    let marksStructures = !format.hasSoftMasks && !format.masksMarkIrrelevantRegion && !areBinary
     guard marksStructures, (2...Self.maxCount).contains(values.count) else {
       weights = [format.maskWeights]
       return

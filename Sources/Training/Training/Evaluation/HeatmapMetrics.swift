@@ -12,7 +12,7 @@ extension ImageMasks {
     let hasIrrelevantPixels = images.hasIrrelevantPixels(index)
     self.init(
       inside: hasIrrelevantPixels ? images.mask(of: .inside, image: index) : nil,
-      weights: hasIrrelevantPixels && images.format.hasSoftMasks == true ? images.maskWeights(of: index) : nil,
+      weights: hasIrrelevantPixels && images.format.hasSoftMasks ? images.maskWeights(of: index) : nil,
       namedRegions: Dictionary(uniqueKeysWithValues: namedRegions).filter { $0.value.contains(true) })
   }
 }

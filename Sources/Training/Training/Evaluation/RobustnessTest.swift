@@ -57,9 +57,9 @@ package struct RobustnessTest {
       ?? checkMaskConsistency(isCorrectWithoutArtefact, isCorrectWithArtefact)
       ?? checkHiddenObjects(misled.margins)
       ?? checkMaskCompleteness(misled.misleadingClasses)
-    if let unreliability { return Robustness(robustAccuracy: nil, unreliability: unreliability) }
+    if let unreliability { return Robustness(.unreliable(unreliability)) }
     var robustness = Robustness(
-      robustAccuracy: misled.accuracy, accuracyRegionRemoved: isCorrectWithoutArtefact.map(balancedAccuracy),
+      .measured(misled.accuracy), accuracyRegionRemoved: isCorrectWithoutArtefact.map(balancedAccuracy),
       accuracyRegionAdded: isCorrectWithArtefact.map(balancedAccuracy))
     // Generated images, which have no names, are compared over models only.
     guard !images.names.isEmpty else { return robustness }

@@ -82,7 +82,7 @@ package struct Tester {
     result.operatingPoint = model.rule.operatingPoint
     result.patientProbabilities = predictions.patientProbabilities
     result.patientOperatingPoint = model.patientRule?.operatingPoint
-    result.hasPatientClassifier = model.hasPatientClassifier ? true : nil
+    result.hasPatientClassifier = model.hasPatientClassifier
   }
 
   /// Returns the test images that reports show, with their heatmaps and predicted regions.
@@ -169,10 +169,10 @@ package struct Tester {
       let isCorrect = decisions[image].classIndex == images.classIndices[image]
       accuracies[name, default: Mean()].add(isCorrect ? 1 : 0)
     }
-    var robustness = Robustness(robustAccuracy: nil)
+    var robustness = Robustness(.undefined)
     if let test = RobustnessTest(model, on: images, decisions: decisions, seed: seed, isCancelled: isCancelled) {
       robustness =
-        plan.skipsRobustness == true ? Robustness(robustAccuracy: nil, unreliability: .notTested) : try test.run()
+        plan.skipsRobustness ? Robustness(.unreliable(.notTested)) : try test.run()
     }
     robustness.accuracyByGroup = accuracies.mapValues(\.value)
     return robustness.accuracies.isEmpty && robustness.unreliability == nil ? nil : robustness

@@ -136,7 +136,7 @@ extension Arm {
       it is if all arms allow that, so that they learn from the same images: heads on frozen features in a \
       cross-validation, without `keep` and `patience`.
       """
-    ) { $0.refit = try $1.bool() ? true : nil },
+    ) { $0.refit = try $1.bool() },
   ]
 
   /// The fields that have an effect only if a model is trained in steps.
@@ -177,7 +177,7 @@ extension Arm {
     setDefaults(except: fields, isPretrained: isPretrained, imageCount: experiment.images.training)
     if let error = network.flatMap(additiveHeadError) { throw field.error("head: \(error)") }
     if let network { try chooseSolver(fields, in: experiment, backbone: network, isPretrained: isPretrained) }
-    if refit == true, let obstacle = obstacleToRefitting(in: experiment, isPretrained: isPretrained) {
+    if refit, let obstacle = obstacleToRefitting(in: experiment, isPretrained: isPretrained) {
       throw field.error("`refit` \(obstacle)")
     }
     if !isSolved { try armFields.readRanges(into: &self) }

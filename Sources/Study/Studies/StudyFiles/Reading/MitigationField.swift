@@ -28,7 +28,7 @@ extension MitigationSettings {
 
   private init(_ field: StudyField) throws {
     guard field.node.fields != nil else {
-      self = try Self.named(by: field)
+      self = try Self.defaults(ofTypeIn: field)
       return
     }
     // First, since the rest of a formula without quotes looks like an unknown field.
@@ -47,7 +47,7 @@ extension MitigationSettings {
   }
 
   /// Reads the name of a mitigation, which gets its default settings, or `recommended`.
-  private static func named(by field: StudyField) throws -> MitigationSettings {
+  private static func defaults(ofTypeIn field: StudyField) throws -> MitigationSettings {
     let text = field.node.text ?? ""
     // A placeholder until the masks and the network are known.
     if text == "recommended" { return MitigationSettings(.backgroundExchange) }
