@@ -255,9 +255,9 @@ let tests: [Target] = [
     dependencies: ["Autodiff", "Coordination", "Files", "Kernels", "Networks", "Processes", "PyTorch", "Randomness"],
     path: "Tests/TestKit"),
   .target(
-    name: "StudyTestKit", dependencies: ["Datasets", "Demos", "Images", "Mitigations", "Studies"],
-    path: "Tests/StudyTestKit",
-    swiftSettings: fastBuildSettings),
+    name: "StudyTestKit",
+    dependencies: ["DatasetSources", "Datasets", "Demos", "Images", "Mitigations", "Randomness", "Studies"],
+    path: "Tests/StudyTestKit"),
 
   .testTarget(name: "FilesTests", dependencies: ["Files"]),
   .testTarget(

@@ -64,12 +64,32 @@ import Testing
     let study = Self.study(control, control.enumerated().map { $1 + 0.46 + 0.001 * Double($0) })
     #expect(title(study) == "“guided” raises the fraction of the heatmap in the heart from 37 % to 84 %.")
     let comparison = try comparison(study)
-    #expect(comparison["test"] as? String == "wilcoxon_signed_rank" && comparison["pairs"] as? Int == 12)
+    let rankTest = try #require(comparison["rank_test"] as? [String: Any])
+    #expect(comparison["test"] as? String == "models")
+    #expect(rankTest["test"] as? String == "wilcoxon_signed_rank" && rankTest["pairs"] as? Int == 12)
     #expect(comparison["is_significant"] as? Bool == true)
     // 2 of the 2^12 assignments of signs.
     let p = try #require(comparison["p"] as? Double)
     #expect(abs(p - 2 / 4096) < 1e-12)
     #expect(try text(study).contains("+46.6 points (+46.3 to +46.8)"))
+  }
+
+  /// The accuracies of the default study, in which the interval of the Hodges–Lehmann estimate contains 0. The expected
+  /// values are those of `scipy.stats.ttest_1samp`.
+  @Test func `interval agrees with the verdict if half of the pairs are tied`() throws {
+    let values = [0, 0.17, 0.25, 0.25, 0, 0.25, 0, 0, 0, 0, 0.2667, 0, 0.25, 0.25]
+    let study = Self.study(values.map { _ in 0.0 }, values)
+    #expect(try study.report().mainVerdict().arms.map(\.outcome) == ["better"])
+    #expect(try text(study).contains("+12.0 points (+4.7 to +19.4)"))
+    #expect(abs(try #require(try comparison(study)["p"] as? Double) - 0.003539) < 1e-6)
+  }
+
+  @Test func `row says so if only the correction leaves it undecided`() throws {
+    let values = [0.45, 0.41, 0.49, 0.39, 0.47, 0.38, 0.46, 0.44]
+    var study = Self.study(values.map { _ in 0.4 }, values)
+    #expect(try study.report().mainVerdict().arms.map(\.outcome) == ["better"])
+    study.study.comparisons.append(PlannedComparison(metric: .testAccuracy, reference: "control", arm: "guided"))
+    #expect(study.report().summary().contains { $0.contains("undecided after correction for 2 comparisons") })
   }
 
   @Test func `underpowered study states the effect and the models that it needs`() throws {

@@ -167,7 +167,8 @@ import Testing
     let source = try Self.photos("", [Segment(value: 1, name: "1", region: .inside)])
     var study = Self.study(source, ["plain", "cured"].map { ($0, Models(unreliability: .uncheckedObjects)) })
     for index in study.records.indices {
-      study.records[index].result?.robustness = Robustness(.atMost(index < 10 ? 0.25 : 0.96, because: .relatedObjects))
+      study.records[index].result?.robustness = Robustness(
+        .atMost(index < 10 ? 0.25 : 0.96, because: .uncheckedObjects))
     }
     let cells = try cells(study)
     #expect(cells.contains(["98.1 %", "at most 25.0 %", "relies on it"]))

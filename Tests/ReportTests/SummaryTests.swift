@@ -36,18 +36,24 @@ import Testing
         == ["size", "marker"].flatMap { experiment in
           [Metric.robustAccuracy, .testAccuracy, .hirescamInside].map { "\(experiment) \($0.name)" }
         })
+    let common = [
+      "experiment", "metric", "a", "b", "test", "mean_a", "mean_b", "shift", "shift_lower", "shift_upper", "p",
+    ]
     let fields = [
-      "experiment", "metric", "a", "b", "n_a", "n_b", "median_a", "median_b", "mean_a", "mean_b", "q1_a", "q3_a",
-      "q1_b", "q3_b", "u", "p", "rank_biserial", "cles", "cohen_d", "shapiro_a", "shapiro_b", "undefined_a",
-      "undefined_b", "empty_a", "empty_b", "test", "pairs", "shift", "shift_lower", "shift_upper", "is_primary",
-      "is_exploratory",
-      "is_significant", "p_holm", "excluding_empty_maps", "worst_rank", "worst_rank_p_holm",
+      "undefined_a", "undefined_b", "empty_a", "empty_b", "is_primary", "is_exploratory", "is_significant", "p_holm",
+      "excluding_empty_maps", "worst_rank", "worst_rank_p_holm", "rank_test",
+    ]
+    let rankFields = [
+      "n_a", "n_b", "median_a", "median_b", "q1_a", "q3_a", "q1_b", "q3_b", "u", "rank_biserial", "cles", "cohen_d",
+      "shapiro_a", "shapiro_b", "pairs",
     ]
     for comparison in comparisons {
-      #expect(Set(fields) == Set(comparison.keys))
+      #expect(Set(common + fields) == Set(comparison.keys))
+      #expect(Set(common + rankFields) == Set(try #require(comparison["rank_test"] as? [String: Any]).keys))
       #expect(comparison["a"] as? String == "cce" && comparison["b"] as? String == "heatmap")
     }
-    let shapiro = try #require(comparisons[0]["shapiro_a"] as? [String: Double])
+    let rankTest = try #require(comparisons[0]["rank_test"] as? [String: Any])
+    let shapiro = try #require(rankTest["shapiro_a"] as? [String: Double])
     #expect(Set(shapiro.keys) == ["w", "p"])
   }
 

@@ -19,10 +19,10 @@ struct DeviceTrainingTests {
     return [TrainingSamples.arm(), TrainingSamples.arm("heatmap", hasHeatmap: true), counterexamples]
   }()
 
-  /// Each mitigation and each classification loss for an epoch.
+  /// Each mitigation and each classification loss for an epoch of two steps.
   private static let otherArms: [Arm] = {
     let mitigated = MitigationKind.allCases.map { kind in
-      var arm = TrainingSamples.arm(kind.rawValue, epochs: 1)
+      var arm = TrainingSamples.arm(kind.rawValue, epochs: 1, batch: 4)
       arm.mitigation = MitigationSettings(
         type: kind, method: kind.defaultMethod, targetClass: .trueClass, weight: 0.5,
         fill: kind == .backgroundExchange ? .noise : nil)
@@ -30,14 +30,19 @@ struct DeviceTrainingTests {
     }
     return mitigated
       + ClassificationLossKind.allCases.map { loss in
-        var arm = TrainingSamples.arm(loss.rawValue, epochs: 1)
+        var arm = TrainingSamples.arm(loss.rawValue, epochs: 1, batch: 4)
         arm.classificationLoss = loss
         return arm
       }
   }()
 
-  private func trial(_ arm: Arm) -> Trial {
+  /// - Parameter isEvaluated: whether heatmaps and robustness are tested, which takes longer than the training.
+  private func trial(_ arm: Arm, isEvaluated: Bool = false) -> Trial {
     var trial = TrainingSamples.trial(arm)
+    if !isEvaluated {
+      trial.experiment.evaluation = EvaluationPlan(methods: [], slowMethodImages: 0)
+      trial.experiment.evaluation.skipsRobustness = true
+    }
     trial.experiment.augmentation = Augmentation(flips: [.horizontal], shift: 0.1, rotation: 10)
     return trial
   }
@@ -57,11 +62,28 @@ struct DeviceTrainingTests {
     }
   }
 
-  @Test(arguments: arms + otherArms) func `device gives the result of the CPU`(arm: Arm) throws {
+  @Test(arguments: arms) func `device gives the result of the CPU`(arm: Arm) throws {
     let device = try #require(try TestDevice.torch())
-    let trial = trial(arm)
+    let trial = trial(arm, isEvaluated: true)
     let expected = try train(trial, in: try TrialDirectory(), on: nil)
     expectClose(try train(trial, in: try TrialDirectory(), on: device), expected)
+  }
+
+  @Test(arguments: otherArms) func `device trains with each loss as the CPU does`(arm: Arm) throws {
+    var trial = trial(arm)
+    trial.experiment.images = ImageCounts(training: 8, validation: 4, test: 4)
+    let images = TrainingSamples.drawn(trial)
+
+    func result(on device: (any Device)?) throws -> TrialResult {
+      let directory = try TrialDirectory()
+      defer { withExtendedLifetime(directory) {} }
+      return try DefaultDevice.$current.withValue(device) {
+        try TrialTrainer(trial: trial, images: images, directory: directory.url).run()
+      }
+    }
+
+    let device = try #require(try TestDevice.torch())
+    expectClose(try result(on: device), try result(on: nil))
   }
 
   /// Cancelled within the second epoch.

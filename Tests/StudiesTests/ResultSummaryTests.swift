@@ -53,7 +53,7 @@ struct ResultSummaryTests {
   @Test func `robust accuracy counts with every instruction set, and exactly without a known one`() {
     func robust(_ accuracy: Double, _ instructionSet: String?) -> ResultSummary {
       summary(instructionSet: instructionSet) {
-        $0.robustness = Robustness(accuracy.map { .measured($0) } ?? .undefined)
+        $0.robustness = Robustness(.measured(accuracy))
       }
     }
 

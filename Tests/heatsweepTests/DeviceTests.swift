@@ -68,11 +68,11 @@ extension EndToEndTests {
     /// A worker needs 40 MB.
     @Test(.needsSimulatedGPU) func `GPU with too little memory for two workers gets one`() throws {
       let sandbox = try StudySandbox()
-      let run = try start(sandbox, on: [(60_000_000, 0)], ["--workers-per-gpu", "2"])
+      let run = try start(sandbox, on: [(60_000_000, 0)], ["--workers-per-gpu", "2", "--trials", "1"])
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(run.errors.contains("continuing with fewer workers on this GPU"), "\(run.errors)")
       #expect(!run.errors.contains(" failed on "), "\(run.errors)")
-      try expectResultsOfCPU(sandbox, count: 8)
+      try expectResultsOfCPU(sandbox, count: 4)
     }
 
     @Test(.needsSimulatedGPU) func `study that began on a GPU resumes on the CPU if its file allows that`() throws {

@@ -164,9 +164,16 @@ enum LabStudy {
   /// Expects the results of the uninterrupted run, and weights of all trials.
   static func expectMatchesReference(_ sandbox: StudySandbox, sourceLocation: SourceLocation = #_sourceLocation) throws
   {
+    try expect(sandbox, matches: reference.get(), trials: TinyStudy.keys, sourceLocation: sourceLocation)
+  }
+
+  /// Expects some results, and the weights of some trials.
+  static func expect(
+    _ sandbox: StudySandbox, matches results: [[String]], trials: [String], sourceLocation: SourceLocation
+  ) throws {
     let table = try CSVTable(path: sandbox.file("results.csv").path)
-    #expect(try reproducible(table) == reference.get(), sourceLocation: sourceLocation)
-    for key in TinyStudy.keys {
+    #expect(try reproducible(table) == results, sourceLocation: sourceLocation)
+    for key in trials {
       #expect(sandbox.exists("models/\(key)/weights.safetensors"), "\(key)", sourceLocation: sourceLocation)
     }
   }

@@ -15,6 +15,12 @@ extension EndToEndTests {
       var settings = "weights: start.safetensors\ntrainable_layers: head\nepochs: 1\ntrials_per_arm: 3"
       var mitigations: [String]
 
+      /// Mitigations that change only the loss, so that their models are applied like those of `mitigations`. They are
+      /// tested with `--thorough`.
+      var similarMitigations: [String] = []
+
+      var testedMitigations: [String] { mitigations + (isThorough ? similarMitigations : []) }
+
       var needsMasks: Bool { data.contains("center: mask") }
     }
 
@@ -35,8 +41,9 @@ extension EndToEndTests {
         mitigations: ["region_pooling", "second_pass", "right_reasons"]),
       Design(
         testDescription: "the other losses", data: "", settings: trained,
-        mitigations: [
-          "paper", "l1", "dice", "right_reasons_map", "hint", "better_reasons", "cdep", "activation_difference",
+        mitigations: ["paper"],
+        similarMitigations: [
+          "l1", "dice", "right_reasons_map", "hint", "better_reasons", "cdep", "activation_difference",
           "worst_case",
         ]),
       Design(
@@ -54,7 +61,8 @@ extension EndToEndTests {
     }
 
     @Test func `designs cover each mitigation`() {
-      #expect(Set(Self.designs.flatMap(\.mitigations)).isSuperset(of: MitigationKind.allCases.map(\.name)))
+      let covered = Self.designs.flatMap { $0.mitigations + $0.similarMitigations }
+      #expect(Set(covered).isSuperset(of: MitigationKind.allCases.map(\.name)))
     }
 
     @Test(arguments: designs) func `trial, test, predict and exported files agree`(design: Design) throws {
@@ -63,7 +71,7 @@ extension EndToEndTests {
       try design.scans.write(200..<212, to: sandbox.root.appending(path: "more"), hasMasks: false)
       try sandbox.runStudy(
         data: "table: scans/images.csv, \(design.data)",
-        arms: design.mitigations.map { "{name: \($0), mitigation: \($0)}" }.joined(separator: ", "),
+        arms: design.testedMitigations.map { "{name: \($0), mitigation: \($0)}" }.joined(separator: ", "),
         settings: design.settings)
       // The second trials of all arms have the same test images.
       let patients = Set(try results(of: "\(design.mitigations[0])-01", in: "internal").map { $0["patient"] })
@@ -72,7 +80,7 @@ extension EndToEndTests {
         hasMasks: design.needsMasks)
       try sandbox.succeed("test", "output", "scans/own.csv")
       try sandbox.succeed("test", "output", "new/images.csv")
-      for arm in design.mitigations {
+      for arm in design.testedMitigations {
         let own = try results(of: "\(arm)-01", in: "internal")
         try expectEqual(try results(of: "\(arm)-01", in: "own"), own, "test, \(arm)")
         try expectAllAgree(["--trial", "scans-\(arm)-01"], on: "scans/own.csv", with: own)

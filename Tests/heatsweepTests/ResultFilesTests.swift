@@ -63,12 +63,24 @@ extension EndToEndTests {
       let compared = try JSONDecoder().decode([Comparison].self, from: Data(run.output.utf8))
 
       struct Summary: Decodable {
-        var comparisons: [Comparison]
+        struct Entry: Decodable {
+          var metric: String
+          var shift: Double
+          var p: Double
+          var rankTest: Comparison
+
+          enum CodingKeys: String, CodingKey {
+            case metric, shift, p
+            case rankTest = "rank_test"
+          }
+        }
+
+        var comparisons: [Entry]
       }
 
       let summary = try JSONDecoder().decode(Summary.self, from: try #require(finished.files["summary.json"]))
       let planned = summary.comparisons.filter { $0.metric == "hirescam_inside" }
-      #expect(planned == compared && compared.map(\.experiment) == ["size", "marker"])
+      #expect(planned.map(\.rankTest) == compared && compared.map(\.experiment) == ["size", "marker"])
 
       let header = finished.results[0]
       let rows = finished.results.dropFirst()
@@ -86,15 +98,16 @@ extension EndToEndTests {
       }
 
       let page = String(decoding: try #require(finished.files["report.html"]), as: UTF8.self)
-      for comparison in compared {
+      for (comparison, entry) in zip(compared, planned) {
         let differences = pairedDifferences(
           Array(zip(values((comparison.experiment, comparison.a)), values((comparison.experiment, comparison.b)))))
         let averages = differences.indices.flatMap { i in differences[i...].map { ($0 + differences[i]) / 2 } }
         let shift = try #require(comparison.statistics.shift)
         #expect(try abs(shift - median(averages)) < 1e-12)
         #expect(try comparison.statistics.p == wilcoxonSignedRank(differences))
-        #expect(page.contains(NumberText.difference(shift, nil, .fraction).value))
-        #expect(page.contains(">\(NumberText.probability(comparison.statistics.p))<"))
+        #expect(try abs(entry.shift - mean(differences)) < 1e-12)
+        #expect(page.contains(NumberText.difference(entry.shift, nil, .fraction).value))
+        #expect(page.contains(">\(NumberText.probability(entry.p))<"))
       }
     }
 

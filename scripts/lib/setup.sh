@@ -201,6 +201,7 @@ require_pytorch() {
 # compiler is saved in `build_log`, and printed if the build fails.
 build() {
   local build=(swift build --package-path "$root" --configuration release) product
+  [[ -z ${HEATSWEEP_NO_DEBUG_INFO:-} ]] || build+=(-debug-info-format none)
   build_log=$root/.build/build.log
   mkdir -p "$root/.build"
   for product in "$@"; do "${build[@]}" --product "$product" 2>&1 || exit 1; done | tee "$build_log" | show_progress >&2 || {

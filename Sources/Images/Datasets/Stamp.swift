@@ -16,7 +16,7 @@ package struct Stamp {
   ]
 
   /// - Parameter dot: the side of a dot and the width of the margin, in pixels.
-  init(_ text: String, dot: Int) {
+  package init(_ text: String, dot: Int) {
     let advance = 3 * dot + (dot + 1) / 2
     height = 7 * dot
     width = text.count == 1 ? 5 * dot : text.count * advance + 2 * dot

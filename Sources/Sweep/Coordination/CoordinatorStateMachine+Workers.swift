@@ -123,7 +123,7 @@ extension CoordinatorStateMachine {
     }
     workers.remove(worker.identity)
     cancelUpload(from: worker.identity)
-    emit(.lost(Event.Worker(worker), holding: held.map { named($0.attempt) }, reason: reason.firstLine))
+    emit(.lost(Event.Worker(worker), holding: held.map { eventAttempt($0.attempt) }, reason: reason.firstLine))
   }
 
   private mutating func deregister(leaving worker: WorkerEntry) {

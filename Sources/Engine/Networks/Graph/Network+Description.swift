@@ -1,3 +1,5 @@
+import Kernels
+
 // Serialization without weights. Operations are identified by type name.
 extension Network {
   /// A network without its weights and its image size.

@@ -43,7 +43,11 @@ final class DatasetChecks {
 
   /// - Parameter isSerious: see `DatasetWarning.canOverturnConclusion`.
   func warn(isSerious: Bool = false, _ text: String, testSetBias: String? = nil) {
-    warnings.append(DatasetWarning(text, canOverturnConclusion: isSerious, testSetBias: testSetBias))
+    warn(DatasetWarning(text, canOverturnConclusion: isSerious, testSetBias: testSetBias))
+  }
+
+  func warn(_ warning: DatasetWarning) {
+    warnings.append(warning)
   }
 
   /// Warns of a number of images or files, unless it is 0.

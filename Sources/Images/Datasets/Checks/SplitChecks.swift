@@ -19,7 +19,7 @@ extension DatasetChecks {
       \(className(minCount, in: counts)). Arms that do not weight them may need `class_weights: balanced`.
       """)
     warning.isSolvedByClassWeights = true
-    warnings.append(warning)
+    warn(warning)
   }
 
   func checkFoldCount() {
