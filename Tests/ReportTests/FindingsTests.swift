@@ -117,7 +117,8 @@ import Testing
     #expect(title(study).hasPrefix("Undecided: “guided” leads “control” by 45 points"))
     #expect(try study.report().mainVerdict().arms.map(\.needs) == ["fewer excluded models (now 8 of 16)"])
     let comparison = try comparison(study)
-    #expect(comparison["pairs"] as? Int == 8 && comparison["is_significant"] as? Bool == true)
+    let rankTest = try #require(comparison["rank_test"] as? [String: Any])
+    #expect(rankTest["pairs"] as? Int == 8 && comparison["is_significant"] as? Bool == true)
     #expect(try #require(comparison["worst_rank_p_holm"] as? Double) > 0.05)
     #expect(try text(study).contains("8 of 16 trials of arm guided excluded (8 diverged)"))
   }
@@ -206,8 +207,8 @@ import Testing
   @Test func `arms with different learning rates are compared as independent groups`() throws {
     var study = Self.study(Self.fractions(12, around: 0.3, seed: 8), Self.fractions(12, around: 0.7, seed: 9))
     study.study.experiments[0].arms[1].learningRate = .random(low: 1e-5, high: 1e-4)
-    let comparison = try comparison(study)
-    #expect(comparison["test"] as? String == "mann_whitney" && comparison["pairs"] is NSNull)
+    let rankTest = try #require(try comparison(study)["rank_test"] as? [String: Any])
+    #expect(rankTest["test"] as? String == "mann_whitney" && rankTest["pairs"] is NSNull)
     #expect(try text(study).contains("guided and control are compared as independent groups"))
   }
 

@@ -94,9 +94,9 @@ import Testing
     study.records[included[1]].result?.epochs[4].validationAccuracy = 0.5
     let comparisons = try #require(try object(study)["comparisons"] as? [[String: Any]])
     #expect(comparisons[2]["metric"] as? String == "hirescam_inside")
-    #expect(comparisons[2]["n_a"] as? Int == included.count - 2)
+    #expect((comparisons[2]["rank_test"] as? [String: Any])?["n_a"] as? Int == included.count - 2)
     #expect(comparisons[2]["undefined_a"] as? Int == 1)
-    #expect(comparisons[1]["n_a"] as? Int == included.count - 1)
+    #expect((comparisons[1]["rank_test"] as? [String: Any])?["n_a"] as? Int == included.count - 1)
     #expect(comparisons[1]["undefined_a"] as? Int == 0)
   }
 }

@@ -23,7 +23,7 @@ struct ResultLimitTests {
     result.epochs[0].gradientNorms = GradientNorms(classification: 1, heatmap: 2)
     var evaluation = RecordSamples.evaluation(accuracy: 0.875)
     evaluation[.hirescam] = MapMetrics(
-      Dictionary(uniqueKeysWithValues: Metric.Quantity.mapQuantities.map { ($0, 0.5) }),
+      Dictionary(uniqueKeysWithValues: Metric.Quantity.mapQuantities(regions: ["marker"]).map { ($0, 0.5) }),
       excludingEmpty: [.inside: 0.5, .onMarker: 0.5], imageCount: 8, emptyCount: 1)
     result.test = evaluation
     result.testByClass = ["NOR": evaluation]
@@ -40,7 +40,7 @@ struct ResultLimitTests {
     result.probabilities = ClassProbabilities(Array(repeating: 0.25, count: 32), classCount: 4)
     result.variantResults = VariantResults(outcomes: [.swapped: .init(accuracy: 0.5, flipRate: 0.5)])
     result.robustness = Robustness(
-      .measured(0.5), accuracyRegionRemoved: 0.5, accuracyRegionAdded: 0.5,
+      .atMost(0.5, because: .fewMasks), accuracyRegionRemoved: 0.5, accuracyRegionAdded: 0.5,
       accuracyByGroup: ["NOR with marker": 0.5])
     result.slowMethodSeconds = 1
     result.featureSeconds = 1
@@ -88,6 +88,12 @@ struct ResultLimitTests {
     let changed = Data(json.replacingOccurrences(of: "fewMasks", with: "only 3 images have a mask").utf8)
     #expect(try JSONDecoder().decode(TrialResult.self, from: changed).robustness?.unreliability == .other)
     #expect(rejectionReason(changed) == "robustness.unreliability: unknown code")
+  }
+
+  @Test func `measured robust accuracy is limited`() throws {
+    var result = Self.result
+    result.robustness?.misledAccuracy = .measured(1.5)
+    #expect(rejectionReason(try JSONEncoder().encode(result)) == "expected a fraction from 0 to 1, found 1.5")
   }
 
   @Test func `names of classes and groups are limited`() {

@@ -172,7 +172,7 @@ enum LabStudy {
     _ sandbox: StudySandbox, matches results: [[String]], trials: [String], sourceLocation: SourceLocation
   ) throws {
     let table = try CSVTable(path: sandbox.file("results.csv").path)
-    #expect(try reproducible(table) == results, sourceLocation: sourceLocation)
+    #expect(reproducible(table) == results, sourceLocation: sourceLocation)
     for key in trials {
       #expect(sandbox.exists("models/\(key)/weights.safetensors"), "\(key)", sourceLocation: sourceLocation)
     }

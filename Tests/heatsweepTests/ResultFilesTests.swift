@@ -48,7 +48,8 @@ extension EndToEndTests {
         "rank_biserial", "cles", "cohen_d", "shapiro_a", "shapiro_b",
       ]
       for comparison in comparisons {
-        #expect(fields.allSatisfy { comparison[$0] != nil }, "\(comparison)")
+        let rankTest = try #require(comparison["rank_test"] as? [String: Any])
+        #expect(fields.allSatisfy { rankTest[$0] != nil }, "\(comparison)")
         #expect(comparison["a"] as? String == "cce" && comparison["b"] as? String == "heatmap")
       }
     }

@@ -3,8 +3,8 @@ import Foundation
 
 extension ImageDataset {
   /// The dataset as bytes for another machine: the number of images (8 bytes, little-endian), `intensities`,
-  /// `variants.background` if there are variants, mask values, and a byte per image each for class indices, `hasMask`, and
-  /// group indices if there are groups.
+  /// `variants.background` if there are variants, mask values, and a byte per image each for class indices, `hasMask`,
+  /// and group indices if there are groups.
   package var encoded: Data {
     var bytes = Data(capacity: Self.encodedSize(format, hasVariants: variants != nil, count: count))
     forEachEncodedPart { bytes.append(contentsOf: $0) }

@@ -20,7 +20,8 @@ package struct ImageFormat: Codable, Sendable, Equatable {
   /// Subgroups within classes, such as the background behind a bird; `nil` if the dataset has none.
   package var groups: [String]?
 
-  /// Whether mask values are weights, from 0 for irrelevant to 255 for relevant pixels, as in eye-gaze maps. The region `inside` then consists of the pixels with at least `minSoftMaskValue`.
+  /// Whether mask values are weights, from 0 for irrelevant to 255 for relevant pixels, as in eye-gaze maps. The region
+  /// `inside` then consists of the pixels with at least `minSoftMaskValue`.
   @OmittedIfFalse package var hasSoftMasks = false
 
   /// The window in which all CT files are displayed, if the windows of the dataset's files differ; `nil` if each file

@@ -80,8 +80,8 @@ struct RelatedImages {
       warn(
         naming,
         """
-        By the \(naming.source), the images of \(name) show only \(count) \(naming.plural), too few to keep each in one \
-        split. Models are tested on \(naming.plural) that they were trained on: accuracy on new ones is unknown.
+        By the \(naming.source), the images of \(name) show only \(count) \(naming.plural), too few to keep each in \
+        one split. Models are tested on \(naming.plural) that they were trained on: accuracy on new ones is unknown.
         """)
       return
     }
@@ -118,8 +118,8 @@ struct RelatedImages {
     if dividedCount > 0 {
       warn(
         naming,
-        "\(dividedCount) of \(splits.count) \(naming.plural) are in several splits, by the \(source): models are tested "
-          + "on \(naming.plural) that they were trained on, and accuracy on new ones may be far lower.")
+        "\(dividedCount) of \(splits.count) \(naming.plural) are in several splits, by the \(source): models are "
+          + "tested on \(naming.plural) that they were trained on, and accuracy on new ones may be far lower.")
     } else if isRandom {
       grouping =
         "All images of a \(naming.noun) are in the same split: \(splits.count) \(naming.plural), by the \(source). "

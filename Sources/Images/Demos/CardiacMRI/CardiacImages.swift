@@ -54,8 +54,8 @@ package struct CardiacImages: DatasetGenerator {
       switch (dataset, shortcutStrength) {
       case (.size, _): ". Body size and body fat depend on the sex; there is no other shortcut."
       case (.marker, let strength?):
-        ". A white square in the corner indicates the class in \(DemoWording.percent(strength)) of the images and is random in the "
-          + "others."
+        ". A white square in the corner indicates the class in \(DemoWording.percent(strength)) of the images and is "
+          + "random in the others."
       case (.marker, nil):
         ". A white square in the corner marks all males. Because diseases are unequally common among the sexes, models "
           + "can use the marker instead of the heart."

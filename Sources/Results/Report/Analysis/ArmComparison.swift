@@ -76,8 +76,8 @@ struct ArmComparison: Sendable {
   /// because its bad models were excluded. `nil` if the test is pooled, if the metric is unreliable, if no model has a
   /// value, or without finished trials.
   ///
-  /// Unlike in `statistics`, group `a` is the arm, and matched arms are compared as independent groups: the signed-rank test
-  /// would need the size of the difference between a value and a failure.
+  /// Unlike in `statistics`, group `a` is the arm, and matched arms are compared as independent groups: the signed-rank
+  /// test would need the size of the difference between a value and a failure.
   private(set) var worstRank: WorstRankComparison?
 
   /// The correction of the p-values; `nil` until it is known with which others the comparison is corrected.

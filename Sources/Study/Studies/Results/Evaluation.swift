@@ -25,7 +25,8 @@ package struct Evaluation: Codable, Sendable, Equatable {
 package struct MapMetrics: Codable, Sendable, Equatable {
   package var means: [Metric.Quantity: Double]
 
-  /// The fractions on regions as means over the maps that are not empty, to check whether empty maps change a comparison.
+  /// The fractions on regions as means over the maps that are not empty, to check whether empty maps change a
+  /// comparison.
   package var meansExcludingEmpty: [Metric.Quantity: Double]
 
   /// The number of images with a computed map, empty or not.

@@ -52,7 +52,8 @@ package struct ResultSummary: Codable, Sendable, Equatable {
       let tolerance = isReproducible ? 0 : min(own.tolerance, others.tolerance)
       if let value = own.value, let otherValue = others.value, abs(value - otherValue) <= tolerance { continue }
       let texts = [own, others].map { $0.value.map { "\($0)" } ?? "empty" }
-      // Whether masks count as unreliable depends on thresholds, which rounding can cross. Whether a model was tested does not.
+      // Whether masks count as unreliable depends on thresholds, which rounding can cross. Whether a model was tested
+      // does not.
       let isComparable = isReproducible || own.name == Metric.testAccuracy.name || !texts.contains("empty")
       if isComparable { return "\(own.name) is \(texts[0]) instead of \(texts[1])" }
     }
