@@ -1,4 +1,5 @@
 import Attribution
+import Demos
 import Foundation
 import Images
 import Statistics
@@ -87,13 +88,13 @@ struct TrialResultTests {
         Dictionary(uniqueKeysWithValues: Metric.Quantity.mapQuantities.enumerated().map { ($1, value($0)) }),
         imageCount: 8)
     }
-    record.result?.markerInterventions = MarkerInterventionResult(
+    record.result?.variantResults = VariantResults(
       outcomes: [
         .removed: .init(accuracy: 0.01, flipRate: 0.02), .added: .init(accuracy: 0.03, flipRate: nil),
         .swapped: .init(accuracy: 0.04, flipRate: 0.05),
       ])
     record.result?.robustness = Robustness(
-      robustAccuracy: 0.06, accuracyRegionRemoved: 0.07, accuracyRegionAdded: 0.11,
+      .measured(0.06), accuracyRegionRemoved: 0.07, accuracyRegionAdded: 0.11,
       accuracyByGroup: ["NOR with marker": 0.08])
     record.result?.testByClass = ["NOR": Evaluation(imageCount: 8, accuracy: 0.09, loss: 0.2, mapMetrics: [:])]
     let quantities = Metric.Quantity.predictionQuantities.filter { $0 != .testAccuracy }
@@ -131,7 +132,7 @@ struct TrialResultTests {
     let onFat = try #require(Metric(name: "gradcam_on_fat"))
     #expect(onFat == Metric(.gradcam, .onRegion("fat")) && onFat.isDefined(for: hearts))
     #expect(Metric(name: "gradcam_on_hair")?.isDefined(for: hearts) == false && Metric(name: "cam_on_fat") == nil)
-    #expect(Metric.hirescamOnMarker.quantity.regionName == nil)
+    #expect(Metric(name: "hirescam_on_marker") == .hirescamOnMarker)
   }
 
   @Test func `values of a named region belong to their images if the first image has no mask`() {

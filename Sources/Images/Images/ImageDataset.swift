@@ -20,16 +20,16 @@ package struct ImageFormat: Codable, Sendable, Equatable {
   /// Subgroups within classes, such as the background behind a bird; `nil` if the dataset has none.
   package var groups: [String]?
 
-  /// `true` if mask values are weights, from 0 for irrelevant to 255 for relevant pixels, as in eye-gaze maps;
-  /// otherwise `nil`. The region `inside` then consists of the pixels with at least `minSoftMaskValue`.
-  package var hasSoftMasks: Bool?
+  /// Whether mask values are weights, from 0 for irrelevant to 255 for relevant pixels, as in eye-gaze maps. The region
+  /// `inside` then consists of the pixels with at least `minSoftMaskValue`.
+  @OmittedIfFalse package var hasSoftMasks = false
 
   /// The window in which all CT files are displayed, if the windows of the dataset's files differ; `nil` if each file
   /// has its own.
   package var ctWindow: DisplayWindow?
 
-  /// `true` if the images are slices of volumes, all of which are tested; otherwise `nil`.
-  package var hasVolumes: Bool?
+  /// Whether the images are slices of volumes, all of which are tested.
+  @OmittedIfFalse package var hasVolumes = false
 
   /// Half of the maximum weight.
   package static let minSoftMaskValue: UInt8 = 128
@@ -53,8 +53,8 @@ package struct ImageFormat: Codable, Sendable, Equatable {
 
   package var regions: Set<Region> { Set(segments.compactMap(\.region)) }
 
-  /// The names of the regions that the dataset has besides `inside` and `marker`, in alphabetical order.
-  package var regionNames: [String] { regions.subtracting([.inside, .marker]).map(\.name).sorted() }
+  /// The names of the regions that the dataset has besides `inside`, in alphabetical order.
+  package var regionNames: [String] { regions.subtracting([.inside]).map(\.name).sorted() }
 
   /// Whether masks mark artefacts that models should ignore, such as a ruler, instead of the relevant objects. Unmarked
   /// pixels, with value 0, are then the relevant region.
@@ -63,7 +63,7 @@ package struct ImageFormat: Codable, Sendable, Equatable {
   /// Returns whether each of the 256 mask values belongs to a region.
   package func membership(of region: Region) -> [Bool] {
     var isMember = [Bool](repeating: false, count: 256)
-    if hasSoftMasks == true, region == .inside {
+    if hasSoftMasks, region == .inside {
       for value in Self.minSoftMaskValue...255 {
         isMember[Int(value)] = true
       }
@@ -76,7 +76,7 @@ package struct ImageFormat: Codable, Sendable, Equatable {
 
   /// The weight of each of the 256 mask values in the relevant region, from 0 to 1.
   package var maskWeights: [Float] {
-    var weights = (0...255).map { hasSoftMasks == true ? Float($0) / 255 : 0 }
+    var weights = (0...255).map { hasSoftMasks ? Float($0) / 255 : 0 }
     for segment in segments {
       weights[Int(segment.value)] = segment.region == .inside ? 1 : 0
     }
@@ -113,8 +113,8 @@ package struct ImageDataset: Sendable {
 
   var metadata: SplitMetadata
 
-  /// The data for changing the markers; `nil` if the images have no markers that can be changed.
-  package var markers: MarkerData?
+  /// The variants of the images; `nil` if the dataset has none.
+  package var variants: ImageVariants?
 
   package var count: Int { metadata.classIndices.count }
 
@@ -190,7 +190,7 @@ package struct ImageDataset: Sendable {
   ///   - names: one per image, or none.
   package init(
     format: ImageFormat, intensities: Intensities, masks: [UInt8], classIndices: [Int], hasMask: [Bool]? = nil,
-    names: [String] = [], groupIndices: [Int] = [], markers: MarkerData? = nil
+    names: [String] = [], groupIndices: [Int] = [], variants: ImageVariants? = nil
   ) {
     precondition(
       groupIndices.count == (format.groups == nil ? 0 : classIndices.count), "expected one group per image, or none")
@@ -199,7 +199,7 @@ package struct ImageDataset: Sendable {
     self.format = format
     self.intensities = intensities
     self.masks = Data(masks)
-    self.markers = markers
+    self.variants = variants
     metadata = SplitMetadata(
       intensityPositions: classIndices.indices.map { $0 * format.valuesPerImage * format.bits / 8 },
       maskPositions: classIndices.indices.map { $0 * format.pixelsPerImage }, classIndices: classIndices,
@@ -264,20 +264,20 @@ package struct ImageDataset: Sendable {
     format.classes[classIndices[index]]
   }
 
-  /// The name of each image's group, or `with marker` or `without marker` if there are both kinds. Empty without
-  /// subgroups.
+  /// The name of each image's group. Without groups, images with and without the region that `variants` change are
+  /// subgroups, if there are both kinds. Empty without subgroups.
   package var groupNames: [String] {
     if let names = format.groups { return groupIndices.map { names[$0] } }
-    guard markers != nil else { return [] }
-    let isMarked = (0..<count).map { hasRegion(.marker, image: $0) }
-    return Set(isMarked).count > 1 ? isMarked.map { $0 ? "with marker" : "without marker" } : []
+    guard let region = variants?.all.first?.region else { return [] }
+    let isPresent = (0..<count).map { hasRegion(region, image: $0) }
+    return Set(isPresent).count > 1 ? isPresent.map(region.groupName) : []
   }
 
-  /// Returns some of the images, in this order, without `markers`.
+  /// Returns some of the images, in this order, without `variants`.
   package func subset(_ indices: some Collection<Int>) -> ImageDataset {
     var subset = self
     subset.metadata = metadata.subset(indices)
-    subset.markers = nil
+    subset.variants = nil
     return subset
   }
 
@@ -285,7 +285,7 @@ package struct ImageDataset: Sendable {
   func appending(_ other: ImageDataset) -> ImageDataset {
     var joined = self
     joined.metadata = metadata.appending(other.metadata)
-    joined.markers = nil
+    joined.variants = nil
     return joined
   }
 

@@ -272,8 +272,8 @@ struct PatternLayout {
 
 extension PatternSource {
   /// Lists the images, even if no field is their class.
-  package func unlabeledManifest() throws -> DatasetManifest {
-    try PatternLayout(self).unlabeledManifest()
+  package func manifestWithOptionalClasses() throws -> DatasetManifest {
+    try PatternLayout(self).manifestWithOptionalClasses()
   }
 }
 
@@ -281,10 +281,10 @@ extension PatternLayout {
   func manifest() throws -> DatasetManifest {
     let hasClasses = records.contains { source.maskClass == nil ? $0.values["label"] != nil : !$0.masks.isEmpty }
     guard hasClasses else { throw missingClassError }
-    return try unlabeledManifest()
+    return try manifestWithOptionalClasses()
   }
 
-  fileprivate func unlabeledManifest() throws -> DatasetManifest {
+  fileprivate func manifestWithOptionalClasses() throws -> DatasetManifest {
     guard records.count <= DatasetManifest.maxImages else {
       throw DatasetError(
         source.root, expected: "at most \(DatasetManifest.maxImages) images", found: "\(records.count)")

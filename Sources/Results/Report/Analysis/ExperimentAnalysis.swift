@@ -59,7 +59,7 @@ struct ExperimentAnalysis: Sendable {
         }
       var comparison = ArmComparison(
         experiment: experiment, metric: planned.metric, arm: arm, reference: reference, role: role)
-      comparison.isPrimary = pairs.insert([planned.arm, planned.reference]).inserted
+      comparison.isFirstOfPair = pairs.insert([planned.arm, planned.reference]).inserted
       return comparison
     }
     let compared = Set(decidingComparisons.map(\.arm.name) + [mainReference.name])
@@ -157,13 +157,14 @@ struct ExperimentAnalysis: Sendable {
   }
 
   /// Returns the metrics that the report shows: planned metrics, metrics of predictions, and the fractions of heatmaps
-  /// inside the mask and on the marker.
+  /// inside the mask and on the shortcut.
   static func reportedMetrics(_ experiment: Experiment, _ planned: [PlannedComparison]) -> [Metric] {
-    (Metric.all(regions: experiment.source.format.regionNames) + Metric.scoped).filter { metric in
+    let shortcutFraction = experiment.source.shortcutFraction
+    return (Metric.all(regions: experiment.source.format.regionNames) + Metric.scoped).filter { metric in
       let isReportedByDefault =
         switch metric.quantity {
         case .inside: true
-        case .onMarker: metric.method == .hirescam || metric.method == .gradcam
+        case _ where metric.quantity == shortcutFraction: metric.method == .hirescam || metric.method == .gradcam
         case .worstClassAccuracy, .worstGroupAccuracy: false
         default: !metric.quantity.needsMap
         }
@@ -197,8 +198,7 @@ extension ExperimentAnalysis {
       return arms.filter { $0.name != reference.name }.map { arm in
         var comparison = ArmComparison(
           experiment: settings, metric: metric, arm: arm, reference: reference, role: .unplanned)
-        comparison.familySize = count
-        comparison.adjustedP = comparison.effect.map { min($0.p * Double(count), 1) }
+        comparison.applyBonferroniCorrection(comparisonCount: count)
         return (test.name, comparison)
       }
     }

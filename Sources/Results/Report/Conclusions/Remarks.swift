@@ -104,7 +104,7 @@ extension StudyReport {
   }
 
   private var sliceNote: String? {
-    guard study.experiments.contains(where: { $0.source.format.hasVolumes == true }) else { return nil }
+    guard study.experiments.contains(where: { $0.source.format.hasVolumes }) else { return nil }
     return """
       Models are tested on all slices of each volume, as they would be for a new patient. Metrics per image therefore \
       include slices without the relevant region: use the metrics per patient.
@@ -115,15 +115,15 @@ extension StudyReport {
   private var harmCaveat: String? {
     let harms = analysis.verdicts.enumerated().flatMap { index, verdict in
       let inTable = index == 0 ? [] : verdict.comparisons(.worse).filter { $0.metric.method == nil }
-      let place = index == 0 ? "" : "experiment \(verdict.experiment.name), "
-      return (inTable + verdict.otherHarms).map { (comparison: $0, place: place) }
+      let experimentPrefix = index == 0 ? "" : "experiment \(verdict.experiment.name), "
+      return (inTable + verdict.otherHarms).map { (comparison: $0, experimentPrefix: experimentPrefix) }
     }
 
-    func heading(_ harm: (comparison: ArmComparison, place: String)) -> String {
+    func heading(_ harm: (comparison: ArmComparison, experimentPrefix: String)) -> String {
       let comparison = harm.comparison
       let isInternal = isVerdictExternal && !comparison.metric.scope.contains(.external)
       let metric = (isInternal ? "internal " : "") + comparison.metric.phrase(in: comparison.experiment.source)
-      return "Worse than \(comparison.reference.quotedName) in \(harm.place)\(metric)"
+      return "Worse than \(comparison.reference.quotedName) in \(harm.experimentPrefix)\(metric)"
     }
 
     let sentences = harms.map(heading).uniqued().map { title in
@@ -207,8 +207,8 @@ extension StudyReport {
     guard dataWarning.warning.canOverturnConclusion, !isVerdictExternal else {
       return [Remark(kind: .datasetNote, text: text)]
     }
-    guard let doubt = dataWarning.warning.doubt else { return [Remark(kind: .caveat, text: text)] }
-    let caveat = "Accuracy on images from elsewhere may be far lower: \(doubt)."
+    guard let bias = dataWarning.warning.testSetBias else { return [Remark(kind: .caveat, text: text)] }
+    let caveat = "Accuracy on images from elsewhere may be far lower: \(bias)."
     return [Remark(kind: .caveat, text: caveat), Remark(kind: .datasetNote, text: text)]
   }
 
@@ -421,7 +421,7 @@ extension ExperimentAnalysis {
           + "(\(arm.counts.exclusionSummary)). "
           + (arm.included.isEmpty ? "The arm is not compared." : "The included models may not be representative."))
     }
-    for comparison in comparisons where comparison.isPrimary {
+    for comparison in comparisons where comparison.isFirstOfPair {
       let pair = "\(comparison.arm.name) and \(comparison.reference.name)"
       let settings = comparison.arm.settings.differences(from: comparison.reference.settings).map(\.title)
       if settings.count > 1 {

@@ -8,7 +8,7 @@ extension StudyReport {
 
   var nextStepSection: Section? {
     guard let verdict else { return nil }
-    let next = NextStep(verdict, in: analysis).text(directory: "DIRECTORY", studyFile: "STUDY")
+    let next = NextStep(verdict, in: analysis).text(directory: nil, studyFile: nil)
     let text = RichText.strong("Next") + RichText(", \(next.purpose): ") + .code(next.command)
     return Section(id: "next", title: "Next step", style: .finding, blocks: [.paragraph(text)])
   }
@@ -30,7 +30,8 @@ extension StudyReport {
     let metric = verdict.metric
     let arms = verdict.experiment.arms.filter { !$0.values(of: metric).isEmpty }
     guard arms.contains(where: { $0.values(of: metric).count > 1 }) else { return nil }
-    let plot = StripPlot(metric: metric, source: verdict.experiment.source, arms: arms, width: 560)
+    let plot = StripPlot(
+      metric: metric, source: verdict.experiment.source, arms: arms, width: 560, showsMeans: !verdict.rows.isEmpty)
     return Figure(
       name: "finding", title: "All models", caption: RichText("Each point is a model. \(StripPlot.legend(of: [plot]))"),
       panels: [plot.panel], data: StripPlot.data([metric], arms))
@@ -63,11 +64,12 @@ extension ExperimentAnalysis {
   fileprivate var shortcutTable: Table? {
     let reliances = arms.compactMap { ShortcutReliance($0, in: source) }
     guard !reliances.isEmpty else { return nil }
-    let others: [(metric: Metric, title: String)] = [
+    let changedRegions: [(metric: Metric, title: String)] = [
       (Metric(.accuracyRegionRemoved), "removed"), (Metric(.accuracyRegionAdded), "on all images"),
-      (Metric(.flipRateMarkerSwapped), "predictions that a swap changes"),
-    ].filter { hasValues($0.metric) }
-    let usual = source.demoDataset?.hasMisleadingTestImages == true ? "as in training (validation images)" : "unchanged"
+    ]
+    let flipRates = source.misleadingVariants.map { (Metric(.flipRate(on: $0)), "predictions changed \($0.title)") }
+    let others = (changedRegions + flipRates).filter { hasValues($0.metric) }
+    let usual = source.description.hasMisleadingTestImages ? "as in training (validation images)" : "unchanged"
     let average = source.countsPatients(in: .robustAccuracy) ? "means" : "medians"
     let rows = reliances.map { reliance -> [RichText] in
       let bound = reliance.isUpperBound && reliance.accuracyWhenMisled != nil ? "at most " : ""

@@ -7,7 +7,7 @@ import Studies
 /// A methods section for publications, generated from the study file and the tests that were done.
 extension StudyReport {
   var methodsSection: Section {
-    let texts = [models, training, losses, formulas, patients, metrics, pooledTests, rankTests, software]
+    let texts = [models, training, losses, formulas, patients, metrics, pooledTests, testsOverModels, software]
       .compactMap { $0 }
     let references = Reference.all.filter { reference in texts.contains { $0.contains(reference.citation) } }
     var blocks: [Block] = texts.map { .paragraph(RichText($0)) }
@@ -36,10 +36,10 @@ extension StudyReport {
     let isStoppedEarly = study.experiments.flatMap(\.arms).contains { $0.patience != nil }
     var paragraph = "Training: \(textsWithArms.joined(separator: "; "))."
     if !isStoppedEarly { paragraph += " Trials were not stopped early." }
-    if analysis.records.contains(where: { $0.trial.arm.refit == true }) {
+    if analysis.records.contains(where: { $0.trial.arm.refit }) {
       paragraph += " After its validation, the head was trained again, on all images outside the test fold."
     }
-    if study.experiments.contains(where: { $0.usesBFloat16 == true }) {
+    if study.experiments.contains(where: { $0.usesBFloat16 }) {
       paragraph += " The matrix products of frozen layers took their operands in bfloat16."
     }
     guard analysis.records.contains(where: { $0.result?.operatingPoint != nil }) else { return paragraph }
@@ -108,7 +108,7 @@ extension StudyReport {
       guard let result = record.result, result.patientProbabilities != nil else {
         return "the mean probabilities of their images"
       }
-      guard result.hasPatientClassifier == true || result.operatingPoint == nil else {
+      guard result.hasPatientClassifier || result.operatingPoint == nil else {
         return "the mean logits of their images"
       }
       return """
@@ -116,7 +116,7 @@ extension StudyReport {
         views side by side (on its outputs, if a mitigation changed only the head)
         """
     }
-    let hasVolumes = study.experiments.map(\.source.format).contains { $0.hasVolumes == true && !$0.segments.isEmpty }
+    let hasVolumes = study.experiments.map(\.source.format).contains { $0.hasVolumes && !$0.segments.isEmpty }
     let slices = hasVolumes ? " Slices were weighted by the area of the region that the model found in them." : ""
     return texts.uniqued().enumeration.map { "Patients were classified by \($0).\(slices)" }
   }
@@ -183,25 +183,24 @@ extension StudyReport {
       """
   }
 
-  private var rankTests: String? {
+  private var testsOverModels: String? {
     let statistics = analysis.comparisons.compactMap(\.statistics)
     guard !statistics.isEmpty else { return nil }
     var texts: [String] = []
-    if statistics.contains(where: { $0.test == .signedRank }) {
-      texts.append("matched arms were compared by two-sided Wilcoxon signed-rank tests (Wilcoxon, 1945)")
+    if statistics.contains(where: { $0.pairs != nil }) {
+      texts.append("the means of matched arms were compared by two-sided paired t tests over the models")
     }
-    if statistics.contains(where: { $0.test == .mannWhitney }) {
-      texts.append("independent arms were compared by two-sided Mann–Whitney U tests (Mann and Whitney, 1947)")
+    if statistics.contains(where: { $0.pairs == nil }) {
+      texts.append("the means of independent arms were compared by two-sided t tests over the models")
     }
     // A single comparison needs no correction.
     let isCorrected = statistics.count > 1
     let correction = isCorrected ? "The \(statistics.count) p-values were adjusted by Holm’s method (Holm, 1979). " : ""
     return """
-      \(texts.joined(separator: "; ").capitalizedStart). \(correction)Differences are called significant if \
-      \(isCorrected ? "the adjusted p" : "p") is below \(NumberText.short(GroupComparison.significanceLevel)) and the \
-      95 % confidence interval of the Hodges–Lehmann estimate excludes 0, which is computed from the \
-      distribution of the rank statistic (Hodges and Lehmann, 1963). Verdicts state the differences of the means, with \
-      t intervals over the models. Intervals of medians are bias-corrected and \
+      \(texts.joined(separator: "; ").capitalizedStart). No p-value is smaller than the smallest one that an exact \
+      rank test can reach with as many models (Wilcoxon, 1945; Mann and Whitney, 1947). \(correction)Differences are \
+      called significant if \(isCorrected ? "the adjusted p" : "p") is below \
+      \(NumberText.short(GroupComparison.significanceLevel)). Intervals of medians are bias-corrected and \
       accelerated bootstrap intervals (Efron, 1987) from \(analysis.resampling.count) resamples. Intervals are not \
       corrected for multiple comparisons. To account for excluded trials (diverged, below the accuracy threshold, or \
       failed), all comparisons were repeated with these trials ranked worst (Lachin, 1999), by Mann–Whitney U tests \

@@ -23,7 +23,7 @@ extension Trial {
     // Results on other devices differ only by rounding, and the report names the device.
     trial.number = 0
     trial.id = ""
-    trial.usesGPU = nil
+    trial.requiredDevice = nil
     trial.experiment.name = ""
     trial.experiment.trialsPerArm = 0
     trial.experiment.arms = []
@@ -128,7 +128,7 @@ extension ImageSource {
   /// Removes the paths of datasets that are identified by a digest.
   fileprivate mutating func removePaths() {
     switch self {
-    case .demo(let demo): self = .demo(demo.withoutPath)
+    case .generated(let generator): self = .generated(generator.withoutPath)
     case .custom(var dataset):
       // The settings and the seed determine the images, and thereby the digest.
       dataset.settings = DatasetSettings(source: .folder(path: ""))

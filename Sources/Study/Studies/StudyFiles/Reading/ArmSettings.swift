@@ -136,7 +136,7 @@ extension Arm {
       head on frozen features in a cross-validation, without `keep` and `patience`. It is the default if all arms meet \
       these conditions, so that all arms learn from the same images.
       """
-    ) { $0.refit = try $1.bool() ? true : nil },
+    ) { $0.refit = try $1.bool() },
   ]
 
   /// The fields that have an effect only if a model is trained in steps.
@@ -177,7 +177,7 @@ extension Arm {
     setDefaults(except: fields, isPretrained: isPretrained, imageCount: experiment.images.training)
     if let error = network.flatMap(additiveHeadError) { throw field.error("head: \(error)") }
     if let network { try chooseSolver(fields, in: experiment, backbone: network, isPretrained: isPretrained) }
-    if refit == true, let obstacle = obstacleToRefitting(in: experiment, isPretrained: isPretrained) {
+    if refit, let obstacle = obstacleToRefitting(in: experiment, isPretrained: isPretrained) {
       throw field.error("`refit` \(obstacle)")
     }
     if !isSolved { try armFields.readRanges(into: &self) }
