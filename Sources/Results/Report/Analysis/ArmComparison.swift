@@ -68,9 +68,9 @@ struct ArmComparison: Sendable {
   /// The reason why the metric can't be determined from the masks, as a clause; `nil` if it can.
   let unreliability: String?
 
-  /// A rank test without empty heatmaps, which have no positive value and otherwise count as 0. `nil` if no heatmap is
+  /// The test without empty heatmaps, which have no positive value and otherwise count as 0. `nil` if no heatmap is
   /// empty. Only defined for the fractions of the heatmap on regions.
-  private(set) var excludingEmptyMaps: GroupComparison?
+  private(set) var excludingEmptyMaps: Test?
 
   /// A rank test of all finished trials, with excluded trials ranked worst. Shows whether an arm only seems better
   /// because its bad models were excluded. `nil` if the test is pooled, if the metric is unreliable, if no model has a
@@ -108,9 +108,7 @@ struct ArmComparison: Sendable {
       test = difference.map(Test.pooled)
       return
     }
-    let ranks = Self.rankTest(experiment, arm, reference) { metric.value(of: $0) }
-    let means = Self.meansOfModels(arm, reference, by: metric, isMatched: isMatched)
-    test = if let ranks, let means { .models(means, ranks: ranks) } else { nil }
+    test = Self.testOverModels(experiment, arm, reference, range: metric.quantity.range) { metric.value(of: $0) }
     let outcomes = [arm, reference].map { group in
       group.outcomes { metric.value(of: $0) }.sorted { $0.key < $1.key }.map(\.value)
     }
@@ -118,7 +116,7 @@ struct ArmComparison: Sendable {
       worstRank = try? worstRankComparison(outcomes[0], outcomes[1], higherIsBetter: metric.quantity.higherIsBetter)
     }
     if let method = metric.method, [arm, reference].contains(where: { ($0.emptyMapFraction(method) ?? 0) > 0 }) {
-      excludingEmptyMaps = Self.rankTest(experiment, arm, reference) { record in
+      excludingEmptyMaps = Self.testOverModels(experiment, arm, reference, range: metric.quantity.range) { record in
         record.result?.test?[method]?.meansExcludingEmpty[metric.quantity]
       }
     }
@@ -135,19 +133,24 @@ struct ArmComparison: Sendable {
       worstRankP: worstRank.map { corrected($0.mannWhitney.p) })
   }
 
-  /// Returns the difference of the means with an interval over the models alone, as matched pairs if there are any.
-  private static func meansOfModels(
-    _ arm: ArmAnalysis, _ reference: ArmAnalysis, by metric: Metric, isMatched: Bool
-  ) -> PooledDifference? {
+  /// Compares the means over the models alone, as matched pairs if there are any; `nil` if an arm has no values.
+  private static func testOverModels(
+    _ experiment: Experiment, _ arm: ArmAnalysis, _ reference: ArmAnalysis, range: ClosedRange<Double>,
+    by value: (TrialRecord) -> Double?
+  ) -> Test? {
     let scores = [arm, reference].map { group in
-      let values = group.outcomes { metric.value(of: $0) }.compactMapValues(\.self)
+      let values = group.outcomes(value).compactMapValues(\.self)
       var scores = ModelScores(
         byReplicate: values.mapValues { LinearizedMetric(value: $0, influences: []) }, foldCount: nil, patientCount: 0)
-      scores.range = metric.quantity.range
+      scores.range = range
       return scores
     }
-    return PooledDifference(scores[0], minus: scores[1], isMatched: isMatched)
+    let isMatched = experiment.areMatched(arm.settings, reference.settings)
+    let means =
+      PooledDifference(scores[0], minus: scores[1], isMatched: isMatched)
       ?? PooledDifference(scores[0], minus: scores[1], isMatched: false)
+    guard let means, let ranks = rankTest(experiment, arm, reference, by: value) else { return nil }
+    return .models(means, ranks: ranks)
   }
 
   /// Compares two arms by ranks, as matched pairs if possible. Returns `nil` if one of the arms has no values.
@@ -171,10 +174,7 @@ struct ArmComparison: Sendable {
   }
 
   /// The statistics of the rank test; `nil` unless the test is over the models alone.
-  var statistics: GroupComparison? {
-    guard case .models(_, let statistics) = test else { return nil }
-    return statistics
-  }
+  var statistics: GroupComparison? { test?.ranks }
 
   /// The difference of the means; `nil` unless the test is over patients and models.
   var pooled: PooledDifference? {
@@ -182,7 +182,9 @@ struct ArmComparison: Sendable {
     return difference
   }
 
-  var effect: Effect? {
+  var effect: Effect? { test.map(Self.effect) }
+
+  private static func effect(of test: Test) -> Effect {
     func effect(_ means: PooledDifference, interval: ConfidenceInterval?, p: Double) -> Effect {
       let difference = Estimate(value: means.arm - means.reference, interval: interval)
       return Effect(reference: means.reference, arm: means.arm, difference: difference, p: p)
@@ -196,7 +198,6 @@ struct ArmComparison: Sendable {
       let hasInterval = minP < GroupComparison.significanceLevel
       return effect(means, interval: hasInterval ? means.interval : nil, p: max(means.p, minP))
     case .pooled(let means): return effect(means, interval: means.interval, p: means.p)
-    case nil: return nil
     }
   }
 
@@ -234,7 +235,15 @@ struct ArmComparison: Sendable {
 
   /// Whether the difference is due to the number of empty heatmaps: without them, it disappears or reverses.
   var dependsOnEmptyMaps: Bool {
-    guard isSignificant, let excludingEmptyMaps else { return false }
-    return excludingEmptyMaps.p >= GroupComparison.significanceLevel || (excludingEmptyMaps.shift ?? 0) * direction <= 0
+    guard isSignificant, let effect = excludingEmptyMaps.map(Self.effect) else { return false }
+    return effect.p >= GroupComparison.significanceLevel || effect.difference.value * direction <= 0
+  }
+}
+
+extension ArmComparison.Test {
+  /// The statistics of the rank test; `nil` unless the test is over the models alone.
+  var ranks: GroupComparison? {
+    guard case .models(_, let ranks) = self else { return nil }
+    return ranks
   }
 }

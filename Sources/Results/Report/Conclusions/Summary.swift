@@ -184,7 +184,7 @@ struct ComparisonSummary: Encodable {
     try add("undefined_b", arm.undefinedCount(of: metric))
     try add("empty_a", metric.method.flatMap(reference.emptyMapFraction))
     try add("empty_b", metric.method.flatMap(arm.emptyMapFraction))
-    try add("excluding_empty_maps", comparison.excludingEmptyMaps)
+    try add("excluding_empty_maps", comparison.excludingEmptyMaps?.ranks)
     try add("worst_rank", comparison.worstRank)
     try add("worst_rank_p_holm", comparison.adjustedWorstRankP)
   }

@@ -197,9 +197,9 @@ extension StudyReport {
     let isCorrected = statistics.count > 1
     let correction = isCorrected ? "The \(statistics.count) p-values were adjusted by Holm’s method (Holm, 1979). " : ""
     return """
-      \(texts.joined(separator: "; ").capitalizedStart). No p-value is smaller than the smallest one that an exact \
-      rank test can reach with as many models (Wilcoxon, 1945; Mann and Whitney, 1947). \(correction)Differences are \
-      called significant if \(isCorrected ? "the adjusted p" : "p") is below \
+      \(texts.joined(separator: "; ").capitalizedStart). With few models, no p-value is smaller than the smallest one \
+      that an exact rank test can reach with as many models (Wilcoxon, 1945; Mann and Whitney, 1947). \
+      \(correction)Differences are called significant if \(isCorrected ? "the adjusted p" : "p") is below \
       \(NumberText.short(GroupComparison.significanceLevel)). Intervals of medians are bias-corrected and \
       accelerated bootstrap intervals (Efron, 1987) from \(analysis.resampling.count) resamples. Intervals are not \
       corrected for multiple comparisons. To account for excluded trials (diverged, below the accuracy threshold, or \
