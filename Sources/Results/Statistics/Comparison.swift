@@ -159,13 +159,6 @@ package struct GroupComparison: Codable, Sendable, Equatable {
 
   /// The level of significance in all outputs of the program.
   package static let significanceLevel = 0.05
-
-  /// The interval must exclude 0 as well: with many ties, it can contain 0 although the p-value is small.
-  package func isSignificant(adjustedP: Double) -> Bool {
-    guard adjustedP < Self.significanceLevel else { return false }
-    guard let interval else { return true }
-    return interval.lower > 0 || interval.upper < 0
-  }
 }
 
 /// The smallest p-value that the signed-rank test (matched) or the Mann-Whitney test can reach with these sample sizes.
