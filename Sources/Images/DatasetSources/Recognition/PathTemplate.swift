@@ -156,7 +156,8 @@ struct PathTemplate {
     if Set(zip(words, tokens).map { $0.dropFirst($1.count) }).count == 1, words[0] != tokens[0] { return (tokens, nil) }
     let forms = Set(texts.map { $0.filter(separators.contains) })
     guard forms.count > 1 else { return (words, nil) }
-    // The texts have different numbers of words. Only the first one, and the last ones that all have, can be told apart.
+    // The texts have different numbers of words. Only the first one, and the last ones that all have, can be told
+    // apart.
     guard let form = forms.first, let first = form.first else { return (texts, nil) }
     let heads = withoutSharedWords(texts, forms: forms)
     // As in `pit_bull_7` and `pug_8`.
