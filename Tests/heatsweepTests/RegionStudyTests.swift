@@ -99,7 +99,8 @@ extension EndToEndTests {
           let patient = try #require(row["patient"].flatMap { Int($0) })
           #expect(row["patient_predicted"] == (patient.isMultiple(of: 2) ? "rising" : "falling"))
           // The disc covers a sixth of the image.
-          #expect(abs(try #require(row["region_area"].flatMap(Double.init)) - 0.165) < 0.07)
+          let area = try #require(row["region_area"].flatMap(Double.init))
+          #expect(abs(area - 0.165) < 0.07, "\(arm)")
           #expect(FileManager.default.fileExists(atPath: sandbox.root.appending(path: row["region"] ?? "?").path))
         }
         #expect(try sandbox.run("predict", "output", "empty.png", "--arm", arm).output.contains("none found"))
