@@ -124,6 +124,8 @@ import Training
 
   @Test func `second worker waits for the features of the first`() throws {
     let sandbox = FeatureSandbox()
+    // The workers' threads may release the sandbox only after the process has begun to exit.
+    defer { try? FileManager.default.removeItem(at: sandbox.url) }
     let hasBegun = DispatchSemaphore(value: 0)
     let mayGoOn = DispatchSemaphore(value: 0)
     let computed = Mutex(0)

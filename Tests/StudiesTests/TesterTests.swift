@@ -277,7 +277,8 @@ import Training
       found?.value(of: .onRegion("fat")) == 0 && found?.value(of: .outside) == 0 && found?.value(of: .pointing) == 0)
     #expect(found?.imageCount == 4 && found?.emptyCount == 3)
     // Without the mean value of the maps, `wrongReasons` is undefined.
-    let defined = Metric.Quantity.mapQuantities(regions: ["fat"]).filter { !$0.isSlow && $0 != .wrongReasons }
+    let defined = Metric.Quantity.mapQuantities(regions: ["fat", "marker"])
+      .filter { !$0.isSlow && $0 != .wrongReasons }
     let nothing = MapMetrics(Dictionary(uniqueKeysWithValues: defined.map { ($0, 0) }), imageCount: 1, emptyCount: 1)
     #expect(evaluation([([0, 0], marked)]) == nothing)
     let withoutMask = evaluation([([0, 0], ImageMasks(inside: nil))])

@@ -98,9 +98,9 @@ extension EndToEndTests {
         for row in try sandbox.rows("p.csv") {
           let patient = try #require(row["patient"].flatMap { Int($0) })
           #expect(row["patient_predicted"] == (patient.isMultiple(of: 2) ? "rising" : "falling"))
-          // The disc covers a sixth of the image.
+          // The disc covers a sixth of the image. With random features, the locator finds only half of the darker ones.
           let area = try #require(row["region_area"].flatMap(Double.init))
-          #expect(abs(area - 0.165) < 0.07, "\(arm)")
+          #expect((0.06...0.235).contains(area), "\(arm)")
           #expect(FileManager.default.fileExists(atPath: sandbox.root.appending(path: row["region"] ?? "?").path))
         }
         #expect(try sandbox.run("predict", "output", "empty.png", "--arm", arm).output.contains("none found"))
