@@ -22,6 +22,12 @@ struct PatientStudy {
     var slicesPerPatient = 1
     var hasMasks = true
 
+    /// Whether the folds are sites instead of random parts.
+    var foldsAreSites = false
+
+    /// Whether the arms are solved heads without a heatmap loss.
+    var isSolved = false
+
     /// The numbers of the trials that have failed.
     var failed: Set<Int> = []
 
@@ -53,9 +59,15 @@ struct PatientStudy {
     var dataset = CustomDataset(
       settings: DatasetSettings(source: .folder(path: "scans")), seed: 1, format: format, counts: counts[0], digest: "")
     dataset.foldCounts = shape.foldCount == nil ? nil : counts
+    dataset.settings.folds = shape.foldCount.map { shape.foldsAreSites ? .sites : .random($0) }
+    let arms = shape.skills.indices.map { number in
+      var arm = SyntheticStudy.arm("arm\(number)", guided: number > 0 && !shape.isSolved)
+      if shape.isSolved { arm.optimizer = .lbfgs }
+      return arm
+    }
     let experiment = Experiment(
       name: "scans", source: .custom(dataset), images: counts[0], model: .compact, trialsPerArm: shape.trials,
-      minValidationAccuracy: 0, arms: shape.skills.indices.map { SyntheticStudy.arm("arm\($0)", guided: $0 > 0) })
+      minValidationAccuracy: 0, arms: arms)
     study = Study(name: "scans", seed: 1, experiments: [experiment])
     datasets = [DatasetRecord(experiment: "scans", folds: folds)]
     addRecords(folds)

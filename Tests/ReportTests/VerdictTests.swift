@@ -27,6 +27,14 @@ import Testing
     #expect(report.summary(directory: "out").last?.hasSuffix("heatsweep test out FOLDER") == true)
   }
 
+  @Test(arguments: [(true, false, true), (true, true, false), (false, false, false)])
+  func `only solved heads on random folds add no variance`(isSolved: Bool, foldsAreSites: Bool, isStable: Bool) {
+    let shape = PatientStudy.Shape(foldCount: 5, foldsAreSites: foldsAreSites, isSolved: isSolved)
+    let lines = PatientStudy(shape).report().summary()
+    #expect(lines.contains { $0.contains("as the models are stable") } == isStable, "\(lines)")
+    #expect(lines.contains { $0.contains("from the test set and the models") } == !isStable, "\(lines)")
+  }
+
   @Test func `slices of few patients decide nothing`() throws {
     let shape = PatientStudy.Shape(skills: [1.2, 1.7], trials: 20, patientCount: 30, slicesPerPatient: 20)
     let verdict = try PatientStudy(shape).report().mainVerdict()
