@@ -44,6 +44,15 @@ import Testing
     }
   }
 
+  @Test func `unfinished study decides nothing`() throws {
+    var study = FindingsTests.study(
+      low.map { FindingsTests.Model(fraction: $0) }, high.map { FindingsTests.Model(fraction: $0) })
+    study.study.published = try StudyFile.parse(text: Self.studyText, name: "study.yaml").published
+    study.records[0].state = .pending
+    study.records[0].result = nil
+    #expect(study.report().summary().contains("Replication: not decided until all trials have finished."))
+  }
+
   @Test func `reversed or missing difference is not replicated`() throws {
     let line = "Replicated: 0 of 1 published result. Not replicated: HiResCAM heatmap in the heart, experiment size."
     #expect(try report(high, low).summary().contains(line))

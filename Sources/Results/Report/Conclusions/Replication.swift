@@ -79,6 +79,8 @@ extension StudyReport {
   var replicationSummary: String? {
     let replications = replications
     guard !replications.isEmpty else { return nil }
+    // The first few models cannot show a significant difference, which would look like a failure to replicate.
+    guard analysis.counts.pending == 0 else { return "Replication: not decided until all trials have finished." }
     let others = replications.filter { !$0.agrees }
     let summary =
       "Replicated: \(replications.count - others.count) of \(replications.count.counted("published result"))."
