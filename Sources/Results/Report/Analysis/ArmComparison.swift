@@ -193,7 +193,7 @@ struct ArmComparison: Sendable {
     switch test {
     case .models(let means, let ranks):
       // A few models can agree exactly by chance, and a t test would then be certain. They are no more evidence than
-      // the most extreme order of so many models.
+      // the most extreme ranking of the same number of models.
       let minP = ranks.smallestPossibleP ?? 0
       let hasInterval = minP < GroupComparison.significanceLevel
       return effect(means, interval: hasInterval ? means.interval : nil, p: max(means.p, minP))
@@ -209,7 +209,7 @@ struct ArmComparison: Sendable {
   /// Whether the difference is significant after the correction for multiple comparisons.
   var isSignificant: Bool { describesArms && (adjustedP ?? 1) < GroupComparison.significanceLevel }
 
-  /// Whether the interval excludes 0, but the difference is not significant among so many comparisons.
+  /// Whether the interval excludes 0, but the difference is not significant after the correction.
   var isLostToCorrection: Bool {
     describesArms && !isSignificant && (effect?.p ?? 1) < GroupComparison.significanceLevel
   }
