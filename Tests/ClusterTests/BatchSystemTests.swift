@@ -150,27 +150,26 @@ import ZeroMQ
 @Suite struct DrainTests {
   /// Ctrl-C stops all workers. SIGTERM, as sent by batch systems, stops the coordinator and its local workers; others
   /// wait for the next coordinator.
-  @Test(arguments: [SIGINT, SIGTERM]) func `drained coordinator resumes without repeated training`(signal: Int32)
-    async throws
+  @Test(arguments: [SIGINT, SIGTERM]) func `drained coordinator resumes without repeated training`(signal: Int32) throws
   {
     let trials = ["plain", "waits", "waits"]
     let sweep = try FixtureSweep(trials)
     let first = try sweep.start(workers: 1, endpoint: sweep.endpoint)
     let externalWorker = try sweep.startWorker(sweep.endpoint)
-    try await eventually("both workers are training") {
+    try eventually("both workers are training") {
       ["t1", "t2"].allSatisfy { sweep.exists("output/reached-\($0)") }
     }
     first.signal(signal)
-    #expect(try await first.exitCode() == 130)
+    #expect(try first.exitCode() == 130)
     if signal == SIGINT {
-      #expect(try await externalWorker.exitCode() == 0)
+      #expect(try externalWorker.exitCode() == 0)
       #expect(try sweep.stored().trials.map(\.state) == [.done, .pending, .pending])
     }
     try sweep.release()
     let second = try sweep.start(workers: 1, endpoint: sweep.endpoint)
-    #expect(try await second.exitCode() == 0, "\(second.errors)")
-    #expect(try await externalWorker.exitCode() == 0)
-    #expect(second.output == (try await FixtureSweep.expectedOutput(trials)))
+    #expect(try second.exitCode() == 0, "\(second.errors)")
+    #expect(try externalWorker.exitCode() == 0)
+    #expect(second.output == (try FixtureSweep.expectedOutput(trials)))
     let trainings = try ["t1", "t2"].map { try sweep.trainings($0) }
     let resumed = ["attempt 1 from step 0", "attempt 2 from step 5"]
     if signal == SIGINT {
@@ -180,23 +179,23 @@ import ZeroMQ
     }
   }
 
-  @Test func `drained workers requeue their trial without a failure`() async throws {
+  @Test func `drained workers requeue their trial without a failure`() throws {
     let trials = ["waits", "plain"]
     let sweep = try FixtureSweep(trials)
     let coordinator = try sweep.start(workers: 0, endpoint: sweep.endpoint)
     for attempt in 1...3 {
       let worker = try sweep.startWorker(sweep.endpoint)
-      try await eventually("the trial is waiting") { sweep.exists("output/reached-t0") }
+      try eventually("the trial is waiting") { sweep.exists("output/reached-t0") }
       try FileManager.default.removeItem(at: sweep.directory.appending(path: "reached-t0"))
       worker.signal(SIGTERM)
-      #expect(try await worker.exitCode() == 0)
+      #expect(try worker.exitCode() == 0)
       #expect(try sweep.trainings("t0").count == attempt)
     }
     try sweep.release()
     let last = try sweep.startWorker(sweep.endpoint)
-    #expect(try await coordinator.exitCode() == 0)
-    #expect(try await last.exitCode() == 0)
-    #expect(coordinator.output == (try await FixtureSweep.expectedOutput(trials)))
+    #expect(try coordinator.exitCode() == 0)
+    #expect(try last.exitCode() == 0)
+    #expect(coordinator.output == (try FixtureSweep.expectedOutput(trials)))
     let storedTrials = try sweep.stored().trials
     #expect(storedTrials.map(\.attempts) == [4, 1])
     #expect(storedTrials.allSatisfy { $0.failureReason == nil })

@@ -133,31 +133,31 @@ import Testing
 
 /// A trial that causes a segmentation fault is retried, then fails; the others complete.
 @Suite struct SegmentationFaultTests {
-  @Test func `trial with a segmentation fault fails and the others complete`() async throws {
+  @Test func `trial with a segmentation fault fails and the others complete`() throws {
     let sweep = try FixtureSweep(["plain", "segfaults", "plain", "plain"])
     let run = try sweep.start(workers: 2)
-    #expect(try await run.exitCode() == 0, "\(run.errors)")
+    #expect(try run.exitCode() == 0, "\(run.errors)")
     let storedTrials = try sweep.stored().trials
     #expect(storedTrials.map(\.state) == [.done, .failed, .done, .done])
     #expect(storedTrials[1].attempts == 3)
     #expect(storedTrials[1].failureReason?.contains("signal 11") == true, "\(storedTrials[1].failureReason ?? "")")
     #expect(run.errors.contains("t1 failed on worker-"))
     #expect(run.errors.contains("; not retried ("))
-    var expected = try await FixtureSweep.expectedOutput(["plain", "plain", "plain", "plain"]).split(separator: "\n")
+    var expected = try FixtureSweep.expectedOutput(["plain", "plain", "plain", "plain"]).split(separator: "\n")
     expected[1] = "t1 failed false -"
     #expect(run.output.split(separator: "\n") == expected)
   }
 
   /// Crashes of workers without a supervisor are reported by the next process on the machine.
-  @Test func `crash of an unsupervised worker is reported by the next process`() async throws {
+  @Test func `crash of an unsupervised worker is reported by the next process`() throws {
     let sweep = try FixtureSweep(["segfaults", "plain"])
     let run = try sweep.start(workers: 0, endpoint: sweep.endpoint)
     var names = ["first", "second", "third", "fourth"]
     while run.process.isRunning, !names.isEmpty {
       let worker = try sweep.startWorker(sweep.endpoint, name: names.removeFirst(), directory: "machine")
-      try await worker.exitCode()
+      try worker.exitCode()
     }
-    #expect(try await run.exitCode() == 0, "\(run.errors)")
+    #expect(try run.exitCode() == 0, "\(run.errors)")
     let storedTrials = try sweep.stored().trials
     #expect(storedTrials.map(\.state) == [.failed, .done])
     #expect(storedTrials[0].attempts == 3)
@@ -165,22 +165,22 @@ import Testing
   }
 
   /// A process that was killed externally has not crashed.
-  @Test func `killed unsupervised worker does not count as a failure`() async throws {
+  @Test func `killed unsupervised worker does not count as a failure`() throws {
     let sweep = try FixtureSweep(["waits"])
     let run = try sweep.start(workers: 0, endpoint: sweep.endpoint, environment: ["FIXTURE_LEASE": "1"])
     for number in 1...3 {
       let worker = try sweep.startWorker(sweep.endpoint, name: "external", directory: "machine")
-      try await eventually("the trial is waiting") { sweep.isWaiting("t0", in: "machine") }
+      try eventually("the trial is waiting") { sweep.isWaiting("t0", in: "machine") }
       if number == 3 {
         try sweep.release()
-        #expect(try await worker.exitCode() == 0)
+        #expect(try worker.exitCode() == 0)
       } else {
         worker.signal(SIGKILL)
-        try await worker.exitCode()
+        try worker.exitCode()
         try FileManager.default.removeItem(at: sweep.root.appending(path: "machine/reached-t0"))
       }
     }
-    #expect(try await run.exitCode() == 0, "\(run.errors)")
+    #expect(try run.exitCode() == 0, "\(run.errors)")
     #expect(try sweep.stored().trials[0].failureReason == nil)
     #expect(try FileManager.default.contentsOfDirectory(atPath: sweep.root.path + "/machine/crashes").isEmpty)
   }

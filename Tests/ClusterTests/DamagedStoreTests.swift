@@ -66,9 +66,7 @@ final class DamagedStoreTests {
   }
 
   /// - Returns: whether the file was rejected.
-  private func isRejected(_ bytes: Data, _ description: String) async throws -> Bool {
-    // Lets other tests run during thousands of iterations.
-    await Task.yield()
+  private func isRejected(_ bytes: Data, _ description: String) throws -> Bool {
     try bytes.write(to: file)
     defer {
       for suffix in ["-wal", "-shm"] {
@@ -87,17 +85,17 @@ final class DamagedStoreTests {
     }
   }
 
-  @Test func `truncated file is rejected`() async throws {
+  @Test func `truncated file is rejected`() throws {
     for length in 0..<originalBytes.count {
-      let isRejected = try await isRejected(originalBytes.prefix(length), "truncated to \(length) bytes")
+      let isRejected = try isRejected(originalBytes.prefix(length), "truncated to \(length) bytes")
       #expect(isRejected, "truncated to \(length) bytes")
     }
-    let isOriginalRejected = try await isRejected(originalBytes, "original")
+    let isOriginalRejected = try isRejected(originalBytes, "original")
     #expect(!isOriginalRejected)
   }
 
   /// A truncated log loses the latest changes and keeps the earlier ones.
-  @Test func `truncated write-ahead log gives an earlier state`() async throws {
+  @Test func `truncated write-ahead log gives an earlier state`() throws {
     let log = URL(filePath: file.path + "-wal")
     let store = try StudyStore(directory: directory, sweep: sweep)
     var states = [try store.trials()]
@@ -111,7 +109,6 @@ final class DamagedStoreTests {
     let copy = directory.appending(path: "copy")
     var seenStates = Set<Int>()
     for length in stride(from: 0, through: written.count, by: 61) {
-      await Task.yield()
       try? FileManager.default.removeItem(at: copy)
       try FileManager.default.createDirectory(at: copy, withIntermediateDirectories: false)
       try database.write(to: copy.appending(path: StudyStore.fileName))
@@ -124,36 +121,36 @@ final class DamagedStoreTests {
     withExtendedLifetime(store) {}
   }
 
-  @Test func `file with a changed header bit is rejected or unaffected`() async throws {
+  @Test func `file with a changed header bit is rejected or unaffected`() throws {
     for bit in 0..<800 {
-      try await flip(bit)
+      try flip(bit)
     }
   }
 
-  @Test func `file with a changed bit is rejected or unaffected`() async throws {
+  @Test func `file with a changed bit is rejected or unaffected`() throws {
     var random = SplitMix64(seed: 7)
     var rejectedCount = 0
     for _ in 0..<500 {
-      if try await flip(Int.random(in: 0..<8 * originalBytes.count, using: &random)) { rejectedCount += 1 }
+      if try flip(Int.random(in: 0..<8 * originalBytes.count, using: &random)) { rejectedCount += 1 }
     }
     // Parts of the file are unused.
     #expect((50..<500).contains(rejectedCount))
   }
 
   /// Random bits rarely hit a value in a small file, so all bits of some values are tested.
-  @Test func `file with a changed bit in a value is rejected`() async throws {
+  @Test func `file with a changed bit in a value is rejected`() throws {
     for text in ["result", "reason", "text of the study", "payload of 3", "pending", "backoff", "study"] {
       let range = try #require(originalBytes.range(of: Data(text.utf8), options: .backwards))
       for bit in 8 * range.lowerBound..<8 * range.upperBound {
-        let isRejected = try await flip(bit)
+        let isRejected = try flip(bit)
         #expect(isRejected, "bit \(bit) of '\(text)'")
       }
     }
   }
 
-  @discardableResult private func flip(_ bit: Int) async throws -> Bool {
+  @discardableResult private func flip(_ bit: Int) throws -> Bool {
     var bytes = originalBytes
     bytes[bit / 8] ^= 1 << (bit % 8)
-    return try await isRejected(bytes, "bit \(bit)")
+    return try isRejected(bytes, "bit \(bit)")
   }
 }

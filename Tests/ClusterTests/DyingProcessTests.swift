@@ -32,13 +32,13 @@ import Testing
     }
 
     /// Kills the chosen processes, then restarts them.
-    mutating func kill(coordinator killsCoordinator: Bool, workers numbers: [Int]) async throws {
+    mutating func kill(coordinator killsCoordinator: Bool, workers numbers: [Int]) throws {
       let killedProcesses = numbers.map { workers[$0] } + (killsCoordinator ? [coordinator] : [])
       for process in killedProcesses {
         process.signal(SIGKILL)
       }
       for process in killedProcesses {
-        try await process.exitCode()
+        try process.exitCode()
       }
       if killsCoordinator { coordinator = try Self.startCoordinator(sweep) }
       for number in numbers {
@@ -47,22 +47,20 @@ import Testing
     }
   }
 
-  @Test(arguments: [1, 2] as [UInt64]) func `randomly killed processes do not change the results`(seed: UInt64)
-    async throws
-  {
+  @Test(arguments: [1, 2] as [UInt64]) func `randomly killed processes do not change the results`(seed: UInt64) throws {
     let sweep = try FixtureSweep(Self.trials)
     var random = SplitMix64(seed: seed)
     var cluster = try Cluster(sweep, workers: 2)
     for _ in 0..<Self.kills {
-      try await Task.sleep(for: .milliseconds(Int.random(in: 20...400, using: &random)))
+      Thread.sleep(forTimeInterval: Double(Int.random(in: 20...400, using: &random)) / 1000)
       let killedProcesses = [(true, []), (true, [0]), (true, [0, 1]), (false, [0]), (false, [1]), (false, [0, 1])]
       let (killsCoordinator, workers) = try #require(killedProcesses.randomElement(using: &random))
       #expect(cluster.coordinator.process.isRunning, "seed \(seed): \(cluster.coordinator.errors)")
-      try await cluster.kill(coordinator: killsCoordinator, workers: workers)
+      try cluster.kill(coordinator: killsCoordinator, workers: workers)
     }
     try sweep.release()
-    #expect(try await cluster.coordinator.exitCode() == 0, "seed \(seed): \(cluster.coordinator.errors)")
-    #expect(cluster.coordinator.output == (try await FixtureSweep.expectedOutput(Self.trials)), "seed \(seed)")
+    #expect(try cluster.coordinator.exitCode() == 0, "seed \(seed): \(cluster.coordinator.errors)")
+    #expect(cluster.coordinator.output == (try FixtureSweep.expectedOutput(Self.trials)), "seed \(seed)")
     let trials = try sweep.stored().trials
     #expect(trials.allSatisfy { !$0.hasResultMismatch && $0.failureReason == nil }, "seed \(seed)")
   }
@@ -75,7 +73,7 @@ import Testing
   /// - Parameter isShared: whether both use the coordinator's directory.
   private func lateResult(
     of behavior: String, isShared: Bool = false
-  ) async throws -> (sweep: FixtureSweep, errors: String) {
+  ) throws -> (sweep: FixtureSweep, errors: String) {
     let sweep = try FixtureSweep([behavior, "waits"])
     // In a shared directory, the second worker would deliver the first one's result, so the first one is paused
     // earlier.
@@ -86,24 +84,24 @@ import Testing
     let coordinator = try sweep.start(workers: 0, endpoint: sweep.endpoint, environment: ["FIXTURE_LEASE": "2"])
     let pausedWorker = try sweep.startWorker(
       sweep.endpoint, name: "paused", directory: isShared ? nil : "paused", environment: fault.environment(in: sweep))
-    try await eventually("the worker is paused") { pausedWorker.isPaused }
-    try await eventually("its lease has expired: \(coordinator.errors)") {
+    try eventually("the worker is paused") { pausedWorker.isPaused }
+    try eventually("its lease has expired: \(coordinator.errors)") {
       coordinator.errors.contains("lost paused (")
     }
     let other = try sweep.startWorker(sweep.endpoint, name: "other", directory: isShared ? nil : "other")
-    try await eventually("another worker has finished the trial: \(coordinator.errors)") {
+    try eventually("another worker has finished the trial: \(coordinator.errors)") {
       coordinator.errors.contains("t0 done in")
     }
     pausedWorker.signal(SIGCONT)
     // In a shared directory, the second worker has removed the temporary files of the first one.
-    try await eventually("the late result has arrived: \(coordinator.errors)") {
+    try eventually("the late result has arrived: \(coordinator.errors)") {
       isShared || coordinator.errors.contains("paused delivered t0 again, from attempt 1")
         || coordinator.errors.contains("paused returned a different result for t0")
     }
     try sweep.release()
-    #expect(try await coordinator.exitCode() == 0)
-    #expect(try await pausedWorker.exitCode() == 0)
-    #expect(try await other.exitCode() == 0)
+    #expect(try coordinator.exitCode() == 0)
+    #expect(try pausedWorker.exitCode() == 0)
+    #expect(try other.exitCode() == 0)
     // The result was acknowledged, so the worker has deleted it.
     #expect(!sweep.hasPendingResult("t0", in: isShared ? "output" : "paused"))
     // The weights of a fixture trial contain its result.
@@ -114,8 +112,8 @@ import Testing
     return (sweep, coordinator.errors)
   }
 
-  @Test func `late result of a paused worker is a duplicate`() async throws {
-    let (sweep, errors) = try await lateResult(of: "plain")
+  @Test func `late result of a paused worker is a duplicate`() throws {
+    let (sweep, errors) = try lateResult(of: "plain")
     let study = try sweep.stored()
     #expect(study.trials.map(\.hasResultMismatch) == [false, false])
     #expect(study.trials.map(\.attempts) == [2, 1])
@@ -124,13 +122,13 @@ import Testing
     #expect(errors.components(separatedBy: "t0 done in").count == 2, "counted twice: \(errors)")
   }
 
-  @Test func `weights in a shared directory match the accepted result`() async throws {
-    let (sweep, _) = try await lateResult(of: "varies", isShared: true)
+  @Test func `weights in a shared directory match the accepted result`() throws {
+    let (sweep, _) = try lateResult(of: "varies", isShared: true)
     #expect(try sweep.stored().trials[0].worker == "other")
   }
 
-  @Test func `late result that differs is stored with a warning`() async throws {
-    let (sweep, errors) = try await lateResult(of: "varies")
+  @Test func `late result that differs is stored with a warning`() throws {
+    let (sweep, errors) = try lateResult(of: "varies")
     let study = try sweep.stored()
     #expect(study.trials.map(\.hasResultMismatch) == [true, false])
     #expect(study.trials[0].worker == "other")
@@ -142,34 +140,33 @@ import Testing
 /// Workers continue training while the coordinator is down, and no training is repeated.
 @Suite struct CoordinatorDownTests {
   // 40 s exceed the lease duration of 30 s and all timeouts of the transport.
-  @Test(arguments: [0, 5, 40]) func `workers continue training while the coordinator is down`(seconds: Int) async throws
-  {
+  @Test(arguments: [0, 5, 40]) func `workers continue training while the coordinator is down`(seconds: Int) throws {
     let sweep = try FixtureSweep(["waits", "waits-longer", "plain", "plain"])
     let first = try sweep.start(workers: 0, endpoint: sweep.endpoint)
     // Separate directories, so that each worker has to deliver its own results.
     let workers = try ["a", "b"].map { try sweep.startWorker(sweep.endpoint, name: $0, directory: $0) }
-    try await eventually("both workers are training") {
+    try eventually("both workers are training") {
       ["t0", "t1"].allSatisfy { key in ["a", "b"].contains { sweep.isWaiting(key, in: $0) } }
     }
     first.signal(SIGKILL)
-    #expect(try await first.exitCode() == -SIGKILL)
+    #expect(try first.exitCode() == -SIGKILL)
     // One of the workers finishes in the meantime.
     try sweep.release()
-    try await eventually("the result is on disk") {
+    try eventually("the result is on disk") {
       ["a", "b"].contains { sweep.hasPendingResult("t0", in: $0) }
     }
-    try await Task.sleep(for: .seconds(seconds))
+    Thread.sleep(forTimeInterval: Double(seconds))
     #expect(workers.allSatisfy { $0.process.isRunning })
     let second = try sweep.start(workers: 0, endpoint: sweep.endpoint)
-    try await eventually("the other worker has reconnected: \(second.errors)") {
+    try eventually("the other worker has reconnected: \(second.errors)") {
       second.errors.contains("t1 resumed on its previous worker")
     }
     try sweep.release("release-longer")
-    #expect(try await second.exitCode() == 0)
+    #expect(try second.exitCode() == 0)
     for worker in workers {
-      #expect(try await worker.exitCode() == 0)
+      #expect(try worker.exitCode() == 0)
     }
-    #expect(second.output == (try await FixtureSweep.expectedOutput(["waits", "plain", "plain", "plain"])))
+    #expect(second.output == (try FixtureSweep.expectedOutput(["waits", "plain", "plain", "plain"])))
     #expect(try sweep.stored().trials.map(\.attempts) == [1, 1, 1, 1])
     #expect(try sweep.stored().generation == 2)
   }
@@ -177,41 +174,41 @@ import Testing
 
 /// Only one coordinator can use a directory; others are rejected with a single-line error and change nothing.
 @Suite struct TwoCoordinatorsTests {
-  private func expectRejected(_ run: FixtureSweep.Run, _ first: FixtureSweep.Run) async throws {
-    #expect(try await run.exitCode() == 1)
+  private func expectRejected(_ run: FixtureSweep.Run, _ first: FixtureSweep.Run) throws {
+    #expect(try run.exitCode() == 1)
     #expect(run.errors.hasPrefix("sweep-fixture: "), "\(run.errors)")
     #expect(run.errors.contains(/: another coordinator is using this directory \(process \d+\)/), "\(run.errors)")
     #expect(run.errors.contains("(process \(first.process.processIdentifier))"), "\(run.errors)")
     #expect(run.errors.split(separator: "\n").count == 1, "\(run.errors)")
   }
 
-  @Test func `second coordinator on a directory is rejected`() async throws {
+  @Test func `second coordinator on a directory is rejected`() throws {
     let sweep = try FixtureSweep(["waits"])
     let link = sweep.root.appending(path: "link")
     try FileManager.default.createSymbolicLink(at: link, withDestinationURL: sweep.directory)
     let first = try sweep.start(workers: 1)
-    try await eventually("the trial is waiting") { sweep.exists("output/reached-t0") }
-    try await expectRejected(try sweep.start(workers: 1), first)
-    try await expectRejected(try sweep.start(workers: 1, directory: link), first)
-    try await expectRejected(try sweep.start(workers: 0, endpoint: sweep.endpoint), first)
+    try eventually("the trial is waiting") { sweep.exists("output/reached-t0") }
+    try expectRejected(try sweep.start(workers: 1), first)
+    try expectRejected(try sweep.start(workers: 1, directory: link), first)
+    try expectRejected(try sweep.start(workers: 0, endpoint: sweep.endpoint), first)
     // A paused coordinator may continue at any time.
     first.signal(SIGSTOP)
-    try await eventually("the coordinator is paused") { first.isPaused }
-    try await expectRejected(try sweep.start(workers: 1), first)
+    try eventually("the coordinator is paused") { first.isPaused }
+    try expectRejected(try sweep.start(workers: 1), first)
     first.signal(SIGCONT)
     try sweep.release()
-    #expect(try await first.exitCode() == 0)
+    #expect(try first.exitCode() == 0)
     #expect(try sweep.stored().generation == 1)
     #expect(try sweep.stored().trials.map(\.attempts) == [1])
   }
 
-  @Test func `only one of several simultaneous coordinators runs`() async throws {
+  @Test func `only one of several simultaneous coordinators runs`() throws {
     let sweep = try FixtureSweep(["waits"])
     let runs = try (0..<6).map { _ in try sweep.start(workers: 1) }
-    try await eventually("all but one are rejected") { runs.count { $0.process.isRunning } == 1 }
+    try eventually("all but one are rejected") { runs.count { $0.process.isRunning } == 1 }
     try sweep.release()
     for run in runs {
-      try await run.exitCode()
+      try run.exitCode()
     }
     #expect(runs.count { $0.process.terminationStatus == 0 } == 1)
     for run in runs where run.process.terminationStatus != 0 {

@@ -19,20 +19,20 @@ import Testing
   @Test(arguments: WorkerDirectory.allCases) func `killing a process at any fault point does not change the results`(
     directory: WorkerDirectory
   ) async throws {
-    let (expected, faults) = try await expectedOutput(directory)
+    let (expected, faults) = try expectedOutput(directory)
     let killed = try await withThrowingTaskGroup { group in
       var remaining = faults[...]
       var killed: [Fault] = []
       // Several in parallel, because they mostly wait.
       for _ in 0..<3 {
         if let fault = remaining.popFirst() {
-          group.addTask { try await isKilled(at: fault, directory, expected) ? fault : nil }
+          group.addTask { try isKilled(at: fault, directory, expected) ? fault : nil }
         }
       }
       while let finished = try await group.next() {
         if let finished { killed.append(finished) }
         if let fault = remaining.popFirst() {
-          group.addTask { try await isKilled(at: fault, directory, expected) ? fault : nil }
+          group.addTask { try isKilled(at: fault, directory, expected) ? fault : nil }
         }
       }
       return killed
@@ -44,11 +44,11 @@ import Testing
   }
 
   /// The results of a run without faults, and all fault points that it reaches.
-  private func expectedOutput(_ directory: WorkerDirectory) async throws -> (outcome: Outcome, faults: [Fault]) {
+  private func expectedOutput(_ directory: WorkerDirectory) throws -> (outcome: Outcome, faults: [Fault]) {
     let sweep = try FixtureSweep(Self.trials)
     let file = sweep.root.appending(path: "reached")
     let run = try start(sweep, directory, ["FIXTURE_REACHED": file.path])
-    try #require(try await run.exitCode() == 0, "\(run.errors)")
+    try #require(try run.exitCode() == 0, "\(run.errors)")
     let reached = try String(contentsOf: file, encoding: .utf8).split(separator: "\n")
     let faults = Fault.Role.allCases.flatMap { role in
       FaultPoint.allCases.flatMap { point in
@@ -71,15 +71,15 @@ import Testing
   }
 
   /// - Returns: whether a process was killed.
-  private func isKilled(at fault: Fault, _ directory: WorkerDirectory, _ expected: Outcome) async throws -> Bool {
+  private func isKilled(at fault: Fault, _ directory: WorkerDirectory, _ expected: Outcome) throws -> Bool {
     let sweep = try FixtureSweep(Self.trials)
     var run = try start(sweep, directory, fault.environment(in: sweep))
-    var code = try await run.exitCode()
+    var code = try run.exitCode()
     let killed = fault.happened(in: sweep)
     if fault.role == .coordinator, killed {
       #expect(code == -SIGKILL, "\(fault), \(directory): \(run.errors)")
       run = try start(sweep, directory)
-      code = try await run.exitCode()
+      code = try run.exitCode()
     }
     #expect(code == 0, "\(fault), \(directory): \(run.errors)")
     let outcome = try Outcome(sweep, run)

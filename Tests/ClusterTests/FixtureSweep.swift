@@ -41,7 +41,7 @@ final class FixtureSweep {
 
     /// Waits for the process.
     /// - Returns: the exit code, or the negated signal.
-    func exitCode(sourceLocation: SourceLocation = #_sourceLocation) throws -> Int32 {
+    @discardableResult func exitCode(sourceLocation: SourceLocation = #_sourceLocation) throws -> Int32 {
       try eventually("the process exits; it wrote: \(errors)", sourceLocation) { !process.isRunning }
       return process.terminationReason == .exit ? process.terminationStatus : -process.terminationStatus
     }
@@ -190,11 +190,11 @@ struct Fault: Sendable, CustomStringConvertible {
 
 extension FixtureSweep {
   /// The output of a run without faults, with one worker.
-  static func expectedOutput(_ trials: [String]) async throws -> String {
+  static func expectedOutput(_ trials: [String]) throws -> String {
     let sweep = try FixtureSweep(trials)
     try sweep.release()
     let run = try sweep.start(workers: 1)
-    try #require(try await run.exitCode() == 0, "\(run.errors)")
+    try #require(try run.exitCode() == 0, "\(run.errors)")
     return run.output
   }
 
@@ -215,13 +215,6 @@ extension FixtureSweep {
 }
 
 extension FixtureSweep.Run {
-  /// Waits for the process without blocking other tests.
-  /// - Returns: the exit code, or the negated signal.
-  @discardableResult func exitCode(sourceLocation: SourceLocation = #_sourceLocation) async throws -> Int32 {
-    try await eventually("the process exits; it wrote: \(errors)", sourceLocation) { !process.isRunning }
-    return process.terminationReason == .exit ? process.terminationStatus : -process.terminationStatus
-  }
-
   /// Whether the process is paused, as by SIGSTOP.
   var isPaused: Bool {
     let status = try? String(contentsOfFile: "/proc/\(process.processIdentifier)/stat", encoding: .utf8)

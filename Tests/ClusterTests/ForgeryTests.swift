@@ -55,7 +55,7 @@ import ZeroMQ
     #expect(try network.sweep.stored().trials.map(\.result) == [Data("mine".utf8)])
   }
 
-  @Test func `messages about trials of other workers are rejected`() async throws {
+  @Test func `messages about trials of other workers are rejected`() throws {
     let network = try FixtureNetwork(["waits", "plain"])
     let first = try network.makeKey("lab1")
     let second = try network.makeKey("lab2")
@@ -83,10 +83,10 @@ import ZeroMQ
     }
     try secondClient.send(.bye(Reason("done")))
     try network.sweep.release()
-    #expect(try await coordinator.exitCode() == 0)
-    #expect(try await worker.exitCode() == 0)
+    #expect(try coordinator.exitCode() == 0)
+    #expect(try worker.exitCode() == 0)
     #expect(try network.sweep.stored().trials.map(\.attempts) == [1, 1])
-    #expect(coordinator.output == (try await FixtureSweep.expectedOutput(["waits", "plain"])))
+    #expect(coordinator.output == (try FixtureSweep.expectedOutput(["waits", "plain"])))
   }
 
   @Test func `invalid result counts as a failure`() throws {

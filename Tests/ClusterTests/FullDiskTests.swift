@@ -5,27 +5,27 @@ import Testing
 /// Full disks of the coordinator and of workers. With enough space the study continues, and finished trials are not
 /// trained again.
 @Suite(.enabled(if: SmallDisk.isSupported, "mounting a disk requires root")) struct FullDiskTests {
-  @Test func `coordinator with a full disk waits for space, and loses nothing`() async throws {
+  @Test func `coordinator with a full disk waits for space, and loses nothing`() throws {
     let trials = Array(repeating: "large", count: 12)
     let sweep = try FixtureSweep(trials)
     let disk = try SmallDisk(at: sweep.directory, kilobytes: 600)
     defer { withExtendedLifetime(sweep) { disk.unmount() } }
     let coordinator = try sweep.start(workers: 0, endpoint: sweep.endpoint)
     let worker = try sweep.startWorker(sweep.endpoint, directory: "worker")
-    try await eventually("the full disk is reported: \(coordinator.errors)") {
+    try eventually("the full disk is reported: \(coordinator.errors)") {
       coordinator.errors.contains("\(sweep.directory.path): no space left on the disk; the study continues as soon as")
     }
     #expect(coordinator.process.isRunning && worker.process.isRunning)
     try disk.resize(kilobytes: 100_000)
-    #expect(try await coordinator.exitCode() == 0, "\(coordinator.errors)")
-    #expect(try await worker.exitCode() == 0)
-    #expect(coordinator.output == (try await FixtureSweep.expectedOutput(trials)))
+    #expect(try coordinator.exitCode() == 0, "\(coordinator.errors)")
+    #expect(try worker.exitCode() == 0)
+    #expect(coordinator.output == (try FixtureSweep.expectedOutput(trials)))
     for number in 0..<trials.count {
       #expect(try sweep.trainings("t\(number)", in: "worker").count == 1)
     }
   }
 
-  @Test func `worker with a full disk stops and its trial resumes later`() async throws {
+  @Test func `worker with a full disk stops and its trial resumes later`() throws {
     let trials = ["plain", "large", "plain"]
     let sweep = try FixtureSweep(trials)
     let directory = sweep.root.appending(path: "worker")
@@ -35,17 +35,17 @@ import Testing
     defer { withExtendedLifetime(sweep) { disk.unmount() } }
     let coordinator = try sweep.start(workers: 0, endpoint: sweep.endpoint)
     let first = try sweep.startWorker(sweep.endpoint, directory: "worker")
-    #expect(try await first.exitCode() == 1)
+    #expect(try first.exitCode() == 1)
     let line = try #require(first.errors.split(separator: "\n").last)
     #expect(line.contains("no space left on the disk") && line.contains(directory.path), "\(first.errors)")
-    try await eventually("the coordinator reports it: \(coordinator.errors)") {
+    try eventually("the coordinator reports it: \(coordinator.errors)") {
       coordinator.errors.contains("outside stopped: ")
     }
     try disk.resize(kilobytes: 10_000)
     let second = try sweep.startWorker(sweep.endpoint, directory: "worker")
-    #expect(try await coordinator.exitCode() == 0, "\(coordinator.errors)")
-    #expect(try await second.exitCode() == 0)
-    #expect(coordinator.output == (try await FixtureSweep.expectedOutput(trials)))
+    #expect(try coordinator.exitCode() == 0, "\(coordinator.errors)")
+    #expect(try second.exitCode() == 0)
+    #expect(coordinator.output == (try FixtureSweep.expectedOutput(trials)))
     let storedTrials = try sweep.stored().trials
     #expect(storedTrials.map(\.attempts) == [1, 2, 1])
     #expect(storedTrials.allSatisfy { $0.failureReason == nil })

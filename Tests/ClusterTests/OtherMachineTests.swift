@@ -7,31 +7,31 @@ import Testing
 
 /// Trials resume on other machines from the coordinator's checkpoints.
 @Suite struct OtherMachineTests {
-  @Test func `trial of a killed worker resumes elsewhere from the coordinator's checkpoint`() async throws {
+  @Test func `trial of a killed worker resumes elsewhere from the coordinator's checkpoint`() throws {
     let sweep = try FixtureSweep(["waits", "plain"])
     let lease = ["FIXTURE_LEASE": "2"]
     let coordinator = try sweep.start(workers: 0, endpoint: sweep.endpoint, environment: lease)
     let first = try sweep.startWorker(sweep.endpoint, name: "first", directory: "first")
-    try await eventually("the last checkpoint has been uploaded") { sweep.exists("output/models/t0/checkpoint-5") }
+    try eventually("the last checkpoint has been uploaded") { sweep.exists("output/models/t0/checkpoint-5") }
     first.signal(SIGKILL)
-    try await first.exitCode()
-    try await eventually("its lease has expired: \(coordinator.errors)") { coordinator.errors.contains("lost first (") }
+    try first.exitCode()
+    try eventually("its lease has expired: \(coordinator.errors)") { coordinator.errors.contains("lost first (") }
     let second = try sweep.startWorker(sweep.endpoint, name: "second", directory: "second")
-    try await eventually("the trial is waiting") { sweep.isWaiting("t0", in: "second") }
+    try eventually("the trial is waiting") { sweep.isWaiting("t0", in: "second") }
     #expect(try sweep.trainings("t0", in: "second") == ["attempt 2 from step 5"])
     try sweep.release()
-    #expect(try await coordinator.exitCode() == 0)
-    #expect(try await second.exitCode() == 0)
-    #expect(coordinator.output == (try await FixtureSweep.expectedOutput(["waits", "plain"])))
+    #expect(try coordinator.exitCode() == 0)
+    #expect(try second.exitCode() == 0)
+    #expect(coordinator.output == (try FixtureSweep.expectedOutput(["waits", "plain"])))
   }
 
-  @Test func `trial resumes from the previous checkpoint if the latest is damaged`() async throws {
+  @Test func `trial resumes from the previous checkpoint if the latest is damaged`() throws {
     let sweep = try FixtureSweep(["waits", "plain"])
     let first = try sweep.start(workers: 1)
-    let process = try await waitingProcess(sweep)
+    let process = try waitingProcess(sweep)
     first.signal(SIGKILL)
-    try await first.exitCode()
-    try await eventually("its worker has exited") { hasExited(process) }
+    try first.exitCode()
+    try eventually("its worker has exited") { hasExited(process) }
     let file = sweep.directory.appending(path: "models/t0/checkpoint-5")
     var bytes = try Data(contentsOf: file)
     bytes[3] ^= 1
@@ -41,42 +41,42 @@ import Testing
     try FileManager.default.createDirectory(at: other, withIntermediateDirectories: false)
     try Data().write(to: other.appending(path: "release"))
     let second = try sweep.start(workers: 1, environment: ["FIXTURE_WORKER_DIRECTORY": other.path])
-    #expect(try await second.exitCode() == 0)
+    #expect(try second.exitCode() == 0)
     // Checkpoints in quick succession are not all recorded.
     #expect(try sweep.trainings("t0", in: "other").first?.contains(/^attempt 2 from step [0-4]$/) == true)
-    #expect(second.output == (try await FixtureSweep.expectedOutput(["waits", "plain"])))
+    #expect(second.output == (try FixtureSweep.expectedOutput(["waits", "plain"])))
   }
 
-  @Test func `large result of another machine is delivered`() async throws {
+  @Test func `large result of another machine is delivered`() throws {
     let sweep = try FixtureSweep(["large"])
     let coordinator = try sweep.start(workers: 0, endpoint: sweep.endpoint)
     let worker = try sweep.startWorker(sweep.endpoint, directory: "other")
-    #expect(try await coordinator.exitCode() == 0)
-    #expect(try await worker.exitCode() == 0)
+    #expect(try coordinator.exitCode() == 0)
+    #expect(try worker.exitCode() == 0)
     #expect(try sweep.stored().trials[0].result?.count ?? 0 > 100_000)
     // Only the published weights are left.
     let files = try FileManager.default.contentsOfDirectory(atPath: sweep.directory.appending(path: "models/t0").path)
     #expect(files == ["weights"])
   }
 
-  @Test func `study stops if its directory is moved, and resumes at the new place`() async throws {
+  @Test func `study stops if its directory is moved, and resumes at the new place`() throws {
     let sweep = try FixtureSweep(["waits", "plain"])
     let first = try sweep.start(workers: 1)
-    _ = try await waitingProcess(sweep)
+    _ = try waitingProcess(sweep)
     let moved = sweep.root.appending(path: "moved")
     try FileManager.default.moveItem(at: sweep.directory, to: moved)
-    #expect(try await first.exitCode() == 1)
+    #expect(try first.exitCode() == 1)
     #expect(first.errors.contains("was moved to \(moved.path) during the study"))
     #expect(!FileManager.default.fileExists(atPath: sweep.directory.path), "nothing is written to the old path")
     try Data().write(to: moved.appending(path: "release"))
     let second = try sweep.start(workers: 1, directory: moved)
-    #expect(try await second.exitCode() == 0)
-    #expect(second.output == (try await FixtureSweep.expectedOutput(["waits", "plain"])))
+    #expect(try second.exitCode() == 0)
+    #expect(second.output == (try FixtureSweep.expectedOutput(["waits", "plain"])))
     #expect(try sweep.trainings("t0", in: "moved").last == "attempt 2 from step 5")
   }
 
-  private func waitingProcess(_ sweep: FixtureSweep) async throws -> pid_t {
-    try await eventually("the trial is waiting") { sweep.exists("output/reached-t0") }
+  private func waitingProcess(_ sweep: FixtureSweep) throws -> pid_t {
+    try eventually("the trial is waiting") { sweep.exists("output/reached-t0") }
     return try #require(
       pid_t(try String(contentsOf: sweep.directory.appending(path: "reached-t0"), encoding: .utf8)))
   }

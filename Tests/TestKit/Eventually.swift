@@ -6,6 +6,9 @@ package let testTimeout = Duration.seconds(300)
 
 /// Waits until a condition is true. Records an issue and throws after the timeout.
 ///
+/// It blocks its thread on purpose. Under `swift test`, a suspended test resumes only after all other tests have
+/// started, which takes minutes, while the processes that it controls run on.
+///
 /// - Parameter condition: a description for the issue, such as "the worker has exited".
 package func eventually(
   _ condition: @autoclosure () -> String, _ sourceLocation: SourceLocation = #_sourceLocation,
@@ -16,18 +19,5 @@ package func eventually(
     try #require(
       ContinuousClock.now < deadline, "timeout; expected that \(condition())", sourceLocation: sourceLocation)
     usleep(5_000)
-  }
-}
-
-/// Waits until a condition is true without blocking other tests. Records an issue and throws after `testTimeout`.
-package func eventually(
-  _ condition: @autoclosure () -> String, _ sourceLocation: SourceLocation = #_sourceLocation,
-  _ isTrue: () throws -> Bool
-) async throws {
-  let deadline = ContinuousClock.now + testTimeout
-  while try !isTrue() {
-    try #require(
-      ContinuousClock.now < deadline, "timeout; expected that \(condition())", sourceLocation: sourceLocation)
-    try await Task.sleep(for: .milliseconds(5))
   }
 }

@@ -75,18 +75,18 @@ struct WorkerProcess {
 /// Trials that move to a worker without access to the files of the previous one. The results must be bit-identical.
 @Suite struct TrialMigrationTests {
   /// The trial of a killed worker is reassigned after its lease, that of a drained worker immediately.
-  @Test(arguments: [SIGTERM, SIGKILL]) func `trial resumes on another machine`(signal: Int32) async throws {
+  @Test(arguments: [SIGTERM, SIGKILL]) func `trial resumes on another machine`(signal: Int32) throws {
     let sandbox = try StudySandbox()
     let coordinator = try startCoordinator(sandbox)
     let first = try startWorker("first", sandbox)
     let trial = try pauseWhileTraining(first, sandbox)
     first.signal(signal)
     first.signal(SIGCONT)
-    #expect(try await first.exitStatus() == (signal == SIGTERM ? 0 : -SIGKILL), "\(first.errors)")
+    #expect(try first.waitForExit() == (signal == SIGTERM ? 0 : -SIGKILL), "\(first.errors)")
     try FileManager.default.removeItem(at: sandbox.root.appending(path: "first"))
     let second = try startWorker("second", sandbox)
-    #expect(try await coordinator.exitStatus() == 0, "\(coordinator.errors)")
-    #expect(try await second.exitStatus() == 0, "\(second.errors)")
+    #expect(try coordinator.waitForExit() == 0, "\(coordinator.errors)")
+    #expect(try second.waitForExit() == 0, "\(second.errors)")
     try sandbox.expectMatchesReference()
     let row = try #require(try sandbox.results()[trial])
     #expect(row["attempts"] == "2" && row["worker"] == "second")
@@ -96,30 +96,29 @@ struct WorkerProcess {
   }
 
   /// Ctrl-C also stops the workers; after SIGTERM, they wait for the next coordinator.
-  @Test(arguments: [SIGINT, SIGTERM]) func `workers finish the study with a restarted coordinator`(signal: Int32)
-    async throws
+  @Test(arguments: [SIGINT, SIGTERM]) func `workers finish the study with a restarted coordinator`(signal: Int32) throws
   {
     let sandbox = try StudySandbox()
     let first = try startCoordinator(sandbox)
     let worker = try startWorker("first", sandbox)
     _ = try pauseWhileTraining(worker, sandbox)
     first.signal(signal)
-    try await eventually("the coordinator is stopping; it wrote: \(first.errors)") {
+    try eventually("the coordinator is stopping; it wrote: \(first.errors)") {
       first.errors.contains("stopping;")
     }
     worker.signal(SIGCONT)
-    #expect(try await first.exitStatus() == 130)
+    #expect(try first.waitForExit() == 130)
     #expect(first.errorLines.last?.hasPrefix("stopped; progress is saved. To resume, run: ") == true)
     let second = try startCoordinator(sandbox)
     if signal == SIGINT {
       // If training ended too late for the first coordinator, the worker delivers the result to the second one. It
       // starts no other trial.
-      #expect(try await worker.exitStatus() == 0, "\(worker.errors)")
+      #expect(try worker.waitForExit() == 0, "\(worker.errors)")
       #expect(worker.errors.components(separatedBy: " starting ").count == 2, "\(worker.errors)")
     }
     let other = signal == SIGINT ? try startWorker("second", sandbox) : worker
-    #expect(try await second.exitStatus() == 0, "\(second.errors)")
-    #expect(try await other.exitStatus() == 0, "\(other.errors)")
+    #expect(try second.waitForExit() == 0, "\(second.errors)")
+    #expect(try other.waitForExit() == 0, "\(other.errors)")
     try sandbox.expectMatchesReference()
   }
 
@@ -164,7 +163,7 @@ struct WorkerProcess {
 
 /// A database that was truncated after a crash.
 @Suite struct TruncatedDatabaseTests {
-  @Test func `truncated database is rejected, and the study resumes from a copy`() async throws {
+  @Test func `truncated database is rejected, and the study resumes from a copy`() throws {
     let sandbox = try StudySandbox()
     try killInTheMiddle(try sandbox.startStudy())
     let file = sandbox.file("study.sqlite")
@@ -178,7 +177,7 @@ struct WorkerProcess {
       }
       try originalFile.prefix(length).write(to: file)
       let run = try sandbox.startStudy()
-      #expect(try await run.exitStatus() == 1, "\(length): \(run.errors)")
+      #expect(try run.waitForExit() == 1, "\(length): \(run.errors)")
       #expect(run.errorLines.count == 1, "\(length): \(run.errors)")
       #expect(run.errors.contains("output/study.sqlite: is damaged"), "\(length): \(run.errors)")
       #expect(try Data(contentsOf: file) == originalFile.prefix(length), "\(length)")
@@ -188,7 +187,7 @@ struct WorkerProcess {
     try originalFile.write(to: file)
     try originalLog.prefix(originalLog.count * 2 / 3).write(to: log)
     let second = try sandbox.startStudy()
-    #expect(try await second.exitStatus() == 0, "\(second.errors)")
+    #expect(try second.waitForExit() == 0, "\(second.errors)")
     try sandbox.expectMatchesReference()
   }
 

@@ -48,7 +48,7 @@ import Testing
     let shared = slots
     let remaining = workers.removeLast()
     async let mustExit = shared.reduceSharing(of: remaining)
-    try await Task.sleep(for: .milliseconds(50))
+    usleep(50_000)
     // The first one exits.
     workers = []
     #expect(try await !mustExit)

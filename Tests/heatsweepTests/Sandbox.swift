@@ -233,15 +233,6 @@ final class ProgramRun {
   }
 }
 
-extension ProgramRun {
-  /// Waits until the process exits, without blocking other tests.
-  /// - Returns: the exit code, or the negative signal number.
-  @discardableResult func exitStatus(sourceLocation: SourceLocation = #_sourceLocation) async throws -> Int32 {
-    try await eventually("the program exits; it wrote: \(errors)", sourceLocation) { !isRunning }
-    return try waitForExit(sourceLocation: sourceLocation)
-  }
-}
-
 /// Expects that the program fails with a single error line that contains all texts.
 func expectSingleLineError(
   _ run: ProgramRun, _ texts: [String], code: Int32 = 1, sourceLocation: SourceLocation = #_sourceLocation
