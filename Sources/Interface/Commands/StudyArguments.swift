@@ -126,10 +126,12 @@ struct StudyArgument: ParsableArguments {
     try WeightsDownload.fetchMissing(for: file)
     let datasets = DatasetStore.standard()
     guard let dataset = try resolve(file, with: datasets).experiments[0].source.customDataset else { return false }
-    let explained = RelatedObjects(try dataset.load(from: datasets).sets.all).classExplainedBySurroundings ?? 0
-    Logger.console.info(
-      "the surroundings of the masks explain \(Int(100 * max(explained, 0))) % of the variance of the class")
-    return explained > StudyDraft.minExplainedBySurroundings
+    guard let surroundings = RelatedObjects(try dataset.load(from: datasets).sets.all).surroundings else {
+      return false
+    }
+    let percent = Int(100 * max(surroundings.explainedVariance, 0))
+    Logger.console.info("the surroundings of the masks explain \(percent) % of the variance of the class")
+    return surroundings.revealClass
   }
 }
 

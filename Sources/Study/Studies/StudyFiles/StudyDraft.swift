@@ -52,9 +52,6 @@ package struct StudyDraft: Sendable {
   /// only after the images have been read.
   package var hasRevealingSurroundings = false
 
-  /// The fraction of the variance of a class that they must explain for that; see `mitigations.md` in the manual.
-  package static let minExplainedBySurroundings = 0.5
-
   /// Whether `hasRevealingSurroundings` changes the study.
   package var dependsOnSurroundings: Bool { survey.hasMasks && architecture.pretrainedWeights != nil }
 

@@ -19,6 +19,9 @@ package struct RelatedObjects {
   private static let maxImages = 300
   private static let maxImagesForSurroundings = 100
 
+  /// The difference between the means of two channels above which a region has a color: 1 % of the range of pixels.
+  private static let minChroma = 0.02
+
   private let images: ImageDataset
 
   package init(_ images: ImageDataset) {
@@ -56,14 +59,21 @@ package struct RelatedObjects {
     return isRelated ? .relatedObjects : nil
   }
 
-  /// The fraction of the variance of a class that the color and contrast of the surroundings explain, for the class in
-  /// which it is largest; `nil` if the masks are too few to tell.
-  package var classExplainedBySurroundings: Double? {
+  /// What the surroundings say about the classes; `nil` if the masks are too few to tell.
+  package var surroundings: Surroundings? {
+    let channels = images.format.channels
     let samples = sample(maxPerClass: Self.maxImagesForSurroundings) { image in
-      let pixels = images.pixels(of: image, channels: images.format.channels)
+      let pixels = images.pixels(of: image, channels: channels)
       return properties(of: pixels, ignoring: images.irrelevantPixels(of: image).map { !$0 })
     }
-    return samples.map { explainedClass(of: $0.map(\.classIndex), by: $0.map(\.value)) }
+    guard let samples else { return nil }
+    let coloredCount = samples.count { sample in
+      let color = sample.value.prefix(channels)
+      return (color.max() ?? 0) - (color.min() ?? 0) > Self.minChroma
+    }
+    return Surroundings(
+      explainedVariance: explainedClass(of: samples.map(\.classIndex), by: samples.map(\.value)),
+      areInColor: 2 * coloredCount > samples.count)
   }
 
   /// Measures some images of each class that have a mask; `nil` if a class has too few that can be measured.
@@ -109,6 +119,7 @@ package struct RelatedObjects {
   }
 
   /// The appearance of the pixels outside a region, on scales that suit a linear regression; `nil` for a few pixels.
+  /// The means of the channels come first.
   private func properties(of pixels: [Float], ignoring region: [Bool]) -> [Double]? {
     guard region.count(where: { !$0 }) > 20 else { return nil }
     let format = images.format

@@ -1,0 +1,16 @@
+/// What the surroundings of the masked regions of a dataset say about its classes.
+package struct Surroundings {
+  /// The fraction of the variance of a class that their color and contrast explain, for the class in which it is
+  /// largest.
+  package let explainedVariance: Double
+
+  /// Whether most of them have a color. Gray images do not, even if their files have three channels.
+  package let areInColor: Bool
+
+  /// Whether they reveal the class so well that background exchange is worth its time.
+  ///
+  /// The surroundings of an organ or a lesion in a gray image are the patient's anatomy, which explains up to 22 % of
+  /// the variance in public datasets; exchanging it has not helped there. The surroundings in a photograph are a scene,
+  /// and exchanging those of faces helped at the same 22 %. See `mitigations.md` in the manual.
+  package var revealClass: Bool { explainedVariance > (areInColor ? 0.1 : 0.5) }
+}
