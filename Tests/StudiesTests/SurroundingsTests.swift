@@ -43,6 +43,12 @@ import Training
     #expect(surroundings.revealClass == (isColor ? expected.ifColor : expected.ifGray))
   }
 
+  @Test(arguments: [(1.3, false), (4, true)])
+  func `surroundings of few masks must explain much`(distance: Double, revealClass: Bool) throws {
+    let images = Self.images(distance: distance, redness: 20).subset(Array(0..<120))
+    #expect(try #require(RelatedObjects(images).surroundings).revealClass == revealClass)
+  }
+
   @Test func `too few masks cannot tell`() {
     #expect(RelatedObjects(Self.images(distance: 4, redness: 0).subset(Array(0..<4))).surroundings == nil)
   }

@@ -15,9 +15,9 @@ package struct RelatedObjects {
   /// The fraction of the variance that related properties explain.
   private static let minExplained = 0.1
 
-  /// The images per class that are measured. The surroundings alone are tested for a much larger effect.
-  private static let maxImages = 300
-  private static let maxImagesForSurroundings = 100
+  /// The images per class that are measured. The surroundings alone are tested for a larger effect, which needs fewer.
+  private static let imageCounts = Robustness.minMasksPerClass...300
+  private static let imageCountsForSurroundings = 20...Robustness.minMasksPerClass
 
   /// The difference between the means of two channels above which a region has a color: 1 % of the range of pixels.
   private static let minChroma = 0.02
@@ -45,7 +45,7 @@ package struct RelatedObjects {
   package var unreliability: Robustness.Unreliability? {
     // Synthetic images, which have no names, differ only in what was planted.
     guard !images.names.isEmpty, !images.format.masksMarkIrrelevantRegion else { return nil }
-    guard let regions = sample(maxPerClass: Self.maxImages, appearances) else { return .uncheckedObjects }
+    guard let regions = sample(perClass: Self.imageCounts, appearances) else { return .uncheckedObjects }
     guard explainedClass(of: regions.map(\.classIndex), by: regions.map(\.value.rest)) > Self.minExplained else {
       return nil
     }
@@ -62,7 +62,7 @@ package struct RelatedObjects {
   /// What the surroundings say about the classes; `nil` if the masks are too few to tell.
   package var surroundings: Surroundings? {
     let channels = images.format.channels
-    let samples = sample(maxPerClass: Self.maxImagesForSurroundings) { image in
+    let samples = sample(perClass: Self.imageCountsForSurroundings) { image in
       let pixels = images.pixels(of: image, channels: channels)
       return properties(of: pixels, ignoring: images.irrelevantPixels(of: image).map { !$0 })
     }
@@ -73,22 +73,25 @@ package struct RelatedObjects {
     }
     return Surroundings(
       explainedVariance: explainedClass(of: samples.map(\.classIndex), by: samples.map(\.value)),
-      areInColor: 2 * coloredCount > samples.count)
+      areInColor: 2 * coloredCount > samples.count,
+      hasManyMasks: samples.count == images.format.classes.count * Robustness.minMasksPerClass)
   }
 
   /// Measures some images of each class that have a mask; `nil` if a class has too few that can be measured.
-  private func sample<Value>(maxPerClass: Int, _ measure: (Int) -> Value?) -> [(classIndex: Int, value: Value)]? {
+  private func sample<Value>(perClass counts: ClosedRange<Int>, _ measure: (Int) -> Value?) -> [(
+    classIndex: Int, value: Value
+  )]? {
     let classes = images.format.classes.indices
     let chosen = classes.flatMap { classIndex in
       let members = images.classIndices.indices.filter { images.classIndices[$0] == classIndex && images.hasMask[$0] }
-      let count = min(members.count, maxPerClass)
+      let count = min(members.count, counts.upperBound)
       return (0..<count).map { members[$0 * members.count / count] }
     }
     let values = Threads.map(chosen.count) { measure(chosen[$0]) }
     let regions = zip(chosen, values).compactMap { image, value in
       value.map { (classIndex: images.classIndices[image], value: $0) }
     }
-    let areEnough = classes.allSatisfy { own in regions.count { $0.classIndex == own } >= Robustness.minMasksPerClass }
+    let areEnough = classes.allSatisfy { own in regions.count { $0.classIndex == own } >= counts.lowerBound }
     return areEnough ? regions : nil
   }
 

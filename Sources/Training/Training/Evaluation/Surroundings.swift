@@ -7,10 +7,13 @@ package struct Surroundings {
   /// Whether most of them have a color. Gray images do not, even if their files have three channels.
   package let areInColor: Bool
 
+  /// Whether each class has `Robustness.minMasksPerClass` masks, so that a small fraction is measured well.
+  let hasManyMasks: Bool
+
   /// Whether they reveal the class so well that background exchange is worth its time.
   ///
   /// The surroundings of an organ or a lesion in a gray image are the patient's anatomy, which explains up to 22 % of
-  /// the variance in public datasets; exchanging it has not helped there. The surroundings in a photograph are a scene,
-  /// and exchanging those of faces helped at the same 22 %. See `mitigations.md` in the manual.
-  package var revealClass: Bool { explainedVariance > (areInColor ? 0.1 : 0.5) }
+  /// the variance in public datasets; exchanging it has not helped there. In photographs of faces, it helped at the
+  /// same 22 %. See `mitigations.md` in the manual.
+  package var revealClass: Bool { explainedVariance > (areInColor && hasManyMasks ? 0.1 : 0.5) }
 }
