@@ -74,7 +74,12 @@ package struct RelatedObjects {
     return Surroundings(
       explainedVariance: explainedClass(of: samples.map(\.classIndex), by: samples.map(\.value)),
       areInColor: 2 * coloredCount > samples.count,
-      hasManyMasks: samples.count == images.format.classes.count * Robustness.minMasksPerClass)
+      hasManyMasks: images.format.classes.indices.allSatisfy { masked(in: $0).count >= Robustness.minMasksPerClass })
+  }
+
+  /// Returns the images of a class that have a mask.
+  private func masked(in classIndex: Int) -> [Int] {
+    images.classIndices.indices.filter { images.classIndices[$0] == classIndex && images.hasMask[$0] }
   }
 
   /// Measures some images of each class that have a mask; `nil` if a class has too few that can be measured.
@@ -83,7 +88,7 @@ package struct RelatedObjects {
   )]? {
     let classes = images.format.classes.indices
     let chosen = classes.flatMap { classIndex in
-      let members = images.classIndices.indices.filter { images.classIndices[$0] == classIndex && images.hasMask[$0] }
+      let members = masked(in: classIndex)
       let count = min(members.count, counts.upperBound)
       return (0..<count).map { members[$0 * members.count / count] }
     }
