@@ -221,7 +221,7 @@ struct BrowserTests {
     let browser = try BrowserPage(width: 1280)
     try browser.open(server.url(token: nil))
     // The page has received the first state.
-    try browser.waitUntil("document.getElementById('connection')?.hidden")
+    try browser.waitUntil("document.getElementById('name')?.textContent === 'synthetic'")
     while sweep.finished < SyntheticSweep.trialCount {
       for update in sweep.advance() {
         server.publish(update)

@@ -45,7 +45,8 @@ extension EndToEndTests {
     }
 
     @Test func `study with an evicted worker has the reference results`() throws {
-      let run = try submit("tiny", "tiny.yaml", "2", "lab/heatsweep:1")
+      // A second worker could finish the study before the first one is replaced.
+      let run = try submit("tiny", "tiny.yaml", "1", "lab/heatsweep:1")
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       let pod = kube.appending(path: "pods/tiny-workers-0-0")
 

@@ -28,6 +28,9 @@ extension EndToEndTests {
     @Test func `failing hosts are reported while the others finish the study`() throws {
       let names = ["here", "noisy", "down", "refuses", "unknown", "old", "silent", "babbles"]
       let (sandbox, environment) = try sandbox(hosts: names.map { "  - \($0)\n" }.joined())
+      // Other tests of this process use the same directory.
+      let sweeps = FakeHosts.directory.appending(path: "sweeps").path
+      let earlier = (try? FileManager.default.contentsOfDirectory(atPath: sweeps)) ?? []
       let run = try sandbox.start(Self.arguments, environment: environment)
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       try sandbox.expectMatchesReference()
@@ -43,7 +46,7 @@ extension EndToEndTests {
       }
       #expect(!run.errors.contains("old: ssh"))
       // After the study, hosts only keep the program. The logs are collected in the output directory.
-      let left = try FileManager.default.contentsOfDirectory(atPath: FakeHosts.directory.appending(path: "sweeps").path)
+      let left = Set(try FileManager.default.contentsOfDirectory(atPath: sweeps)).subtracting(earlier)
       #expect(left == [])
       #expect(sandbox.log("here-1").contains("starting "))
     }
