@@ -83,9 +83,9 @@ package struct RelatedObjects {
   }
 
   /// Measures some images of each class that have a mask; `nil` if a class has too few that can be measured.
-  private func sample<Value>(perClass counts: ClosedRange<Int>, _ measure: (Int) -> Value?) -> [(
-    classIndex: Int, value: Value
-  )]? {
+  private func sample<Value>(
+    perClass counts: ClosedRange<Int>, _ measure: (Int) -> Value?
+  ) -> [(classIndex: Int, value: Value)]? {
     let classes = images.format.classes.indices
     let chosen = classes.flatMap { classIndex in
       let members = masked(in: classIndex)
