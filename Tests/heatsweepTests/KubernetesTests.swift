@@ -45,8 +45,7 @@ extension EndToEndTests {
     }
 
     @Test func `study with an evicted worker has the reference results`() throws {
-      // A second worker could finish the study before the first one is replaced.
-      let run = try submit("tiny", "tiny.yaml", "1", "lab/heatsweep:1")
+      let run = try submit("tiny", "tiny.yaml", "2", "lab/heatsweep:1")
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       let pod = kube.appending(path: "pods/tiny-workers-0-0")
 
