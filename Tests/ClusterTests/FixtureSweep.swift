@@ -17,18 +17,13 @@ final class FixtureSweep {
     init(_ arguments: [String], environment: [String: String], files: URL) throws {
       standardOutput = files.appending(path: "\(UUID().uuidString).out")
       standardError = files.appending(path: "\(UUID().uuidString).err")
-      for url in [standardOutput, standardError] {
-        try Data().write(to: url)
-      }
       process.executableURL = FixtureSweep.program
       process.arguments = arguments
       process.environment = ProcessInfo.processInfo.environment.merging(environment) { $1 }
       process.environment?["TMPDIR"] = files.path
       process.environment?["XDG_STATE_HOME"] = files.appending(path: "state").path
       process.standardInput = FileHandle.nullDevice
-      process.standardOutput = try FileHandle(forWritingTo: standardOutput)
-      process.standardError = try FileHandle(forWritingTo: standardError)
-      try process.run()
+      try process.run(output: standardOutput, errors: standardError)
     }
 
     var output: String { (try? String(contentsOf: standardOutput, encoding: .utf8)) ?? "" }

@@ -55,12 +55,7 @@ package struct Python: Sendable {
     defer { try? FileManager.default.removeItem(at: files) }
     let output = files.appending(path: "output")
     let errors = files.appending(path: "errors")
-    for url in [output, errors] {
-      try Data().write(to: url)
-    }
-    process.standardOutput = try FileHandle(forWritingTo: output)
-    process.standardError = try FileHandle(forWritingTo: errors)
-    try process.run()
+    try process.run(output: output, errors: errors)
     process.waitUntilExit()
     return Outcome(
       status: process.terminationStatus, output: try Data(contentsOf: output),

@@ -1,6 +1,7 @@
 import Documents
 import Foundation
 import Statistics
+import TestKit
 import Testing
 
 /// The command `heatsweep compare`.
@@ -25,12 +26,7 @@ import Testing
     process.currentDirectoryURL = folder
     let output = folder.appendingPathComponent("output")
     let errors = folder.appendingPathComponent("errors")
-    for url in [output, errors] {
-      try Data().write(to: url)
-    }
-    process.standardOutput = try FileHandle(forWritingTo: output)
-    process.standardError = try FileHandle(forWritingTo: errors)
-    try process.run()
+    try process.run(output: output, errors: errors)
     process.waitUntilExit()
     return Outcome(
       status: process.terminationStatus, output: try String(contentsOf: output, encoding: .utf8),

@@ -86,12 +86,9 @@ final class NetworkLab {
   /// - Parameter log: the file for its output and errors.
   func start(_ command: [String], on machine: Machine, environment: [String: String] = [:], log: URL) throws -> Process
   {
-    try Data().write(to: log)
     let process = Self.process(["run", directory.path, "\(machine.number)"] + command)
     process.environment = ProcessInfo.processInfo.environment.merging(environment) { $1 }
-    process.standardOutput = try FileHandle(forWritingTo: log)
-    process.standardError = process.standardOutput
-    try process.run()
+    try process.run(output: log)
     return process
   }
 

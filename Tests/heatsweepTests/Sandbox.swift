@@ -182,9 +182,6 @@ final class ProgramRun {
   ) throws {
     standardOutput = directory.appending(path: ".\(UUID().uuidString).out")
     standardError = directory.appending(path: ".\(UUID().uuidString).err")
-    for url in [standardOutput, standardError] {
-      try Data().write(to: url)
-    }
     process.executableURL = program ?? Self.program
     process.arguments = arguments
     process.currentDirectoryURL = directory
@@ -194,9 +191,7 @@ final class ProgramRun {
       "XDG_STATE_HOME": directory.appending(path: "state").path,
     ]) { $1 }.merging(environment) { $1 }
     process.standardInput = FileHandle.nullDevice
-    process.standardOutput = try FileHandle(forWritingTo: standardOutput)
-    process.standardError = try FileHandle(forWritingTo: standardError)
-    try process.run()
+    try process.run(output: standardOutput, errors: standardError)
   }
 
   deinit {
