@@ -282,18 +282,20 @@ let tests: [Target] = [
     resources: [.copy("Golden"), .copy("Python")]),
   .testTarget(
     name: "TensorBoardTests", dependencies: ["Files", "TensorBoard", "TestKit"], resources: [.copy("Python")]),
-  .testTarget(name: "ImagesTests", dependencies: ["CZlib", "Images", "Randomness"], resources: [.copy("Golden")]),
+  .testTarget(
+    name: "ImagesTests", dependencies: ["CZlib", "Images", "Randomness", "TestKit"], resources: [.copy("Golden")]),
   .testTarget(name: "CardiacMRITests", dependencies: ["Demos", "Files", "Images", "Randomness"]),
   .testTarget(name: "ParallelismTests", dependencies: ["Parallelism"]),
   .testTarget(name: "RandomnessTests", dependencies: ["Randomness"]),
   .testTarget(name: "RegistryTests", dependencies: ["Registry"]),
-  .testTarget(name: "StatisticsTests", dependencies: ["Randomness", "Statistics"], resources: [.copy("Golden")]),
+  .testTarget(
+    name: "StatisticsTests", dependencies: ["Randomness", "Statistics", "TestKit"], resources: [.copy("Golden")]),
   .testTarget(name: "SearchTests", dependencies: ["Search", "TestKit"], resources: [.copy("Golden")]),
   .testTarget(name: "DownloadsTests", dependencies: ["Dashboard", "Downloads"]),
   .testTarget(name: "DocumentsTests", dependencies: ["Documents"]),
   .testTarget(
     name: "DatasetsTests",
-    dependencies: ["DatasetSources", "Datasets", "Demos", "Documents", "Files", "Images", "Randomness"],
+    dependencies: ["DatasetSources", "Datasets", "Demos", "Documents", "Files", "Images", "Randomness", "TestKit"],
     resources: [.copy("Golden")]),
   .testTarget(
     name: "StudiesTests",
@@ -333,11 +335,11 @@ let tests: [Target] = [
   .testTarget(
     name: "heatsweepTests",
     dependencies: [
-      "Coordination", "Dashboard", "Documents", "Images", "Kernels", "Mitigations", "ModelExchange", "Networks",
-      "Processes", "Cluster", "PyTorch", "Randomness", "Report", "Statistics", "Studies", "StudyRuns", "StudyTestKit",
-      "TensorBoard",
-      "TestKit",
-      "Training", "ZeroMQ", logging,
+      "Cluster", "Coordination", "Dashboard", "Documents", "Images", "Kernels", "Mitigations", "ModelExchange",
+      "Networks", "Processes", "PyTorch", "Randomness", "Report", "Statistics", "Studies", "StudyRuns", "StudyTestKit",
+      "TensorBoard", "TestKit", "Training", "ZeroMQ", logging,
+      // The programs that the tests run.
+      "heatsweep", "heatsweep-dicom", "heatsweep-example", "library-fixture",
     ],
     resources: [.copy("Golden")]),
 ]

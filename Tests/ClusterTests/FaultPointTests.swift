@@ -1,6 +1,7 @@
 import Coordination
 import Files
 import Foundation
+import TestKit
 import Testing
 
 /// Kills a process at every fault point, each time that it is reached. The results must not change.
@@ -14,7 +15,8 @@ import Testing
     case separate
   }
 
-  private static let trials = ["short", "short"]
+  /// A second trial reaches the same points again, but after a result has been saved.
+  private static let trials = isThorough ? ["short", "short"] : ["short"]
 
   @Test(arguments: WorkerDirectory.allCases) func `killing a process at any fault point does not change the results`(
     directory: WorkerDirectory

@@ -51,10 +51,10 @@ struct SimulationTests {
     }
   }
 
-  @Test(.enabled(if: runsAllSeeds), arguments: isThorough ? [1, 2] : [1])
-  func `cluster with 500 workers violates no invariant`(seed: UInt64) throws {
+  @Test(.enabled(if: runsAllSeeds), arguments: isThorough ? [(500, 1), (500, 2)] : [(200, 1)])
+  func `cluster with hundreds of workers violates no invariant`(workers: Int, seed: UInt64) throws {
     var random = SplitMix64(seed: seed)
-    let trials = (0..<600).map { _ in SimulatedTrial.random(using: &random) }
+    let trials = (0..<workers + 100).map { _ in SimulatedTrial.random(using: &random) }
     var faults = SimulatedFaults()
     faults.loss = 0.02
     faults.duplication = 0.02
@@ -66,7 +66,7 @@ struct SimulationTests {
     // Adjusted to the large number of messages.
     faults.coordinatorKill = 0.00002
     faults.faultsEnd = 60
-    let scenario = SimulatedScenario(seed: seed, trials: trials, workers: 500, faults: faults)
+    let scenario = SimulatedScenario(seed: seed, trials: trials, workers: workers, faults: faults)
     let history = try scenario.history()
     let violations = scenario.violations(in: history)
     #expect(violations.isEmpty, "\(violations.count) violations; the first one: \(violations.first?.description ?? "")")

@@ -3,6 +3,7 @@ import Files
 import Foundation
 import Images
 import Randomness
+import TestKit
 import Testing
 
 /// An image as Python prepares it.
@@ -186,7 +187,8 @@ private struct Expected: Decodable {
       )
       .compactMap { $0 as? URL }.filter { !$0.hasDirectoryPath }.sorted { $0.path < $1.path }
       var rejections = 0
-      for _ in 0..<120 {
+      let count = isThorough ? 120 : 36
+      for _ in 0..<count {
         let file = files[random.uniform(below: files.count)]
         let good = try Data(contentsOf: file)
         var bad = good
@@ -210,7 +212,7 @@ private struct Expected: Decodable {
         }
         try good.write(to: file)
       }
-      #expect(rejections > 10)
+      #expect(rejections > count / 12)
       #expect(message { _ = try settings(yaml, in: copy.deletingLastPathComponent()).prepare(seed: 1) } == nil)
     }
   }

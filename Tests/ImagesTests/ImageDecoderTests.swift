@@ -3,6 +3,7 @@ import Foundation
 import Images
 import Randomness
 import Synchronization
+import TestKit
 import Testing
 
 /// Reference files by `scripts/golden/image_formats.py`.
@@ -235,7 +236,8 @@ private struct GoldenImage: Decodable, Sendable {
     #expect(try image.values == ImageDecoder.read(whole, file: "file").values)
   }
 
-  /// DICOM files are decoded in a process of their own, which takes longer.
+  /// Each file is changed `count` times with `--thorough`, and otherwise a quarter as often. DICOM files are decoded in
+  /// a process of their own, which takes longer.
   @Test(arguments: [
     ("gray.jpg", 1000), ("orientation6.jpg", 1000), ("progressive.jpg", 1000), ("cmyk.jpg", 500), ("rgba.tif", 1000),
     ("words.tif", 1000), ("pages.tif", 1000), ("tiles.tif", 1000), ("frames.dcm", 20), ("palette.tif", 500),
@@ -245,7 +247,7 @@ private struct GoldenImage: Decodable, Sendable {
   func `changed bytes never crash`(_ name: String, count: Int) throws {
     let whole = try Golden.data("formats/\(name)")
     var random = SplitMix64(seed: 9)
-    for number in 0..<count {
+    for number in 0..<(isThorough ? count : count / 4) {
       let file = MutationTests.mutate(whole, &random)
       do {
         try withFile(file) { url in

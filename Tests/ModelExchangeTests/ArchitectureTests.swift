@@ -72,7 +72,7 @@ struct ArchitectureTests {
 
   /// Its weights are in a second file.
   @Test func `files of PyTorch's newer exporter are imported and trained`() throws {
-    try export("dynamo", ["resnet18", "vit_tiny_patch16_224"]) { name, file, data in
+    try export("dynamo", ["resnet18"] + (isThorough ? ["vit_tiny_patch16_224"] : [])) { name, file, data in
       try check(name, file, data)
       let network = try ImportedNetwork(onnx: ImportedNetwork.contents(of: file), name: name).network
       // Layers have the names of PyTorch's modules.

@@ -1,6 +1,7 @@
 import Foundation
 import Randomness
 import Statistics
+import TestKit
 import Testing
 
 /// Simulated studies in which logistic regressions are fitted to simulated features, so that the folds are as alike as
@@ -24,10 +25,14 @@ import Testing
     Design(testDescription: "5 folds"),
     Design(testDescription: "5 folds, 74 patients", patientCount: 74),
     Design(testDescription: "5 folds, features that say nothing", separation: 0),
-    Design(testDescription: "10 folds", foldCount: 10),
-    Design(testDescription: "10 folds, features that say nothing", foldCount: 10, separation: 0),
     Design(testDescription: "5 folds, external test set", externalCount: 200),
     Design(testDescription: "one split", foldCount: nil),
+  ]
+
+  /// These take as long as all others, and are tested with `--thorough`.
+  static let slowDesigns = [
+    Design(testDescription: "10 folds", foldCount: 10),
+    Design(testDescription: "10 folds, features that say nothing", foldCount: 10, separation: 0),
   ]
 
   private static let featureCount = 20
@@ -112,7 +117,8 @@ import Testing
     }
   }
 
-  @Test(arguments: designs) func `equal arms are rarely called different`(design: Design) {
+  @Test(arguments: designs + (isThorough ? slowDesigns : []))
+  func `equal arms are rarely called different`(design: Design) {
     let rates = Self.rates(design, separations: [design.separation, design.separation], count: 1500).map(\.rate)
     print("\(design.testDescription): called different in \(rates)")
     #expect(rates.allSatisfy { $0 <= 0.07 })

@@ -47,7 +47,6 @@ import Training
   static let scenarios = [
     Scenario(
       testDescription: "a background, boxes around objects", shortcut: .background, annotation: .loose, isTold: false),
-    Scenario(testDescription: "unbalanced classes", shares: [0.8, 0.2]),
     Scenario(testDescription: "exact masks", isCured: true),
     Scenario(testDescription: "the same region marked in every image", annotation: .everywhere),
     Scenario(testDescription: "loose boxes", annotation: .loose),
@@ -58,14 +57,14 @@ import Training
     Scenario(testDescription: "object masks", annotation: .object),
     Scenario(
       testDescription: "three classes, an artefact in one", frequencies: [0.05, 0.05, 0.95], shares: [1, 1, 1]),
-    Scenario(
-      testDescription: "artefacts that move and differ in size", shortcut: .movingRuler, epochs: 12),
     Scenario(testDescription: "artefacts that hide objects", shortcut: .coveringRuler, isTold: false, isCured: true),
     Scenario(testDescription: "a background, object masks", shortcut: .background, isCured: true),
   ]
 
   /// Variants of the other scenarios, tested with `--thorough`.
   static let variants = [
+    Scenario(testDescription: "unbalanced classes", shares: [0.8, 0.2]),
+    Scenario(testDescription: "artefacts that move and differ in size", shortcut: .movingRuler, epochs: 12),
     Scenario(testDescription: "an artefact in one class alone", frequencies: [0, 1]),
     Scenario(
       testDescription: "an artefact in one class alone, half marked", annotation: .upperHalf, frequencies: [0, 1],

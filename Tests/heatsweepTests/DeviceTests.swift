@@ -27,13 +27,12 @@ extension EndToEndTests {
       }
     }
 
-    /// PyTorch's CPU build uses the same code as GPUs. With one model per arm, since each worker loads PyTorch for
-    /// seconds.
+    /// PyTorch's CPU build uses the same code as GPUs. With one worker, since each loads PyTorch for seconds.
     @Test(.enabled(if: python != nil, "PyTorch is not installed: run scripts/test without --no-install"))
     func `trial of a killed worker resumes on PyTorch, and all results agree with those of the CPU`() throws {
       let sandbox = try StudySandbox()
       let run = try sandbox.start([
-        "run", "tiny.yaml", "--trials", "1", "--workers", "2", "--output", "output", "--device", "torch-cpu",
+        "run", "tiny.yaml", "--trials", "1", "--workers", "1", "--output", "output", "--device", "torch-cpu",
         "--python", try #require(Self.python).path,
       ])
       let worker = try WorkerProcess.pausedWhileTraining(run, sandbox)

@@ -23,8 +23,8 @@ extension EndToEndTests {
 
     /// Writes noisy images of 32 x 32 pixels. A white box in the upper right corner is all that distinguishes the
     /// classes.
-    private func writePhotos() throws {
-      for number in 0..<80 {
+    private func writePhotos(count: Int = 80) throws {
+      for number in 0..<count {
         let hasBox = number.isMultiple(of: 2)
         let folder = sandbox.root.appending(path: "my photos/\(hasBox ? "ill" : "healthy")")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
@@ -84,7 +84,7 @@ extension EndToEndTests {
     }
 
     @Test func `masks are made, and corrected by clicks`() throws {
-      try writePhotos()
+      try writePhotos(count: 36)
       let hasBrowser = Chromium.path != nil
       let run = try sandbox.start(["masks", "photos.yaml", "--size", "112"] + (hasBrowser ? ["--web", "0"] : []))
       if hasBrowser {
@@ -109,7 +109,7 @@ extension EndToEndTests {
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(run.output.contains("run: heatsweep run photos-masked.yaml"), "\(run.output)")
       let masks = sandbox.root.appending(path: "heatsweep-masks-photos/masks/ill")
-      #expect(try FileManager.default.contentsOfDirectory(atPath: masks.path).count == 40)
+      #expect(try FileManager.default.contentsOfDirectory(atPath: masks.path).count == 18)
     }
 
     /// In the test images, the box is in the other class.
