@@ -14,8 +14,8 @@ import PackageDescription
 #endif
 
 /// With `HEATSWEEP_FAST_BUILD=1`, which `scripts/run` and `scripts/test` set, a release build does not optimize the
-/// modules that do no heavy computation. On two cores, the first build then takes 4.5 instead of 9 minutes. Training is
-/// as fast, but the report of the default study takes 2.6 instead of 1.6 seconds.
+/// modules that do no heavy computation. The first build then takes about half as long. Training is as fast, but
+/// reports take about one and a half times as long.
 let isFastBuild = Context.environment["HEATSWEEP_FAST_BUILD"] == "1"
 
 /// The settings of modules that `isFastBuild` applies to.
