@@ -14,8 +14,8 @@ import PackageDescription
 #endif
 
 /// With `HEATSWEEP_FAST_BUILD=1`, which `scripts/run` and `scripts/test` set, a release build does not optimize the
-/// modules that do no heavy computation. The first build then takes about half as long. Training is as fast, but
-/// reports take about one and a half times as long.
+/// modules that do no heavy computation. That saves minutes of the first build, but reports take about one and a half
+/// times as long. Loops over the pixels of training images do not belong in these modules.
 let isFastBuild = Context.environment["HEATSWEEP_FAST_BUILD"] == "1"
 
 /// The settings of modules that `isFastBuild` applies to.
