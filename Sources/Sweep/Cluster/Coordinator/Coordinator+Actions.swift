@@ -8,6 +8,9 @@ extension Coordinator {
   func applyActions() throws {
     let actions = pendingActions
     let time = time
+    for case .publish(let artifacts, let trialNumber) in actions.fileTasks {
+      files.link(artifacts, of: stateMachine.trials[trialNumber].stored)
+    }
     // Otherwise, the next call tries again, and nothing is sent before it is stored.
     let newEvents = try waitingForSpace { try store.apply(actions.changes, events: actions.events, at: time) }
     guard let newEvents else {

@@ -156,13 +156,28 @@ final class FileTransfers: Sendable {
     }
   }
 
+  /// Gives the artifacts of an accepted result their published names, before the result is stored: reports and
+  /// dashboards look for them as soon as they read the result.
+  ///
+  /// The artifacts keep their old names until `FileTask.publish`, since the result is checked again if this process
+  /// exits before storing it. That task also publishes the artifacts on a file system without hard links.
+  func link(_ artifacts: [TrialFile], of trial: StoredTrial) {
+    for file in artifacts {
+      // A link cannot replace the file of an earlier result, but a rename can. `publish` removes a leftover link.
+      let temporary = path(".\(file.name)", of: trial)
+      unlink(temporary)
+      guard Foundation.link(path(file.name, of: trial), temporary) == 0 else { continue }
+      rename(temporary, path(file.publishedName, of: trial))
+    }
+  }
+
   private func publish(_ files: [TrialFile], of trial: StoredTrial) throws {
     for file in files {
       let path = path(file.name, of: trial)
       guard FileManager.default.fileExists(atPath: path) else { continue }
       try DurableFile.rename(path, to: self.path(file.publishedName, of: trial))
     }
-    // The names of unpublished artifacts end in a digest of 64 digits.
+    // The names of unpublished artifacts end in a digest of 64 digits. A rename keeps both names of a linked file.
     let directory = modelsDirectory.appending(path: trial.id).path
     let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
     for name in names where name.split(separator: ".").last?.utf8.count == 64 {
