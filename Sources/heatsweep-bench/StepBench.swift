@@ -55,7 +55,7 @@ package struct BenchStepCommand: ParsableCommand {
   private func measure(on device: TorchDevice?) throws {
     let settings = StepSettings(model: model, loss: loss, batchSize: batchSize, threads: threads)
     var step = BenchStep(settings, seed: 0)
-    // Warm-up.
+    // The first two steps are a warm-up, and are not timed.
     step.run()
     step.run()
     try device?.throwPendingError()

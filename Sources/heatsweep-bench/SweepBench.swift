@@ -104,7 +104,7 @@ struct SweepOverhead: Encodable {
 
   init(trials: Int, workers: Int) throws {
     let directory = try TemporaryDirectory()
-    // About the size of a real trial.
+    // The payload has about the size of a real trial's.
     let payload = Data(repeating: UInt8(ascii: "x"), count: 1000)
     let coordinatorStart = ResourceUsage.cpuSeconds(of: RUSAGE_SELF)
     let workerStart = ResourceUsage.cpuSeconds(of: RUSAGE_CHILDREN)

@@ -120,7 +120,7 @@ extension ONNXImporter {
     }
     let axis = try op.axis(op.integer("axis") ?? 0, rank: first.sizes.count)
     values = try values.map { value in
-      // A constant for all images that the file was exported for, such as the class token.
+      // The constant may be repeated for each image that the file was exported for, as the class token is.
       guard case .constant(let constant) = value, batch > 1, constant.constant.sizes.first == batch, axis > 0 else {
         return value
       }
@@ -150,7 +150,7 @@ extension ONNXImporter {
     let value = try resolved(value.reshaped(to: selection.sizes, name: name(of: op)))
     let axis = selection.axis
     guard selection.indices.count < 1 << 12 else { throw NetworkError("there are too many indices") }
-    // One slice for each run of consecutive indices.
+    // Each run of consecutive indices becomes one slice.
     var runs: [Range<Int>] = []
     for index in selection.indices.integers {
       if let last = runs.last, last.upperBound == index {

@@ -212,7 +212,7 @@ extension ONNXImporter {
     let layer = try image(value, op)
     let hasBias = inputs.constant(2) != nil
     let weights = try weights(hasBias ? ["kernel", "bias"] : ["kernel"], of: op, inputs)
-    // Filters, channels / groups, rows and columns.
+    // The kernel's axes are filters, channels / groups, rows and columns.
     var sizes = weights["kernel"]?.shape.sizes ?? []
     if isRow, sizes.count == 3 { sizes.insert(1, at: 2) }
     guard sizes.count == 4 else { throw NetworkError("Conv is only supported for images, with kernels of 4 axes") }
@@ -233,7 +233,7 @@ extension ONNXImporter {
     } else if Self.isEmptyPooling(op), let sizes = originalSizes?[op.outputs.first ?? ""], sizes.count == 4,
       sizes != value.sizes
     {
-      // Adaptive pooling, for images of another size than the file's.
+      // Images of another size than the file's need adaptive pooling.
       operation = Interpolation(rows: sizes[2], columns: sizes[3], .area)
     } else {
       let window = try window(of: op, over: shape(of: layer))

@@ -89,7 +89,7 @@ extension ONNXImporter {
   /// - Returns: the constant.
   mutating func mergeNext(_ opType: String, into op: inout ONNXFile.Operator, count: Int, axis: Int) -> [Float]? {
     var next = soleConsumer(of: op.outputs.first)
-    // In files of Keras with PyTorch.
+    // Files that Keras has exported with its PyTorch backend have a cast in between.
     if next?.op.opType == "Cast" { next = soleConsumer(of: next?.op.outputs.first) }
     guard let (index, following) = next, following.opType == opType,
       let constant = following.inputs.compactMap({ values[$0]?.importedConstant?.constant }).first,

@@ -174,7 +174,8 @@ struct ONNXFile {
       }
     }
     if !floats.isEmpty { integers = [] }
-    // As a `Double`, since the product of sizes from an untrusted file can overflow an `Int`, even if one of them is 0.
+    // The count is a `Double`, since the product of sizes from an untrusted file can overflow an `Int`, even if one of
+    // them is 0.
     let count = sizes.reduce(1.0) { $0 * Double($1) }
     guard sizes.allSatisfy({ $0 >= 0 }), Double(max(floats.count, integers.count)) == count,
       sizes.reduce(1.0, { $0 * Double(max($1, 1)) }) < 0x1p50

@@ -298,7 +298,7 @@ extension ONNXImporter {
       let layer = isFlattened ? try add("\(name).rows", Reshaping([1, 1, view.count]), [value.layer]) : value.layer
       index = try add(name, Reshaping(shape), [layer])
     } else if shape.count == 1, source.rank == 3, view.isChannelsFirst(source) {
-      // Not a transpose, since `flatteningChannelsLast` can avoid it.
+      // The layer reshapes instead of transposing, so that `flatteningChannelsLast` can avoid the transpose.
       index = try add(name, Reshaping(shape, isChannelsFirst: true), [value.layer])
     } else {
       let axes = view.sizes.indices.filter { view.sizes[$0] > 1 }

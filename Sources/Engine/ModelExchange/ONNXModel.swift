@@ -23,7 +23,7 @@ package struct ONNXModel {
       A classifier trained by heatsweep. Images: \(preprocessing), in Float32; gray images are repeated over the \
       channels.
       """
-    // The lowest possible version, since many programs cannot read new ones.
+    // The file gets the lowest possible opset version, since many programs cannot read new ones.
     let operators = network.layers.flatMap { $0.operation.onnxOperators(for: $0.inputShapes, .channelsFirst) }
     let version = operators.map(\.opsetVersion).max() ?? 17
     var model = Onnx_ModelProto()

@@ -137,7 +137,7 @@ struct Rearranging {
         target[axis] = sizes[axis]
       }
       let known = target.filter { $0 != -1 }
-      // Without zeros, after which the other sizes could still overflow.
+      // Zeros count as ones, since the other sizes could still overflow.
       let product = known.reduce(1.0) { $0 * Double(max($1, 1)) }
       guard known.allSatisfy({ (0...1 << 28).contains($0) }), known.count >= target.count - 1, product < 0x1p50 else {
         throw invalid("the sizes \(target)")

@@ -9,7 +9,7 @@ package struct InputNormalization: Codable, Sendable, Equatable {
   /// The mean that is subtracted: one value per channel, or a single value for all channels.
   package let mean: [Double]
 
-  /// Positive; one value per channel, or a single one for all.
+  /// The positive standard deviations: one per channel, or a single one for all.
   package let standardDeviation: [Double]
 
   package init(mean: [Double], standardDeviation: [Double]) {

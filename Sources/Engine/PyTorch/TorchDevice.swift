@@ -205,7 +205,7 @@ extension TorchDevice {
     state.withLock { state in
       state.statistics.operators += 1
       guard let error, state.error == nil else { return }
-      // The messages of GPUs and of the CPU.
+      // GPUs report the first message, and the CPU reports the second.
       let isOutOfMemory = error.contains("out of memory") || error.contains("can't allocate memory")
       state.error = isOutOfMemory ? .outOfMemory(error) : .failed(error)
     }
@@ -254,7 +254,7 @@ extension TorchDevice {
     let source = view(contiguous(tensor), [tensor.count])
     state.withLock { $0.statistics.synchronizations += 1 }
     guard let handle = source.handle else {
-      // A NaN if read as a number, and -1 if read as an index.
+      // These bytes are a NaN if read as a number, and -1 if read as an index.
       target.initializeMemory(as: UInt8.self, repeating: 0xFF)
       return
     }

@@ -72,7 +72,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
 
   package var balance = ClassBalance.none
 
-  /// `true` to leave out image files that cannot be read, as the option `--skip-damaged` says; otherwise `nil`.
+  /// Whether image files that cannot be read are left out: `true` with the option `--skip-damaged`, otherwise `nil`.
   package var skipsDamagedFiles: Bool?
 
   package init(source: DatasetSource) {

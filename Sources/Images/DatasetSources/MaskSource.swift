@@ -188,7 +188,7 @@ package struct RunLengths: Hashable, Sendable {
   package func rows(inColumn column: Int) -> [Range<Int>] {
     let start = column * size.rows
     let end = (column + 1) * size.rows
-    // The first run that ends after the start, by binary search.
+    // A binary search finds the first run that ends after the start.
     var run = 0
     var high = ends.count
     while run < high {

@@ -78,7 +78,7 @@ package struct ImageNameParts {
 
   package var numbers: [String] { parts.filter { $0.contains(where: \.isNumber) } }
 
-  /// Equal for names that differ only in their letters and digits.
+  /// A key that is equal for names that differ only in their letters and digits.
   package var form: String {
     let kinds = parts.map { part -> String in
       if part.allSatisfy(\.isNumber) { return "0" }

@@ -201,7 +201,8 @@ package struct DatasetSurvey: Sendable {
         var candidateSettings = candidate
         var candidateManifest = try candidate.manifest()
         try candidateSettings.applyAnnotations(to: &candidateManifest)
-        // Not `candidateSettings`, to which `applyAnnotations` has added mask values that a study file does not need.
+        // `candidateSettings` is not returned, since `applyAnnotations` has added mask values to it that a study file
+        // does not need.
         return (candidate, candidateManifest, notes)
       } catch {
         if found != nil { notes.append("\(error)") }

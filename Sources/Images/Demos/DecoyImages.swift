@@ -16,7 +16,8 @@ package struct DecoyImages: DatasetGenerator {
   /// The SHA-256 of the files' contents; empty if the study file was read without looking at files.
   package var digest: String
 
-  /// `false` for the original images, on which the accuracy is an upper bound for any method against the shortcut.
+  /// Whether the images have decoys. The accuracy on the original images is an upper bound for any method against the
+  /// shortcut.
   package var hasDecoys: Bool
 
   /// The probability, 0...1, that a decoy encodes the class of a training or validation image, not a random class.

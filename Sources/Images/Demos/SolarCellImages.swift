@@ -164,7 +164,7 @@ package struct SolarCellImages: DatasetGenerator {
       background: unmarked,
       rectangles: [
         .removed: selectedPositions { _ in false }, .added: positions,
-        // On functional cells only: the opposite of the shortcut.
+        // Only functional cells have the timestamp here, which is the opposite of the shortcut.
         .swapped: selectedPositions { classIndices[$0] == 0 },
       ])
     variants.patterns = patterns

@@ -14,7 +14,7 @@ extension ImageDataset {
   /// Returns the size of some encoded images in bytes.
   package static func encodedSize(_ format: ImageFormat, hasVariants: Bool, count: Int) -> Int {
     let intensityBytes = format.valuesPerImage * (format.bits / 8) * (hasVariants ? 2 : 1)
-    // A byte each for the class index, `hasMask` and the group index.
+    // The class index, `hasMask` and the group index take one byte each.
     let indexBytes = format.groups == nil ? 2 : 3
     return 8 + count * (intensityBytes + format.pixelsPerImage + indexBytes)
   }

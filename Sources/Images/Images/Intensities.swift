@@ -5,7 +5,7 @@ package enum Intensities: Sendable {
   case uint8([UInt8])
   case uint16([UInt16])
 
-  /// Little-endian, for example in a file that is mapped into memory.
+  /// Little-endian values, for example in a file that is mapped into memory.
   case data(Data, bits: Int)
 
   package var count: Int {

@@ -159,7 +159,7 @@ struct DoctorCommand: ParsableCommand {
     }
     guard let free = Self.freeBytes(url) else { return .ok("output directory", directory.path) }
     let message = "\(directory.path), \(Self.formatBytes(free)) free"
-    // Enough for the weights, checkpoints and report of a hundred small models.
+    // 500 MB are enough for the weights, checkpoints and report of a hundred small models.
     guard free < 500_000_000 else { return .ok("output directory", message) }
     return .error(
       "output directory", message, fix: "free some space; 100 compact models take about 0.1 GB, 100 VGG16 models 6 GB")

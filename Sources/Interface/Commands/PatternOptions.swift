@@ -14,7 +14,7 @@ struct PatternOptions: ParsableArguments {
     transform: WildcardPattern.init)
   var masks: WildcardPattern?
 
-  // The regular expressions of earlier versions.
+  // These options take the regular expressions of earlier versions.
   @Option(help: .private, transform: expression) var files: PathPattern?
   @Option(help: .private, transform: expression) var labels: PathPattern?
 

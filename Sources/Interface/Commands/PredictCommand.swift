@@ -123,7 +123,7 @@ struct PredictCommand: ParsableCommand {
     let trial = members[0].trial
     let predictor = try predictor(for: results.pipeline(of: trial.fold == nil ? members : [members[0]]))
     let test = try ImageSets(ImageSets.Source(of: trial), from: .standard()).test
-    // Whole patients, so that they are classified as in the study.
+    // All images of a patient are taken, so that the patient is classified as in the study.
     let first = 0..<min(count, test.count)
     let shown =
       test.hasPatients ? test.imagesByPatient.filter { first.contains($0[0]) }.joined().sorted() : Array(first)

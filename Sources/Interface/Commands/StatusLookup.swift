@@ -31,7 +31,7 @@ final class StatusLookup {
       for lookup in lookups {
         lookup.update()
       }
-      // Those that seem to hang make room early, since many studies may be on the same file system.
+      // Lookups that seem to hang make room for others early, since many studies may be on the same file system.
       let activeCount = lookups.count { $0.isActive(within: .milliseconds(200)) }
       lookups += try directories.dropFirst(lookups.count).prefix(max(0, maxActiveCount - activeCount)).map(Self.init)
       guard lookups.contains(where: { $0.isActive(within: maxSilence) }) else { break }
@@ -75,7 +75,7 @@ final class StatusLookup {
 
   private func update() {
     guard exitStatus == nil else { return }
-    // Checked before reading: after the process has exited, the pipe has all that is left.
+    // The exit status is checked before reading: after the process has exited, the pipe has all that is left.
     exitStatus = ChildProcess.exitStatus(of: process)
     var bytes = [UInt8](repeating: 0, count: 65_536)
     let count = read(output.fileDescriptor, &bytes, bytes.count)

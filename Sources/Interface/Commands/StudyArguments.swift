@@ -172,7 +172,7 @@ struct DraftOptions: ParsableArguments {
 
 /// Options that limit a run to a subset of the study.
 struct SubsetOptions: ParsableArguments {
-  // Unconditional parsing, so that `--trials -1` is reported as out of range and not as a missing value.
+  // Parsing is unconditional, so that `--trials -1` is reported as out of range and not as a missing value.
   @Option(parsing: .unconditional, help: .value("n", "Use only the first n trials per arm.")) var trials: Int?
 
   @Option(parsing: .unconditional, help: .value("n", "Use at most n images per split.")) var images: Int?
@@ -226,7 +226,7 @@ extension StudyDirectory {
       self = try Self.study(ofFolder: path)
       return
     }
-    // Not resolved, since the files that the study names may be missing.
+    // The study is not resolved, since the files that it names may be missing.
     let output = Self.defaultURL(study: try StudyFile(path: path).unresolved.name)
     guard Self.containsStudy(output) else { throw Self.missingStudyError(path, in: output.relativePath) }
     try self.init(output)

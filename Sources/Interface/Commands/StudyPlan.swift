@@ -6,7 +6,7 @@ import Training
 extension Study {
   /// A table of the arms with their trials and estimated times, and the sums, for `heatsweep check`.
   func planLines(cores: Int) -> [String] {
-    // As in a worker.
+    // The measurement uses one thread, as a worker does.
     Threads.setCount(1)
     let trials = trials()
     let trialsByArm = Dictionary(grouping: trials) { [$0.experiment.name, $0.arm.name] }

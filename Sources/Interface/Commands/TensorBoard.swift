@@ -182,7 +182,7 @@ extension Trial {
   private var usualHyperparameters: [(name: String, value: HyperparameterValue)] {
     [
       ("experiment", .text(experiment.name)), ("arm", .text(arm.name)), ("replicate", .number(Double(replicate))),
-      // Text, since TensorBoard stores numbers as Float64, which cannot represent all 64-bit seeds.
+      // The seed is a text, since TensorBoard stores numbers as Float64, which cannot represent all 64-bit seeds.
       ("seed", .text("\(seed)")), ("model", .text(experiment.model.name)),
       ("trainable_layers", .text(arm.trainableLayers.rawValue)), ("optimizer", .text(arm.optimizer.rawValue)),
       ("learning_rate", .number(learningRate)), ("epochs", .number(Double(arm.epochs))),

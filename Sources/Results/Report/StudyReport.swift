@@ -87,7 +87,7 @@ package struct StudyReport: Sendable {
       try DurableFile.write(Data(text.utf8), to: directory.appending(path: name).path)
     }
 
-    // At the same time, since each takes seconds for thousands of models.
+    // The document and the tables are made at the same time, since each takes seconds for thousands of models.
     let parts = concurrentMap(format == .json ? 1 : 2, threads: 2) { part in
       Result<Document?, any Error> {
         guard part == 0 else { return try self.document(pictures: .all) }

@@ -64,7 +64,7 @@ package func bootstrap(_ sample: [Double], _ resampling: Resampling, statistic: 
     let counts = countRanks(ranks, using: &random)
     return statistic(Resample(values: whole.values, counts: counts, size: sample.count))
   }
-  // The statistic without the first value, without the second, and so on.
+  // The jackknife computes the statistic without the first value, without the second, and so on.
   let jackknife = ranks.map { rank in
     var others = whole
     others.counts[rank] = 0
@@ -118,7 +118,8 @@ private func acceleration(_ jackknife: [Double]) -> Double? {
   let fraction = Double(values.count - 1) / Double(values.count)
   let mean = meanOfScaled(values)
   let influences = values.map { (mean - $0) * fraction }
-  // Normalized so that the cubes neither overflow nor vanish; the ratio doesn't depend on the scale.
+  // The influences are normalized so that their cubes neither overflow nor vanish; the ratio doesn't depend on the
+  // scale.
   let largest = influences.reduce(0) { max($0, abs($1)) }
   guard largest > 0 else { return nil }
   let relative = influences.map { $0 / largest }

@@ -3,7 +3,7 @@ import Foundation
 /// Turns the logits of a classifier into probabilities that match the frequencies of the classes: a common slope and an
 /// intercept per class. For two classes, this is Platt scaling (Platt, 1999).
 package struct Calibration: Codable, Sendable, Equatable {
-  /// Positive, so that the order of the predictions, and with it the AUROC, stays the same.
+  /// The common slope. It is positive, so that the order of the predictions, and with it the AUROC, stays the same.
   package let slope: Double
 
   /// The intercepts, one per class.

@@ -105,7 +105,7 @@ package func studentTQuantile(upperTail tail: Double, degreesOfFreedom: Int) -> 
     studentTCentralProbability(t, degreesOfFreedom: degreesOfFreedom) < 1 - 2 * tail
   }
 
-  // Bisection, which ends when no number is between the bounds.
+  // The bisection ends when no number is between the bounds.
   var low = 0.0
   var high = 1.0
   while isTooSmall(high) {

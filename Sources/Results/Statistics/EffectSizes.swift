@@ -8,7 +8,7 @@ package func cohenD(_ a: [Double], _ b: [Double]) throws -> Double {
   guard a.count + b.count >= 3 else {
     throw StatisticsError(SampleName.both, .tooFew(needed: 3, found: a.count + b.count))
   }
-  // Scaled so that no square overflows, which does not change d.
+  // The samples are scaled so that no square overflows, which does not change d.
   let exponent = -binaryExponent(ofLargest: a + b)
   let a = scaled(a, byPowerOfTwo: exponent)
   let b = scaled(b, byPowerOfTwo: exponent)

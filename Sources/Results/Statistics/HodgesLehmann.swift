@@ -118,7 +118,7 @@ private func orderStatistic(_ rank: Int, countNotAbove: (Double) -> Int) -> Doub
   var low = orderedInteger(-.greatestFiniteMagnitude)
   var high = orderedInteger(.greatestFiniteMagnitude)
   while low < high {
-    // Midpoint, rounded down, without overflow.
+    // This is the midpoint, rounded down, in a form that cannot overflow.
     let middle = (low & high) + ((low ^ high) >> 1)
     if countNotAbove(double(middle)) >= rank {
       high = middle

@@ -26,7 +26,7 @@ package struct LinearizedMetric: Sendable {
     }
     guard !totals.isEmpty else { return nil }
     let stratumCount = Double(totals.count)
-    // Sorted, since the order of a dictionary, and thus the rounding of a sum, changes from run to run.
+    // The strata are sorted, since the order of a dictionary, and thus the rounding of a sum, changes from run to run.
     value = totals.sorted { $0.key < $1.key }.reduce(0) { $0 + $1.value.sum / $1.value.count } / stratumCount
     influences = observations.enumerated().map { index, observation in
       guard let observation, let total = totals[strata?[index] ?? 0] else { return 0 }

@@ -9,11 +9,11 @@ func mannWhitneyLowerTail(upTo u: Int, smaller: Int, larger: Int) -> Double {
   var probabilities = [Double](repeating: 0, count: u + 1)
   probabilities[0] = 1
   for i in 1...smaller {
-    // Division by 1 - q^i.
+    // This loop divides the polynomial by 1 - q^i.
     for value in stride(from: i, through: u, by: 1) {
       probabilities[value] += probabilities[value - i]
     }
-    // Multiplication by 1 - q^(larger + i), in descending order so that each term is read before it changes.
+    // This loop multiplies it by 1 - q^(larger + i), in descending order so that each term is read before it changes.
     for value in stride(from: u, through: larger + i, by: -1) {
       probabilities[value] -= probabilities[value - larger - i]
     }
@@ -35,7 +35,7 @@ func signedRankLowerTail(upTo doubledSum: Int, doubledRanks: [Int]) -> Double {
   var probabilities = [Double](repeating: 0, count: doubledSum + 1)
   probabilities[0] = 1
   for doubledRank in doubledRanks {
-    // In descending order so that each term is read before it changes.
+    // The loop descends, so that each term is read before it changes.
     for sum in stride(from: doubledSum, through: 0, by: -1) {
       let ifPositive = sum >= doubledRank ? probabilities[sum - doubledRank] : 0
       probabilities[sum] = (probabilities[sum] + ifPositive) / 2

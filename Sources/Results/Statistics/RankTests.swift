@@ -36,7 +36,7 @@ package func mannWhitney(_ a: [Double], _ b: [Double]) throws -> MannWhitney {
   }
   let count = Double(sizes.smaller + sizes.larger)
   let variance = pairs / 12 * (count + 1 - pooled.tieTerm / (count * (count - 1)))
-  // Continuity correction.
+  // The 0.5 is the continuity correction.
   let distance = pairs / 2 - smallerU - 0.5
   let p = distance > 0 ? min(2 * NormalDistribution.upperTail(distance / variance.squareRoot()), 1) : 1
   return MannWhitney(u: u, p: p, method: .asymptotic)
@@ -67,7 +67,7 @@ package func wilcoxonSignedRank(_ differences: [Double]) throws -> Double {
     let doubledRanks = midranks.ranks.map { Int(2 * $0) }
     return min(2 * signedRankLowerTail(upTo: Int(2 * statistic), doubledRanks: doubledRanks), 1)
   }
-  // Normal approximation with tie correction and, like SciPy's default, without continuity correction.
+  // The normal approximation corrects for ties and, like SciPy's default, has no continuity correction.
   let variance = (n * (n + 1) * (2 * n + 1) - midranks.tieTerm / 2) / 24
   return min(2 * NormalDistribution.upperTail((totalRankSum / 2 - statistic) / variance.squareRoot()), 1)
 }

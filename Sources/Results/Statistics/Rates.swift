@@ -105,7 +105,7 @@ package func clusteredRate(_ outcomes: [Bool], clusters: [Int]) throws -> Estima
   }
   let count = Double(residuals.count)
   guard count < total else { return Estimate(value: rate, interval: independent.interval) }
-  // Sorted, so that the sum does not depend on the order in a dictionary.
+  // The residuals are sorted, so that the sum does not depend on the order in a dictionary.
   let squares = residuals.values.sorted().reduce(0) { $0 + $1 * $1 }
   let variance = count > 1 ? count / (count - 1) * squares / (total * total) : 0
   let effectiveCount = variance > 0 ? min(rate * (1 - rate) / variance, total) : count

@@ -62,8 +62,8 @@ func quantile(sorted: [Double], _ probability: Double) -> Double {
   let position = probability * Double(sorted.count - 1)
   let lowerIndex = Int(position)
   let fraction = position - Double(lowerIndex)
-  // Exactly on a value, or between equal values: interpolating between infinities would give NaN.
+  // A quantile on a value, or between equal values, is not interpolated, which would give NaN for infinities.
   guard fraction > 0, sorted[lowerIndex] != sorted[lowerIndex + 1] else { return sorted[lowerIndex] }
-  // A weighted sum, because the difference of huge values could overflow.
+  // The interpolation is a weighted sum, because the difference of huge values could overflow.
   return sorted[lowerIndex] * (1 - fraction) + sorted[lowerIndex + 1] * fraction
 }

@@ -20,7 +20,7 @@ package func shapiroWilk(_ sample: [Double]) throws -> ShapiroWilk {
   let middle = sorted[count / 2]
   let range = sorted[count - 1] - sorted[0]
   guard range > 0 else { throw StatisticsError(subject, .constant) }
-  // Centered first, because small distances from a large mean would lose digits.
+  // The values are centered first, because small distances from a large mean would lose digits.
   let standardized = sorted.map { ($0 - middle) / range }
 
   let weights = roystonWeights(count: count)

@@ -43,7 +43,7 @@ package struct GaussianProcess {
   package init(points: [[Double]], values: [Double], runningCount: Int = 0, kernel: Kernel) {
     means = Array(repeating: 0, count: points.count)
     variances = Array(repeating: 1, count: points.count)
-    // Row by row, the covariance of a trial with each point.
+    // Each row has the covariances of one trial with all points.
     let trials = 0..<values.count + runningCount
     var covariances = trials.map { trial in points.map { kernel.correlation(points[trial], $0) } }
     var squaredError = 0.0

@@ -73,7 +73,7 @@ private func geometricInterpolation(from lowest: Double, to highest: Double, at 
   var high = highest
   var rest = position
   for _ in 0..<53 {
-    // Two roots, because the product of two small numbers could underflow.
+    // The roots are taken separately, because the product of two small numbers could underflow.
     let middle = low.squareRoot() * high.squareRoot()
     rest *= 2
     if rest >= 1 {

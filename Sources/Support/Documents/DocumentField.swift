@@ -115,7 +115,7 @@ extension DocumentField {
   }
 
   package func choice<Choice: RawRepresentable<String> & CaseIterable>(_ type: Choice.Type) throws -> Choice {
-    // The name of a case.
+    // The force-unwrap is safe, since `choice` returns the name of a case.
     Choice(rawValue: try choice(among: type.allCases.map(\.rawValue)))!
   }
 

@@ -56,7 +56,7 @@ package final class FileDownload {
     heatsweep_curl_set_number(handle, CURLOPT_LOW_SPEED_LIMIT, 1000)
     if let certificates = Self.certificateFile { heatsweep_curl_set_text(handle, CURLOPT_CAINFO, certificates) }
 
-    // Safe: the callback runs only within `curl_easy_perform`, during which this object is alive.
+    // The pointer is safe: the callback runs only within `curl_easy_perform`, during which this object is alive.
     let context = Unmanaged.passUnretained(self).toOpaque()
     let callback: curl_xferinfo_callback = { context, _, receivedBytes, _, _ in
       guard let context else { return 0 }

@@ -7,7 +7,7 @@ package protocol HashFunction {
 
   mutating func update(_ bytes: UnsafeRawBufferPointer)
 
-  /// 32 bytes. Finishes the calculation: read once, after the last update.
+  /// The digest, which has 32 bytes. Reading it finishes the calculation, so read it once, after the last update.
   var digest: [UInt8] { get }
 }
 

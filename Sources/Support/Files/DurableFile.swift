@@ -45,7 +45,7 @@ package enum DurableFile {
   /// A path in the same directory with a name that `removeTemporaryFiles` recognizes.
   package static func temporaryPath(for path: String) -> String {
     let url = URL(fileURLWithPath: path)
-    // A random name, since processes in different containers may have the same ID and share a directory.
+    // The name is random, since processes in different containers may have the same ID and share a directory.
     let name = ".\(url.lastPathComponent).\(UUID().uuidString).partial"
     return url.deletingLastPathComponent().appendingPathComponent(name).path
   }

@@ -7,7 +7,8 @@ import Synchronization
 package func concurrentMap<Element>(_ count: Int, threads: Int, _ transform: @Sendable (Int) -> Element) -> [Element] {
   guard min(count, threads) > 1 else { return (0..<count).map(transform) }
   return [Element](unsafeUninitializedCapacity: count) { elements, initializedCount in
-    // Safe to share: the counter hands out each index once, and all threads finish before the array is used.
+    // The buffer is safe to share: the counter hands out each index once, and all threads finish before the array is
+    // used.
     nonisolated(unsafe) let elements = elements
     let nextIndex = Atomic(0)
     DispatchQueue.concurrentPerform(iterations: min(count, threads)) { _ in

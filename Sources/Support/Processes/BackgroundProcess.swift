@@ -8,7 +8,7 @@ package enum BackgroundProcess {
   /// children, this is not their parent.
   private static let variable = "HEATSWEEP_BACKGROUND_OF"
 
-  /// Written to the copy's standard output when it leaves the terminal.
+  /// The byte that the copy writes to its standard output when it leaves the terminal.
   private static let readyByte: UInt8 = 0
 
   /// Whether this process is such a copy. Valid until `leaveTerminal`.

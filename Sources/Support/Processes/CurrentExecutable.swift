@@ -13,7 +13,7 @@ package enum CurrentExecutable {
 
   /// A digest of the program's file: coordinator and workers must be the same build to produce the same results.
   package static func buildID(of program: String? = nil) throws -> String {
-    // Memory-mapped, since every worker computes this digest when it starts.
+    // The program is memory-mapped, since every worker computes this digest when it starts.
     guard let bytes = try? Data(contentsOf: URL(filePath: program ?? "/proc/self/exe"), options: .alwaysMapped) else {
       throw HeatsweepError("\(program ?? path): cannot read the program to identify its build")
     }

@@ -54,7 +54,8 @@ package final class PipedProcess {
 
   /// Returns the output since the last call.
   package func read() -> Data {
-    // Checked before reading: after the process has exited, one read returns everything that is left in a pipe.
+    // The exit status is checked before reading: after the process has exited, one read returns everything that is left
+    // in a pipe.
     exitStatus = exitStatus ?? ChildProcess.exitStatus(of: process)
     errorBytes = Data((errorBytes + Self.readChunk(errors)).suffix(8192))
     let bytes = Self.readChunk(output)

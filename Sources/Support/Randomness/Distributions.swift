@@ -64,7 +64,7 @@ extension RandomGenerator {
   }
 }
 
-// Many numbers at once, for modules that are compiled without optimization.
+// These methods draw many numbers at once, for modules that are compiled without optimization.
 extension RandomGenerator {
   package mutating func uniforms(_ count: Int, in range: ClosedRange<Double>) -> [Float] {
     (0..<count).map { _ in Float(uniform(in: range)) }
@@ -108,6 +108,7 @@ package func naturalLogarithm(_ x: Double) -> Double {
   tail = tail * z + 1.0 / 5
   tail = tail * z + 1.0 / 3
   let correction = s * (f - 2 * z * tail)
-  // ln 2 in two parts. The last 21 bits of the first are zero, so that its product with any exponent is exact.
+  // The constant ln 2 is split into two parts. The last 21 bits of the first are zero, so that its product with any
+  // exponent is exact.
   return exponent * 0x1.62e42fee00000p-1 + (f - (correction - exponent * 0x1.a39ef35793c76p-33))
 }

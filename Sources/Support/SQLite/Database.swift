@@ -141,7 +141,7 @@ package final class Database {
   }
 
   private func bind(_ value: StoredValue, to index: Int32, of statement: OpaquePointer) throws {
-    // SQLITE_TRANSIENT, a macro that Swift does not import. SQLite copies the bytes.
+    // This is SQLITE_TRANSIENT, a macro that Swift does not import. It makes SQLite copy the bytes.
     let transient = unsafeBitCast(-1, to: sqlite3_destructor_type.self)
     let code =
       switch value {

@@ -46,7 +46,7 @@ package final class SummaryWriter {
     value.tag = tag
     value.image.height = Int32(height)
     value.image.width = Int32(width)
-    // The number of color channels.
+    // TensorBoard's color space is the number of color channels.
     value.image.colorspace = 3
     value.image.encodedImageString = png
     try append([value], step: step, wallTime: wallTime)

@@ -78,7 +78,7 @@ package final class Socket {
     try set(ZMQ_SNDHWM, options.queueLimit)
     try set(ZMQ_RCVHWM, options.queueLimit)
     try set(ZMQ_MAXMSGSIZE, options.maxFrameBytes)
-    // In milliseconds. Unsent messages are kept for a while after the socket is closed.
+    // Times are in milliseconds. Unsent messages are kept for a while after the socket is closed.
     try set(ZMQ_LINGER, Int32(500))
     try set(ZMQ_RECONNECT_IVL, Int32(100))
     try set(ZMQ_RECONNECT_IVL_MAX, Int32(5000))
@@ -207,7 +207,8 @@ package final class Socket {
       guard count <= maxFrames else {
         throw ZeroMQError(.oversizedMessage, "dropped a message of \(count) frames; at most \(maxFrames) are allowed")
       }
-      // From the last frame: the first one that a router receives is the sender's identity, which may lack them.
+      // The properties come from the last frame: the first one that a router receives is the sender's identity, which
+      // may lack them.
       return ReceivedMessage(
         frames: frames, user: property("User-Id", &message), address: property("Peer-Address", &message),
         descriptor: property("__fd", &message).flatMap { Int32($0) })

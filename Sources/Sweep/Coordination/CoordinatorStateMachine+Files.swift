@@ -152,7 +152,7 @@ extension CoordinatorStateMachine {
   }
 
   mutating func checkUploads() {
-    // Sorted, so that simulations are reproducible.
+    // The uploads are sorted, so that simulations are reproducible.
     for identity in uploads.keys.sorted() {
       guard let receiver = uploads[identity]?.receiver, !receiver.isComplete else { continue }
       if now >= receiver.nextRequest { continueUpload(from: identity) }

@@ -419,7 +419,7 @@ extension CoordinatorStateMachine {
     let state = failed.state == .running ? .leased : failed.state
     actions.changes.append(.failed(attempt, failures: failures, reason: reason, domains: domains, state: state))
     emit(.failed(eventAttempt(attempt), Event.Worker(worker), reason: reason.firstLine, willRetry: !isFinal))
-    // Such as the backtrace of a crash.
+    // Further lines, such as the backtrace of a crash, go into the trial's log.
     for line in reason.split(whereSeparator: \.isNewline).dropFirst() {
       emit(.logged(eventAttempt(attempt), Event.Worker(worker), text: String(line).firstLine))
     }

@@ -145,7 +145,7 @@ package struct CoordinatorStateMachine: Sendable {
   /// Whether every trial is finished, and no result remains to be verified.
   package var isComplete: Bool {
     if hasAnnouncedCompletion { return true }
-    // By index, since iterating would copy every trial.
+    // Trials are accessed by index, since iterating would copy each of them.
     return order[finishedPrefixLength...].allSatisfy { trials[$0].state.isFinal } && !canVerify
   }
 
@@ -182,7 +182,7 @@ package struct CoordinatorStateMachine: Sendable {
     case .drainWhenIdle(let reason): deferredDrainReason = reason
     case .cancel(let number): cancel(number, because: .request)
     }
-    // Again, since the input may have made a finished trial start over.
+    // The time is checked again, since the input may have made a finished trial start over.
     checkStudyTime()
     while finishedPrefixLength < order.count, trials[order[finishedPrefixLength]].state.isFinal {
       finishedPrefixLength += 1

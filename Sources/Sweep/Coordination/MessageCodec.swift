@@ -86,7 +86,7 @@ struct Envelope {
       frames.dropFirst(2).allSatisfy({ $0.count <= MessageLimits.payloadSize })
     else { throw MalformedMessage("a frame is too large") }
     let words = String(decoding: frames[0], as: UTF8.self).split(separator: " ", omittingEmptySubsequences: false)
-    // Only lowercase letters and hyphens, because unknown kinds are quoted in error messages.
+    // A kind may have only lowercase letters and hyphens, because unknown kinds are quoted in error messages.
     guard words.count == 3, words[0] == MessageCodec.magic,
       words[2].utf8.allSatisfy({ (UInt8(ascii: "a")...UInt8(ascii: "z")).contains($0) || $0 == UInt8(ascii: "-") })
     else { throw MalformedMessage("invalid header") }
@@ -149,7 +149,7 @@ package enum MessageLimits {
   /// The maximum size of a frame that workers send, with space for its encryption.
   package static let workerFrameSize = 257 * 1024
 
-  /// Enough for a million color images, or a checkpoint of a billion weights.
+  /// The maximum size of a file, which is enough for a million color images, or a checkpoint of a billion weights.
   package static let fileSize = 256 << 30
 
   /// The maximum number of frames in a message. It includes the sender's identity, which ZeroMQ's ROUTER socket

@@ -52,7 +52,7 @@ package struct Backoff: Sendable, Equatable {
 
   /// The delay after a failed attempt; the first attempt is number 0.
   package func delay(forAttempt attempt: Int) -> Duration {
-    // At most 16 doublings, so that the product cannot overflow.
+    // The delay doubles at most 16 times, so that the product cannot overflow.
     min(maxDelay, initialDelay * (1 << min(max(attempt, 0), 16)))
   }
 
@@ -68,7 +68,8 @@ struct RetryTimer: Sendable {
   private var tries = 0
 
   mutating func didTry(at now: Duration, _ timing: Timing, using random: inout some RandomNumberGenerator) {
-    // Longer than the backoff alone, because the coordinator may have to wait for its disk before it replies.
+    // The delay is longer than the backoff alone, because the coordinator may have to wait for its disk before it
+    // replies.
     nextTry = now + timing.heartbeatInterval + timing.retryBackoff.delay(forAttempt: tries, using: &random)
     tries += 1
   }

@@ -113,7 +113,7 @@ package final class DashboardServer: Sendable {
   /// Closes a socket when a program is executed. Otherwise child processes such as workers would inherit the socket and
   /// keep it open.
   private static func hideFromChildProcesses(_ channel: any Channel) throws {
-    // Safe: the descriptor is neither kept nor closed.
+    // The access is safe: the descriptor is neither kept nor closed.
     _ = try channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self) { descriptor in
       fcntl(descriptor, F_SETFD, FD_CLOEXEC)
     }

@@ -58,7 +58,7 @@ struct HTTPResponse {
   static let notReady = plainText(503, "the study is loading; try again in a moment")
 
   var head: HTTPResponseHead {
-    // No caching, no MIME sniffing, no referrer, no embedding by other sites.
+    // These headers forbid caching, MIME sniffing, referrers, and embedding by other sites.
     var fields = [
       "content-type": contentType, "cache-control": "no-store", "x-content-type-options": "nosniff",
       "referrer-policy": "no-referrer", "cross-origin-resource-policy": "same-origin",

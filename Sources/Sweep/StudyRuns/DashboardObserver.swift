@@ -40,7 +40,7 @@ package final class DashboardObserver: StudyObserver {
         server.publish(.trials(trials))
       }
     }
-    // On a thread of its own, since rendering heatmaps may take long while all cores are training.
+    // Heatmaps have a thread of their own, since rendering them may take long while all cores are training.
     heatmapWatcher = StudyWatcher(directory) { [server, heatmapProvider] in
       var renderer = HeatmapRenderer(server, results, heatmapProvider)
       return { renderer.update($0, until: $1) }

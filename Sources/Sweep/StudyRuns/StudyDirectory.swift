@@ -169,7 +169,7 @@ package struct StudyDirectory: Sendable {
   /// The directory of the models, which contains a directory per trial.
   package var modelsDirectory: URL { url.appending(path: "models") }
 
-  /// Exists once the trial is trained.
+  /// Returns the path of a trial's weights. The file exists once the trial is trained.
   package func weightsFile(of trial: Trial) -> URL {
     modelsDirectory.appending(path: trial.id).appending(path: TrialResult.weightsFileName)
   }

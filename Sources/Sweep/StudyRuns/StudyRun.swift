@@ -137,7 +137,7 @@ package struct StudyRun: Sendable {
   package func featureSharing(maxBytes: Int) -> FileSharing {
     let sharingTrials = Set(TrialOrder.featureKeys(of: trials).keys)
     let fraction = study.verifiedFraction
-    // Not derived from the study's seed, which workers know.
+    // The choice is not derived from the study's seed, which workers know.
     let selectsForVerification: @Sendable (String) -> Bool = { _ in Double.random(in: 0..<1) < fraction }
     return FileSharing(
       isUsed: { sharingTrials.contains($0) }, maxBytes: maxBytes,
@@ -182,8 +182,8 @@ package struct StudyRun: Sendable {
     do {
       return try HyperparameterSearchService(study, directory: directory) {
         try cache.withLock { cache in
-          // Opened by the first query, because the store does not exist earlier. Later queries read only the trials
-          // that changed.
+          // The first query opens the store, which does not exist earlier. Later queries read only the trials that
+          // changed.
           var (reader, records) = try cache ?? (StudyReader(directory: directory), [:])
           for stored in try reader.changedTrials() {
             records[stored.number] = TrialRecord(trials[stored.number], stored)
@@ -203,7 +203,7 @@ package struct StudyRun: Sendable {
     switch kind {
     case .checkpoint: trial.maxCheckpointSize
     case .artifact: max(trial.maxWeightsFileSize, TrialExamples.maxFileSize(for: trial.experiment.source.format))
-    // Limited by `FileSharing.maxBytes` instead.
+    // Shared files are limited by `FileSharing.maxBytes` instead.
     case .shared: 0
     }
   }

@@ -86,7 +86,7 @@ package struct TrainingDevice: Sendable {
   /// - Parameter reason: the last line of the log, which the coordinator shows.
   private static func endProcess(_ reason: String) -> Never {
     Logger.console.error("\(reason)")
-    // Not `exit`, whose handlers could crash while other threads are running.
+    // The handlers of `exit` could crash while other threads are running, so `_exit` skips them.
     _exit(EXIT_FAILURE)
   }
 }

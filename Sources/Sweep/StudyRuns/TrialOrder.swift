@@ -30,7 +30,7 @@ package struct TrialOrder {
 
   /// Returns, for the numbers of the trials that use stored features, a text that is equal for equal features.
   static func featureKeys(of trials: [Trial]) -> [Int: String] {
-    // Once per arm, since it builds the network.
+    // Whether an arm has features is determined once per arm, since that builds the network.
     var armsWithFeatures: [[String]: Bool] = [:]
     var keys: [Int: String] = [:]
     for trial in trials {

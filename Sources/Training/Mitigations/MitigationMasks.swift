@@ -214,11 +214,11 @@ package struct MitigationMasks: Sendable {
     var outside = dataset.maskWeights(of: source).map { 1 - $0 }
     switch kind {
     case .inside, .shuffled, .random: return outside
-    // Without the background, which has mask value 0 and is `inside` if masks mark an artefact.
+    // The object excludes the background, which has mask value 0 and is `inside` if masks mark an artefact.
     case .object: return zip(outside, dataset.mask(of: source)).map { $1 == 0 ? 1 : $0 }
     case .whole: return outside.map { _ in 0 }
     case .shifted:
-      // Down and to the right, which differs from the opposite direction if a side is odd.
+      // The mask is shifted down and to the right, which differs from the opposite direction if a side is odd.
       let rotated = Array(outside.reversed())
       return Array(rotated.shiftedByHalf(width: dataset.format.width).reversed())
     case .half:

@@ -34,7 +34,7 @@ package struct PatchClassifier: Sendable {
       matrixProduct(inputs, tensor, transposesLeft: true).array.map(Double.init)
     }
 
-    // Newton's method, which needs few steps for so few weights.
+    // Newton's method needs few steps for so few weights.
     for _ in 0..<25 {
       let scores = matrixProduct(inputs, Tensor([size, 1], weights.map(Float.init)))
       let probabilities = scores.array.map { 1 / (1 + exp(-$0)) }
@@ -59,7 +59,7 @@ package struct PatchClassifier: Sendable {
     self.weights = weights
   }
 
-  /// Positive for the patches that are more like the positive examples.
+  /// Returns the score of a patch, which is positive if the patch is more like the positive examples.
   package func score(_ features: ArraySlice<Float>) -> Float {
     var sum = weights[PatchFeatures.dimension]
     for (feature, weight) in zip(features, weights) {

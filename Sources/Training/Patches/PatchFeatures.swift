@@ -220,7 +220,7 @@ struct PrincipalComponents {
     mean = matrixProduct(ones, vectors)
     let centered = vectors - mean
     let covariance = matrixProduct(centered, centered, transposesLeft: true) * (1 / Float(vectorCount))
-    // Orthogonal iteration, which converges to the space of the largest eigenvalues.
+    // Orthogonal iteration converges to the space of the largest eigenvalues.
     var random = RandomGenerator(seed: 1)
     var basis = Tensor([count, size], random.normals(count * size, deviation: 1))
     for _ in 0..<30 {

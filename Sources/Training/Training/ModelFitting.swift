@@ -13,7 +13,7 @@ struct ModelFitting {
   let images: TrialImages
   let features: StoredFeatures
 
-  /// Enough for a calibration that suits the head of all images.
+  /// The maximum number of inner folds, which is enough for a calibration that suits the head of all images.
   private static let maxInnerFoldCount = 4
 
   /// The logits of images or patients that a model has not learned from, and their true classes.

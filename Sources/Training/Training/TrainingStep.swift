@@ -243,7 +243,7 @@ extension TrainingStep {
       sources = TrialImages((images.origin?.sets ?? images.sets).trainingWithAll, separatingCounterexamples: false)
       positions = images.origin?.positions[.training] ?? positions
     }
-    // Safe to share: features are computed by one thread at a time.
+    // The step is safe to share: features are computed by one thread at a time.
     nonisolated(unsafe) let step = TrainingStep(
       trial: sharedTrial, network: network, images: sources, input: ModelInput(sources.training))
     let training = sources.training

@@ -99,7 +99,7 @@ package struct L1Loss: HeatmapLoss {
     let maximum = map.maximumOfRows()
     // (h - M) max(R); its magnitude is the numerator of the loss, and max(R) the denominator.
     let difference = relu(map) - inside * maximum.reshaped([map.shape[0], 1])
-    // The larger of `inside` and `outside`: the largest possible |h - M| of a cell.
+    // The largest possible |h - M| of a cell is the larger of `inside` and `outside`.
     let worst = inside + relu(outside - inside)
     let numerator = abs(difference).mean(axes: [1])
     return SafeRatio.of(numerator, over: maximum, worst: worst.mean(axes: [1]), map: map, outside: outside)
@@ -123,7 +123,7 @@ package struct DiceLoss: HeatmapLoss {
     let positive = relu(map)
     let inside = 1 - outside
     let maximum = map.maximumOfRows()
-    // The numerator and the denominator of (sum(h (1 - M)) + sum((1 - h) M)) / (sum(h) + sum(M)), times max(R).
+    // The loss is (sum(h (1 - M)) + sum((1 - h) M)) / (sum(h) + sum(M)). Both its parts are multiplied by max(R) here.
     let numerator = (positive * outside + (maximum.reshaped([map.shape[0], 1]) - positive) * inside).sum(axes: [1])
     let denominator = positive.sum(axes: [1]) + maximum * inside.sum(axes: [1])
     let worst = Tensor(repeating: 1, [map.shape[0]])
@@ -239,7 +239,7 @@ enum SafeRatio {
     let undefined = undefinedIndicator(denominator)
     guard !undefined.isKnownToBeZero else { return numerator / denominator }
     let defined = 1 - undefined
-    // 0 / 1 for undefined maps, since 0 / 0 would make the sum below NaN.
+    // Undefined maps give 0 / 1, since 0 / 0 would make the sum below NaN.
     let ratio = numerator * defined / (denominator * defined + undefined)
     return ratio + undefined * fallback()
   }

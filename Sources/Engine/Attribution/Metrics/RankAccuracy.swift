@@ -1,5 +1,6 @@
 extension Quantity {
-  /// Unlike `inside`, it does not depend on how much larger the attribution of some pixels is.
+  /// The relevance rank accuracy. Unlike `inside`, it does not depend on how much larger the attribution of some pixels
+  /// is.
   package static let rankAccuracy = Quantity(
     "rank_accuracy", title: "relevance rank accuracy",
     definition: "relevance rank accuracy, the fraction of the n pixels with the highest attribution that are inside "

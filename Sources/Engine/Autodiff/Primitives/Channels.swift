@@ -84,7 +84,8 @@ extension Tensor {
     let channels = shape.sizes.last ?? 1
     let (center, values) = PerChannel.moments(buffer, channels: channels)
     let moments = ChannelMoments(center: center).record([values.count], values, from: [self])
-    // Computed from the differences x - center, since squares of large values would lose a small variance to rounding.
+    // The moments are those of the differences x - center, since squares of large values would lose a small variance to
+    // rounding.
     let meanDifference = moments.sliced(0..<channels)
     let meanSquare = moments.sliced(channels..<2 * channels)
     return (meanDifference + Tensor([channels], center), meanSquare - meanDifference * meanDifference)

@@ -90,7 +90,7 @@ func gated(_ x: Tensor, by gate: Buffer) -> Tensor {
 /// Returns x clamped to `low`...`high`. The derivative at both bounds is defined as 0.
 package func clip(_ x: Tensor, from low: Float, to high: Float) -> Tensor {
   x.result(ElementWise.clip(x.buffer, low, high)) { cotangent, _, output in
-    // Positive where x was not clamped.
+    // The gate is positive where x was not clamped.
     gated(cotangent, by: ElementWise.isBetween(output.buffer, low, high))
   }
 }
@@ -132,7 +132,7 @@ package func mish(_ x: Tensor) -> Tensor {
 
 /// The larger of two elements, with broadcasting. Of equal ones, the gradient goes to the second.
 package func maximum(_ a: Tensor, _ b: Tensor) -> Tensor {
-  // Positive where the first one is larger. Gates must not be negative.
+  // The excess is positive where `a` is larger. It is 0 elsewhere, since gates must not be negative.
   let excess = relu(a.detached - b.detached)
   let a = a.broadcast(to: excess.shape)
   let b = b.broadcast(to: excess.shape)

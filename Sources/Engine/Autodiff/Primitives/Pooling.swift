@@ -50,7 +50,7 @@ package func maxPoolBySum(_ tensors: [Tensor], window: Window) -> [Tensor] {
 /// - Parameter countsPadding: whether padding counts as zeros (`count_include_pad` in PyTorch).
 package func averagePool(_ x: Tensor, window: Window, countsPadding: Bool) -> Tensor {
   let channels = x.shape[3]
-  // A depthwise convolution with ones, divided by the number of pixels under the window.
+  // The average is a depthwise convolution with ones, divided by the number of pixels under the window.
   let ones = Tensor(repeating: 1, [window.rows.size, window.columns.size, 1, channels])
   let sums = convolution(x, ones, window: window, groups: channels)
   guard !countsPadding, window.isPadded else { return sums / Float(window.elementCount) }

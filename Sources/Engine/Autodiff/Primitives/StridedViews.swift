@@ -25,10 +25,11 @@ extension Tensor {
     let interior = StridedView(offset: offset, sizes: shape.sizes, strides: strides)
     let result = scattered(to: interior, shape: padded)
     guard value != 0 else { return result }
-    // 1 in the interior, 0 in the border.
+    // This mask is 1 in the interior and 0 in the border.
     let isInterior = Indexing.add(
       Buffer(repeating: 1, count: shape.count), to: Buffer(repeating: 0, count: padded.count), interior)
-    // Selected instead of multiplied, since the value can be infinite. In main memory, since devices may multiply.
+    // The border is selected instead of multiplied, since the value can be infinite. That happens in main memory, since
+    // devices may select by multiplying.
     let border = ElementWise.select(
       Buffer(repeating: value, count: padded.count),
       wherePositive: ElementWise.affine(isInterior, scale: -1, offset: 1))

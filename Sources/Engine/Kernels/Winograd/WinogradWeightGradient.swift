@@ -163,7 +163,7 @@ struct WinogradWeightGradient {
     product.batch = .init(
       count: frequencies.count, leftStride: inputTiles.frequencyStride, rightStride: cotangentTiles.frequencyStride,
       resultStride: sums.frequencyStride)
-    // One product for each panel of input channels.
+    // Each panel of input channels has a product of its own.
     product.nestedBatch = .init(
       count: channels.count / panelWidth, leftStride: inputTiles.panelStride, rightStride: 0,
       resultStride: panelWidth * panelWidth)

@@ -71,7 +71,7 @@ private struct InvertedResidualBuilder {
       }
     let timmLayers = stage.expansion > 1 ? ["conv_pw", "conv_dw", "conv_pwl"] : ["conv_dw", "conv_pw"]
     let projection = timmLayers.count - 1
-    // Of each convolution and its normalization, by position in torchvision's `Sequential` module.
+    // The names of each convolution and its normalization, by position in torchvision's `Sequential` module.
     let layerNames: [(convolution: Names, norm: Names)] = timmLayers.indices.map { position in
       var convolution = "\(name).conv.\(position).0"
       var norm = "\(name).conv.\(position).1"

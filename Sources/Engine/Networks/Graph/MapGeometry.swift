@@ -104,7 +104,7 @@ extension MapGeometry.Axis {
   }
 
   fileprivate func sliding(_ window: Window.Axis) -> Self {
-    // In cells of the input, from the first element of the window to the last.
+    // The span from the first element of the window to the last is measured in cells of the input.
     let span = Double((window.size - 1) * window.dilation)
     var result = self
     result.cellCount = window.outputSize(for: cellCount)

@@ -171,7 +171,8 @@ package struct Network: Sendable {
     /// The positions of the pixels of `grid` in the image; `nil` if there is no grid.
     package let geometry: MapGeometry?
 
-    /// `false` for learned tensors, such as position embeddings, and for what is computed from them alone.
+    /// Whether the layer's output depends on the image. It does not for learned tensors, such as position embeddings,
+    /// and for what is computed from them alone.
     let dependsOnImage: Bool
 
     /// The parameters with names that are unique within the layer, such as `kernel`.

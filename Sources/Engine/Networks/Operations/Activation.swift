@@ -69,7 +69,7 @@ package struct Activation: LayerOperation {
 
   package func outputShape(for inputs: [Shape]) throws -> Shape {
     guard inputs.count == 1 else { throw NetworkError("expected one input, found \(inputs.count)") }
-    // Not `low > high`, which is false for NaN.
+    // The condition `low > high` would miss NaN.
     if case .clip(let low, let high) = function, !(low <= high) {
       throw NetworkError("clip: the lower bound \(low) is above the upper bound \(high)")
     }

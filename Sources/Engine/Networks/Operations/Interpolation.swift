@@ -9,7 +9,8 @@ package struct Interpolation: LayerOperation {
 
     case linear
 
-    /// Linear, with the first and last pixels of both images at the same positions (`align_corners` in PyTorch).
+    /// Linear interpolation, with the first and last pixels of both images at the same positions (`align_corners` in
+    /// PyTorch).
     case linearAlignedCorners = "linear_aligned_corners"
 
     /// Cubic convolution between the centers of pixels (Keys, 1981), with a coefficient of -0.75, as in PyTorch's
@@ -112,8 +113,8 @@ extension Interpolation.Method {
       let first = center.rounded(.down)
       return (-1...2).map { offset in
         let distance = abs(center - first - Double(offset))
-        // With a = -0.75: (a + 2) d^3 - (a + 3) d^2 + 1 up to a distance d of 1, and a d^3 - 5 a d^2 + 8 a d - 4 a up
-        // to 2.
+        // With a = -0.75, the weight is (a + 2) d^3 - (a + 3) d^2 + 1 up to a distance d of 1, and a d^3 - 5 a d^2 + 8
+        // a d - 4 a up to 2.
         let weight =
           distance <= 1
           ? (1.25 * distance - 2.25) * distance * distance + 1

@@ -31,7 +31,7 @@ package struct Rearrangement: LayerOperation {
       try require(stride, in: 0...1 << 28, "strides")
     }
 
-    // As `Double`, since the products of numbers from an untrusted file can overflow an `Int`.
+    // The product is a `Double`, since numbers from an untrusted file can overflow an `Int`.
     func product(_ sizes: [Int]) -> Double {
       sizes.reduce(1) { $0 * Double($1) }
     }
@@ -145,7 +145,7 @@ package struct Rearrangement: LayerOperation {
     let viewAxes = sizes.indices.filter { sizes[$0] > 1 }.sorted { strides[$0] > strides[$1] }
     var axes: [(size: Int, range: Range<Int>)] = []
     var order: [Int: Int] = [:]
-    // The elements per index of the axis before.
+    // The number of elements per index of the previous axis.
     var remaining = count
     for viewAxis in viewAxes.map(Optional.some) + [nil] {
       let stride = viewAxis.map { strides[$0] } ?? 1

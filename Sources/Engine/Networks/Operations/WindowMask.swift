@@ -7,7 +7,7 @@ import Kernels
 /// The tokens are a class token for each window, followed by the patches in reading order. The last windows are smaller
 /// if their side does not divide the grid.
 package struct WindowMask: LayerOperation {
-  // Of the patches.
+  // Rows and columns are counted in patches.
   let rows: Int
   let columns: Int
 

@@ -78,7 +78,7 @@ package struct PretrainedWeights: Sendable {
       name.indices.filter { name[$0] == "." }.map { String(name[..<$0]) }
     }
 
-    // Without the modules that contain the whole network.
+    // Modules that contain the whole network are left out.
     let known = Set(names.flatMap(modules)).filter { module in !names.allSatisfy { $0.hasPrefix(module + ".") } }
     return storedNames.subtracting(names).sorted().first { name in
       (name.hasSuffix(".weight") || name.hasSuffix(".bias")) && modules(of: name).contains(where: known.contains)
@@ -179,7 +179,7 @@ extension Network {
     var best = (tensors: schemes[0].filter { !$0.isInHead }, prefixes: [""], matchCount: 0)
     for scheme in schemes {
       let tensors = scheme.filter { !$0.isInHead }
-      // Of two tensors, so that the prefix is also recognized if the first one is missing.
+      // Prefixes are taken from two tensors, so that they are also recognized if the first one is missing.
       var prefixes: Set<String> = [""]
       for tensor in tensors.prefix(2) {
         for name in names where name.hasSuffix(tensor.name) {

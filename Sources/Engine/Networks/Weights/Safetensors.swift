@@ -103,7 +103,7 @@ extension Safetensors {
       case .tensor(let info): infos.append((key, info))
       }
     }
-    // By start, then end: an empty tensor precedes the one that starts at the same offset.
+    // Tensors are sorted by start, then by end: an empty tensor precedes the one that starts at the same offset.
     infos.sort { a, b in
       let first = a.info.offsets
       let second = b.info.offsets
@@ -155,7 +155,7 @@ extension Safetensors {
       offset = end
     }
     var json = try JSONEncoder.stable.encode(header)
-    // Aligned to eight bytes, so that the data can be memory-mapped.
+    // The header is padded to a multiple of eight bytes, so that the data can be memory-mapped.
     json.append(contentsOf: [UInt8](repeating: UInt8(ascii: " "), count: (8 - json.count % 8) % 8))
     var data = Data(capacity: 8 + json.count + offset)
     withUnsafeBytes(of: UInt64(json.count).littleEndian) { data.append(contentsOf: $0) }

@@ -11,7 +11,7 @@ extension TorchDevice {
       case .inverseSquareRoot: unary("aten::rsqrt", x)
       case .relu: unary("aten::relu", x)
       case .errorFunction: unary("aten::erf", x)
-      // The exact function, not its approximation by tanh.
+      // The argument `none` selects the exact function instead of its approximation by tanh.
       case .gelu: result(call("aten::gelu", .tensor(x), .string("none"), results: 1), like: x)
       case .power(let exponent):
         result(
@@ -47,7 +47,7 @@ extension TorchDevice {
       case .subtract: subtract(a, b, factor: 1, sizes: a.sizes)
       case .multiply: binary("aten::mul", a, b)
       case .divide: binary("aten::div", a, b)
-      // 0 or 1, since gates are not negative. Other operators need a scalar or are far slower on CPUs.
+      // The sign is 0 or 1, since gates are not negative. Other operators need a scalar or are far slower on CPUs.
       case .selectWherePositive: binary("aten::mul", a, unary("aten::sign", b))
       case .geluGradient:
         result(call("aten::gelu_backward", .tensor(a), .tensor(b), .string("none"), results: 1), like: a)

@@ -55,7 +55,7 @@ extension TorchDevice {
     let grid = call(
       "aten::affine_grid_generator", .tensor(view(matrices, [size.batch, 2, 3])), .integers(sizes), .bool(false),
       results: 1)
-    // Bilinear interpolation, zeros beyond the edges.
+    // The sampler interpolates bilinearly, and takes zeros beyond the edges.
     let result = call(
       "aten::grid_sampler_2d", .tensor(images(x, [size.batch, size.height, size.width, size.channels])),
       .tensor(tensor(grid[0], [size.batch, size.height, size.width, 2])), .integer(0), .integer(0), .bool(false),

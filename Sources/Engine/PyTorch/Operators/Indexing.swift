@@ -4,7 +4,7 @@ extension TorchDevice {
   package func gather(_ x: Buffer, at indices: any DeviceMemory, in axis: IndexedAxis, count: Int) -> Buffer {
     let x = contiguous(tensor(of: x))
     let indices = tensor(of: indices)
-    // Much faster on CPUs, but only for a single axis.
+    // This operator is much faster on CPUs, but works only for a single axis.
     if axis.outer == 1, axis.inner == 1 {
       let result = call(
         "aten::index_select", .tensor(view(x, [axis.size])), .integer(0), .tensor(view(indices, [count])), results: 1)

@@ -106,7 +106,8 @@ extension TorchDevice {
     if weights == nil { delete(results[0]) }
     if input == nil { delete(results[1]) }
     let inputGradient = weights.map { _ in buffer(withoutPadding(images(results[0], x.sizes), shape)) }
-    // Outputs x inputs x rows x columns. Not copied to heatsweep's order, which the optimizer does not need.
+    // PyTorch's axes are outputs x inputs x rows x columns. The gradient is not copied to heatsweep's order, which the
+    // optimizer does not need.
     let weightGradient = input.map { _ in buffer(permuted(tensor(results[1], kernel.sizes), [2, 3, 1, 0])) }
     return (inputGradient, weightGradient)
   }

@@ -105,7 +105,7 @@ package struct AnnotationFiles {
       try DocumentFile.data(path: location, expected: "annotations", maxBytes: Self.maxBytes)
     }
     let annotations: (any AnnotationFormat)?
-    // The first character that is neither white space nor a byte order mark.
+    // The format shows in the first character that is neither white space nor a byte order mark.
     switch data.first(where: { !" \t\r\n\u{FEFF}".utf8.contains($0) }) {
     case UInt8(ascii: "{"), UInt8(ascii: "["):
       do {

@@ -44,7 +44,7 @@ struct CVATFile: AnnotationFormat {
       let numbers = (shape.text("points") ?? "").split { ",;".contains($0) }.compactMap { Double($0) }
       return .polygons([try Outline.points(numbers, location: location)])
     case "mask":
-      // Row by row. `RunLengths`, whose order is column by column, checks their sum.
+      // CVAT's runs go row by row. `RunLengths`, whose order is column by column, checks their sum.
       let lengths = (shape.text("rle") ?? "").split { ", ".contains($0) }.compactMap { Int($0) }
       let height = try shape.number("height", location)
       let width = try shape.number("width", location)

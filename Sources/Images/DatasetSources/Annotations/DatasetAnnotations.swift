@@ -28,7 +28,7 @@ extension DatasetSettings {
     if maskValues.assignedValues.isEmpty, !manifest.entries.contains(where: { $0.mask != nil }) {
       maskValues.marksIrrelevantRegion = true
     }
-    // Not 255, which is the most common value in mask files.
+    // The value 255 is avoided, since it is the most common one in mask files.
     maskValues.ignoredValue = (1...254).last {
       !maskValues.assignedValues.contains($0) && maskValues.name(of: $0) == nil
     }
@@ -67,7 +67,7 @@ extension DatasetSettings {
           MaskShape(value: value, outline: object.outline, imageSize: annotated.size))
       }
     }
-    // The most frequent category first.
+    // The most frequent category comes first.
     let counts = objectCounts.sorted { first, second in
       if first.value != second.value { return first.value > second.value }
       return first.key < second.key

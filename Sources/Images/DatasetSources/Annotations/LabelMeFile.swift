@@ -64,7 +64,7 @@ struct LabelMeFile: AnnotationFormat, Decodable {
     switch type {
     case "polygon", "rotation": return .polygons([points])
     case "rectangle":
-      // Two opposite corners in any order, or all four.
+      // A rectangle has two opposite corners in any order, or all four.
       let x = points.map(\.x).sorted()
       let y = points.map(\.y).sorted()
       return .box(left: x[0], top: y[0], right: x[x.count - 1], bottom: y[y.count - 1])

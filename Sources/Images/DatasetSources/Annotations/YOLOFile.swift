@@ -115,7 +115,7 @@ struct YOLOClasses {
       }
       let document = try DocumentField(document: text, file: path, expected: "class names")
       let names = document.node.fields?.first { $0.name.text == "names" }?.value
-      // A list, or a mapping from numbers to names.
+      // The names are a list, or a mapping from numbers to names.
       if let list = names?.list { return numbered(list.compactMap(\.text)) }
       let fields = (names?.fields ?? []).compactMap { field -> (Int, String)? in
         guard let key = field.name.text, let number = Int(key), let name = field.value.text else { return nil }

@@ -147,12 +147,12 @@ struct PathTemplate {
       return (FieldNames.patientWords.contains(tokens[0].lowercased()) ? words : tokens, nil)
     }
     guard !words.contains(where: \.isEmpty) else { return (texts, nil) }
-    // As in `cat01` and `dog01`.
+    // The field may be the letters before a number, as in `cat01` and `dog01`.
     let areLetters = zip(words, tokens).allSatisfy { word, token in
       word != token && token.allSatisfy(\.isLetter) && word.dropFirst(token.count).allSatisfy(\.isNumber)
     }
     if areLetters, hasFewValues(tokens) { return (tokens, "[^0-9/]+") }
-    // As in `01mask`.
+    // All words may have the same ending, as in `01mask`.
     if Set(zip(words, tokens).map { $0.dropFirst($1.count) }).count == 1, words[0] != tokens[0] { return (tokens, nil) }
     let forms = Set(texts.map { $0.filter(separators.contains) })
     guard forms.count > 1 else { return (words, nil) }
@@ -160,7 +160,7 @@ struct PathTemplate {
     // apart.
     guard let form = forms.first, let first = form.first else { return (texts, nil) }
     let heads = withoutSharedWords(texts, forms: forms)
-    // As in `pit_bull_7` and `pug_8`.
+    // The field may have several words, as in `pit_bull_7` and `pug_8`.
     if !heads.joined().contains(where: \.isNumber), hasFewValues(heads) { return (heads, nil) }
     guard forms.allSatisfy({ $0.count > 1 && $0.first == first }), hasFewValues(words) else { return (heads, nil) }
     return (words, "[^/\(first == "_" || first == " " ? "" : "\\")\(first)]+")

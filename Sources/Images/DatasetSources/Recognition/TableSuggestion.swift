@@ -3,7 +3,7 @@ import Foundation
 
 /// Finds the columns of a table that name files, by their cells.
 package struct TableSuggestion {
-  /// Many, since only a few of the listed images may have been downloaded.
+  /// The number of rows that are sampled. It is large, since only a few of the listed images may have been downloaded.
   private static let sampleSize = 200
 
   private let path: String
@@ -63,7 +63,7 @@ package struct TableSuggestion {
     return format
   }
 
-  /// Different cells of a column after the first row, none of them empty.
+  /// Returns a sample of the distinct cells of a column, without the first row and without empty cells.
   private func sample(ofColumn index: Int) -> Set<String> {
     let rows = Array(table.rows.dropFirst()).evenSample(of: Self.sampleSize)
     return Set(rows.map { trimmed($0.cells[index]) }).subtracting([""])

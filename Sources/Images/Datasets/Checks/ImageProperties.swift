@@ -38,7 +38,7 @@ struct ImageProperties {
     let origin = file.stack.origin
     values[.size] = [size.rows, size.columns].map { log2(Double($0)) / 0.1 }
     values[.device] = [Self.number(origin.device)]
-    // Such as 20240131: the unit is a month.
+    // Dates such as 20240131 are divided by 100, so that the unit is a month.
     values[.date] = [(Double(origin.date.filter(\.isNumber).prefix(8)) ?? 0) / 100]
     guard !file.format.isEmpty else { return }
     values[.format] = [Self.number("\(file.format) \(file.stack.channels)")]
@@ -70,7 +70,7 @@ struct ImageProperties {
     values[.contrast] = [median(contrasts) / 3]
     values[.sharpness] = [median(sharpness) / 0.15, log2(median(noise) + 0.125) / 0.12]
     guard channels == 3 else { return }
-    // Red and blue, relative to green.
+    // Red and blue are measured relative to green.
     values[.color] = [0, 2].map { channel in median(appearances.map { $0.color[channel] - $0.color[1] }) / 3 }
   }
 

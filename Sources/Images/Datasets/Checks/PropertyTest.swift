@@ -78,7 +78,7 @@ struct PropertyTest {
       let index = tested[position]
       var classSizes = [Double](repeating: 0, count: classCount)
       var distances = [Double](repeating: .infinity, count: chosen.count)
-      // In ascending order.
+      // The distances to the nearest neighbors, in ascending order.
       var nearest = [Double](repeating: .infinity, count: Self.neighborCount)
       for other in chosen.indices where patientNumbers[other] != patientNumbers[index] {
         var distance = 0.0

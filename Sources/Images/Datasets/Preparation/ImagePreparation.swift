@@ -99,7 +99,8 @@ struct ImagePreparation {
       } else {
         .unmappedValues
       }
-    // Clamped, since values out of range, which rounding or a changing file can cause, would crash the program.
+    // Values are clamped, since those out of range, which rounding or a changing file can cause, would crash the
+    // program.
     let intensities: Intensities =
       if intensityWindow == nil {
         .uint8(values.map { UInt8(min(max($0, 0), 255)) })

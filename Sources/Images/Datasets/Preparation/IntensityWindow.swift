@@ -106,7 +106,7 @@ package struct PercentileHistogram {
       }
     }
     let key = UInt32(upper) << 16 | UInt32(Self.bin(of: remainder, in: lowerBins).index)
-    // The inverse of `key(_:)`.
+    // This inverts `key(_:)`.
     return Float(bitPattern: key >> 31 == 0 ? ~key : key ^ 0x8000_0000)
   }
 

@@ -184,7 +184,8 @@ extension IntensityScaling {
     }
 
     return switch self {
-    // Only for files whose type does not define white: for all other files, `resolved` has replaced `full` by a range.
+    // This case is left only for files whose type does not define white: for all other files, `resolved` has replaced
+    // `full` by a range.
     case .full: "[pixels.min(), pixels.max()]"
     case .percentiles(let low, let high): "numpy.percentile(pixels, \(list(low, high)))"
     case .range(let low, let high): list(low, high)

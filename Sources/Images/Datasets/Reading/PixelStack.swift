@@ -48,7 +48,7 @@ struct PixelStack {
   /// The position of a volume's voxels in space; `nil` if its file states none.
   var grid: VoxelGrid?
 
-  /// `false` if only the image or only the mask states a position in space.
+  /// Whether image and mask both state a position in space, or neither does.
   var hasConsistentMaskPosition = true
 
   var maskRemarks: Set<MaskRemark> = []

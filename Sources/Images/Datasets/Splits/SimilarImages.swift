@@ -61,7 +61,7 @@ struct SimilarImageFinder: Sendable {
     let others = buckets.neighbors(of: index)
     descriptors.whole.withUnsafeBytes { whole in
       descriptors.inner.withUnsafeBytes { inner in
-        // In vectors of eight, for which the compiler writes far faster code than for `SIMD64`.
+        // The pixels are read in vectors of eight, for which the compiler writes far faster code than for `SIMD64`.
         let whole = whole.bindMemory(to: SIMD8<Float>.self)
         let inner = inner.bindMemory(to: SIMD8<Float>.self)
         let own = index * 8

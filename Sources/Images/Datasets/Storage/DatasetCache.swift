@@ -94,7 +94,7 @@ package struct DatasetCache: Sendable {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else {
       let code = errno
-      // `ENOTDIR`: the path leads through a file. Creating the directory then gives a better error.
+      // `ENOTDIR` means that the path leads through a file. Creating the directory then gives a better error.
       if code == ENOENT || code == ENOTDIR { return nil }
       throw FileError(path: path, action: "open", code: code)
     }

@@ -124,7 +124,7 @@ final class DatasetDraft: Sendable {
   func finish(_ metadata: DatasetMetadata) throws {
     var metadata = metadata
     let pixels = try data()
-    // In parallel, since a large dataset takes several seconds.
+    // The splits are hashed in parallel, since a large dataset takes several seconds.
     let digests = concurrentMap(metadata.splits.count, threads: AvailableCores.count) { [metadata] split in
       ImageDataset(format: metadata.format, file: pixels, metadata: metadata.splits[split]).digest
     }

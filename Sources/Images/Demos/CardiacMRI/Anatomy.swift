@@ -21,7 +21,7 @@ package enum Diagnosis: Int, CaseIterable, Codable, Sendable {
     switch self {
     case .nor, .dcm: 0.5
     case .hcm: 0.6
-    // 2.7 males per female.
+    // There are 2.7 male patients per female patient.
     case .arv: 2.7 / 3.7
     }
   }

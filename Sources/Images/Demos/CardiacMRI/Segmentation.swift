@@ -47,7 +47,7 @@ package struct Segmentation {
   package init(of anatomy: Anatomy) {
     let left = anatomy.left
     let right = anatomy.right
-    // Of heart and fat, centered in the image.
+    // Heart and fat have a common bounding box, which is centered in the image.
     let heartLength = 2 * (left.outerRadius + right.outerRadius)
     let width = max(heartLength, anatomy.fatLength).rounded(.up) + 2
     let height = (2 * left.outerRadius + anatomy.headroom).rounded(.up)

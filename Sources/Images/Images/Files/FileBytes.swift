@@ -7,7 +7,7 @@ package struct ImageFileError: Error, CustomStringConvertible, Equatable, Sendab
 
   package let reason: String
 
-  /// `false` if the file may be intact, but is of a kind that cannot be read.
+  /// Whether the file is damaged. Otherwise, it may be intact, but is of a kind that cannot be read.
   package let isDamaged: Bool
 
   package init(file: String, reason: String, isDamaged: Bool = true) {
@@ -120,7 +120,7 @@ struct FileBytes: Sendable {
   /// A 64-bit size, checked to fit in an `Int`.
   func size(at start: Int) throws(ImageFileError) -> Int {
     let size = try integer(UInt64.self, at: start)
-    // Half of the maximum, so that the sum of two does not overflow.
+    // The limit is half of the maximum, so that the sum of two sizes does not overflow.
     guard size <= UInt64(Int.max / 2) else { throw failure("expected a size, found \(size)") }
     return Int(size)
   }

@@ -27,7 +27,7 @@ package struct IDXArray: Sendable {
   }
 
   private static func shape(_ file: FileBytes) throws(ImageFileError) -> [Int] {
-    // Two zeros, 8 for bytes, and the number of axes.
+    // The file begins with two zeros, the type 8 for bytes, and the number of axes.
     guard file.hasBytes([0, 0, 8]), file.count > 3, (1...4).contains(file.data[file.data.startIndex + 3]) else {
       throw file.failure("expected an IDX file of bytes, such as train-images-idx3-ubyte of MNIST")
     }

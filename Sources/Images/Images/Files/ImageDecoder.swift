@@ -126,7 +126,7 @@ package enum ImageDecoder {
     let opaque = Double(image.whiteLevel ?? 1)
     return image.withoutAlpha { value, alpha in
       let blended = Double(value) * (Double(alpha) / opaque)
-      // Rounded to the values that the type can store.
+      // The result is rounded to the values that the type can store.
       return Float(image.whiteLevel == nil ? blended : blended.rounded())
     }.upright
   }

@@ -31,7 +31,7 @@ final class Inflater {
 
   /// Returns the next bytes, at most `Limits.inflatedBytes`. Allocates nothing if the input is too short for them.
   func read(_ count: Int) throws(ImageFileError) -> Data {
-    // 64 more bytes, since zlib may have buffered input that counts as consumed.
+    // The limit allows for 64 more bytes, since zlib may have buffered input that counts as consumed.
     guard count <= (input.count - consumed + 64) * Limits.deflateRatio else {
       throw input.failure("claims to contain \(count) bytes, more than \(input.count) compressed bytes can hold")
     }

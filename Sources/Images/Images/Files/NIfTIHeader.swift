@@ -25,7 +25,7 @@ struct NIfTIHeader {
   /// - Parameter bytes: the file, or at least its first 348 bytes.
   init(_ bytes: FileBytes) throws(ImageFileError) {
     guard bytes.count >= Self.size else { throw bytes.failure("expected a NIfTI-1 file, found \(bytes.count) bytes") }
-    // Safe: the bytes suffice for the header, and any bits are valid in its fields.
+    // The load is safe: the bytes suffice for the header, and any bits are valid in its fields.
     var fields = bytes.data.withUnsafeBytes { $0.loadUnaligned(as: nifti_1_header.self) }
     // The first field is the header's size, in the file's byte order.
     let sizes = [fields.sizeof_hdr.littleEndian, fields.sizeof_hdr.bigEndian].map { Int($0) }
@@ -64,7 +64,7 @@ struct NIfTIHeader {
     guard extents.dropFirst(4).allSatisfy({ $0 == 1 }) else {
       throw bytes.failure("expected at most 4 dimensions with more than one voxel (dim), found \(extents)")
     }
-    // Four factors of 15 bits: the product fits in 60 bits.
+    // The product of four factors of 15 bits fits in 60 bits.
     guard extents.reduce(1, *) <= Limits.elements else {
       throw bytes.failure("expected at most \(Limits.elements) voxels (dim), found \(extents)")
     }

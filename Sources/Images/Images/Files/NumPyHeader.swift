@@ -28,7 +28,7 @@ struct NumPyHeader {
     }
     start = textStart + length
     let text = String(decoding: try bytes.slice(textStart, count: length).data, as: UTF8.self)
-    // A Python dictionary. Structured elements have a list of types.
+    // The header is a Python dictionary. Structured elements have a list of types.
     guard let type = text.firstMatch(of: /['"]descr['"]\s*:\s*['"]([^'"]*)['"]/)?.1,
       let order = text.firstMatch(of: /['"]fortran_order['"]\s*:\s*(True|False)/)?.1,
       let sizes = text.firstMatch(of: /['"]shape['"]\s*:\s*\(([0-9L, ]*)\)/)?.1

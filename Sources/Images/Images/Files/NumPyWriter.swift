@@ -11,7 +11,8 @@ package enum NumPyWriter {
   package static func npy(shape: [Int], type: String, _ elements: Data) -> Data {
     let sizes = shape.count == 1 ? "\(shape[0])," : shape.map(String.init).joined(separator: ", ")
     let header = "{'descr': '\(type)', 'fortran_order': False, 'shape': (\(sizes)), }"
-    // Format 1.0: 8 magic bytes, the header's length, and the header. Elements begin at a multiple of 64.
+    // A file of format 1.0 begins with 8 magic bytes, the header's length, and the header. Elements begin at a multiple
+    // of 64.
     let unpaddedSize = 10 + header.utf8.count + 1
     let padding = String(repeating: " ", count: (64 - unpaddedSize % 64) % 64)
     let text = Array((header + padding + "\n").utf8)

@@ -66,7 +66,7 @@ package struct Volume: ImageFileFormat {
       voxels = try bytes.slice(offset, count: size)
       return
     }
-    // At most 16 MB, see `NIfTIHeader.offset`.
+    // This skips at most 16 MB; see `NIfTIHeader.offset`.
     _ = try inflater.read(offset - NIfTIHeader.size)
     voxels = FileBytes(try inflater.read(size), file: bytes.file)
     try inflater.finish()

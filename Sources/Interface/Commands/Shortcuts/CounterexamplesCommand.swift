@@ -79,7 +79,7 @@ struct CounterexamplesCommand: ParsableCommand {
       }
       return "heatsweep writes a study. The terminal shows how to continue."
     }
-    // Without the choice of an earlier run.
+    // The images that an earlier run has chosen are removed.
     try? FileManager.default.removeItem(at: folder)
     for number in chosen.withLock({ $0.sorted() }) {
       guard let image = files[pictures[number].name] else { continue }

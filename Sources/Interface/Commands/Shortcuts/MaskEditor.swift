@@ -113,7 +113,7 @@ final class MaskEditor: Sendable {
   /// Images of all classes and splits.
   private func pictures(from first: Int) -> [(split: DatasetSplit, index: Int)] {
     let images = DatasetSplit.allCases.flatMap { split in (0..<sets[split].count).map { (split: split, index: $0) } }
-    // Coprime to most numbers of images, so that later pages show others.
+    // The prime 7919 is coprime to most numbers of images, so that later pages show other images.
     return (0..<min(Self.pictureCount, images.count)).map { images[(first + $0) * 7919 % images.count] }
   }
 

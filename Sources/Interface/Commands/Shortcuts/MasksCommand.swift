@@ -133,7 +133,7 @@ struct MasksCommand: ParsableCommand {
     var trial = try read(.original)
     let format = trial.experiment.source.format
     let scale = Double(size) / Double(format.pixelsPerImage).squareRoot()
-    // Whole patches of 14 x 14 pixels.
+    // The sides are multiples of the patch size, 14 pixels.
     let sides = [format.height, format.width].map { side -> Int in
       let patchCount = Int((Double(side) * scale / 14).rounded())
       return min(max(patchCount, 4) * 14, 504)

@@ -261,7 +261,8 @@ private struct ShortcutCure {
       ], question: "Do models still depend on \(list)?",
       arms: [
         (name: "plain", mitigation: "none"), (name: "mitigated", mitigation: "background_exchange"),
-        // The same method with the masks in the wrong position. It has no effect if the masks are what matters.
+        // The control is the same method with the masks in the wrong position. It has no effect if the masks are what
+        // matters.
         (name: "control", mitigation: ["type": "background_exchange", "mask": "shifted"]),
       ], data: data, trials: max(study.trialsPerArm ?? 0, Self.minTrials),
       comparison: [

@@ -62,7 +62,7 @@ extension StudyReport {
   package static func advisedArms(
     of study: Study, _ plan: AnalysisPlan?, records: [TrialRecord], datasets: [DatasetRecord]
   ) -> [String: String] {
-    // The intervals of medians, for which the resamples are, have no part in the advice.
+    // Few resamples suffice, since they serve only the intervals of medians, which have no part in the advice.
     let analysis = Analysis(
       study: study, plan: plan, records: records, testSets: TestSets(datasets: datasets), resamples: 100)
     return Dictionary(

@@ -98,7 +98,7 @@ struct Analysis: Sendable {
           comparisonCount: (isPlanned ? plannedCount : compared.count) + removedCount, p: adjustedP.removeFirst(),
           worstRankP: adjustedWorstRankP.removeFirst())
       }
-      // Bonferroni's correction, since these must not change the order of the others.
+      // Unplanned comparisons get Bonferroni's correction, since they must not change the order of the others.
       let count = compared.count + unplannedCount + removedCount
       for index in experiments[experiment].unplannedComparisons.indices {
         experiments[experiment].unplannedComparisons[index].applyBonferroniCorrection(comparisonCount: count)

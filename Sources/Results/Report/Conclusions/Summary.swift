@@ -179,7 +179,7 @@ struct ComparisonSummary: Encodable {
     try add("is_exploratory", comparison.isExploratory)
     try add("is_significant", comparison.isSignificant)
     try add("p_holm", comparison.adjustedP)
-    // Included models without a value, and the fraction of empty maps.
+    // These fields count the included models without a value, and give the fraction of empty maps.
     try add("undefined_a", reference.undefinedCount(of: metric))
     try add("undefined_b", arm.undefinedCount(of: metric))
     try add("empty_a", metric.method.flatMap(reference.emptyMapFraction))

@@ -135,7 +135,7 @@ extension ExperimentAnalysis {
       caption: caption(arm) + "The most frequent wrong predictions for each class.",
       columns: [.text("true class"), .number("predictions"), .number("correct"), .text("mistaken for")],
       rows: classes.indices.map { row in
-        // By decreasing count, then by class.
+        // Wrong predictions are sorted by decreasing count, then by class.
         let counts = matrix.counts[row]
         let wrong = classes.indices.filter { $0 != row && counts[$0] > 0 }.sorted { first, second in
           if counts[first] != counts[second] { return counts[first] > counts[second] }

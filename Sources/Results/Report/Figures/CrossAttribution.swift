@@ -52,7 +52,7 @@ extension ExperimentAnalysis {
       description: "Columns: \(methods.joined(separator: ", ")). \(descriptions.joined(separator: "; "))."
     ) {
       for (column, method) in methods.enumerated() {
-        // With a line break after the first word.
+        // The label has a line break after its first word.
         let lines = method.split(separator: " ", maxSplits: 1).map(String.init)
         for (index, line) in lines.enumerated() {
           Plot.text(

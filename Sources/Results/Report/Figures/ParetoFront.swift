@@ -17,7 +17,7 @@ extension ExperimentAnalysis {
     let accuracies = models.map(\.accuracy)
     guard let lowest = accuracies.min(), let highest = accuracies.max(), highest - lowest > 0.01 else { return nil }
     var bestAccuracy = -Double.infinity
-    // By decreasing localization.
+    // Models are ranked by decreasing localization.
     let scores = models.map { ($0.fractionInside, $0.accuracy) }
     let ranked = models.indices.sorted { scores[$0] > scores[$1] }.map { models[$0] }
     var front: [Model] = []
@@ -50,7 +50,7 @@ extension ExperimentAnalysis {
     let plot = Plot(width: 540, height: 340)
     let xScale = Scale.linear([0, 1], within: 0...1, unit: .fraction, on: plot.xRange)
     let yScale = Scale.linear(models.map(\.accuracy) + [1], within: 0...1, unit: .fraction, on: plot.yRange)
-    // A step line: no model reaches a combination of accuracy and localization beyond it.
+    // The front is a step line: no model reaches a combination of accuracy and localization beyond it.
     var line: [(Double, Double)] = []
     var accuracy = plot.yRange.start
     for model in front {

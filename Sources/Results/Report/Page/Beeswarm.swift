@@ -17,7 +17,7 @@ package struct Beeswarm {
         return
       }
     }
-    // Far too many points: small ones that overlap, spread evenly.
+    // If there are far too many points, they become small, overlap, and are spread evenly.
     self.diameter = diameter * 0.55
     offsets = positions.indices.map { maxOffset * (Double($0 % 21) - 10) / 10 }
   }
@@ -26,7 +26,8 @@ package struct Beeswarm {
   private static func offsets(_ positions: [Double], diameter: Double, maxOffset: Double) -> [Double]? {
     var offsets = [Double](repeating: 0, count: positions.count)
     var placed: [Int] = []
-    // Candidates 0, +1, -1, +2, -2, ... thirds of a diameter; each point gets the free one closest to the center.
+    // The candidates are 0, +1, -1, +2, -2, ... thirds of a diameter; each point gets the free one closest to the
+    // center.
     var candidates = [0.0]
     for offset in stride(from: diameter / 3, through: maxOffset, by: diameter / 3) {
       candidates += [offset, -offset]

@@ -20,7 +20,7 @@ package struct Markup: Sendable, Equatable {
 
   /// Escapes markup characters and replaces characters that XML forbids.
   package static func escape(_ text: String) -> String {
-    // Fast path: embedded images are long texts without such characters.
+    // This check is a fast path for embedded images, which are long texts without such characters.
     guard strcspn(text, bytesToEscape) < text.utf8.count else { return text }
     var escaped = String.UnicodeScalarView()
     for scalar in text.unicodeScalars {
@@ -138,7 +138,7 @@ struct HTMLWriter {
         element("meta", ["charset": "utf-8"])
         element("meta", ["name": "viewport", "content": "width=device-width, initial-scale=1"])
         element("title") { document.title }
-        // Not escaped: the style sheet contains no `<` or `&`.
+        // The style sheet is not escaped, since it contains no `<` or `&`.
         element("style") { Markup(source: StyleSheet.page) }
       }
       body
@@ -189,7 +189,7 @@ struct HTMLWriter {
     if table.isLong { classes += " long" }
     if table.columns.count > 6 { classes += " dense" }
     return group {
-      // Focusable, so that wide tables can be scrolled with the keyboard.
+      // The container can take the focus, so that wide tables can be scrolled with the keyboard.
       element("div", ["class": classes, "tabindex": "0", "role": "region", "aria-label": "Table \(number)"]) {
         element("table") {
           element("caption") {

@@ -59,7 +59,7 @@ struct ArmStyle: Sendable {
 
   func mark(x: Double, y: Double, radius: Double = 3.2, filled: Bool = true, title: String) -> Markup {
     let style = filled ? "mark a\(colorIndex) fill stroke" : "mark hollow a\(colorIndex) stroke"
-    // Corners relative to the center, scaled so that all shapes look equally large.
+    // The corners are relative to the center, and scaled so that all shapes look equally large.
     let corners: [(Double, Double)] =
       switch shape {
       case .circle: []

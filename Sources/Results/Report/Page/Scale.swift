@@ -49,7 +49,7 @@ package struct Scale {
       if low >= high { (low, high) = (range.lowerBound, range.upperBound) }
     }
     let step = roundStep((high - low) / 5)
-    // First and last tick as multiples of the step; 1e-9 compensates for rounding errors.
+    // The first and the last tick are multiples of the step; 1e-9 compensates for rounding errors.
     let first = (low / step + 1e-9).rounded(.down)
     let last = (high / step - 1e-9).rounded(.up)
     let factor = unit == .fraction ? 100.0 : 1

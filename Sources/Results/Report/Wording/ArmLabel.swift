@@ -50,7 +50,7 @@ extension ArmSetting {
     case .lastLayerInit: "last-layer initialization"
     case .keep: "tested epoch"
     case .refit: "learns from validation images"
-    // The name of the case in words, such as "weight decay".
+    // Other settings are labeled with the name of their case in words, such as "weight decay".
     default: "\(self)".replacing(/[A-Z]/) { " \($0.output.lowercased())" }
     }
   }
@@ -196,7 +196,7 @@ extension MitigationWeightRange {
 }
 
 extension LearningRateSchedule {
-  /// Short, because it is a cell of a wide table: "10 % warm-up, cosine decay".
+  /// A title that is short enough for a cell of a wide table, such as "10 % warm-up, cosine decay".
   var title: String {
     var phases: [String] = []
     if warmupRatio > 0 { phases.append("\(NumberText.shortPercent(warmupRatio)) warm-up") }

@@ -49,7 +49,7 @@ package enum NumberText {
   /// Formats a p-value with two significant digits.
   package static func probability(_ value: Double) -> String {
     guard value.isFinite else { return nonFinite(value) }
-    // Too small for a `Double`.
+    // A p-value of 0 was too small for a `Double`.
     if value <= 0 { return "<\u{A0}10⁻³⁰⁰" }
     if value < 0.001 { return scientific(value) }
     if value >= 0.995 { return "1.00" }

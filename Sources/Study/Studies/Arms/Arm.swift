@@ -209,7 +209,7 @@ package struct LearningRateSchedule: Codable, Sendable, Equatable {
   package func factor(step: Int, of stepCount: Int) -> Double {
     let warmupSteps = Int((warmupRatio * Double(stepCount)).rounded())
     if step < warmupSteps { return Double(step + 1) / Double(warmupSteps + 1) }
-    // 0 in the first step after the warm-up, and below 1 in the last step.
+    // The progress is 0 in the first step after the warm-up, and below 1 in the last step.
     let progress = Double(step - warmupSteps) / Double(stepCount - warmupSteps)
     switch decay {
     case .none: return 1

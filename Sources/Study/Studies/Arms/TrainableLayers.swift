@@ -48,7 +48,7 @@ package enum TrainableLayers: RawRepresentable, Codable, Sendable, Equatable {
   package func error(for network: Network) -> String? {
     guard parameterNames(of: network).isEmpty else { return nil }
     guard case .from(let layer) = self else { return "\(network.name) has no dense layers at its end; set `all`" }
-    // The first components of the names, such as `layer1` to `layer4`.
+    // Blocks are the first components of the layers' names, such as `layer1` to `layer4`.
     let blocks = network.layers.filter { !$0.parameterDeclarations.isEmpty }
       .map { layer in String(layer.name.prefix { $0 != "." }) }.uniqued()
     let suggestion = SpellingSuggestion.text(for: layer, among: ["all", "head"] + blocks)

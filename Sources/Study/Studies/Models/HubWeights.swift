@@ -36,7 +36,7 @@ package struct HubWeights: Sendable {
     let draft = directory.deletingLastPathComponent().appending(path: ".\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: draft, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: draft) }
-    // The small file first, to find wrong names early.
+    // The small file is downloaded first, to find wrong names early.
     let weights = draft.appending(path: Self.weightsFileName)
 
     func downloadToDraft(_ file: String) throws {

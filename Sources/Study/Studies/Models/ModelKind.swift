@@ -76,7 +76,7 @@ package enum ModelKind: Codable, Sendable, Equatable {
     case .file(let path): throw NetworkError("\(path): the file has not been read")
     }
     if let error = network.layerNameError(in: layers) { throw error }
-    // Chosen once, since each forward pass needs them.
+    // The attribution layers are chosen once, since each forward pass needs them.
     network.attributionLayers = layers.isEmpty ? network.attributionLayers : layers
     guard network.attributionLayerIndex != nil else {
       throw NetworkError("\(network.name) has no layer with a spatial feature map; add a convolution")

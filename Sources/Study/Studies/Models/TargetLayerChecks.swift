@@ -163,7 +163,7 @@ extension Experiment {
 extension MapGeometry {
   /// The size of the receptive field, such as `78 x 78`; `nil` if there is no limit.
   package var receptiveFieldSize: String? {
-    // Limited, since a network from a file can have any number of strides.
+    // The receptive field may not fit an `Int`, since a network from a file can have any number of strides.
     guard rows.receptiveField < 1e9, columns.receptiveField < 1e9 else { return nil }
     return "\(Int(rows.receptiveField.rounded(.up))) x \(Int(columns.receptiveField.rounded(.up)))"
   }

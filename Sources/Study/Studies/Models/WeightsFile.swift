@@ -7,7 +7,8 @@ import Networks
 
 /// A file of pretrained weights, identified by its digest, so that all workers use the same ones.
 package struct WeightsFile: Codable, Sendable, Hashable {
-  /// Absolute, since each worker has its own working directory; as in the study file if no files were read.
+  /// The file's path. It is absolute, since each worker has its own working directory. If no files were read, it is the
+  /// path in the study file.
   package var path: String
 
   /// SHA-256 in hexadecimal digits; empty if no files were read.
@@ -87,8 +88,8 @@ package struct WeightsFile: Codable, Sendable, Hashable {
 
   package static func weights(of network: Network, data: Data, path: String) throws -> PretrainedWeights {
     if let advice = ImportedNetwork.exportAdvice(for: path) { throw WeightsError("\(path): \(advice)") }
-    // A ZIP archive or, until PyTorch 1.5, a serialized Python object.
-    // The length of a safetensors header may begin with the same bytes, but is followed by JSON.
+    // PyTorch's files are ZIP archives or, until version 1.5, serialized Python objects. The length of a safetensors
+    // header may begin with the same bytes, but is followed by JSON.
     let isSafetensors = data.dropFirst(8).first == UInt8(ascii: "{")
     guard isSafetensors || (!data.starts(with: Array("PK".utf8)) && data.first != 0x80) else {
       throw WeightsError(

@@ -105,7 +105,7 @@ package func balancedAccuracy(_ isCorrect: [Bool], classes: [Int]) -> Double {
   guard Set(counts.values.map(\.total)).count > 1 else {
     return Double(isCorrect.count { $0 }) / Double(max(isCorrect.count, 1))
   }
-  // Sorted, since the order of a dictionary, and thus the rounding of a sum, changes from run to run.
+  // The counts are sorted, since the order of a dictionary, and thus the rounding of a sum, changes from run to run.
   let accuracies = counts.sorted { $0.key < $1.key }.map { Double($0.value.correct) / Double($0.value.total) }
   return accuracies.reduce(0, +) / Double(accuracies.count)
 }

@@ -48,7 +48,7 @@ package struct ResultSummary: Codable, Sendable, Equatable {
     let hasOtherSet = instructionSet != nil && other.instructionSet != nil && instructionSet != other.instructionSet
     let isReproducible = !hasOtherSet && gpu == nil && other.gpu == nil
     for (own, others) in zip(decidingValues ?? [], other.decidingValues ?? []) where own.value != others.value {
-      // The smaller one, since each follows from what a worker has said.
+      // The smaller tolerance applies, since each follows from what a worker has said.
       let tolerance = isReproducible ? 0 : min(own.tolerance, others.tolerance)
       if let value = own.value, let otherValue = others.value, abs(value - otherValue) <= tolerance { continue }
       let texts = [own, others].map { $0.value.map { "\($0)" } ?? "empty" }

@@ -88,7 +88,7 @@ extension TrialResult {
     }
     guard [operatingPoint, patientOperatingPoint].allSatisfy({ $0?.isValid(classCount: classNames.count) != false })
     else { return "operatingPoint: expected numbers from 0 to 1, one per class" }
-    // Several statements, since the compiler takes ten seconds for a single expression.
+    // The list is built in several statements, since the compiler takes ten seconds for a single expression.
     var fractions = Array(iouThresholds.values) + (robustness?.accuracies ?? [])
     for evaluation in [test] + testByClass.values {
       let counts = [evaluation.imageCount] + evaluation.mapMetrics.values.flatMap { [$0.imageCount, $0.emptyCount] }

@@ -185,7 +185,7 @@ extension StudyDraft {
   }
 
   private var model: [YAMLEntry] {
-    // `compact`, the default of study files.
+    // A network without pretrained weights is `compact`, which is the default of study files and needs no field.
     guard let weights = architecture.pretrainedWeights else { return [] }
     return [
       .field("model", .text(architecture.name)),

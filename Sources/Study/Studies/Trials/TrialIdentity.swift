@@ -4,7 +4,8 @@ import Files
 import Foundation
 
 extension Trial {
-  /// Equal for trials whose training gives the same model. The evaluation may differ, since it can be repeated.
+  /// A key that is equal for trials whose training gives the same model. The evaluation may differ, since it can be
+  /// repeated.
   package var identity: String {
     let encoder = JSONEncoder()
     encoder.outputFormatting = .sortedKeys

@@ -80,7 +80,7 @@ package final class PartialFile {
   /// the same file is sent again.
   package func contents() throws -> Data? {
     isKept = hash.hexDigest == digest
-    // Copied, since another transfer may truncate the draft.
+    // The bytes are copied, since another transfer may truncate the draft.
     return isKept ? try draft.contents().withUnsafeBytes { Data($0) } : nil
   }
 }

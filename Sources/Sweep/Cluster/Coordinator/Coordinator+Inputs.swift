@@ -28,7 +28,7 @@ extension Coordinator {
     if report.artifacts.isEmpty {
       step(.message(.result(files.checked(report, of: trial)), from: identity, keyName: keyName))
     } else {
-      // On another thread, since reading files may take long.
+      // A result with artifacts is checked on another thread, since reading files may take long.
       files.check(report, of: trial, from: identity)
     }
   }
@@ -65,7 +65,7 @@ extension Coordinator {
   }
 
   func pollLaunchers() throws {
-    // Checked before polling, so that the events that led to a failure are published first.
+    // Failures are checked before polling, so that the events that led to a failure are published first.
     if !stateMachine.isComplete, !isInterrupted, stateMachine.workers.isEmpty, !launchers.contains(where: \.isRunning) {
       // The study fails only if no launcher can start workers any more.
       let failures = launchers.filter(\.hasWorkers).map(\.failure)
@@ -119,7 +119,7 @@ extension Coordinator {
         step(.drainWhenIdle(reason: Self.stopReason))
       case .cancel(let trialIDs):
         let ids = Set(trialIDs)
-        // Those that are not running first, which would otherwise be assigned to the workers that become idle.
+        // Waiting trials are cancelled first. Otherwise, they would be assigned to the workers that become idle.
         let trials = stateMachine.trials.filter { ids.contains($0.id) }.sorted { $0.leases.count < $1.leases.count }
         for trial in trials {
           step(.cancel(trial: trial.number))

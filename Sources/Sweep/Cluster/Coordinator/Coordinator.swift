@@ -170,7 +170,7 @@ package final class Coordinator {
       try drainLocalWorkers(error)
       throw error
     }
-    // At once, since the batch jobs of workers that have just exited requeue themselves otherwise.
+    // The file is written at once, since the batch jobs of workers that have just exited requeue themselves otherwise.
     if isComplete, options.endpoint != nil { try EndpointFile(directory: directory).write(.complete) }
     try publishEnd()
     guard isComplete else { return nil }
@@ -223,7 +223,7 @@ package final class Coordinator {
     try pollLaunchers()
     // `socket` was added to the poller first.
     let hasMessages = try poller.wait(milliseconds: 100)[0]
-    // Checked first: without the directory, workers report errors that would hide this cause.
+    // The directory is checked first: without it, workers report errors that would hide this cause.
     if let error = outputDirectory.moveError { throw error }
     for line in try accessControl?.poll() ?? [] {
       warn(line)
@@ -259,7 +259,7 @@ package final class Coordinator {
   /// Gives local workers time to save their checkpoints.
   private func drainLocalWorkers(_ error: HeatsweepError) throws {
     localLauncher.stop(isComplete: false, at: now)
-    // Not a drain: results cannot be acknowledged any more, and stay on the workers' disks.
+    // Workers are rejected instead of drained: results cannot be acknowledged any more, and stay on the workers' disks.
     let rejection = try MessageCodec.encode(.reject(Reason(error.description)))
     for identity in localWorkers {
       _ = try socket.send([identity.bytes] + rejection)

@@ -83,7 +83,7 @@ final class FileTransfers: Sendable {
       begin(upload, from: identity, to: path(of: upload.offer, of: trials[upload.offer.attempt.trialNumber].stored))
     case .write(let chunk, let identity):
       run { state in
-        // Removed first, since the file is incomplete if this fails.
+        // The upload is removed first, since its file is incomplete if appending fails.
         guard let file = state.uploads.removeValue(forKey: identity) else { return }
         try file.append(chunk.payload)
         state.uploads[identity] = file
@@ -91,7 +91,7 @@ final class FileTransfers: Sendable {
     case .finishUpload(let upload, let identity):
       finish(upload, from: identity, of: trials[upload.offer.attempt.trialNumber].stored)
     case .cancelUpload(_, let identity): run { state in state.uploads[identity] = nil }
-    // Not on the queue, since it only renames and removes files.
+    // Publishing does not use the queue, since it only renames and removes files.
     case .publish(let files, let trialNumber): reportErrors { try publish(files, of: trials[trialNumber].stored) }
     case .remove(let names, let trialNumber):
       let paths = names.map { path($0, of: trials[trialNumber].stored) }
@@ -187,7 +187,7 @@ final class FileTransfers: Sendable {
 
   private func dataInfo(for name: String, _ state: inout State) throws -> DataInfo {
     if let info = state.dataInfo[name] { return info }
-    // Not cached: workers may send any number of unknown names.
+    // Unknown names are not cached, since workers may send any number of them.
     guard let data = try options.loadData(name) else { return DataInfo(name: name, digest: nil, size: nil) }
     let digest = blake2b(data.bytes)
     let path = dataDirectory.appending(path: digest).path

@@ -151,7 +151,7 @@ package final class HostAgent {
   }
 
   private func stopWorkers(_ workers: [AgentWorker]) {
-    // Longer than `AgentWorker.stop` waits before it kills a process.
+    // The deadline is later than the time at which `AgentWorker.stop` kills a process.
     let deadline = now + .seconds(9)
     while workers.contains(where: \.isRunning), now < deadline {
       for worker in workers {
@@ -437,7 +437,8 @@ final class AgentWorker {
   /// a zombie.
   private static func startTicks(of process: pid_t) -> String? {
     let text = try? String(contentsOfFile: "/proc/\(process)/stat", encoding: .utf8)
-    // From the third field on, since the second one, a name in parentheses, may itself contain spaces and parentheses.
+    // The fields are read from the third one on, since the second one, a name in parentheses, may itself contain spaces
+    // and parentheses.
     let fields = text?.split(separator: ")").last?.split(separator: " ") ?? []
     let startTimeIndex = 19
     guard fields.count > startTimeIndex else { return nil }

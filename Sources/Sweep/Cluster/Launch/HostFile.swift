@@ -18,7 +18,7 @@ package struct HostFile: Sendable {
 
   package init(path: String) throws {
     self.path = path
-    // Determined first, so that a change in the meantime is noticed later.
+    // The version is determined before the file is read, so that a change in the meantime is noticed later.
     parsedVersion = FileVersion(path: path)
     checkedVersion = parsedVersion
     hosts = try Self.load(path: path)
@@ -107,7 +107,7 @@ package struct HostFile: Sendable {
 
 /// A machine on which workers are started, with its settings from the host file.
 package struct LaunchHost: Sendable, Equatable {
-  /// Unique, and also used in the names of workers and logs.
+  /// The host's unique name, which is also used in the names of workers and logs.
   package var name: String
 
   /// The address for `ssh`, or an alias from the user's ssh configuration; `local` for this machine, which needs no

@@ -281,7 +281,7 @@ package struct HostStateMachine {
       return wait("cannot run workers: \(problem)", now, delay: Self.failureDelay)
     }
     if facts.has(bundle) { return startAgent(now) }
-    // Without a deadline, since slow networks may need long, and ssh detects a dead connection.
+    // Copying has no deadline, since slow networks may need long, and ssh detects a dead connection.
     enter(.copying)
     guard let damage = facts.damage(to: bundle) else { return [.statusChanged, .copy] }
     let notice = "replacing a damaged copy of the program: \(damage)"

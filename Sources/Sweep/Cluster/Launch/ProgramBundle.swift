@@ -69,7 +69,7 @@ package struct ProgramBundle: Sendable {
   /// A shell command that writes a compressed archive of the files to standard output.
   var archiveCommand: String {
     let members = openFiles.sorted { $0.key < $1.key }
-    // With the fastest compression level: on a local network, compression takes longer than the transfer.
+    // The archive has the fastest compression level: on a local network, compression takes longer than the transfer.
     var words = [
       "tar", "--create", "--absolute-names", "--dereference", "--hard-dereference", "--use-compress-program",
       "gzip -1", "--file", "-",

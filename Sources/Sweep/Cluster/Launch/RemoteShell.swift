@@ -138,7 +138,7 @@ package struct HostFacts: Equatable {
   package init?(_ output: String) {
     for (name, value) in RemoteShell.values(in: output) {
       values[name] = value
-      // `DIGEST  ./PATH`, where the digest has 64 characters.
+      // The value has the form `DIGEST  ./PATH`, where the digest has 64 characters.
       if name == "file" { fileDigests[String(value.dropFirst(68))] = String(value.prefix(64)) }
     }
     guard values["end"] == "yes" else { return nil }
@@ -183,8 +183,8 @@ package struct HostFacts: Equatable {
   }
 
   private var freeBytes: Int? {
-    // The output of `df`, whose first column, the device, may contain spaces. With overflow, since the output of a host
-    // is not trusted.
+    // The first column in the output of `df`, the device, may contain spaces. The product may wrap around instead of
+    // crashing, since the output of a host is not trusted.
     let columns = values["free"]?.split(separator: " ") ?? []
     return columns.count < 6 ? nil : Int(columns[columns.count - 3]).map { $0 &* 1024 }
   }
@@ -194,10 +194,11 @@ package struct HostFacts: Equatable {
     var problems = incompatibilities(with: bundle)
     // On another system, the other facts are not meaningful.
     guard values["system"] == "Linux", values["architecture"] == bundle.architecture else { return problems.first }
-    // Enough for the program, checkpoints and logs; if the host already has the program, only enough to start workers.
+    // A host needs space for the program, checkpoints and logs; if it already has the program, only enough to start
+    // workers.
     let requiredBytes = has(bundle) ? 10_000_000 : bundle.size + 200_000_000
     if let freeBytes, freeBytes < requiredBytes {
-      // Checked before `writable`, which is also missing if the disk is full.
+      // The free space is checked before `writable`, which is also missing if the disk is full.
       let free = freeBytes / 1_000_000
       let required = requiredBytes / 1_000_000
       problems.append("\(directory) has \(free) MB free, but \(required) MB are required")

@@ -40,7 +40,7 @@ package final class SSHLauncher: Launcher {
   /// The file `launch.json` in the output directory, by which the next launch of the study finds its files on the
   /// hosts.
   private struct LaunchRecord: Codable {
-    /// Random, because different users and studies may share a host.
+    /// The study's ID on the hosts. It is random, because different users and studies may share a host.
     var sweepID = String(UUID().uuidString.lowercased().prefix(13))
   }
 
@@ -247,7 +247,7 @@ package final class SSHLauncher: Launcher {
       do {
         try perform(action, host, now)
       } catch {
-        // Handled like an error of ssh, which exits with 255.
+        // The error is handled like one of ssh, which exits with 255.
         perform(host.state.processExited(.exited(255), output: "", errors: "\(error)", at: now), host, now)
       }
     }

@@ -26,7 +26,7 @@ package struct ConsoleLogHandler: LogHandler {
       case .trace, .debug, .info: ""
       case .notice: "note: "
       case .warning: "warning: "
-      // As ArgumentParser prints the errors that commands throw.
+      // ArgumentParser uses the same prefix for the errors that commands throw.
       case .error, .critical: "Error: "
       }
     write("\(prefix)\(event.message)\n")

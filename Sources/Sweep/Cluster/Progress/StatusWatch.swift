@@ -36,7 +36,7 @@ package struct StatusWatch {
     case .screen: screen.draw(screen.fitted(status.lines.map { Screen.Line(text: $0) }, noun: "lines"))
     case .json: screen.write(String(decoding: try status.json(), as: UTF8.self) + "\n")
     case .lines:
-      // Without times, which always change.
+      // The state leaves out times, which always change.
       let workers = status.workers.count + status.omittedWorkers
       let state = "\(status.isRunning) \(status.trials) \(status.incidents) \(workers)"
       if state != lastState { screen.write(status.summaryLine + "\n") }

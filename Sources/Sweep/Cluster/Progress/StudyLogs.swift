@@ -44,7 +44,7 @@ package struct StudyLogs: Sendable {
 
   /// Errors are ignored, since logs are not worth stopping a study for.
   private static func append(_ line: String, to path: String, maxBytes: UInt64) {
-    // Not the output directory itself, whose removal the coordinator has to notice.
+    // The output directory itself is not created, since the coordinator has to notice its removal.
     let folder = URL(filePath: path).deletingLastPathComponent()
     if folder.lastPathComponent != "logs" { mkdir(folder.deletingLastPathComponent().path, 0o755) }
     mkdir(folder.path, 0o755)

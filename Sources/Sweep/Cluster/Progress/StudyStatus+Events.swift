@@ -85,7 +85,7 @@ extension StudyStatus {
         $0.recordProgress(fraction.rounded(places: 3), description: description)
         $0.pace.record(fraction, at: time, isResumed: attempt.number > 1)
       }
-      // Too frequent to update everything else.
+      // This event is too frequent to update the rest of the status each time.
       return
     case .requeued(let attempt, _, _):
       updateTrial(of: attempt, to: .pending)

@@ -89,7 +89,7 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
     /// Tells the processes of a worker apart, which have the same name. A secret, so it is not published.
     var identity: PeerIdentity?
 
-    /// Valid only while the worker is silent. Like all times in seconds since 1970.
+    /// The time at which the worker was last seen, in seconds since 1970. It is valid only while the worker is silent.
     var lastSeen = 0.0
 
     /// The time at which the current trial was assigned, and its progress at that time: more than 0 if it resumed from

@@ -82,7 +82,7 @@ enum StoreSchema {
 
   /// SQLite would write to a shorter file (SQLite file format, sections 1.3 and 4).
   static func hasValidHeaderAndLength(_ path: String) -> Bool {
-    // Checked first: a coordinator that stops meanwhile merges its log into the file and removes the log.
+    // The log is checked first: a coordinator that stops meanwhile merges its log into the file and removes the log.
     let hasLog = FileManager.default.fileExists(atPath: "\(path)-wal")
     guard let file = FileHandle(forReadingAtPath: path), let header = try? file.read(upToCount: 100),
       header.count == 100, let size = try? file.seekToEnd()

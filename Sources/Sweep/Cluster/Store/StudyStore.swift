@@ -16,7 +16,7 @@ package final class StudyStore {
   package init(directory: URL, sweep: Sweep, maxPages: Int? = nil) throws {
     path = directory.appending(path: Self.fileName).path
     if !FileManager.default.fileExists(atPath: path) { try Self.create(sweep, at: path) }
-    // Checked without write access first, because opening a damaged file for writing may change it.
+    // The store is first opened without write access, because opening a damaged file for writing may change it.
     guard try StoredStudy(directory: directory).sweep.fingerprint == sweep.fingerprint else {
       throw HeatsweepError(
         "\(directory.path): contains the results of another study; choose another directory with --output")
@@ -99,7 +99,7 @@ package final class StudyStore {
   /// Computes `TrialAttempt.token` from a secret in the store.
   package func tokenGenerator() throws -> @Sendable (_ trialNumber: Int, _ attempt: Int, _ keyName: String) -> String {
     let secret: String? = try withReadableErrors(path: path) { try database.value("SELECT secret FROM study") }
-    // Truncated to prevent length-extension attacks.
+    // The digest is truncated to prevent length-extension attacks.
     return { trialNumber, attempt, keyName in
       String(sha256(Data("\(secret ?? "") \(trialNumber) \(attempt) \(keyName)".utf8)).prefix(32))
     }

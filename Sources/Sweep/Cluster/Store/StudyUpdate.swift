@@ -29,7 +29,7 @@ package struct TrialMatching: Sendable {
       allByID[trial.id].flatMap { $0.plan.identity == trial.identity ? $0.number : nil }
     }
     var unmatched = Set(all.indices).subtracting(storedNumbers.compactMap(\.self))
-    // In descending order, so that `popLast` takes the lowest number.
+    // The numbers are in descending order, so that `popLast` takes the lowest one.
     var renamed = Dictionary(grouping: unmatched.sorted(by: >)) { all[$0].plan.identity }
     for trial in sweep.trials where storedNumbers[trial.number] == nil {
       guard let number = renamed[trial.identity]?.popLast() else { continue }
@@ -157,7 +157,8 @@ extension StudyStore {
       try ids[row["number"]] = row["id"]
     }
     for number in trials.indices where !isNew[number] && storedIDs[number] != trials[number].id {
-      // A temporary ID, since the new ID may still belong to another trial. No real ID starts with an asterisk.
+      // The trial gets a temporary ID, since the new ID may still belong to another trial. No real ID starts with an
+      // asterisk.
       try database.execute("UPDATE trial SET id = '*' || number WHERE number = ?", [number])
       try database.execute("INSERT INTO renamed_directory VALUES (?, ?)", [storedIDs[number], trials[number].id])
     }

@@ -40,7 +40,7 @@ final class CrashLog: Sendable {
       close(descriptor)
       return nil
     }
-    // The entry, and the signal's number if the process crashed.
+    // The first line is the entry. If the process crashed, the second line is the signal's number.
     let lines = (FileManager.default.contents(atPath: path) ?? Data()).split(separator: UInt8(ascii: "\n"))
     let entry = lines.first.flatMap { try? JSONDecoder().decode(Entry.self, from: $0) }
     var crash = entry?.report
@@ -76,7 +76,8 @@ final class CrashLog: Sendable {
 
 /// Signal handlers that add crashes of the process to its crash log.
 private enum CrashSignals {
-  /// -1 if there is none. Read without a lock, since it changes only before the first and after the last trial.
+  /// The descriptor of the crash log; -1 if there is none. It is read without a lock, since it changes only before the
+  /// first and after the last trial.
   nonisolated(unsafe) static var descriptor: Int32 = -1
 
   /// The previous signal handlers, by signal number. Allocated in advance, because signal handlers must not allocate.
@@ -87,7 +88,7 @@ private enum CrashSignals {
       previousHandlers[Int(number)] = sigaction()
       var action = sigaction()
       action.__sigaction_handler.sa_handler = { number in
-        // Formatted by hand, because the usual functions allocate.
+        // The number is formatted by hand, because the usual functions allocate.
         var text = (UInt8(ascii: "0") + UInt8(number / 10), UInt8(ascii: "0") + UInt8(number % 10), UInt8(ascii: "\n"))
         _ = write(CrashSignals.descriptor, &text, 3)
         // The previous handler runs after this one has returned.

@@ -27,7 +27,7 @@ package final class TrialSession: Sendable {
   /// The existing directory that contains the trial's checkpoints.
   package let directory: URL
 
-  /// Exists, and contains the files of the result. Unique per attempt.
+  /// The existing directory that contains the files of the result. Each attempt has its own.
   package let artifactDirectory: URL
 
   private let assignment: Assignment
@@ -63,7 +63,7 @@ package final class TrialSession: Sendable {
     }
     directory = modelsDirectory.appending(
       path: assignment.isIsolated ? "\(assignment.trialID).\(assignment.attempt.number)" : assignment.trialID)
-    // Named like a temporary file, so that `removeTemporaryFiles` removes it after a crash.
+    // The directory is named like a temporary file, so that `removeTemporaryFiles` removes it after a crash.
     artifactDirectory = URL(filePath: DurableFile.temporaryPath(for: directory.appending(path: "artifacts").path))
   }
 
@@ -177,7 +177,7 @@ package final class TrialSession: Sendable {
   func deleteResult() {
     state.withLock { $0.resultPayload = nil }
     FaultPoint.resultAcknowledged.hit()
-    // Removed first, so that no result remains without its files if the process is killed here.
+    // The result is removed first, so that it does not remain without its files if the process is killed here.
     PendingResultFile.remove(from: directory)
     if usesSharedDirectory {
       for name in state.withLock({ $0.checkpoints }) {

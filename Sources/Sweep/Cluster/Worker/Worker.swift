@@ -129,7 +129,7 @@ package final class Worker {
   private func makePoller(_ signals: SignalPipe) -> Poller {
     var poller = Poller()
     poller.add(socket)
-    // Closed when the local coordinator exits.
+    // Standard input is closed when the local coordinator exits.
     if options.isSupervised { poller.add(fileDescriptor: STDIN_FILENO) }
     poller.add(fileDescriptor: stateMachineCalls.readEnd)
     poller.add(fileDescriptor: signals.readEnd)
@@ -144,12 +144,12 @@ package final class Worker {
     } catch {
       try perform(stateMachine.leave(.fault(reason: "\(error)"), at: now))
     }
-    // In the order in which the items were added to the poller.
+    // The flags are in the order in which the items were added to the poller.
     let isReady = try poller.wait(milliseconds: 200)
     if options.isSupervised, isReady[1] {
       log.notice("the coordinator has exited")
       if let endpoint { PrivateDirectory.removeStale(endpoint, keyFile: options.keyFile) }
-      // Immediately, since checkpoints are always complete.
+      // The worker can exit immediately, since checkpoints are always complete.
       _exit(EX_TEMPFAIL)
     }
     try checkHandshakes()
@@ -222,7 +222,7 @@ package final class Worker {
         log.warning("\(options.endpoint): no coordinator is running yet; waiting")
         return
       }
-      // On a thread of its own, since `connectionError` may take several seconds.
+      // The check has a thread of its own, since `connectionError` may take several seconds.
       Thread.detachNewThread { [log] in
         guard let error = endpoint.connectionError else { return }
         log.warning(

@@ -22,7 +22,7 @@ package struct MaskFiles {
     }
 
     package init(_ cue: Cue) {
-      // 255 for the first cue, so that masks are white to the eye.
+      // The first cue has the value 255, so that masks look white.
       self.init(name: "cue \(cue.number)", value: UInt8(256 - cue.number))
     }
   }
@@ -70,10 +70,10 @@ package struct MaskFiles {
     var table = [CSVWriter.line(header)]
     for split in DatasetSplit.allCases {
       let images = sets[split]
-      // In parts, since the masks of all images may need too much memory.
+      // Masks are written in parts, since those of all images may need too much memory.
       for start in stride(from: 0, to: images.count, by: 64) {
         report("Writing masks: \(table.count - 1) of \(sets.imageCount)")
-        // On all cores, since large photographs take long to compress.
+        // All cores write masks, since large photographs take long to compress.
         let written = Threads.map(min(64, images.count - start)) { position in
           let item = item(split, start + position, regions(split, start + position))
           return Result { (item, try write(item, of: images)) }
@@ -137,7 +137,7 @@ package struct MaskFiles {
     let preparedSize = PixelSize(rows: images.format.height, columns: images.format.width)
     var size = preparedSize
     if let file = item.file {
-      // Decoded as small as possible, since only the size is needed.
+      // The image is decoded as small as possible, since only its size is needed.
       let image = try ImageDecoder.read(file, reducingTo: (1, 1))
       size = PixelSize(rows: image.fullHeight, columns: image.fullWidth)
     } else {

@@ -105,7 +105,7 @@ package final class ImageBatch {
   /// - Precondition: this batch outlives the result.
   package func applying(_ step: any ImageStep) -> ImageBatch {
     if let known = batchesAfterSteps[step.identity] { return known }
-    // Unowned, since this batch holds the new one.
+    // The reference is unowned, since this batch holds the new one.
     let batch = ImageBatch(
       count: count, images: { [unowned self] in try changes(by: step).map { try $0.image() } },
       fingerprints: { [unowned self] in fingerprints }, stored: stored?.after(step))

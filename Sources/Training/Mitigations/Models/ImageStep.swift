@@ -6,7 +6,7 @@ package protocol ImageStep: Codable, Sendable {
   /// The name by which the type is found in `imageSteps` when a model is read.
   static var name: String { get }
 
-  /// Equal for steps that change images in the same way.
+  /// A key that is equal for steps that change images in the same way.
   var identity: String { get }
 
   /// The networks that the step runs.

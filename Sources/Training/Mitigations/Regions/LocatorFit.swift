@@ -13,8 +13,9 @@ package struct LocatorFit {
   private static let maxCellCount = 32_000
   private static let maxIterations = 40
 
-  /// Chosen by the Dice coefficient of the crops on the folds of the tasks in `cluster/evidence.md`. With a tenth of
-  /// it, locators that learn from other patients disagree more, and the second pass sees that as noise.
+  /// The weight of the penalty, chosen by the Dice coefficient of the crops on the folds of the tasks in
+  /// `cluster/evidence.md`. With a tenth of it, locators that learn from other patients disagree more, and the second
+  /// pass sees that as noise.
   private static let penalty: Float = 1e-2
 
   /// A network that ends with a locator, whose last layer is not used.

@@ -87,7 +87,7 @@ struct FeatureExtractor: Sendable {
 
 /// Images whose features are computed.
 struct FeatureSource: Sendable {
-  /// Unique among the images that are made from a dataset.
+  /// The name of the images, which is unique among those that are made from a dataset.
   let name: String
 
   let imageCount: Int

@@ -2,7 +2,7 @@ import Images
 import Randomness
 import Studies
 
-// Not in `Studies`, since the fast build does not optimize that module.
+// This extension is not in `Studies`, since the fast build does not optimize that module.
 extension Augmentation {
   /// The images at `indices`, augmented. An image has no mask if the transform moved its whole relevant region away.
   /// - Parameter seeds: one per index. Equal seeds give equal transforms.
@@ -17,7 +17,7 @@ extension Augmentation {
       let transform = GeometricTransform(self, height: format.height, width: format.width, using: &generator)
       var values: [Float] = []
       values.reserveCapacity(format.valuesPerImage)
-      // From -1...1 to 0...1.
+      // The intensities are mapped from -1...1 to 0...1.
       values += dataset.intensities.normalized(in: dataset.valueRange(of: index)).map { ($0 + 1) / 2 }
       for value in transform.transformedIntensities(values, channels: format.channels) {
         let noisy = noise > 0 ? value + Float(noise * generator.normal()) : value

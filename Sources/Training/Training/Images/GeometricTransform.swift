@@ -15,7 +15,7 @@ struct GeometricTransform {
   init(_ augmentation: Augmentation, height: Int, width: Int, using generator: inout RandomGenerator) {
     self.height = height
     self.width = width
-    // Always five numbers, so that one setting does not affect the randomness of another.
+    // Five numbers are always drawn, so that one setting does not affect the randomness of another.
     let samples = (0..<5).map { _ in generator.uniform() }
     flipsColumns = augmentation.flips.contains(.horizontal) && samples[0] < 0.5
     flipsRows = augmentation.flips.contains(.vertical) && samples[1] < 0.5

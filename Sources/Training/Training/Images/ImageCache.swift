@@ -31,7 +31,7 @@ package final class ImageCache: Sendable {
   ) throws -> TrialImages {
     let source = ImageSets.Source(of: trial)
     if let images = latest.withLock({ $0?.source == source ? $0?.images : nil }) { return images }
-    // Outside the lock, since reading images may take long.
+    // The images are read outside the lock, since that may take long.
     let sets =
       try generated.withLock { $0.first { $0.source == source }?.sets }
       ?? sets(source, remoteData: { try remoteData(source.name) }, progress: progress)

@@ -84,7 +84,7 @@ struct DeviceAugmentation {
     let transforms = generators.indices.flatMap {
       GeometricTransform(augmentation, height: height, width: width, using: &generators[$0]).matrix
     }
-    // From 0 to 1, since pixels beyond the edges are 0, which is black.
+    // The images are scaled to the range from 0 to 1, since pixels beyond the edges are 0, which must be black.
     let scaled = (images + 1) / 2
     let resampled = device.resample(scaled.buffer, size: (batch, height, width, channels), transforms: transforms)
     var pixels = Tensor(images.shape, resampled)

@@ -40,7 +40,7 @@ enum DICOM: DecodableImageFormat {
 
   /// Returns the reason why an intact file cannot be decoded; `nil` if it is probably damaged.
   private static func limitation(_ bytes: FileBytes, message: String) -> String? {
-    // By the beginnings of the transfer syntaxes, which are among the first elements.
+    // The compression is recognized by the beginning of the transfer syntax, which is among the first elements.
     let compressions = ["4.10": "MPEG", "4.11": "JPEG XL", "4.20": "High-Throughput JPEG 2000"]
     let start = bytes.data.prefix(1024)
     if let name = compressions.first(where: { start.range(of: Data("1.2.840.10008.1.2.\($0.key)".utf8)) != nil }) {

@@ -73,7 +73,8 @@ private struct DecoderProcess {
 
   init(_ program: String) throws {
     var ends: [Int32] = [-1, -1]
-    // Not inherited by other child processes: the decoder ends when its standard input is closed everywhere.
+    // Other child processes must not inherit the sockets: the decoder ends when its standard input is closed
+    // everywhere.
     guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends) == 0 else {
       throw HeatsweepError("cannot connect to `heatsweep-dicom`: \(String(cString: strerror(errno)))")
     }
@@ -95,7 +96,7 @@ private struct DecoderProcess {
 
   /// Returns `false` if the process has ended.
   func send(_ request: String) -> Bool {
-    // With the zero byte at the end. Paths are shorter than the socket's buffer.
+    // The request includes the zero byte at its end. Paths are shorter than the socket's buffer.
     request.withCString { Glibc.send(connection, $0, strlen($0) + 1, Int32(MSG_NOSIGNAL)) > 0 }
   }
 

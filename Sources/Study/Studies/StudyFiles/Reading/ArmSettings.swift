@@ -278,10 +278,11 @@ extension Arm {
     let trainsPretrainedHead = isPretrained && trainableLayers == .head
     let defaults: (learningRate: Double, epochs: Int, batchSize: Int) =
       if trainsPretrainedHead, head == .additive {
-        // Chosen by the robust accuracy of validation images; see `heatmap-losses.md`.
+        // These defaults were chosen by the robust accuracy of validation images; see `heatmap-losses.md`.
         (3e-3, epochCount(3_000, in: 4...12), 16)
       } else if trainsPretrainedHead {
-        // Chosen, like the weight decay below, on the features of eight datasets, listed in `pretrained.md`.
+        // These defaults and the weight decay below were chosen on the features of eight datasets, listed in
+        // `pretrained.md`.
         (2e-2, epochCount(20_000, in: 20...60), 32)
       } else if isPretrained {
         (3e-4, epochCount(6_000, in: 3...10), 16)

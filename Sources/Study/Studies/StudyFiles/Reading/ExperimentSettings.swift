@@ -193,7 +193,7 @@ extension Experiment {
       if own.weights != nil, arm.trainableLayers != .all, variant.network?.gainsFromBFloat16 == true {
         canUseBFloat16 = true
       }
-      // Not without a directory, so that stored studies remain readable.
+      // Stored studies, which have no directory, skip this check so that they remain readable.
       if let network = variant.network, directory != nil, let error = arm.ineffectiveMitigationError(in: network) {
         throw armFields.fields.mapping.error("mitigation: \(error)")
       }
@@ -232,7 +232,7 @@ extension Experiment {
 
   private func check(_ network: Network, _ fields: StudyFields, readsFiles: Bool) throws {
     if let error = evaluation.unsupportedMethod(of: network) { throw fields.mapping.error("evaluation: \(error)") }
-    // Only with the files, so that stored studies remain readable.
+    // Stored studies, whose files are not read, skip this check so that they remain readable.
     if readsFiles, let error = network.emptyMapError(ofLayers: targetLayers ?? []) {
       throw (fields["target_layers"] ?? fields.mapping).error(error)
     }

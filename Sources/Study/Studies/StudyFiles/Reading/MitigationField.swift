@@ -31,7 +31,7 @@ extension MitigationSettings {
       self = try Self.defaults(ofTypeIn: field)
       return
     }
-    // First, since the rest of a formula without quotes looks like an unknown field.
+    // The formula is read first, since the rest of a formula without quotes looks like an unknown field.
     let formula = try MitigationKind.formula(in: field)
     let fields = try field.fields(known: Self.fields.names)
     let type = try formula ?? MitigationKind(typeField: fields.required("type"))
@@ -177,7 +177,7 @@ extension MitigationWeightRange {
   fileprivate init(_ field: StudyField) throws {
     let fields = try field.fields(known: ["low", "high", "values"])
     guard let list = fields["values"] else {
-      // Positive, since weights between the bounds are sampled on a logarithmic scale.
+      // The bounds must be positive, since weights between them are sampled on a logarithmic scale.
       let (low, high) = try fields.bounds(in: 1e-9...StudyLimits.mitigationWeight.upperBound)
       self = .between(low: low, high: high)
       return
