@@ -80,7 +80,7 @@ import Testing
     let killed = fault.happened(in: sweep)
     if fault.role == .coordinator, killed {
       #expect(code == -SIGKILL, "\(fault), \(directory): \(run.errors)")
-      // Whoever reads a result must find its files. A reader of a running study may see this state, too.
+      // Every stored result must have its files, since a reader of a running study may see this state, too.
       for trial in (try? sweep.stored())?.trials ?? [] where trial.result != nil {
         let path = "\(trial.id)/weights"
         let weights = try? Data(contentsOf: sweep.directory.appending(path: "models/\(path)"))
