@@ -132,7 +132,7 @@ package struct DatasetWarning: Codable, Sendable, Equatable {
   package var testSetBias: String?
 
   /// Whether the problem disappears if the loss weights the classes.
-  @OmittedIfFalse package var isSolvedByClassWeights = false
+  package var isSolvedByClassWeights = false
 
   private enum CodingKeys: String, CodingKey {
     case text, canOverturnConclusion, isSolvedByClassWeights

@@ -9,14 +9,14 @@ package struct StoredGenerator: Codable {
   }
 
   private enum Form: Codable {
-    case synthetic(SyntheticDataset, shortcutStrength: Double?)
+    case cardiac(CardiacImages)
     case decoys(DecoyImages)
     case solarCells(SolarCellImages)
   }
 
   package init(from decoder: any Decoder) throws {
     switch try Form(from: decoder) {
-    case .synthetic(let dataset, let strength): generator = CardiacImages(dataset, shortcutStrength: strength)
+    case .cardiac(let hearts): generator = hearts
     case .decoys(let decoys): generator = decoys
     case .solarCells(let cells): generator = cells
     }
@@ -25,7 +25,7 @@ package struct StoredGenerator: Codable {
   package func encode(to encoder: any Encoder) throws {
     let form: Form
     switch generator {
-    case let hearts as CardiacImages: form = .synthetic(hearts.dataset, shortcutStrength: hearts.shortcutStrength)
+    case let hearts as CardiacImages: form = .cardiac(hearts)
     case let decoys as DecoyImages: form = .decoys(decoys)
     case let cells as SolarCellImages: form = .solarCells(cells)
     default:

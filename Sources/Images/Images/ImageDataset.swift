@@ -22,14 +22,14 @@ package struct ImageFormat: Codable, Sendable, Equatable {
 
   /// Whether mask values are weights, from 0 for irrelevant to 255 for relevant pixels, as in eye-gaze maps. The region
   /// `inside` then consists of the pixels with at least `minSoftMaskValue`.
-  @OmittedIfFalse package var hasSoftMasks = false
+  package var hasSoftMasks = false
 
   /// The window in which all CT files are displayed, if the windows of the dataset's files differ; `nil` if each file
   /// has its own.
   package var ctWindow: DisplayWindow?
 
   /// Whether the images are slices of volumes, all of which are tested.
-  @OmittedIfFalse package var hasVolumes = false
+  package var hasVolumes = false
 
   /// Half of the maximum weight.
   package static let minSoftMaskValue: UInt8 = 128

@@ -17,7 +17,7 @@ extension Study {
       for arm in experiment.arms {
         let armTrials = trialsByArm[[experiment.name, arm.name]] ?? []
         let seconds = armTrials.reduce(0) { $0 + estimate.seconds(of: $1) }
-        let sampled = TrialSetting.varying(among: armTrials).map(\.name).joined(separator: ", ")
+        let sampled = SettingColumn.varying(among: armTrials).map(\.name).joined(separator: ", ")
         rows.append([experiment.name, arm.name, sampled, "\(armTrials.count)", seconds.roughDuration])
         totalSeconds += seconds
       }

@@ -18,7 +18,7 @@ struct TensorBoardDirectory {
   private let results: StudyDirectory
 
   /// The settings that vary in the study.
-  private let settings: [TrialSetting]
+  private let settings: [SettingColumn]
 
   /// The checkpoint whose epochs were written last, by the ID of each running trial.
   private var latestCheckpoints: [String: URL] = [:]
@@ -28,7 +28,7 @@ struct TensorBoardDirectory {
     self.url = url ?? results.url.appending(path: "tensorboard")
     self.results = results
     // All trials have hyperparameters with the same names, in the same order.
-    let settings = TrialSetting.varying(among: results.records.map(\.trial))
+    let settings = SettingColumn.varying(among: results.records.map(\.trial))
     self.settings = settings
     let hyperparameters = results.records.map { $0.trial.tensorBoardHyperparameters(adding: settings) }
     let columns = (hyperparameters.first ?? []).enumerated().map { column, hyperparameter in
@@ -99,7 +99,7 @@ struct TensorBoardDirectory {
 }
 
 extension SummaryWriter {
-  fileprivate func addHyperparameters(of trial: Trial, _ settings: [TrialSetting], at time: Date) throws {
+  fileprivate func addHyperparameters(of trial: Trial, _ settings: [SettingColumn], at time: Date) throws {
     guard !hasHyperparameters else { return }
     let hyperparameters = trial.tensorBoardHyperparameters(adding: settings).map { ($0.name, $0.value) }
     try addHyperparameters(Dictionary(uniqueKeysWithValues: hyperparameters), wallTime: time)
@@ -164,7 +164,7 @@ extension Study {
 extension Trial {
   /// The usual hyperparameters, and these settings.
   fileprivate func tensorBoardHyperparameters(
-    adding settings: [TrialSetting]
+    adding settings: [SettingColumn]
   ) -> [(name: String, value: HyperparameterValue)] {
     let usual = usualHyperparameters
     let otherSettings = settings.filter { setting in !usual.contains { $0.name == setting.name } }
@@ -183,7 +183,7 @@ extension Trial {
     [
       ("experiment", .text(experiment.name)), ("arm", .text(arm.name)), ("replicate", .number(Double(replicate))),
       // The seed is a text, since TensorBoard stores numbers as Float64, which cannot represent all 64-bit seeds.
-      ("seed", .text("\(seed)")), ("model", .text(experiment.model.name)),
+      ("seed", .text("\(seed)")), ("model", .text(arm.model.name)),
       ("trainable_layers", .text(arm.trainableLayers.rawValue)), ("optimizer", .text(arm.optimizer.rawValue)),
       ("learning_rate", .number(learningRate)), ("epochs", .number(Double(arm.epochs))),
       ("batch_size", .number(Double(arm.batchSize))), ("classification_loss", .text(arm.classificationLoss.rawValue)),

@@ -34,7 +34,7 @@ package struct TrialOrder {
     var armsWithFeatures: [[String]: Bool] = [:]
     var keys: [Int: String] = [:]
     for trial in trials {
-      guard let weights = trial.weights else { continue }
+      guard let weights = trial.arm.weights else { continue }
       let arm = [trial.experiment.name, trial.arm.name]
       let hasFeatures = armsWithFeatures[arm] ?? (trial.featurePlan != .recomputed)
       armsWithFeatures[arm] = hasFeatures

@@ -56,7 +56,6 @@ extension MitigationKind {
         """,
       reference: "Teso, S., Kersting, K. (2019). Explanatory interactive machine learning. AIES, 239–245."
     ) { BackgroundExchange(fraction: $0.weight, fill: $0.fill ?? .exchangeAll) }
-    kind.formerName = "counterexamples"
     kind.weightMeaning = .fractionOfImages
     kind.defaultFill = .exchangeAll
     return kind

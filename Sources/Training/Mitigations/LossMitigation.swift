@@ -24,7 +24,7 @@ package struct LossMitigation: Mitigation {
 
   package func lossTerm(for network: Network, masks: MitigationMasks) -> Objective.WeightedLoss? {
     var weight = settings.weight
-    if settings.scalesWeight == true {
+    if settings.scalesWeight {
       let squaredDistance = masks.meanSquaredRegionDistance(channels: network.imageChannels)
       weight *= pow(squaredDistance, Double(type.weightScaleExponent))
     }

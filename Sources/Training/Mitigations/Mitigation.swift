@@ -62,7 +62,7 @@ extension Mitigation {
 package enum MitigationInput: Sendable {
   case nothing
 
-  /// The activations of the experiment's target layers.
+  /// The activations of the arm's target layers.
   case targetLayers
 
   /// A forward pass from the pixels, such as for input gradients.
@@ -133,7 +133,7 @@ package protocol UntrainedModel {
   /// Returns a locator on the initial layers of the network, which is fitted to the masks of the images after the steps
   /// so far. On pretrained layers, all folds and arms share it.
   /// - Parameter maskFraction: see `MitigationSettings.maskFraction`.
-  func locator(maskFraction: Double?) throws -> RegionLocator
+  func locator(maskFraction: Double) throws -> RegionLocator
 
   /// Replaces initial parameters of `network`, by their names.
   mutating func setInitialWeights(_ weights: [String: Tensor])

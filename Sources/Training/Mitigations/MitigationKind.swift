@@ -28,9 +28,6 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
 
   package let make: @Sendable (MitigationSettings) -> any Mitigation
 
-  /// The name in earlier versions. Study files may use it, and stored trials do, so that studies can be resumed.
-  package var formerName: String?
-
   /// The built-in loss that the mitigation adds; `nil` if it adds none.
   package var loss: (any NamedLoss.Type)?
 
@@ -94,11 +91,9 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
 }
 
 extension MitigationKind: RawRepresentable {
-  /// Creates the kind with a current or former name; `nil` if the name is unknown.
+  /// Creates the kind with a name; `nil` if the name is unknown.
   package init?(rawValue: String) {
-    guard let kind = Self.allCases.first(where: { $0.name == rawValue || $0.formerName == rawValue }) else {
-      return nil
-    }
+    guard let kind = Self.allCases.first(where: { $0.name == rawValue }) else { return nil }
     self = kind
   }
 
@@ -119,6 +114,6 @@ extension MitigationKind: Codable {
   }
 
   package func encode(to encoder: any Encoder) throws {
-    try (formerName ?? name).encode(to: encoder)
+    try name.encode(to: encoder)
   }
 }

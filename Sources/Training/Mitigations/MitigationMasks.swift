@@ -55,7 +55,7 @@ package struct MitigationMasks: Sendable {
   private static let maxCachedCells = 16_000_000
 
   /// - Parameter fraction: the fraction of the masks that are used. A larger one includes the masks of a smaller one.
-  package init(_ kind: MaskKind, of images: ImageDataset, fraction: Double? = nil, seed: UInt64, cache: Cache) {
+  package init(_ kind: MaskKind, of images: ImageDataset, fraction: Double = 1, seed: UInt64, cache: Cache) {
     self.kind = kind
     self.images = images
     self.cache = cache
@@ -63,7 +63,7 @@ package struct MitigationMasks: Sendable {
     self.seed = RandomGenerator.derive(seed, "masks", kind.rawValue)
     shuffledSources = Self.shuffledSources(count: images.count, seed: self.seed)
     var isUsed = images.hasMask
-    if let fraction {
+    if fraction < 1 {
       var random = RandomGenerator(seed: RandomGenerator.derive(seed, "known masks"))
       let order = random.permutation(of: isUsed.count).filter { images.hasMask[$0] }
       for image in order.dropFirst(Int((fraction * Double(order.count)).rounded())) {

@@ -7,7 +7,7 @@ package struct MitigationSettings: Codable, Sendable, Equatable {
   /// The method of the map that the loss is computed from; ignored unless `MitigationKind.usesActivationMaps`.
   package var method: AttributionMethodKind
 
-  /// The layers whose maps the loss is averaged over; the experiment's target layers if empty.
+  /// The layers whose maps the loss is averaged over; the arm's target layers if empty.
   package var targetLayers: [String] = []
 
   package var targetClass: TargetClass
@@ -19,17 +19,17 @@ package struct MitigationSettings: Codable, Sendable, Equatable {
   /// The range from which the weight of each trial is sampled; `nil` if all trials have the same weight.
   package var weightRange: MitigationWeightRange?
 
-  /// Whether the weight is adapted to the dataset; `nil` unless `MitigationKind.penalizesInputGradients`.
-  package var scalesWeight: Bool?
+  /// Whether the weight is adapted to the dataset; ignored unless `MitigationKind.penalizesInputGradients`.
+  package var scalesWeight = false
 
   /// The new content of irrelevant regions; `nil` for mitigations that do not replace them.
   package var fill: RegionFill?
 
-  /// The fraction of the masks that are used, 0...1; `nil` for all.
-  package var maskFraction: Double?
+  /// The fraction of the masks that are used, 0...1.
+  package var maskFraction = 1.0
 
-  /// The number of epochs without the mitigation at first, in which a model can learn the shortcut; `nil` for 0.
-  package var startEpoch: Int?
+  /// The number of epochs without the mitigation at first, in which a model can learn the shortcut.
+  package var startEpoch = 0
 
   package init(
     type: MitigationKind, method: AttributionMethodKind, targetClass: TargetClass, mask: MaskKind = .inside,
@@ -48,7 +48,14 @@ package struct MitigationSettings: Codable, Sendable, Equatable {
     self.init(
       type: type, method: type.defaultMethod, targetClass: .trueClass, weight: type.defaultWeight,
       fill: type.defaultFill)
-    scalesWeight = type.penalizesInputGradients ? true : nil
+    scalesWeight = type.penalizesInputGradients
+  }
+
+  /// The settings as if the study file had `weight` in place of the range that it was sampled from.
+  package var withFixedWeight: MitigationSettings {
+    var settings = self
+    settings.weightRange = nil
+    return settings
   }
 
   /// The mitigation with these settings.

@@ -58,7 +58,7 @@ package struct Checkpoint {
     }
     guard digest == Self.digest(file.tensors, text) else { throw error("the digest does not match the contents") }
     let metadata = try metadata(text)
-    guard metadata.trial.hasSameTraining(as: trial) else {
+    guard metadata.trial.identity == trial.identity else {
       throw error("it belongs to another trial, \(metadata.trial.id)")
     }
     var state = TrainingState(of: trial, pretrained: weights)

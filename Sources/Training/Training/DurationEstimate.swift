@@ -41,8 +41,8 @@ package struct DurationEstimate {
     var passes = epochs * (Double(counts.training) * step + Double(counts.validation)) + evaluated * Cost.heatmaps
     if trial.featurePlan != .recomputed {
       passes *= Self.trainedFraction(of: network)
-      let key = [trial.experiment.name, trial.weights?.digest, trial.arm.trainableLayers.rawValue]
-      if trial.weights == nil || storedFeatures.insert(key).inserted { passes += Double(counts.training) + evaluated }
+      let key = [trial.experiment.name, trial.arm.weights?.digest, trial.arm.trainableLayers.rawValue]
+      if !trial.arm.isPretrained || storedFeatures.insert(key).inserted { passes += Double(counts.training) + evaluated }
     }
     if !trial.experiment.source.format.segments.isEmpty { passes += evaluated * Cost.robustness }
     return passes * forwardSeconds(of: network)

@@ -78,7 +78,7 @@ struct ModelFitting {
     for (index, branch) in trial.branches.enumerated() {
       model.branches[index].patientClassifier = PatientClassifier(
         trainedOn: sets.training, observations, branch: index, takesLogits: !branch.hasMitigatedHeadInputs,
-        classWeights: trial.arm.classWeights ?? .balanced)
+        classWeights: trial.arm.classWeights == .equal ? .balanced : trial.arm.classWeights)
     }
   }
 
@@ -102,12 +102,12 @@ struct ModelFitting {
     else { return nil }
     let branch = run.branch
     // All arms on the same frozen layers weight the slices alike.
-    guard trial.weights == nil || (trial.arm.trainableLayers != .head && branch.steps.isEmpty) else {
-      return try run.preparation.withoutSteps(of: images).locator(maskFraction: nil)
+    guard !trial.arm.isPretrained || (trial.arm.trainableLayers != .head && branch.steps.isEmpty) else {
+      return try run.preparation.withoutSteps(of: images).locator(maskFraction: 1)
     }
     if let own = RegionLocator(in: branch.network) { return own }
     let parameters = branch.network.parameters
     let trained = PretrainedWeights(Dictionary(uniqueKeysWithValues: parameters.names.map { ($0, parameters[$0]) }))
-    return try run.preparation.locatorFit(weights: trained, areFrozen: false, maskFraction: nil).locator()
+    return try run.preparation.locatorFit(weights: trained, areFrozen: false, maskFraction: 1).locator()
   }
 }

@@ -99,10 +99,10 @@ struct ModelPreparation {
     return Branch(steps: steps, network: FittedNetwork(network, parameters, lastFrozenLayer: lastFrozenLayer))
   }
 
-  /// Returns the fit of a locator on the layers of the experiment's network.
+  /// Returns the fit of a locator on the layers of the arm's network.
   /// - Parameter areFrozen: whether the weights are the initial ones, whose outputs are stored.
   /// - Throws: `NetworkError` if no layer has several cells.
-  func locatorFit(weights: PretrainedWeights?, areFrozen: Bool, maskFraction: Double?) throws -> LocatorFit {
+  func locatorFit(weights: PretrainedWeights?, areFrozen: Bool, maskFraction: Double) throws -> LocatorFit {
     let sets = trialImages.sets
     let network = try trial.backbone.locating(regionCount: MaskRegions(sets.training.format).count)
     let fitted = FittedNetwork(
@@ -116,19 +116,19 @@ struct ModelPreparation {
 
 extension ModelPreparation: UntrainedModel {
   var network: Network { trial.trainedNetwork }
-  var isPretrained: Bool { trial.weights != nil }
+  var isPretrained: Bool { trial.arm.isPretrained }
   var testImages: ImageDataset { trialImages.test }
 
-  func locator(maskFraction: Double?) throws -> RegionLocator {
+  func locator(maskFraction: Double) throws -> RegionLocator {
     func fit() throws -> LocatorFit {
       try locatorFit(weights: weights, areFrozen: true, maskFraction: maskFraction)
     }
 
-    guard let file = trial.weights else { return try fit().locator() }
+    guard let file = trial.arm.weights else { return try fit().locator() }
     let backbone = trial.backbone
     let key = [
       "locator", backbone.identity, "\(backbone.featureLayerIndex)", file.digest, trialImages.sets.original.digest,
-      "\(trial.imageSeed) \(maskFraction ?? 1)",
+      "\(trial.imageSeed) \(maskFraction)",
     ]
     return try featureCache.shared(key.joined(separator: " ")) { try fit().crossFittedLocator() }
   }

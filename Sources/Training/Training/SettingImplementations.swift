@@ -20,8 +20,8 @@ extension Arm {
   var newOptimizer: any Optimizer {
     switch optimizer {
     // A solved head takes no steps.
-    case .adam, .adamw, .lbfgs: Adam(weightDecay: weightDecay ?? 0)
-    case .sgd: SGD(weightDecay: weightDecay ?? 0)
+    case .adam, .adamw, .lbfgs: Adam(weightDecay: weightDecay)
+    case .sgd: SGD(weightDecay: weightDecay)
     }
   }
 

@@ -86,7 +86,7 @@ struct TrainingLoop {
       if let text { reportProgress(fraction, text) }
     }
 
-    let isShared = trial.weights != nil
+    let isShared = trial.arm.isPretrained
     let forHead = plan != .storedForHeatmaps && trial.arm.trainableLayers == .head && network.hasSmallHeadInput
     guard split == .training && plan == .storedForChangedImages else {
       let features = try featureCache.features(
@@ -105,11 +105,11 @@ struct TrainingLoop {
   private func solve(_ state: inout TrainingState, _ training: ModelInput, validation: ModelInput) throws {
     let start = ContinuousClock.now
     let classes = images.training.classIndices
-    let classWeights = trial.arm.classWeights?.values(classIndices: classes, classCount: network.classCount)
+    let classWeights = trial.arm.classWeights.values(classIndices: classes, classCount: network.classCount)
     let inputs = try training.headInputs(of: network, state.parameters)
     let regression = LogisticRegression(
       inputs: inputs, classes: Array(repeatElement(classes, count: training.versionCount).joined()),
-      classWeights: classWeights ?? Array(repeating: 1, count: network.classCount), independentCount: classes.count)
+      classWeights: classWeights, independentCount: classes.count)
     for (name, value) in zip(network.headParameterNames, [regression.kernel, regression.bias]) {
       state.parameters[name] = value
     }

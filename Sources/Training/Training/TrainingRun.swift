@@ -46,16 +46,19 @@ extension TrainingRun: RetrainableModel {
     let trial = loop.trial
     // Other trials have the same features only if no layer before the head was trained.
     let sharesFeatures = trial.featurePlan != .recomputed && trial.arm.trainableLayers == .head
-    var headTrial = trial
-    headTrial.experiment.weights = sharesFeatures ? trial.weights : nil
-    headTrial.experiment.augmentation = nil
-    headTrial.learningRate = settings.learningRate
-    headTrial.arm = Arm(
+    var arm = Arm(
       name: trial.arm.name, mitigations: trial.arm.mitigations.map(\.headOnly), trainableLayers: .head,
-      optimizer: .adamw, learningRateSchedule: LearningRateSchedule(warmupRatio: 0.1, decay: .linear),
+      optimizer: .adamw, learningRate: .grid([settings.learningRate]), learningRateSchedule: .standard,
       epochs: settings.steps, batchSize: images.training.count)
-    headTrial.arm.weightDecay = settings.weightDecay
-    headTrial.arm.classWeights = .balanced
+    arm.model = trial.arm.model
+    arm.targetLayers = trial.arm.targetLayers
+    arm.weights = sharesFeatures ? trial.arm.weights : nil
+    arm.inputNormalization = trial.arm.inputNormalization
+    arm.weightDecay = settings.weightDecay
+    arm.classWeights = .balanced
+    var headTrial = trial
+    headTrial.arm = arm
+    headTrial.learningRate = settings.learningRate
     // Shared features are computed for the whole dataset, others only for these images.
     let training = images.training
     let sets = sharesFeatures ? images : ImageSets(training: training, validation: training, test: training)

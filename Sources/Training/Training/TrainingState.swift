@@ -38,9 +38,9 @@ package struct TrainingState {
       seed: trial.weightSeed, pretrained: weights,
       lastLayer: trial.arm.lastLayerInit == .uniform ? .fanInUniform : .nearZero)
     optimizer = trial.arm.newOptimizer
-    average = trial.arm.averageDecay.map { [parameters] decay in
-      let names = trial.arm.updatedParameterNames(of: network)
-      return WeightAverage(decay: decay, values: Dictionary(uniqueKeysWithValues: names.map { ($0, parameters[$0]) }))
+    if trial.arm.averageDecay > 0 {
+      let values = trial.arm.updatedParameterNames(of: network).map { [parameters] in ($0, parameters[$0]) }
+      average = WeightAverage(decay: trial.arm.averageDecay, values: Dictionary(uniqueKeysWithValues: values))
     }
     random = RandomGenerator(seed: RandomGenerator.derive(trial.seed, "order"))
     epochs = []

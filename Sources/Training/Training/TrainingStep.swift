@@ -19,6 +19,8 @@ struct TrainingStep {
   private let mitigations: [AppliedMitigation]
   private let trainableNames: [String]
   private let learningRateFactors: [String: Double]
+
+  /// The augmentation; `nil` if it changes no image.
   private let augmentation: Augmentation?
 
   /// The augmentation on the device; `nil` without augmentation, and if the images are in main memory.
@@ -38,23 +40,23 @@ struct TrainingStep {
     self.input = input
     trainingImages = images.training
     arm = trial.arm
-    augmentation = trial.experiment.augmentation
+    augmentation = arm.augmentation.changesImages ? arm.augmentation : nil
     mitigations = trial.arm.mitigations.map { AppliedMitigation($0, to: images, network, seed: trial.imageSeed) }
     stepCount = arm.epochs * ((trainingImages.count + arm.batchSize - 1) / arm.batchSize)
     versionCount = input.versionCount
     trainableNames = arm.trainableLayers.parameterNames(of: network)
-    learningRateFactors = arm.learningRateMultipliers?.factors(for: network) ?? [:]
-    if input.resident != nil, let augmentation = trial.experiment.augmentation {
+    learningRateFactors = arm.learningRateMultipliers.factors(for: network)
+    if input.resident != nil, let augmentation {
       deviceAugmentation = DeviceAugmentation(
         augmentation, valuesPerImage: images.training.format.pixelsPerImage * network.imageChannels,
         bits: images.training.format.bits, seed: RandomGenerator.derive(trial.seed, "noise"))
     } else {
       deviceAugmentation = nil
     }
-    let classWeights = arm.classWeights?.values(
+    let classWeights = arm.classWeights.values(
       classIndices: trainingImages.classIndices, classCount: trainingImages.format.classes.count)
     classificationLoss = arm.classificationLoss.loss(
-      classWeights: classWeights, labelSmoothing: arm.labelSmoothing ?? 0)
+      classWeights: arm.classWeights == .equal ? nil : classWeights, labelSmoothing: arm.labelSmoothing)
   }
 
   /// The result of a training step, which a device may still be computing.
@@ -99,7 +101,7 @@ struct TrainingStep {
 
   private func namedGradients(of loss: Tensor, _ parameters: Parameters) -> [(name: String, gradient: Tensor)] {
     var gradients = gradient(of: loss, wrt: trainableNames.map { parameters[$0] }, isDifferentiable: false)
-    if let maxNorm = arm.maxGradientNorm { gradients = clipped(gradients, maxNorm: maxNorm) }
+    if arm.maxGradientNorm > 0 { gradients = clipped(gradients, maxNorm: arm.maxGradientNorm) }
     return zip(trainableNames, gradients).map { (name: $0, gradient: $1) }
   }
 
@@ -279,7 +281,7 @@ private struct AppliedMitigation {
   init(_ settings: MitigationSettings, to images: TrialImages, _ network: Network, seed: UInt64) {
     mitigation = settings.implementation
     masks = MitigationMasks(settings.mask, of: images, fraction: settings.maskFraction, seed: seed)
-    startEpoch = settings.startEpoch ?? 0
+    startEpoch = settings.startEpoch
     let term = mitigation.lossTerm(for: network, masks: masks)
     lossTerm = term?.weight == 0 ? nil : term
   }

@@ -52,8 +52,6 @@ enum ReferencePage: String, CaseIterable {
     page.addHeading("Images of an experiment")
     page.addList(Experiment.sourceFields)
     page.addHeading("Settings of experiments")
-    let modelFields = Experiment.modelFieldNames.map { "`\($0)`" }.joined(separator: ", ")
-    page.addParagraph("An arm can also have its own \(modelFields).")
     page.addList(Experiment.fields)
     page.addHeading("Settings of arms")
     page.addList(Arm.fields)

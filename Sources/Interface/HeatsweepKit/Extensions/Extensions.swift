@@ -33,7 +33,7 @@ public struct Extensions: Sendable {
       Networks.Architecture.registry.register(architectures)
     else { throw HeatsweepError("heatsweep was used before `Heatsweep.main`; call that first") }
 
-    let mitigationNames = MitigationKind.allCases.map(\.name) + MitigationKind.allCases.compactMap(\.formerName)
+    let mitigationNames = MitigationKind.allCases.map(\.name)
     for kind in mitigations {
       try Self.check(
         "loss or mitigation", name: kind.name, reference: kind.reference,

@@ -48,7 +48,7 @@ private struct SweepAnalysis {
   /// Fails if the experiment sweeps nothing, or has no model.
   init?(_ experiment: ExperimentAnalysis) {
     let models = experiment.arms.flatMap(\.included)
-    guard !models.isEmpty, experiment.settings.arms.contains(where: { $0.sweep != nil || $0.ranges != nil }) else {
+    guard !models.isEmpty, experiment.settings.arms.contains(where: { $0.sweep != nil || !$0.ranges.isEmpty }) else {
       return nil
     }
     self.experiment = experiment
@@ -71,17 +71,17 @@ private struct SweepAnalysis {
   }
 
   /// The settings whose values differ between the trials of an arm, because they are sampled.
-  private var sampledSettings: [(field: String, setting: TrialSetting)] {
-    let ranges = experiment.settings.arms.flatMap { $0.ranges ?? [] }.map(\.setting)
+  private var sampledSettings: [(field: String, setting: SettingColumn)] {
+    let ranges = experiment.settings.arms.flatMap(\.ranges).map(\.setting)
     return (["learning_rate", "mitigation.weight"] + ranges).uniqued().compactMap { field in
-      guard let setting = TrialSetting(field: field), experiment.arms.contains(where: { samples($0, setting) }) else {
+      guard let setting = SettingColumn(field: field), experiment.arms.contains(where: { samples($0, setting) }) else {
         return nil
       }
       return (field, setting)
     }
   }
 
-  private func samples(_ arm: ArmAnalysis, _ setting: TrialSetting) -> Bool {
+  private func samples(_ arm: ArmAnalysis, _ setting: SettingColumn) -> Bool {
     Set(arm.records.map { setting.value($0.trial) }).count > 1
   }
 
@@ -91,7 +91,7 @@ private struct SweepAnalysis {
   private var configurations: [Group] {
     let sampled = sampledSettings
     let groups = experiment.arms.flatMap { arm -> [Group] in
-      guard arm.settings.ranges != nil else {
+      guard !arm.settings.ranges.isEmpty else {
         return [Group(name: arm.name, records: arm.records.filter(\.hasKnownOutcome))]
       }
       return arm.included.map { record in
@@ -154,7 +154,7 @@ private struct SweepAnalysis {
   }
 
   /// The trials that sample a setting, in up to three groups from its lowest to its highest values.
-  private func thirds(by setting: TrialSetting) -> [Group] {
+  private func thirds(by setting: SettingColumn) -> [Group] {
     let sampled = experiment.arms.filter { samples($0, setting) }.flatMap(\.records).filter(\.hasKnownOutcome)
     let values = Set(sampled.compactMap { number(setting, of: $0) }).sorted()
     return (0..<3).compactMap { third in
@@ -166,7 +166,7 @@ private struct SweepAnalysis {
     }
   }
 
-  private func number(_ setting: TrialSetting, of record: TrialRecord) -> Double? {
+  private func number(_ setting: SettingColumn, of record: TrialRecord) -> Double? {
     guard case .number(let number) = setting.value(record.trial) else { return nil }
     return number
   }

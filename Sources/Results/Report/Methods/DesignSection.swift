@@ -16,14 +16,17 @@ extension StudyReport {
     guard let first = experiment.arms.first else { return [.placeholder("Experiment \(experiment.name) has no arms.")] }
     // Settings of the mitigation are compared only among the arms that have one.
     let firstWithMitigation = experiment.arms.first { !$0.settings.mitigations.isEmpty } ?? first
-    let differing = ArmSetting.allCases.filter { setting in
+    let differing = SettingRow.all.filter { row in
       experiment.arms.contains { arm in
-        guard setting.requiresMitigation else { return !arm.settings.hasSame(setting, as: first.settings) }
-        return !arm.settings.mitigations.isEmpty && !arm.settings.hasSame(setting, as: firstWithMitigation.settings)
+        guard row.requiresMitigation else { return !row.areEqual(arm.settings, first.settings) }
+        return !arm.settings.mitigations.isEmpty && !row.areEqual(arm.settings, firstWithMitigation.settings)
       }
     }
-    let shared = ArmSetting.allCases.filter { !differing.contains($0) }.compactMap { setting in
-      firstWithMitigation.settings.text(of: setting).map { "\(setting.title) \($0)" }
+    // The experiment's descriptions name a model that all arms have.
+    let omitsModel = experiment.settings.hasCommonModel
+    let shared = SettingRow.all.compactMap { row -> String? in
+      guard !differing.contains(where: { $0.title == row.title }), !(omitsModel && row.describesModel) else { return nil }
+      return row.text(firstWithMitigation.settings).map { "\(row.title) \($0)" }
     }
     let texts = (experiment.settings.descriptions + shared).joined(separator: "; ")
     let note = "Experiment \(experiment.name), all arms: \(texts)."
@@ -36,14 +39,14 @@ extension StudyReport {
   }
 
   /// A column per arm, or a row per arm if there are more than 8.
-  private func table(_ experiment: ExperimentAnalysis, _ settings: [ArmSetting]) -> Table {
+  private func table(_ experiment: ExperimentAnalysis, _ settings: [SettingRow]) -> Table {
     let arms = experiment.arms
     let titles = settings.map(\.title) + ["reference"]
     let values = arms.map { arm in
       let reference = experiment.reference(for: arm)
       let cells = settings.map { setting -> RichText in
-        let text = arm.settings.text(of: setting) ?? "–"
-        let isSame = reference.map { arm.settings.hasSame(setting, as: $0.settings) } ?? true
+        let text = setting.text(arm.settings) ?? "–"
+        let isSame = reference.map { setting.areEqual(arm.settings, $0.settings) } ?? true
         return isSame ? RichText(text) : .highlighted(text)
       }
       return cells + [RichText(reference?.name ?? "–")]
@@ -89,19 +92,21 @@ extension ExperimentAnalysis {
 }
 
 extension Experiment {
+  /// Whether all arms have the same network, initial weights and input.
+  var hasCommonModel: Bool {
+    let rows = SettingRow.all.filter(\.describesModel)
+    return arms.allSatisfy { arm in rows.allSatisfy { $0.areEqual(arm, arms[0]) } }
+  }
+
   /// The settings that all arms share.
   var descriptions: [String] {
-    // If the arms have different weights, those are settings of the arms.
-    let hasCommonWeights = arms.allSatisfy { $0.initialWeights == nil }
-    let weights = hasCommonWeights ? weights.map { " with weights \($0.title)" } ?? "" : ""
-    let hasCommonModel = arms.allSatisfy { $0.model == nil }
-    return [
-      source.description.title, hasCommonModel ? augmentation.map(\.title) : nil, images.title(in: source),
-      hasCommonModel ? model.title + weights : nil, hasCommonModel ? preprocessingTitle : nil,
+    let model = hasCommonModel ? arms.first?.modelDescriptions ?? [] : []
+    let others = [
       "\(trialsPerArm.counted("trial")) per arm",
       requiredAccuracy.map { "included with \($0)" } ?? "included regardless of accuracy",
       "heatmaps by \(evaluation.methods.map(\.title).joined(separator: ", "))",
-    ].compactMap { $0 }
+    ]
+    return [source.description.title, images.title(in: source)] + model + others
   }
 
   /// The requirement as text, such as "validation accuracy of at least 95 %"; `nil` if there is no minimum.

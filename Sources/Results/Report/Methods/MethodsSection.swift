@@ -42,7 +42,6 @@ extension StudyReport {
     if study.experiments.contains(where: { $0.usesBFloat16 }) {
       paragraph += " The matrix products of frozen layers took their operands in bfloat16."
     }
-    guard analysis.records.contains(where: { $0.result?.operatingPoint != nil }) else { return paragraph }
     let sensitivities = study.experiments.compactMap(\.evaluation.sensitivity).uniqued()
     let aim = sensitivities.map { "a sensitivity of \(NumberText.shortPercent($0))" }.enumeration
     return paragraph + " "
@@ -54,27 +53,24 @@ extension StudyReport {
   }
 
   private func trainingText(_ arm: Arm, in experiment: Experiment) -> String {
-    let own = arm.model.map { _ in experiment.reduced(to: arm) }
-    let details = [
-      own?.model.title, own?.preprocessingTitle, own?.augmentation?.title,
-      experiment.weights(of: arm).map { "starting from the pretrained weights \($0.title)" },
-      arm.text(of: .weightDecay).map { "weight decay \($0)" },
-      arm.learningRateMultipliers.map { "learning rates multiplied by layer (\($0.title))" },
-      arm.text(of: .maxGradientNorm).map { "gradients clipped to a norm of \($0)" },
-      arm.text(of: .labelSmoothing).map { "label smoothing of \($0) (Szegedy et al., 2016)" },
-      (arm.rangeText(of: .averageDecay) ?? arm.averageDecay.map { "\($0)" }).map {
-        "evaluating an exponential moving average of the weights with decay \($0)"
-      },
+    let ownModel = experiment.hasCommonModel ? [] : arm.modelDescriptions
+    let details: [String?] = [
+      ownModel.isEmpty ? arm.weights.map { "starting from the pretrained weights \($0.title)" } : nil,
+      arm.text(of: \.weightDecay).map { "weight decay \($0)" },
+      arm.text(of: \.learningRateMultipliers).map { "learning rates multiplied by layer (\($0))" },
+      arm.text(of: \.maxGradientNorm).map { "gradients clipped to a norm of \($0)" },
+      arm.text(of: \.labelSmoothing).map { "label smoothing of \($0) (Szegedy et al., 2016)" },
+      arm.text(of: \.averageDecay).map { "evaluating an exponential moving average of the weights with decay \($0)" },
       arm.trainableLayers == .all ? nil : "training only \(arm.trainableLayers.title)",
     ]
     guard !arm.isSolved else {
-      return ([arm.optimizer.description] + details.compactMap(\.self)).joined(separator: ", ")
+      return ([arm.optimizer.description] + ownModel + details.compactMap(\.self)).joined(separator: ", ")
     }
-    let schedule = arm.rangeText(of: .learningRateSchedule) ?? arm.learningRateSchedule.title
+    let schedule = arm.rangeText(within: "lr_schedule") ?? arm.learningRateSchedule.title
     let rate = "learning rate \(arm.learningRate.title) (schedule: \(schedule))"
-    let epochs = (arm.rangeText(of: .epochs).map { "\($0) epochs" } ?? arm.epochs.counted("epoch")) + arm.epochSelection
-    let batchSize = "batch size \(arm.rangeText(of: .batchSize) ?? "\(arm.batchSize)")"
-    return ([arm.optimizer.description, rate, epochs, batchSize] + details.compactMap(\.self))
+    let epochs = (arm.rangeText(within: "epochs").map { "\($0) epochs" } ?? arm.epochs.counted("epoch")) + arm.epochSelection
+    let batchSize = "batch size \(arm.rangeText(within: "batch_size") ?? "\(arm.batchSize)")"
+    return ([arm.optimizer.description, rate, epochs, batchSize] + ownModel + details.compactMap(\.self))
       .joined(separator: ", ")
   }
 
@@ -82,7 +78,7 @@ extension StudyReport {
     let arms = study.experiments.flatMap(\.arms)
     let classification = arms.map(\.classificationLoss).uniqued().map(\.title)
     let terms = arms.flatMap(\.mitigations)
-    let weighted = Set(arms.filter { $0.classWeights != nil }.map(\.name)).sorted()
+    let weighted = Set(arms.filter { $0.classWeights != .equal }.map(\.name)).sorted()
     let weighting = weighted.isEmpty ? "" : " with class weights (\(weighted.joined(separator: ", ")))"
     let start = "The classification loss was \(classification.joined(separator: " or "))\(weighting)."
     guard !terms.isEmpty else { return start }
@@ -93,7 +89,7 @@ extension StudyReport {
     let definitions = kinds.map { "\($0.title): \($0.definition)\(Reference.citation($0.reference))" }
     let emptyMaps =
       kinds.contains { $0.loss != nil } ? " Heatmaps without positive values had the maximum loss." : ""
-    let recommended = arms.compactMap { arm in arm.recommendedIndex.map { arm.mitigations[$0].type.title } }.uniqued()
+    let recommended = arms.compactMap(\.recommendation?.title).uniqued()
     let recommendation = recommended.enumeration.map { " The setting “recommended” stood for \($0)." } ?? ""
     return """
       \(start) Mitigations had the settings in the table of arms: \(definitions.joined(separator: "; ")).\
@@ -108,9 +104,7 @@ extension StudyReport {
       guard let result = record.result, result.patientProbabilities != nil else {
         return "the mean probabilities of their images"
       }
-      guard result.hasPatientClassifier || result.operatingPoint == nil else {
-        return "the mean logits of their images"
-      }
+      guard result.hasPatientClassifier else { return "the mean logits of their images" }
       return """
         a logistic regression on the inputs of the network’s head, averaged over the images of each view, with the \
         views side by side (on its outputs, if a mitigation changed only the head)
@@ -221,7 +215,7 @@ extension StudyReport {
 
 extension Arm {
   fileprivate var epochSelection: String {
-    (text(of: .patience).map { " at most, until \($0) brought no higher accuracy on validation images" } ?? "")
+    (text(of: \.patience).map { " at most, until \($0) brought no higher accuracy on validation images" } ?? "")
       + (keep == .best ? ", testing the epoch with the highest accuracy on validation images" : "")
   }
 }

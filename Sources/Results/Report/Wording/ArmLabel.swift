@@ -26,8 +26,8 @@ struct ArmLabel: Sendable, Equatable {
     if term.method != term.type.defaultMethod { details.append(term.method.title) }
     if let fill = term.fill, Set(sameType.map(\.fill)).count > 1 { details.append(fill.title) }
     if term.mask != .inside { details.append(term.mask.title) }
-    if let fraction = term.maskFraction { details.append("\(NumberText.shortPercent(fraction)) of the masks") }
-    if let epoch = term.startEpoch { details.append("from epoch \(epoch + 1)") }
+    if term.maskFraction < 1 { details.append("\(NumberText.shortPercent(term.maskFraction)) of the masks") }
+    if term.startEpoch > 0 { details.append("from epoch \(term.startEpoch + 1)") }
     let sameExceptWeight = sameType.filter { other in
       var other = other
       other.weight = term.weight
@@ -35,94 +35,6 @@ struct ArmLabel: Sendable, Equatable {
     }
     if Set(sameExceptWeight.map(\.weight)).count > 1 { details.append("weight \(NumberText.significant(term.weight))") }
     return term.type.title + (details.isEmpty ? "" : " (\(details.joined(separator: ", ")))")
-  }
-}
-
-extension ArmSetting {
-  var title: String {
-    switch self {
-    case .fill: "replacement"
-    case .mask: "masks"
-    case .startEpoch: "first epoch with mitigation"
-    case .learningRateMultipliers: "learning rate by layer"
-    case .maxGradientNorm: "maximum gradient norm"
-    case .averageDecay: "moving average of weights"
-    case .lastLayerInit: "last-layer initialization"
-    case .keep: "tested epoch"
-    case .refit: "learns from validation images"
-    // Other settings are labeled with the name of their case in words, such as "weight decay".
-    default: "\(self)".replacing(/[A-Z]/) { " \($0.output.lowercased())" }
-    }
-  }
-}
-
-extension Arm {
-  /// Returns the arm's value of a setting as a text; `nil` if the setting doesn't apply to the arm.
-  func text(of setting: ArmSetting) -> String? {
-    /// The texts of all mitigations to which the setting applies.
-    func joined(_ text: (MitigationSettings) -> String?) -> String? {
-      let texts = mitigations.compactMap(text)
-      return texts.isEmpty ? nil : texts.joined(separator: " + ")
-    }
-
-    if isSolved, setting.requiresSteps { return nil }
-    if let text = rangeText(of: setting) { return text }
-    return switch setting {
-    case .head: (head ?? .linear).rawValue
-    case .model: model?.kind.label
-    case .heatmapLayers: model?.targetLayers?.joined(separator: ", ")
-    case .augmentation: model?.augmentation?.title
-    case .classificationLoss: classificationLoss.title
-    case .classWeights:
-      switch classWeights {
-      case .balanced: "balanced"
-      case .values(let values): values.map(NumberText.significant).joined(separator: ", ")
-      case nil: nil
-      }
-    case .labelSmoothing: labelSmoothing.map(NumberText.significant)
-    case .mitigation: joined { $0.type.formula?.text ?? $0.type.title } ?? "none"
-    case .attributionMethod: joined(\.optimizedMethod?.title)
-    case .targetLayers: joined(\.targetLayersTitle)
-    case .targetClass: joined(\.targetClassTitle)
-    case .fill: joined(\.fill?.title)
-    case .mask:
-      joined { $0.mask.title + ($0.maskFraction.map { ", for \(NumberText.shortPercent($0)) of the images" } ?? "") }
-    // `startEpoch` is the number of epochs before the loss is added; the report counts epochs from 1.
-    case .startEpoch: joined { "\(($0.startEpoch ?? 0) + 1)" }
-    case .mitigationWeight:
-      joined {
-        ($0.weightRange?.title ?? NumberText.significant($0.weight)) + ($0.scalesWeight == true ? ", scaled" : "")
-      }
-    case .initialWeights: initialWeights.map { $0.file?.title ?? "random" }
-    case .lastLayerInit: lastLayerInit == .uniform ? "uniform" : "near zero"
-    case .trainableLayers: trainableLayers.title
-    case .batchNorm: batchNorm.map { $0 == .batch ? "batch statistics" : "frozen" }
-    case .optimizer: optimizer.title
-    case .weightDecay: weightDecay.map(NumberText.significant)
-    case .learningRate: learningRate.title
-    case .learningRateMultipliers: learningRateMultipliers?.title
-    case .learningRateSchedule: learningRateSchedule.title
-    case .maxGradientNorm: maxGradientNorm.map(NumberText.significant)
-    case .averageDecay: averageDecay.map { "decay \($0)" }
-    case .epochs: "\(epochs)"
-    case .patience: patience.map { $0.counted("epoch") }
-    case .keep: keep.rawValue
-    case .batchSize: "\(batchSize)"
-    case .refit: refit ? "yes" : "no"
-    }
-  }
-}
-
-extension MitigationSettings {
-  fileprivate var targetLayersTitle: String? {
-    guard type.usesActivationMaps else { return nil }
-    return targetLayers.isEmpty ? "last convolution" : targetLayers.joined(separator: ", ")
-  }
-
-  fileprivate var targetClassTitle: String? {
-    guard type.usesActivationMaps else { return nil }
-    if type.explainsContrast { return "contrast of all classes" }
-    return targetClass == .trueClass ? "true class" : "predicted class"
   }
 }
 

@@ -15,9 +15,9 @@ extension SettingRange {
 }
 
 extension Arm {
-  /// The text of a setting that is sampled; `nil` if it has a fixed value.
-  func rangeText(of setting: ArmSetting) -> String? {
-    let texts = ranges(for: setting).map { range in
+  /// Returns the ranges of a field and of the fields within it as text; `nil` if they have fixed values.
+  func rangeText(within field: String) -> String? {
+    let texts = ranges(within: field).map { range in
       // A part of a setting, such as the warm-up of the schedule, is named.
       (range.setting.split(separator: ".").dropFirst().map(String.init) + [range.title]).joined(separator: " ")
     }

@@ -1,92 +1,97 @@
-import Files
-import Foundation
 import Mitigations
 import Networks
 
-/// The configuration of several trainings, the arm's trials. The arms of an experiment are compared with each other.
+/// A group of models that are trained with the same settings. An experiment compares its arms with each other.
+///
+/// All defaults are resolved when the study file is read. Each property from `model` on is a setting, and has an entry
+/// in `ArmSetting.all`. That entry reads it from the study file, shows it in tables and reports, and makes it a part
+/// of `Trial.identity`.
 package struct Arm: Codable, Sendable, Equatable {
+  /// The name, which is unique within the experiment.
   package var name: String
-  package var classificationLoss: ClassificationLossKind
 
-  /// The methods against shortcuts, all of which are applied; empty to train with the classification loss alone.
-  package var mitigations: [MitigationSettings] {
-    get { mitigation?.items ?? [] }
-    set { mitigation = MitigationList(newValue) }
-  }
+  /// The combination of listed values that the arm was made from; `nil` if its settings have no lists of values.
+  package var sweep: ArmSweep?
 
-  private var mitigation: MitigationList?
+  /// The settings that are sampled for each trial. Their properties hold the upper bounds, except in `Trial.arm`, which
+  /// has the sampled values.
+  package var ranges: [SettingRange] = []
 
-  /// The index of the mitigation that the study file calls `recommended`; `nil` if it names all.
-  package var recommendedIndex: Int?
+  /// The mitigation that `recommended` stands for; `nil` if the study file does not ask for it.
+  package var recommendation: MitigationKind?
+
+  // MARK: Model
+
+  package var model = ModelKind.compact
+
+  /// The layers whose class activation maps are used; empty for the network's default.
+  package var targetLayers: [String] = []
+
+  /// The pretrained weights; `nil` if the network starts from random ones.
+  package var weights: WeightsFile?
+
+  /// The normalization of the images that the weights were trained with; `nil` if it is unknown, in which case images
+  /// range from -1 to 1.
+  package var inputNormalization: InputNormalization?
 
   package var trainableLayers: TrainableLayers
+  package var head = HeadKind.linear
+  package var lastLayerInit = LastLayerInit.nearZero
+  package var batchNorm = BatchNormMode.batch
 
-  /// The kind of head; `nil` for the network's own.
-  package var head: HeadKind?
+  // MARK: Images and loss
+
+  package var augmentation = Augmentation()
+  package var classificationLoss: ClassificationLossKind
+  package var classWeights = ClassWeights.equal
+
+  /// The fraction of each label that is distributed over all classes, 0...1.
+  package var labelSmoothing = 0.0
+
+  /// The methods against shortcuts, all of which are applied; empty to train with the classification loss alone.
+  package var mitigations: [MitigationSettings]
+
+  // MARK: Optimization
 
   package var optimizer: OptimizerKind
+  package var weightDecay = 0.0
 
-  /// Trial k has the same rate in all matched arms (see `Experiment.areMatched`).
+  /// The source of each trial's learning rate.
   package var learningRate: LearningRateSampler
+
+  /// The factors of the learning rate for some layers. The other layers have the factor 1.
+  package var learningRateMultipliers: [LearningRateMultiplier] = []
 
   package var learningRateSchedule: LearningRateSchedule
 
-  /// The number of epochs; the maximum with `patience`.
+  /// The norm to which larger gradients are scaled down; 0 for no limit.
+  package var maxGradientNorm = 0.0
+
+  /// The decay of the exponential moving average of the weights, 0...1, which is evaluated and saved. With 0, these
+  /// are the weights of the last step.
+  package var averageDecay = 0.0
+
+  /// The number of epochs, unless `patience` ends the training earlier.
   package var epochs: Int
 
-  /// Training ends after this many epochs without a higher `EpochResult.selectionAccuracy`; `nil` for all epochs.
+  /// The number of epochs without a higher `EpochResult.selectionAccuracy` after which training ends; `nil` if it never
+  /// ends early.
   package var patience: Int?
 
   package var keep = KeptEpoch.last
   package var batchSize: Int
 
-  /// The statistics that batch normalization uses in training; `nil` means `.batch`.
-  package var batchNorm: BatchNormMode?
-
-  package var classWeights: ClassWeights?
-
-  /// The fraction of each label that is distributed over all classes, 0...1; `nil` for none.
-  package var labelSmoothing: Double?
-
-  package var weightDecay: Double?
-
-  /// The learning rates of layers, relative to the trial's learning rate; `nil` if all have the same.
-  package var learningRateMultipliers: [LearningRateMultiplier]?
-
-  /// The norm to which larger gradients of a step are scaled; `nil` for no maximum.
-  package var maxGradientNorm: Double?
-
-  /// The initial weights, if the arms of the experiment differ in them; `nil` to use the experiment's weights.
-  package var initialWeights: InitialWeights?
-
-  /// The initial weights of the last layer; `nil` means `.nearZero`.
-  package var lastLayerInit: LastLayerInit?
-
-  /// The decay of the `WeightAverage` that is evaluated and saved; `nil` for the weights of the last step.
-  package var averageDecay: Double?
-
-  /// Whether the tested head is trained on the validation images too.
-  @OmittedIfFalse package var refit = false
-
-  /// The arm's own model; `nil` if all arms have the model, the target layers and the augmentation of the experiment.
-  package var model: ArmModel?
-
-  /// Settings that are sampled for each replicate; `nil` for none. Their properties have the upper bounds, except in
-  /// the arm of a trial.
-  package var ranges: [SettingRange]?
-
-  /// The swept settings that the arm was made from; `nil` if the arm has no lists of values in the study file.
-  package var sweep: ArmSweep?
+  /// Whether the head is trained again before the test, on the training and validation images together.
+  package var refit = false
 
   package init(
     name: String, classificationLoss: ClassificationLossKind = .crossEntropy, mitigations: [MitigationSettings] = [],
-    trainableLayers: TrainableLayers = .all, optimizer: OptimizerKind = .adam,
-    learningRate: LearningRateSampler = .grid([]), learningRateSchedule: LearningRateSchedule = .constant,
-    epochs: Int = 0, batchSize: Int = 0
+    trainableLayers: TrainableLayers = .all, optimizer: OptimizerKind = .adam, learningRate: LearningRateSampler,
+    learningRateSchedule: LearningRateSchedule = .constant, epochs: Int, batchSize: Int
   ) {
     self.name = name
     self.classificationLoss = classificationLoss
-    mitigation = MitigationList(mitigations)
+    self.mitigations = mitigations
     self.trainableLayers = trainableLayers
     self.optimizer = optimizer
     self.learningRate = learningRate
@@ -96,141 +101,41 @@ package struct Arm: Codable, Sendable, Equatable {
   }
 }
 
-/// The initial weights of an arm's models.
-package struct InitialWeights: Codable, Sendable, Equatable {
-  package var file: WeightsFile?
-  package var inputNormalization: InputNormalization?
-}
-
 extension Arm {
-  /// Whether the head is solved for, so that seeds, learning rates and epochs have no effect.
+  package var isPretrained: Bool { weights != nil }
+
+  /// Whether the head is a logistic regression that is solved to convergence, instead of being trained in steps. Seeds,
+  /// learning rates and epochs then have no effect.
   package var isSolved: Bool { optimizer == .lbfgs }
 
   /// Whether all models that learn from the same images are identical.
   package var isDeterministic: Bool { isSolved && mitigationInput == .nothing && !usesCounterexamples }
 
+  /// Whether the arm has the mitigation that heatsweep recommends, under that name or as the region ensemble.
+  package var isRecommended: Bool { recommendation != nil || mitigations.map(\.type) == [.regionEnsemble] }
+
+  /// The range of the one mitigation whose weight is searched; `nil` if none is.
+  package var mitigationWeightRange: MitigationWeightRange? { mitigations.lazy.compactMap(\.weightRange).first }
+
+  /// The weight that is searched or, if none is, the weight of the first mitigation; `nil` without a mitigation.
+  package var mitigationWeight: Double? {
+    (mitigations.first { $0.weightRange != nil } ?? mitigations.first)?.weight
+  }
+
+  /// Whether a mitigation retrains the head on the dataset's counterexamples.
   var usesCounterexamples: Bool { mitigations.contains { $0.implementation.requirement == .counterexamples } }
 
-  /// The reason why two settings cannot be combined, and how to fix it; `nil` if all can.
-  var invalidCombination: String? {
-    if labelSmoothing != nil, classificationLoss != .crossEntropy {
-      return
-        """
+  /// An error message if two settings contradict each other; otherwise `nil`.
+  var combinationError: String? {
+    if labelSmoothing != 0, classificationLoss != .crossEntropy {
+      return """
         `label_smoothing` applies to `classification_loss: cross_entropy`, found `\(classificationLoss.rawValue)`; set \
         it to 0
         """
     }
-    if weightDecay != nil, optimizer == .adam {
+    if weightDecay != 0, optimizer == .adam {
       return "`weight_decay` does not apply to `optimizer: adam`; set `optimizer: adamw`"
     }
     return nil
-  }
-}
-
-/// The layers that turn features into logits.
-package enum HeadKind: String, Codable, Sendable, CaseIterable {
-  /// The network's own: usually a dense layer on pooled features.
-  case linear
-
-  /// A head whose logits are the mean of its cells' logits; see `Network.withAdditiveHead(standardizes:)`.
-  case additive
-}
-
-/// The classification term of a loss.
-package enum ClassificationLossKind: String, Codable, Sendable, CaseIterable {
-  case crossEntropy = "cross_entropy"
-
-  /// Cross-entropy of sigmoid(logits) divided by their sum: used in the paper (see `README.md`) without a heatmap term.
-  case sigmoidCrossEntropy = "sigmoid_cross_entropy"
-
-  /// Mean squared error between sigmoid(logits) and the one-hot label: used with a heatmap term in the paper.
-  case meanSquaredError = "mse"
-}
-
-/// The initial weights of the layer that computes the logits. Both kinds are the same random numbers, on another scale.
-package enum LastLayerInit: String, Codable, Sendable, CaseIterable {
-  /// Weights within ±0.0001. A heatmap loss that ignores the scale of maps then has a far larger gradient than the
-  /// classification loss at first, and moves the maps into position before the classes are learned.
-  case nearZero = "near_zero"
-
-  /// Weights within ±1 / sqrt(inputs), as in PyTorch.
-  case uniform
-}
-
-/// The statistics that batch normalization uses in training.
-package enum BatchNormMode: String, Codable, Sendable, CaseIterable {
-  /// The statistics of each batch, which also update the running statistics.
-  case batch
-
-  /// The initial running statistics, which come from the weights file.
-  case frozen
-}
-
-package enum OptimizerKind: String, Codable, Sendable, CaseIterable {
-  /// Adam (Kingma and Ba, 2015) with the default decay rates.
-  case adam
-
-  /// Adam with decoupled weight decay (Loshchilov and Hutter, 2019).
-  case adamw
-
-  /// Stochastic gradient descent with momentum 0.9.
-  case sgd
-
-  /// A quasi-Newton method that solves for a linear head on frozen features: one "epoch" without steps.
-  case lbfgs
-
-  /// The weight decay if the study sets none: PyTorch's default; `nil` for none.
-  var defaultWeightDecay: Double? { self == .adamw ? 0.01 : nil }
-}
-
-/// A linear warm-up, in which the moment estimates of Adam improve, then a constant learning rate or a decay to zero.
-package struct LearningRateSchedule: Codable, Sendable, Equatable {
-  package enum Decay: String, Codable, Sendable, CaseIterable {
-    case none
-    case linear
-
-    /// A decay to zero along half a period of a cosine (Loshchilov and Hutter, 2017, without restarts).
-    case cosine
-  }
-
-  /// The fraction of all steps, 0...1, over which the rate rises linearly to the trial's learning rate.
-  package var warmupRatio: Double
-
-  package var decay: Decay
-
-  package init(warmupRatio: Double, decay: Decay) {
-    self.warmupRatio = warmupRatio
-    self.decay = decay
-  }
-
-  package static let constant = LearningRateSchedule(warmupRatio: 0, decay: .none)
-
-  /// The factor of the trial's learning rate in a step, above 0 and at most 1. Steps are counted over all epochs.
-  package func factor(step: Int, of stepCount: Int) -> Double {
-    let warmupSteps = Int((warmupRatio * Double(stepCount)).rounded())
-    if step < warmupSteps { return Double(step + 1) / Double(warmupSteps + 1) }
-    // The progress is 0 in the first step after the warm-up, and below 1 in the last step.
-    let progress = Double(step - warmupSteps) / Double(stepCount - warmupSteps)
-    switch decay {
-    case .none: return 1
-    case .linear: return 1 - progress
-    case .cosine: return (1 + cos(.pi * progress)) / 2
-    }
-  }
-
-  init(_ field: StudyField) throws {
-    if field.node.text == "constant" {
-      self = .constant
-      return
-    }
-    guard field.node.fields != nil else {
-      let decay = field.node.text.flatMap { Decay(rawValue: $0) }
-      let suggestion = decay.map { "; write `{decay: \($0.rawValue)}`" } ?? ""
-      throw field.error(expected: "`constant` or the fields warmup_ratio and decay", suggestion: suggestion)
-    }
-    let fields = try field.fields(known: ["warmup_ratio", "decay"])
-    self.init(
-      warmupRatio: try fields["warmup_ratio"]?.number(in: StudyLimits.fraction) ?? 0,
-      decay: try fields.required("decay").choice(Decay.self))
   }
 }

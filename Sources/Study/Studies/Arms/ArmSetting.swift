@@ -1,76 +1,142 @@
-import Mitigations
+import Documents
 
-/// A setting in which arms can differ. Those with `requiresMitigation` are properties of `MitigationSettings`.
-package enum ArmSetting: CaseIterable, Sendable {
-  case classificationLoss, classWeights, labelSmoothing
-  case mitigation, attributionMethod, targetLayers, targetClass, fill, mask, startEpoch, mitigationWeight
-  case initialWeights, lastLayerInit, trainableLayers, head, batchNorm
-  case optimizer, weightDecay, learningRate, learningRateMultipliers, learningRateSchedule, maxGradientNorm
-  case averageDecay, epochs, patience, keep, batchSize, refit
-  case model, heatmapLayers, augmentation
+/// A setting of arms: a field of the study file, and the property of `Arm` that holds its value.
+///
+/// Everything that handles settings one by one takes them from `ArmSetting.all`: the reader of study files, the manual,
+/// sweeps, the validation and the identity of trials, the columns of tables, and the report.
+package struct ArmSetting: Sendable {
+  typealias Property<Value> = KeyPath<Arm, Value> & Sendable
+  typealias WritableProperty<Value> = WritableKeyPath<Arm, Value> & Sendable
+  typealias Value = Encodable & Equatable & Sendable
 
-  /// Whether the setting has an effect only if a model is trained in steps, and not solved for.
-  package var requiresSteps: Bool {
-    let settings: [ArmSetting] = [
-      .labelSmoothing, .lastLayerInit, .weightDecay, .learningRate, .learningRateMultipliers, .learningRateSchedule,
-      .maxGradientNorm, .averageDecay, .epochs, .patience, .keep, .batchSize,
-    ]
-    return settings.contains(self)
+  package let definition: FieldDefinition
+  package let property: any PartialKeyPath<Arm> & Sendable
+
+  /// The name in reports, such as `weight decay`.
+  package private(set) var title: String
+
+  /// Whether the setting has an effect only on models that are trained in steps; see `Arm.isSolved`.
+  package private(set) var requiresSteps = false
+
+  /// The columns that show the value: one, or one for each of its parts.
+  package let columns: [SettingColumn]
+
+  /// The numbers in the field that may be sampled from a range.
+  let numbers: [NumericSetting]
+
+  /// Throws if a field is not a value of this setting.
+  let check: @Sendable (StudyField) throws -> Void
+
+  /// Sets the property to the value of a field.
+  private(set) var read: @Sendable (inout Arm, StudyField) throws -> Void = { _, _ in }
+
+  /// Returns an error message if a value that did not come from a study file is out of range; otherwise `nil`.
+  private(set) var rangeError: @Sendable (Arm) -> String? = { _ in nil }
+
+  /// Returns the part of the value that determines the trained model.
+  private(set) var identity: @Sendable (Arm) -> any Value
+
+  /// Returns whether two arms have the same value.
+  fileprivate let areEqual: @Sendable (Arm, Arm) -> Bool
+
+  /// The name of the field, such as `weight_decay`.
+  package var name: String { definition.name }
+
+  /// Creates a setting whose value depends on other fields or on files, so that `Arm.init` resolves it.
+  /// - Parameter text: the description in the manual.
+  init(
+    _ name: String, _ property: Property<some Value>, _ text: String, columns: [SettingColumn],
+    numbers: [NumericSetting] = [], checkedBy check: @escaping @Sendable (StudyField) throws -> Any?
+  ) {
+    definition = FieldDefinition(name, text)
+    self.property = property
+    title = name.replacing("_", with: " ")
+    self.columns = columns
+    self.numbers = numbers
+    self.check = { _ = try check($0) }
+    identity = { $0[keyPath: property] }
+    areEqual = { $0[keyPath: property] == $1[keyPath: property] }
   }
 
-  /// Whether the setting configures the mitigation, and is undefined for arms without one.
-  package var requiresMitigation: Bool {
-    [.attributionMethod, .targetLayers, .targetClass, .fill, .mask, .startEpoch, .mitigationWeight].contains(self)
+  /// Creates a setting whose value is read from its field alone.
+  init<Parsed: Value>(
+    _ name: String, _ property: WritableProperty<Parsed>, _ text: String, columns: [SettingColumn],
+    numbers: [NumericSetting] = [], parsedBy parse: @escaping @Sendable (StudyField) throws -> Parsed
+  ) {
+    self.init(name, property, text, columns: columns, numbers: numbers, checkedBy: { try parse($0) })
+    read = { $0[keyPath: property] = try parse($1) }
   }
 }
 
-extension Arm {
-  package func hasSame(_ setting: ArmSetting, as other: Arm) -> Bool {
-    func agree(on value: (MitigationSettings) -> some Equatable) -> Bool {
-      mitigations.map(value) == other.mitigations.map(value)
-    }
+// MARK: Common kinds of settings
 
-    if setting.requiresSteps, isSolved || other.isSolved { return true }
-    guard ranges(for: setting) == other.ranges(for: setting) else { return false }
-    return switch setting {
-    case .model: model?.kind == other.model?.kind
-    case .heatmapLayers: model?.targetLayers == other.model?.targetLayers
-    case .augmentation: model?.augmentation == other.model?.augmentation
-    case .classificationLoss: classificationLoss == other.classificationLoss
-    case .classWeights: classWeights == other.classWeights
-    case .labelSmoothing: labelSmoothing == other.labelSmoothing
-    case .mitigation: agree(on: \.type)
-    case .attributionMethod: agree(on: \.optimizedMethod)
-    case .targetLayers: agree(on: \.targetLayers)
-    case .targetClass: agree(on: \.targetClass)
-    case .fill: agree(on: \.fill)
-    case .mask: agree(on: \.mask) && agree(on: \.maskFraction)
-    case .startEpoch: agree { $0.startEpoch ?? 0 }
-    case .mitigationWeight: agree(on: \.weight) && agree(on: \.weightRange) && agree { $0.scalesWeight == true }
-    case .initialWeights: initialWeights == other.initialWeights
-    case .lastLayerInit: (lastLayerInit ?? .nearZero) == (other.lastLayerInit ?? .nearZero)
-    case .trainableLayers: trainableLayers == other.trainableLayers
-    case .head: head == other.head
-    case .batchNorm: (batchNorm ?? .batch) == (other.batchNorm ?? .batch)
-    case .optimizer: optimizer == other.optimizer
-    case .weightDecay: weightDecay == other.weightDecay
-    case .learningRate: learningRate == other.learningRate
-    case .learningRateMultipliers: learningRateMultipliers == other.learningRateMultipliers
-    case .learningRateSchedule: learningRateSchedule == other.learningRateSchedule
-    case .maxGradientNorm: maxGradientNorm == other.maxGradientNorm
-    case .averageDecay: averageDecay == other.averageDecay
-    case .epochs: epochs == other.epochs
-    case .patience: patience == other.patience
-    case .keep: keep == other.keep
-    case .batchSize: batchSize == other.batchSize
-    case .refit: refit == other.refit
-    }
+extension ArmSetting {
+  static func number(
+    _ name: String, _ property: WritableProperty<Double>, in limits: ClosedRange<Double>, _ text: String
+  ) -> ArmSetting {
+    var setting = ArmSetting(
+      name, property, text, columns: [.number(name) { $0[keyPath: property] }],
+      numbers: [NumericSetting(name, in: limits) { $0[keyPath: property] = $1 }], parsedBy: { try $0.number(in: limits) })
+    setting.rangeError = { limits.error(for: $0[keyPath: property], of: name) }
+    return setting
   }
 
-  /// Settings in which two arms differ. If they have different numbers of mitigations, the settings of these aren't
-  /// listed separately.
-  package func differences(from other: Arm) -> [ArmSetting] {
-    let hasOtherCount = mitigations.count != other.mitigations.count
-    return ArmSetting.allCases.filter { !hasSame($0, as: other) && !(hasOtherCount && $0.requiresMitigation) }
+  static func integer(
+    _ name: String, _ property: WritableProperty<Int>, in limits: ClosedRange<Int>, _ text: String
+  ) -> ArmSetting {
+    var setting = ArmSetting(
+      name, property, text, columns: [.number(name) { Double($0[keyPath: property]) }],
+      numbers: [NumericSetting(name, integersIn: limits) { $0[keyPath: property] = $1 }],
+      parsedBy: { try $0.integer(in: limits) })
+    setting.rangeError = { limits.error(for: $0[keyPath: property], of: name) }
+    return setting
+  }
+
+  static func choice<Choice: Value & RawRepresentable<String> & CaseIterable>(
+    _ name: String, _ property: WritableProperty<Choice>, _ text: String
+  ) -> ArmSetting {
+    ArmSetting(
+      name, property, text, columns: [.text(name) { $0[keyPath: property].rawValue }],
+      parsedBy: { try $0.choice(Choice.self) })
+  }
+
+  static func flag(_ name: String, _ property: WritableProperty<Bool>, _ text: String) -> ArmSetting {
+    ArmSetting(name, property, text, columns: [.text(name) { "\($0[keyPath: property])" }], parsedBy: { try $0.bool() })
+  }
+
+  /// Returns the setting with another name in reports than that of its field.
+  func titled(_ title: String) -> ArmSetting {
+    var setting = self
+    setting.title = title
+    return setting
+  }
+
+  /// Returns the setting, marked as having no effect on solved heads.
+  func requiringSteps() -> ArmSetting {
+    var setting = self
+    setting.requiresSteps = true
+    return setting
+  }
+
+  /// Returns the setting with only a part of its value in the identity of trials.
+  func identified(by identity: @escaping @Sendable (Arm) -> any Value) -> ArmSetting {
+    var setting = self
+    setting.identity = identity
+    return setting
+  }
+}
+
+// MARK: Comparing arms
+
+extension Arm {
+  /// Returns whether a setting has an effect on this arm.
+  package func uses(_ setting: ArmSetting) -> Bool {
+    !(setting.requiresSteps && isSolved)
+  }
+
+  /// Returns whether both arms have the same value and ranges of a setting, or whether it has no effect on one of them.
+  package func hasSame(_ setting: ArmSetting, as other: Arm) -> Bool {
+    guard uses(setting), other.uses(setting) else { return true }
+    return setting.areEqual(self, other) && ranges(within: setting.name) == other.ranges(within: setting.name)
   }
 }

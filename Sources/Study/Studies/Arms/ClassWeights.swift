@@ -2,6 +2,9 @@ import Documents
 
 /// The weights of the classes in the training loss, a weighted mean over each batch. Only their ratios matter.
 package enum ClassWeights: Codable, Sendable, Equatable {
+  /// The same weight for all classes: `none` in study files.
+  case equal
+
   /// Weights that are inversely proportional to the sizes of the classes. With n images in k classes, a class of m
   /// images has the weight n / (k m).
   case balanced
@@ -13,6 +16,7 @@ package enum ClassWeights: Codable, Sendable, Equatable {
   /// - Parameter classIndices: the class of each training image.
   package func values(classIndices: [Int], classCount: Int) -> [Double] {
     switch self {
+    case .equal: return Array(repeating: 1, count: classCount)
     case .values(let values): return values
     case .balanced:
       var counts = [Int](repeating: 0, count: classCount)
@@ -26,10 +30,19 @@ package enum ClassWeights: Codable, Sendable, Equatable {
 }
 
 extension ClassWeights {
-  /// Reads the field `class_weights` of a study file; `nil` for `none`, which overrides an outer setting.
-  init?(_ field: StudyField) throws {
+  /// The value as a study file has it: a name, or a number per class.
+  var fieldValues: [String] {
+    switch self {
+    case .equal: ["none"]
+    case .balanced: ["balanced"]
+    case .values(let values): values.map { "\($0)" }
+    }
+  }
+
+  /// Reads the field `class_weights` of a study file.
+  init(_ field: StudyField) throws {
     switch field.node.text {
-    case "none": return nil
+    case "none": self = .equal
     case "balanced": self = .balanced
     default:
       guard field.node.list != nil else {

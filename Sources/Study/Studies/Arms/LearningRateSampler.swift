@@ -17,6 +17,12 @@ package enum LearningRateSampler: Codable, Sendable, Equatable {
   /// Whether the hyperparameter search chooses the rate of a trial when the trial begins.
   package var isChosenBySearch: Bool { if case .bayesian = self { true } else { false } }
 
+  /// The rate of all trials; `nil` if they have different ones.
+  var constantValue: Double? {
+    guard case .grid(let values) = self, values.count == 1 else { return nil }
+    return values[0]
+  }
+
   /// The learning rates that study files may contain. Training in single precision makes no progress with others.
   private static let range = 1e-12...10.0
 

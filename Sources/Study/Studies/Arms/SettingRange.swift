@@ -32,7 +32,17 @@ package struct SettingRange: Codable, Sendable, Equatable {
 
 extension Arm {
   func ranges(of sampler: SettingRange.Sampler) -> [SettingRange] {
-    (ranges ?? []).filter { $0.sampler == sampler }
+    ranges.filter { $0.sampler == sampler }
+  }
+
+  /// Returns the arm with sampled values.
+  /// - Parameter values: the values by the names of `NumericSetting`s.
+  func applying(_ values: [String: Double]) -> Arm {
+    var arm = self
+    for (name, value) in values {
+      NumericSetting(named: name)?.apply(&arm, value)
+    }
+    return arm
   }
 
   /// The values of a replicate, by setting, except those that a search chooses. A random or Sobol value does not depend
@@ -58,8 +68,8 @@ extension Arm {
 
   /// Whether a replicate has the same values of the settings that both arms sample.
   func hasSameSamples(as other: Arm) -> Bool {
-    (ranges ?? []).allSatisfy { range in
-      guard let otherRange = other.ranges?.first(where: { $0.setting == range.setting }) else { return true }
+    ranges.allSatisfy { range in
+      guard let otherRange = other.ranges.first(where: { $0.setting == range.setting }) else { return true }
       return range == otherRange && (range.sampler != .grid || ranges(of: .grid) == other.ranges(of: .grid))
     }
   }

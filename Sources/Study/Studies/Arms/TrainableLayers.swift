@@ -94,7 +94,7 @@ extension Arm {
   /// The reason why the network lacks layers that the settings name, and how to fix it.
   func layerError(in network: Network) -> String? {
     if let error = trainableLayers.error(for: network) { return "trainable_layers: \(error)" }
-    let errors = (learningRateMultipliers ?? []).lazy.compactMap { $0.layers.error(for: network) }
+    let errors = learningRateMultipliers.lazy.compactMap { $0.layers.error(for: network) }
     return errors.first.map { "lr_multipliers: \($0)" }
   }
 }

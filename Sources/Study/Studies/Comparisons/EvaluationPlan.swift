@@ -12,7 +12,7 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
 
   /// Whether to skip the tests on images with changed regions, which takes most of the time if only the head is
   /// trained.
-  @OmittedIfFalse package var skipsRobustness = false
+  package var skipsRobustness = false
 
   /// The sensitivity for which the threshold is chosen; `nil` for the best balanced accuracy.
   package var sensitivity: Double?

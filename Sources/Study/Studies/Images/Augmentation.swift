@@ -26,6 +26,9 @@ package struct Augmentation: Codable, Sendable, Equatable {
     self.noise = noise
   }
 
+  /// Whether any image may be changed. Otherwise, there is no augmentation.
+  package var changesImages: Bool { self != Augmentation() }
+
   private static let settings: [Setting<Augmentation>] = [
     Setting("flip", "`horizontal`, `vertical`, or a list of both.") { try $0.readFlips($1) },
     Setting(
@@ -43,8 +46,10 @@ package struct Augmentation: Codable, Sendable, Equatable {
 
   package static let fields = settings.map(\.definition)
 
+  /// Reads the field `augmentation`: a mapping, or `none`.
   init(_ field: StudyField) throws {
     self.init()
+    guard field.node.text != "none" else { return }
     try field.fields(known: Self.fields.names).read(Self.settings, into: &self)
   }
 

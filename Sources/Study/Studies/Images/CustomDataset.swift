@@ -17,7 +17,7 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   package var foldCounts: [ImageCounts]?
 
   /// Whether some classes have so few test images that accuracy hides errors in them.
-  @OmittedIfFalse package var hasRareClasses = false
+  package var hasRareClasses = false
 
   /// SHA-256 over the digests of the three splits; empty if the study file was parsed without reading files.
   package var digest: String

@@ -87,29 +87,23 @@ extension ImageSource: Equatable {
   }
 }
 
-/// A generator is encoded without a key around it, since its form is part of the identity of its trials.
 extension ImageSource: Codable {
+  /// The same cases with a generator that can be encoded.
   private enum Stored: Codable {
+    case generated(StoredGenerator)
     case custom(CustomDataset)
   }
 
-  private enum CodingKeys: CodingKey {
-    case custom
-  }
-
   package init(from decoder: any Decoder) throws {
-    guard try decoder.container(keyedBy: CodingKeys.self).contains(.custom) else {
-      self = .generated(try StoredGenerator(from: decoder).generator)
-      return
-    }
     switch try Stored(from: decoder) {
+    case .generated(let stored): self = .generated(stored.generator)
     case .custom(let dataset): self = .custom(dataset)
     }
   }
 
   package func encode(to encoder: any Encoder) throws {
     switch self {
-    case .generated(let generator): try StoredGenerator(generator).encode(to: encoder)
+    case .generated(let generator): try Stored.generated(StoredGenerator(generator)).encode(to: encoder)
     case .custom(let dataset): try Stored.custom(dataset).encode(to: encoder)
     }
   }

@@ -3,7 +3,7 @@ import Foundation
 import Images
 import Networks
 
-/// The network architecture of an experiment, independent of the images' size and classes.
+/// The network architecture of an arm, independent of the images' size and classes.
 package enum ModelKind: Codable, Sendable, Equatable {
   case named(String)
 
@@ -40,6 +40,12 @@ package enum ModelKind: Codable, Sendable, Equatable {
   var attentionWindow: Int? {
     guard case .windowed(_, let window) = self else { return nil }
     return window
+  }
+
+  /// The same model with attention over the whole image.
+  var withoutAttentionWindow: ModelKind {
+    guard case .windowed(let name, _) = self else { return self }
+    return .named(name)
   }
 
   private var windowText: String { attentionWindow.map { " with windows of \($0) x \($0) patches" } ?? "" }
@@ -83,46 +89,24 @@ package enum ModelKind: Codable, Sendable, Equatable {
     }
     return network
   }
-
-  private struct Windowed: Codable {
-    let name: String
-    let attentionWindow: Int
-  }
-
-  // An architecture is encoded as its name alone.
-  package init(from decoder: any Decoder) throws {
-    if let name = try? decoder.singleValueContainer().decode(String.self) {
-      self = .named(name)
-    } else if let windowed = try? Windowed(from: decoder) {
-      self = .windowed(windowed.name, window: windowed.attentionWindow)
-    } else if let path = try? decoder.singleValueContainer().decode([String: String].self)["file"] {
-      self = .file(path)
-    } else {
-      self = .described(try Network.Description(from: decoder))
-    }
-  }
-
-  package func encode(to encoder: any Encoder) throws {
-    var container = encoder.singleValueContainer()
-    switch self {
-    case .named(let name): try container.encode(name)
-    case .windowed(let name, let window): try container.encode(Windowed(name: name, attentionWindow: window))
-    case .described(let description): try container.encode(description)
-    case .file(let path): try container.encode(["file": path])
-    }
-  }
 }
 
-extension Experiment {
-  /// The network of all trials.
-  /// - Precondition: the experiment was read by `StudyFile` with its files, or its trial has no `rejectionReason`.
-  package var network: Network {
+extension Arm {
+  /// Returns the network with its own head, for images of a format.
+  /// - Throws: `NetworkError` or, for an invalid name in `targetLayers`, `LayerNameError`.
+  func backbone(for format: ImageFormat) throws -> Network {
+    var network = try model.network(for: format, layers: targetLayers)
+    network.inputNormalization = inputNormalization
+    return network
+  }
+
+  /// Returns the network with its own head.
+  /// - Precondition: the arm was read by `StudyFile` with its files, or its trial has no `rejectionReason`.
+  func validatedBackbone(for format: ImageFormat) -> Network {
     do {
-      var network = try model.network(for: source.format, layers: targetLayers ?? [])
-      network.inputNormalization = inputNormalization
-      return network
+      return try backbone(for: format)
     } catch {
-      preconditionFailure("experiment \(name) has not been validated: \(error)")
+      preconditionFailure("arm \(name) has not been validated: \(error)")
     }
   }
 
@@ -140,16 +124,22 @@ extension Experiment {
       \(list(normalization.standardDeviation))
       """
   }
+}
 
-  /// Whether HiResCAM and Grad-CAM give the same map.
+extension Experiment {
+  /// The networks of the arms, except those that depend on files that have not been read.
+  private var backbones: [Network] { arms.compactMap { try? $0.backbone(for: source.format) } }
+
+  /// Whether HiResCAM and Grad-CAM give the same map in all arms.
   package var hasIdenticalCAMs: Bool {
-    (try? model.network(for: source.format, layers: targetLayers ?? []))?.hasIdenticalCAMs ?? false
+    let networks = backbones
+    return !networks.isEmpty && networks.allSatisfy(\.hasIdenticalCAMs)
   }
 
-  /// The size of maps that are too coarse to localize a region; `nil` for finer ones.
+  /// The size of maps that are too coarse to localize a region; `nil` if all arms have finer ones.
   package var coarseMapSize: (rows: Int, columns: Int)? {
-    guard let network = try? model.network(for: source.format, layers: targetLayers ?? []) else { return nil }
-    return network.attributionLayers.compactMap { network.mapSize(ofLayer: $0) }.first { min($0.rows, $0.columns) < 5 }
+    let sizes = backbones.flatMap { network in network.attributionLayers.compactMap { network.mapSize(ofLayer: $0) } }
+    return sizes.first { min($0.rows, $0.columns) < 5 }
   }
 }
 

@@ -11,18 +11,14 @@ extension Study {
       if let warning, !warnings.contains(warning) { warnings.append(warning) }
     }
 
-    let reducedExperiments = experiments.flatMap { experiment in
-      let hasRecommendedArm = experiment.arms.contains(where: \.isRecommended)
-      return experiment.arms.map { (experiment.reduced(to: $0), $0, hasRecommendedArm) }
-    }
-    for (experiment, arm, hasRecommendedArm) in reducedExperiments {
-      add(experiment.zeroMapWarning)
+    for (experiment, arm) in experiments.flatMap({ experiment in experiment.arms.map { (experiment, $0) } }) {
+      add(experiment.zeroMapWarning(for: arm))
       // A study with a recommended arm follows the advice of this warning already.
-      if !hasRecommendedArm { add(experiment.receptiveFieldWarning(for: arm)) }
+      if !experiment.arms.contains(where: \.isRecommended) { add(experiment.receptiveFieldWarning(for: arm)) }
       if arm.mitigations.contains(where: { $0.weight == 0 || $0.maskFraction == 0 }) {
         add("arm \(arm.name): the mitigation is switched off, since its `weight` or `mask_fraction` is 0")
       }
-      guard let file = experiment.weights(of: arm) else {
+      guard let file = arm.weights else {
         if arm.batchNorm == .frozen {
           add(
             """
@@ -31,14 +27,14 @@ extension Study {
             """
           )
         }
-        if arm.initialWeights != nil, arm.trainableLayers != .all {
+        if arm.trainableLayers != .all, experiment.arms.contains(where: \.isPretrained) {
           add("arm \(arm.name): the layers that are not trained keep random weights; set `trainable_layers: all`")
         }
         continue
       }
       guard !file.digest.isEmpty else { continue }
       let name = file.title
-      if experiment.inputNormalization(of: arm) == nil {
+      if arm.inputNormalization == nil {
         add(
           """
           \(name) does not state the preprocessing of its images, which range from -1 to 1; set `preprocessing: \

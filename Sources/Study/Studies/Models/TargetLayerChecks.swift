@@ -39,7 +39,7 @@ extension Network {
 extension Arm {
   /// Returns why a mitigation that predicts regions does not fit the other settings, and how to fix it; `nil` if it
   /// does, or if there is none.
-  func locatorError(in backbone: Network, format: ImageFormat, isPretrained: Bool) -> String? {
+  func locatorError(in backbone: Network, format: ImageFormat) -> String? {
     if let ensemble = mitigations.first(where: { !$0.type.branches.isEmpty }) {
       guard isPretrained, trainableLayers == .head else {
         return "`\(ensemble.type.name)` trains heads on a frozen network; set `weights` and `trainable_layers: head`"
@@ -88,8 +88,8 @@ extension Arm {
   }
 
   private func error(ofIneffective mitigation: MitigationSettings, in network: Network) -> String? {
-    if let startEpoch = mitigation.startEpoch, startEpoch >= epochs {
-      return "would never start, since `start_epoch` is \(startEpoch) and `epochs` is \(epochs); lower it"
+    if mitigation.startEpoch >= epochs {
+      return "would never start, since `start_epoch` is \(mitigation.startEpoch) and `epochs` is \(epochs); lower it"
     }
     let problem = "`\(mitigation.type.rawValue)` would have no effect"
     let advice = "set `target_layers` to another layer (`heatsweep layers \(network.name.shellWord)`)"
@@ -108,19 +108,15 @@ extension Arm {
 extension Experiment {
   /// A line for each layer whose maps are used, with the size of the maps and the pixels that a cell depends on.
   package var targetLayerDescriptions: [String] {
-    guard arms.contains(where: { $0.model != nil }) else { return layerDescriptions }
+    let hasSeveralModels = arms.contains { $0.model != arms[0].model }
     return arms.flatMap { arm in
-      let experiment = reduced(to: arm)
-      return experiment.layerDescriptions.map { "\(experiment.model.label): \($0)" }
+      layerDescriptions(of: arm).map { hasSeveralModels ? "\(arm.model.label): \($0)" : $0 }
     }.uniqued()
   }
 
-  private var layerDescriptions: [String] {
-    let network = network
-    var layers = network.attributionLayers
-    for layer in arms.flatMap(\.mitigations).flatMap(\.targetLayers) where !layers.contains(layer) {
-      layers.append(layer)
-    }
+  private func layerDescriptions(of arm: Arm) -> [String] {
+    let network = arm.validatedBackbone(for: source.format)
+    let layers = (network.attributionLayers + arm.mitigations.flatMap(\.targetLayers)).uniqued()
     return layers.compactMap { layer in
       network.mapGeometry(ofLayer: layer).map { geometry in
         """
@@ -131,10 +127,10 @@ extension Experiment {
     }
   }
 
-  /// A warning if the HiResCAM maps that metrics and pictures use are zero, except for rounding errors.
-  var zeroMapWarning: String? {
-    guard let layers = targetLayers, let network = try? model.network(for: source.format, layers: layers),
-      let layer = layers.first(where: network.normalizesPixels)
+  /// Returns a warning if the HiResCAM maps that metrics and pictures use are zero, except for rounding errors.
+  func zeroMapWarning(for arm: Arm) -> String? {
+    guard let network = try? arm.backbone(for: source.format),
+      let layer = arm.targetLayers.first(where: network.normalizesPixels)
     else { return nil }
     return """
       the HiResCAM maps of layer `\(layer)` show only rounding errors, since a normalization follows it; use the \
@@ -145,13 +141,13 @@ extension Experiment {
   /// Returns a warning if each cell of an arm's heatmaps can see the whole image, and therefore any shortcut. A model
   /// can then satisfy the loss by reading the shortcut in the cells inside the mask.
   package func receptiveFieldWarning(for arm: Arm) -> String? {
-    guard let network = try? model.network(for: source.format, layers: targetLayers ?? []) else { return nil }
+    guard let network = try? arm.backbone(for: source.format) else { return nil }
     let layers = arm.mitigations.flatMap { $0.mapLayers(in: network) }
     guard let layer = layers.first,
       layers.allSatisfy({ network.mapGeometry(ofLayer: $0)?.receptiveFieldCoversImage == true })
     else { return nil }
     let remedy =
-      model.withAttentionWindow(4) == nil
+      arm.model.withAttentionWindow(4) == nil
       ? "`target_layers` to an earlier layer that is trained" : "`attention_window: 4`"
     return """
       arm \(arm.name): the cells of layer `\(layer)` can see the whole image, so that a heatmap loss may only move the \

@@ -63,7 +63,7 @@ extension Study {
         let test = prepared.sets.fold(fold, of: foldCount).test
         return TestImages(test.subset(0..<min(test.count, subset?.imagesPerSplit ?? .max)))
       }
-      let weightsClasses = experiment.arms.allSatisfy { $0.classWeights != nil }
+      let weightsClasses = experiment.arms.allSatisfy { $0.classWeights != .equal }
       let warnings = prepared.summary.warnings.filter { !(weightsClasses && $0.isSolvedByClassWeights) }
       return DatasetRecord(
         experiment: experiment.name, grouping: prepared.summary.grouping, warnings: warnings,

@@ -22,8 +22,8 @@ package struct ResultSummary: Codable, Sendable, Equatable {
 
   private let weightsDigest: String?
 
-  /// The numbers on which verdicts depend; `nil` in the summaries of version 0.4.
-  private let decidingValues: [DecidingValue]?
+  /// The numbers on which verdicts depend.
+  private let decidingValues: [DecidingValue]
 
   /// `instructionSet` and `gpu` are those that the coordinator knows. The result may claim others, to be compared less
   /// strictly.
@@ -47,7 +47,7 @@ package struct ResultSummary: Codable, Sendable, Equatable {
     // Every honest worker names its instruction set, so naming none does not excuse a difference.
     let hasOtherSet = instructionSet != nil && other.instructionSet != nil && instructionSet != other.instructionSet
     let isReproducible = !hasOtherSet && gpu == nil && other.gpu == nil
-    for (own, others) in zip(decidingValues ?? [], other.decidingValues ?? []) where own.value != others.value {
+    for (own, others) in zip(decidingValues, other.decidingValues) where own.value != others.value {
       // The smaller tolerance applies, since each follows from what a worker has said.
       let tolerance = isReproducible ? 0 : min(own.tolerance, others.tolerance)
       if let value = own.value, let otherValue = others.value, abs(value - otherValue) <= tolerance { continue }
@@ -104,7 +104,7 @@ private struct RoundingTolerances {
 
   init(_ record: TrialRecord) {
     let arm = record.trial.arm
-    trainsPlainHead = record.trial.weights != nil && arm.trainableLayers == .head && arm.mitigations.isEmpty
+    trainsPlainHead = arm.isPretrained && arm.trainableLayers == .head && arm.mitigations.isEmpty
     imageCount = max(1, record.result?.test?.imageCount ?? 1)
     smallestClassCount = max(1, record.result?.testByClass.values.map(\.imageCount).min() ?? 1)
   }

@@ -47,7 +47,7 @@ package struct TrialResult: Codable, Sendable, Equatable {
   package var patientOperatingPoint: OperatingPoint?
 
   /// Whether a classifier of patients gives `patientProbabilities`, and not the mean of their images' logits.
-  @OmittedIfFalse package var hasPatientClassifier = false
+  package var hasPatientClassifier = false
 
   /// The BLAKE2b digest of the model's file, to which the results on external test sets belong.
   package var modelDigest: String?

@@ -22,7 +22,7 @@ package struct FileRelocation: Sendable {
   package func relocated(_ trial: Trial) -> Trial {
     var trial = trial
     trial.experiment = relocated(trial.experiment)
-    trial.arm = trial.experiment.arms.first ?? trial.arm
+    trial.arm = relocated(trial.arm)
     return trial
   }
 
@@ -35,12 +35,14 @@ package struct FileRelocation: Sendable {
   private func relocated(_ experiment: Experiment) -> Experiment {
     var experiment = experiment
     experiment.source = replacingPaths(in: experiment.source)
-    experiment.weights = experiment.weights.map(replacingPaths)
-    for index in experiment.arms.indices {
-      let file = experiment.arms[index].initialWeights?.file
-      experiment.arms[index].initialWeights?.file = file.map(replacingPaths)
-    }
+    experiment.arms = experiment.arms.map(relocated)
     return experiment
+  }
+
+  private func relocated(_ arm: Arm) -> Arm {
+    var arm = arm
+    arm.weights = arm.weights.map(replacingPaths)
+    return arm
   }
 
   /// The first path in a value that leads to no file; `nil` if there is none.

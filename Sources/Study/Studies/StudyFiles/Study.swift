@@ -1,8 +1,6 @@
 import Datasets
-import Files
 import Images
 import Kernels
-import Networks
 
 /// The contents of a study file: experiments whose arms are compared.
 package struct Study: Codable, Sendable, Equatable {
@@ -72,7 +70,7 @@ package enum StudyDevice: String, Codable, Sendable, CaseIterable {
   }
 }
 
-/// A dataset, a model, and the arms that are compared on them.
+/// A dataset, and the arms that are compared on it.
 package struct Experiment: Codable, Sendable, Equatable {
   package var name: String
   package var source: ImageSource
@@ -80,23 +78,11 @@ package struct Experiment: Codable, Sendable, Equatable {
   /// The numbers of images. All trials of the experiment share these images.
   package var images: ImageCounts
 
-  package var augmentation: Augmentation?
-  package var model: ModelKind
-
-  /// The layers whose activation maps are used; `nil` for the network's default.
-  package var targetLayers: [String]?
-
-  /// Pretrained weights; `nil` for random initialization. The head's are used only from the ONNX file of the model.
-  package var weights: WeightsFile?
-
-  /// The normalization of the images that the weights were trained with; `nil` if unknown: images range from -1 to 1.
-  package var inputNormalization: InputNormalization?
-
-  /// The field `precision`; `nil` for `.auto`.
-  package var precision: Precision?
+  /// The field `precision`.
+  package var precision = Precision.auto
 
   /// Whether frozen layers compute in bfloat16, on every host. Fixed when the study begins.
-  @OmittedIfFalse package var usesBFloat16 = false
+  package var usesBFloat16 = false
 
   /// Replicate k has the same random initial weights and order of images in every arm.
   package var trialsPerArm: Int
@@ -110,58 +96,17 @@ package struct Experiment: Codable, Sendable, Equatable {
   package var evaluation: EvaluationPlan
   package var arms: [Arm]
 
-  /// The version of the rules by which the models are trained and evaluated. Results of different versions are not
-  /// comparable. It is `nil` for the first, and 2 for heatsweep 0.4, whose models had no calibration and threshold.
-  package var version: Int? = Experiment.currentVersion
-
-  private static let currentVersion = 3
-
-  /// Whether the experiment is from an output directory whose results this program would not reproduce.
-  package var isOutdated: Bool { version != Self.currentVersion }
-
-  /// Whether the experiment is from the first version, which stretched maps over the whole image.
-  package var hasStretchedHeatmaps: Bool { version == nil }
-
-  private enum CodingKeys: String, CodingKey {
-    case name, source, images, augmentation, model, targetLayers, weights, inputNormalization, trialsPerArm
-    case minValidationAccuracy, minSelectionAccuracy, evaluation, arms, precision, usesBFloat16
-
-    case version = "heatmapVersion"
-  }
-
   package init(
-    name: String, source: ImageSource, images: ImageCounts, augmentation: Augmentation? = nil, model: ModelKind,
-    weights: WeightsFile? = nil, trialsPerArm: Int, minValidationAccuracy: Double,
+    name: String, source: ImageSource, images: ImageCounts, trialsPerArm: Int, minValidationAccuracy: Double,
     evaluation: EvaluationPlan = .activationMaps, arms: [Arm]
   ) {
     self.name = name
     self.source = source
     self.images = images
-    self.augmentation = augmentation
-    self.model = model
-    self.weights = weights
     self.evaluation = evaluation
     self.trialsPerArm = trialsPerArm
     self.minValidationAccuracy = minValidationAccuracy
     self.arms = arms
-  }
-
-  /// The pretrained weights of an arm; `nil` for random initialization.
-  package func weights(of arm: Arm) -> WeightsFile? {
-    if let initialWeights = arm.initialWeights {
-      initialWeights.file
-    } else {
-      weights
-    }
-  }
-
-  /// The normalization that the weights of an arm were trained with; `nil` if it is unknown.
-  package func inputNormalization(of arm: Arm) -> InputNormalization? {
-    if let initialWeights = arm.initialWeights {
-      initialWeights.inputNormalization
-    } else {
-      inputNormalization
-    }
   }
 }
 

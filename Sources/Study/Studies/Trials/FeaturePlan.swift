@@ -18,9 +18,8 @@ package enum FeaturePlan: Sendable {
 
 extension FeaturePlan {
   /// Creates the plan that the settings of an arm allow.
-  /// - Parameter experiment: the experiment with the arm's model.
-  init(_ arm: Arm, in experiment: Experiment, isPretrained: Bool) {
-    guard arm.trainableLayers != .all, experiment.augmentation == nil else {
+  init(_ arm: Arm) {
+    guard arm.trainableLayers != .all, !arm.augmentation.changesImages else {
       self = .recomputed
       return
     }
@@ -28,7 +27,7 @@ extension FeaturePlan {
       switch arm.mitigationInput {
       case .nothing: .stored
       case .targetLayers: .storedForHeatmaps
-      case .changedImages where arm.trainableLayers == .head && isPretrained: .storedForChangedImages
+      case .changedImages where arm.trainableLayers == .head && arm.isPretrained: .storedForChangedImages
       case .changedImages, .allLayers: .recomputed
       }
   }
@@ -36,7 +35,7 @@ extension FeaturePlan {
 
 extension Trial {
   package var featurePlan: FeaturePlan {
-    let plan = FeaturePlan(arm, in: experiment, isPretrained: weights != nil)
+    let plan = FeaturePlan(arm)
     // If the first layer is trained, there are no frozen layers whose outputs could be stored.
     return plan == .recomputed || trainedNetwork.featureLayerIndex == Network.imagesIndex ? .recomputed : plan
   }
@@ -50,13 +49,12 @@ extension Arm {
   var mitigationInput: MitigationInput {
     let inputs = Set(mitigations.map(\.implementation.input)).subtracting([.nothing])
     guard let input = inputs.first else { return .nothing }
-    let startsLater = mitigations.contains { $0.startEpoch ?? 0 != 0 }
+    let startsLater = mitigations.contains { $0.startEpoch != 0 }
     return inputs.count > 1 || (input == .changedImages && startsLater) ? .allLayers : input
   }
 
-  /// Returns the plan if the arm trains only the head of a pretrained network without augmentation, and else `nil`.
-  func headPlan(in experiment: Experiment, isPretrained: Bool) -> FeaturePlan? {
-    guard isPretrained, trainableLayers == .head, experiment.augmentation == nil else { return nil }
-    return FeaturePlan(self, in: experiment, isPretrained: true)
+  /// The plan if the arm trains only the head of a pretrained network without augmentation; otherwise `nil`.
+  var headPlan: FeaturePlan? {
+    isPretrained && trainableLayers == .head && !augmentation.changesImages ? FeaturePlan(self) : nil
   }
 }

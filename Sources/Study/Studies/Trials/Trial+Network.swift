@@ -4,16 +4,17 @@ import Networks
 
 /// The network of a trial.
 extension Trial {
-  /// The network of the experiment with the head that the arm's mitigations need.
+  /// The network with the head that the arm's mitigations need.
   /// - Precondition: the trial has no `rejectionReason`.
   package var network: Network {
     arm.network(from: backbone, for: experiment.source.format)
   }
 
-  /// The network of the experiment with its own head.
+  /// The network with its own head.
+  /// - Precondition: the trial has no `rejectionReason`.
   package var backbone: Network {
-    var network = experiment.network
-    guard experiment.usesBFloat16, weights != nil, network.gainsFromBFloat16 else { return network }
+    var network = arm.validatedBackbone(for: experiment.source.format)
+    guard experiment.usesBFloat16, arm.isPretrained, network.gainsFromBFloat16 else { return network }
     network.bfloat16LayerCount =
       switch arm.trainableLayers {
       case .all: 0
@@ -54,23 +55,20 @@ extension Trial {
 
 extension Arm {
   /// Returns why the head cannot be solved for; `nil` if it can.
-  /// - Parameter experiment: the experiment with the arm's model.
-  func obstacleToSolving(in experiment: Experiment, backbone: Network, isPretrained: Bool) -> String? {
-    guard let plan = headPlan(in: experiment, isPretrained: isPretrained) else {
+  func obstacleToSolving(backbone: Network, format: ImageFormat) -> String? {
+    guard let plan = headPlan else {
       return "needs `weights`, `trainable_layers: head` and no `augmentation`"
     }
     guard plan == .stored || plan == .storedForChangedImages else { return "cannot add a term to the loss" }
     guard classificationLoss == .crossEntropy else { return "needs `classification_loss: cross_entropy`" }
-    return network(from: backbone, for: experiment.source.format).hasLinearHead ? nil : "needs a linear head"
+    return network(from: backbone, for: format).hasLinearHead ? nil : "needs a linear head"
   }
 
   /// Returns why the head cannot be trained again with the validation images; `nil` if it can.
-  /// - Parameter experiment: the experiment with the arm's model.
-  func obstacleToRefitting(in experiment: Experiment, isPretrained: Bool) -> String? {
+  func obstacleToRefitting(on source: ImageSource) -> String? {
     // Without classes, the images have not been read, and the folds are unknown.
-    let source = experiment.source
     guard source.foldCount != nil || source.format.classes.isEmpty else { return "needs `split: {folds: N}`" }
-    guard let plan = headPlan(in: experiment, isPretrained: isPretrained), plan != .recomputed else {
+    guard let plan = headPlan, plan != .recomputed else {
       return "needs a head on stored features: `weights`, `trainable_layers: head` and no `augmentation`"
     }
     guard !comparesEpochs else { return "leaves no validation images for `keep` and `patience`" }
@@ -87,9 +85,4 @@ extension Arm {
     guard head == .additive else { return backbone }
     return (try? backbone.withAdditiveHead(standardizes: trainableLayers == .head)) ?? backbone
   }
-}
-
-extension Arm {
-  /// Whether the arm has the mitigation that heatsweep recommends, under that name or as the region ensemble.
-  package var isRecommended: Bool { recommendedIndex != nil || mitigations.map(\.type) == [.regionEnsemble] }
 }

@@ -7,8 +7,8 @@ package struct TrialHyperparameters: Codable, Sendable, Equatable {
   /// The weight of the mitigation; `nil` if the study does not search it.
   package var mitigationWeight: Double?
 
-  /// The values of the arm's Bayesian ranges, by setting; `nil` if it has none.
-  package var settings: [String: Double]?
+  /// The values of the arm's Bayesian ranges, by setting.
+  package var settings: [String: Double] = [:]
 
   package init(learningRate: Double, mitigationWeight: Double?) {
     self.learningRate = learningRate
@@ -22,13 +22,13 @@ package struct TrialHyperparameters: Codable, Sendable, Equatable {
     mitigationWeight = arm.mitigationWeightRange.map { _ in space[1].value(at: point[1]) }
     let ranges = arm.ranges(of: .bayesian)
     let values = zip(ranges, point.suffix(ranges.count)).map { ($0.setting, $0.value(at: $1)) }
-    settings = values.isEmpty ? nil : Dictionary(uniqueKeysWithValues: values)
+    settings = Dictionary(uniqueKeysWithValues: values)
   }
 
   /// The inverse of `init(at:of:)`; `nil` if the space does not contain the values.
   func point(of arm: Arm) -> [Double]? {
     let space = arm.searchSpace
-    let rangeValues = arm.ranges(of: .bayesian).compactMap { settings?[$0.setting] }
+    let rangeValues = arm.ranges(of: .bayesian).compactMap { settings[$0.setting] }
     var values = [learningRate]
     if let mitigationWeight { values.append(mitigationWeight) }
     values += rangeValues
@@ -80,24 +80,16 @@ extension Arm {
 }
 
 extension Trial {
-  /// - Parameter values: the values by the names of `NumericSetting`s.
-  func applying(_ values: [String: Double]) -> Trial {
-    var trial = self
-    for (name, value) in values {
-      NumericSetting(named: name)?.apply(value, &trial)
-    }
-    return trial
-  }
-
+  /// Returns the trial with the values that a search has chosen for it.
   package func applying(_ hyperparameters: TrialHyperparameters) -> Trial {
-    var trial = applying(hyperparameters.settings ?? [:])
+    var trial = self
+    trial.arm = arm.applying(hyperparameters.settings)
     trial.learningRate = hyperparameters.learningRate
     if let weight = hyperparameters.mitigationWeight,
       let index = arm.mitigations.firstIndex(where: { $0.weightRange != nil })
     {
       trial.arm.mitigations[index].weight = weight
     }
-    trial.experiment.arms = [trial.arm]
     return trial
   }
 }

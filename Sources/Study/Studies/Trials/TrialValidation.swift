@@ -1,37 +1,65 @@
 import DatasetSources
 import Images
+import Mitigations
 
 extension Trial {
-  /// The first invalid field. The trial may come from another machine, and its numbers become buffer sizes.
+  /// The first invalid field, or `nil` if the trial is valid. It may come from another machine, and its numbers become
+  /// the sizes of buffers.
   package var rejectionReason: String? {
-    func check<Number>(_ field: String, _ value: Number, _ range: ClosedRange<Number>) -> String? {
-      guard !range.contains(value) else { return nil }
-      return "\(field): expected a number from \(range.lowerBound) to \(range.upperBound), found \(value)"
-    }
+    imagesError ?? settingsError ?? networkError
+  }
 
-    guard !experiment.isOutdated else { return "it was planned by another version" }
-    let images = experiment.images
+  private var imagesError: String? {
     let format = experiment.source.format
-    for (name, size) in [("height", format.height), ("width", format.width)] {
-      if let error = check(name, size, ImageFormat.allowedSides) { return error }
+    let counts = 1...ImageCounts.maxCount
+    let errors = [
+      ImageFormat.allowedSides.error(for: format.height, of: "height"),
+      ImageFormat.allowedSides.error(for: format.width, of: "width"),
+      [1, 3].contains(format.channels) ? nil : "channels: expected 1 or 3, found \(format.channels)",
+      [8, 16].contains(format.bits) ? nil : "bits: expected 8 or 16, found \(format.bits)",
+      ClassName.allowedCount.error(for: format.classes.count, of: "classes"),
+      Set(format.classes).count == format.classes.count ? nil : "classes: expected unique names",
+      counts.error(for: experiment.images.training, of: "images.training"),
+      counts.error(for: experiment.images.validation, of: "images.validation"),
+      counts.error(for: experiment.images.test, of: "images.test"),
+    ]
+    return errors.firstError
+  }
+
+  /// - Precondition: there is no `imagesError`.
+  private var settingsError: String? {
+    let evaluation = experiment.evaluation
+    let classCount = experiment.source.format.classes.count
+    var errors = ArmSetting.all.map { $0.rangeError(arm) }
+    errors += [
+      (0...Study.maxTrials).error(for: number, of: "number"),
+      (0...Study.maxTrials).error(for: replicate, of: "replicate"),
+      (0...10.0).error(for: learningRate, of: "learning_rate"),
+      (1...experiment.images.training).error(for: arm.batchSize, of: "batch_size"),
+      arm.patience.flatMap { StudyLimits.epochs.error(for: $0, of: "patience") },
+      StudyLimits.fraction.error(for: arm.learningRateSchedule.warmupRatio, of: "warmup_ratio"),
+      StudyLimits.shift.error(for: arm.augmentation.shift, of: "shift"),
+      StudyLimits.rotation.error(for: arm.augmentation.rotation, of: "rotation"),
+      StudyLimits.fraction.error(for: arm.augmentation.noise, of: "noise"),
+      (0...ImageCounts.maxCount).error(for: evaluation.slowMethodImages, of: "slow_method_images"),
+      evaluation.sensitivity.flatMap { StudyLimits.fraction.error(for: $0, of: "sensitivity") },
+    ]
+    errors += arm.learningRateMultipliers.map { LearningRateMultiplier.range.error(for: $0.factor, of: "lr_multipliers") }
+    errors += arm.mitigations.map(\.rangeError)
+    if case .values(let weights) = arm.classWeights,
+      weights.count != classCount || !weights.allSatisfy(ClassWeights.range.contains)
+    {
+      errors.append("class_weights: expected \(classCount) positive numbers")
     }
-    guard [1, 3].contains(format.channels) else { return "channels: expected 1 or 3, found \(format.channels)" }
-    guard [8, 16].contains(format.bits) else { return "bits: expected 8 or 16, found \(format.bits)" }
-    if let error = check("classes", format.classes.count, ClassName.allowedCount) { return error }
-    guard Set(format.classes).count == format.classes.count else { return "classes: expected unique names" }
-    for (name, count) in [("training", images.training), ("validation", images.validation), ("test", images.test)] {
-      if let error = check("images.\(name)", count, 1...ImageCounts.maxCount) { return error }
-    }
-    if let augmentation = experiment.augmentation {
-      let error =
-        check("shift", augmentation.shift, StudyLimits.shift)
-        ?? check("rotation", augmentation.rotation, StudyLimits.rotation)
-        ?? check("noise", augmentation.noise, StudyLimits.fraction)
-      if let error { return error }
-    }
+    return errors.firstError ?? arm.combinationError
+  }
+
+  /// - Precondition: there is no `imagesError`.
+  private var networkError: String? {
+    let format = experiment.source.format
     do {
-      let network = try experiment.model.network(for: format, layers: experiment.targetLayers ?? [])
-      if let normalization = experiment.inputNormalization, !normalization.isValid(channels: network.imageChannels) {
+      let network = try arm.backbone(for: format)
+      if let normalization = arm.inputNormalization, !normalization.isValid(channels: network.imageChannels) {
         return "preprocessing: expected a mean and a standard deviation per channel"
       }
       if let error = arm.layerError(in: network) ?? arm.additiveHeadError(in: network) { return error }
@@ -39,60 +67,39 @@ extension Trial {
         if let error = network.layerNameError(in: mitigation.targetLayers) { return "target_layers: \(error)" }
         if let error = mitigation.unsupportedLayerError(in: network) { return "mitigation: \(error)" }
       }
-      if let error = arm.locatorError(in: network, format: format, isPretrained: weights != nil) {
-        return "mitigation: \(error)"
-      }
-      if arm.isSolved,
-        let obstacle = arm.obstacleToSolving(in: experiment, backbone: network, isPretrained: weights != nil)
-      {
+      if let error = arm.locatorError(in: network, format: format) { return "mitigation: \(error)" }
+      if arm.isSolved, let obstacle = arm.obstacleToSolving(backbone: network, format: format) {
         return "optimizer: \(obstacle)"
       }
-      if arm.refit, let obstacle = arm.obstacleToRefitting(in: experiment, isPretrained: weights != nil) {
-        return "refit: \(obstacle)"
-      }
-      if let error = experiment.evaluation.unsupportedMethod(of: network) { return "evaluation: \(error)" }
+      if arm.refit, let obstacle = arm.obstacleToRefitting(on: experiment.source) { return "refit: \(obstacle)" }
+      return experiment.evaluation.unsupportedMethod(of: network).map { "evaluation: \($0)" }
     } catch {
       return "model: \(error)"
     }
-    if let error = arm.invalidCombination { return error }
-    for mitigation in arm.mitigations {
-      guard (mitigation.type.defaultFill != nil) == (mitigation.fill != nil) else {
-        return "fill: expected \(mitigation.fill == nil ? "a value" : "none") for `\(mitigation.type.name)`"
-      }
-      let isFraction = mitigation.type.weightMeaning == .fractionOfImages
-      let errors = [
-        check("weight", mitigation.weight, isFraction ? StudyLimits.fraction : StudyLimits.mitigationWeight),
-        mitigation.maskFraction.flatMap { check("mask_fraction", $0, StudyLimits.fraction) },
-        mitigation.startEpoch.flatMap { check("start_epoch", $0, 0...StudyLimits.epochs.upperBound) },
-      ]
-      if let error = errors.lazy.compactMap(\.self).first { return error }
-    }
-    if case .values(let weights)? = arm.classWeights,
-      weights.count != format.classes.count || !weights.allSatisfy(ClassWeights.range.contains)
-    {
-      return "class_weights: expected \(format.classes.count) positive numbers"
-    }
-    let multiplierErrors = (arm.learningRateMultipliers ?? []).compactMap {
-      check("lr_multipliers", $0.factor, LearningRateMultiplier.range)
-    }
-    let errors = [
-      check("number", number, 0...Study.maxTrials),
-      check("replicate", replicate, 0...Study.maxTrials),
-      check("epochs", arm.epochs, StudyLimits.epochs),
-      arm.patience.flatMap { check("patience", $0, StudyLimits.epochs) },
-      check("batch_size", arm.batchSize, 1...min(StudyLimits.batchSize.upperBound, images.training)),
-      check("slow_method_images", experiment.evaluation.slowMethodImages, 0...ImageCounts.maxCount),
-      check("learning_rate", learningRate, 0...10),
-      experiment.evaluation.sensitivity.flatMap { check("sensitivity", $0, StudyLimits.fraction) },
-      arm.labelSmoothing.flatMap { check("label_smoothing", $0, StudyLimits.fraction) },
-      arm.weightDecay.flatMap { check("weight_decay", $0, StudyLimits.weightDecay) },
-      arm.maxGradientNorm.flatMap { check("max_grad_norm", $0, StudyLimits.gradientNorm) },
-      arm.averageDecay.flatMap { check("ema", $0, StudyLimits.fraction) },
-      multiplierErrors.first,
-      check("warmup_ratio", arm.learningRateSchedule.warmupRatio, StudyLimits.fraction),
-    ]
-    return errors.lazy.compactMap(\.self).first
   }
+}
+
+extension MitigationSettings {
+  fileprivate var rangeError: String? {
+    guard (type.defaultFill != nil) == (fill != nil) else {
+      return "fill: expected \(fill == nil ? "a value" : "none") for `\(type.name)`"
+    }
+    let weights = type.weightMeaning == .fractionOfImages ? StudyLimits.fraction : StudyLimits.mitigationWeight
+    return weights.error(for: weight, of: "weight")
+      ?? StudyLimits.fraction.error(for: maskFraction, of: "mask_fraction")
+      ?? (0...StudyLimits.epochs.upperBound).error(for: startEpoch, of: "start_epoch")
+  }
+}
+
+extension ClosedRange {
+  /// Returns an error message about a field if its value is outside the range; otherwise `nil`.
+  func error(for value: Bound, of field: String) -> String? {
+    contains(value) ? nil : "\(field): expected a number from \(lowerBound) to \(upperBound), found \(value)"
+  }
+}
+
+extension [String?] {
+  fileprivate var firstError: String? { compactMap(\.self).first }
 }
 
 extension ImageFormat {

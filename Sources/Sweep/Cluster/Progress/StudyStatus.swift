@@ -165,7 +165,7 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
   package var resumeCommand: String?
 
   /// Whether a launch has ended without stopping the workers on all its hosts.
-  @OmittedIfFalse package var mayHaveWorkers = false
+  package var mayHaveWorkers = false
 
   /// The number of coordinators that were started for this study.
   package var generation: Int

@@ -35,7 +35,7 @@ package struct ExternalRun: Sendable {
         let read: @Sendable () throws -> Data = { try Data(contentsOf: file, options: .alwaysMapped) }
         let digest = blake2b(try read())
         data[digest] = { (try read(), file.path) }
-        if let weights = record.trial.weights { data[weights.name] = { weights.dataForWorkers } }
+        if let weights = record.trial.arm.weights { data[weights.name] = { weights.dataForWorkers } }
         return ChunkTask.Model(trial: record.trial, digest: digest)
       }
       let list = try JSONEncoder.stable.encode(models)

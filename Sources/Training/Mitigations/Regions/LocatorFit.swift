@@ -32,7 +32,7 @@ package struct LocatorFit {
   ///   - maskFraction: see `MitigationSettings.maskFraction`.
   ///   - batch: returns the images at some positions; see `ImageSets.positions(of:)`.
   package init(
-    _ network: FittedNetwork, sets: ImageSets, maskFraction: Double?, seed: UInt64,
+    _ network: FittedNetwork, sets: ImageSets, maskFraction: Double, seed: UInt64,
     batch: @escaping (_ positions: [Int]) throws -> ImageBatch
   ) {
     self.network = network

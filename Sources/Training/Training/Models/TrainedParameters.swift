@@ -7,7 +7,7 @@ import Studies
 
 /// The files of trained models. Frozen layers are omitted, since they are the same as in the pretrained network.
 extension Trial {
-  private var omitsFrozenLayers: Bool { weights != nil && arm.trainableLayers != .all }
+  private var omitsFrozenLayers: Bool { arm.isPretrained && arm.trainableLayers != .all }
 
   /// Returns the contents of the file. The weights of the first branch have their names in the network.
   func safetensors(of model: TrainedModel, pretrained: PretrainedWeights?) throws -> Safetensors {

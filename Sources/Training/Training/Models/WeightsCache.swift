@@ -22,9 +22,9 @@ package final class WeightsCache: Sendable {
   package func weights(
     for trial: Trial, remoteData: (_ name: String) throws -> RemoteData? = { _ in nil }
   ) throws -> PretrainedWeights? {
-    guard let file = trial.weights else { return nil }
-    let network = trial.experiment.network
-    let key = Key(file: file, model: trial.experiment.model, channels: network.imageChannels)
+    guard let file = trial.arm.weights else { return nil }
+    let network = trial.backbone
+    let key = Key(file: file, model: trial.arm.model, channels: network.imageChannels)
     if let weights = latest.withLock({ $0?.key == key ? $0?.weights : nil }) { return weights }
     let weights: PretrainedWeights
     do {

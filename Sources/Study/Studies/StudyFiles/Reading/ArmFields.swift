@@ -4,56 +4,32 @@ import Files
 /// The fields of one arm, with those that it inherits, and with one value of each. An item of `arms` makes such an arm
 /// of each combination of its lists of values.
 struct ArmFields {
-  /// The fields of experiments that arms may set, too.
-  static let modelNames = ["model", "attention_window", "target_layers", "weights", "preprocessing", "augmentation"]
-
-  /// The names of the fields that can be swept, in the order in which their values appear in the names of arms.
-  static let sweepableNames = modelNames + Arm.fields.names
-
   /// Trial IDs add the name of the experiment and a number, and have at most 128 bytes.
   private static let maxNameLength = 80
 
   let name: String
   let fields: StudyFields
   let sweep: ArmSweep?
-  private let ownNames: [String]
   private let ranges: [(setting: NumericSetting, field: StudyField)]
-
-  /// Whether the field may differ between this arm and other arms.
-  func overrides(_ name: String) -> Bool {
-    if ownNames.contains(name) { return true }
-    guard let sweep else { return false }
-    return sweep.values.contains { $0.setting.split(separator: ".").first == name[...] }
-  }
 
   /// Returns the arms of an experiment. Without the field `arms`, they are the combinations of the experiment's own
   /// lists of values.
   static func all(of experiment: StudyFields) throws -> [ArmFields] {
     guard let list = experiment["arms"] else {
-      let arms = try combinations(of: experiment, baseName: "", ownNames: [])
+      let arms = try combinations(of: experiment, baseName: "")
       guard arms[0].sweep != nil else {
         throw experiment.mapping.error("missing field `arms`; set it for the experiment or the study")
       }
       return try requiringUniqueNames(arms)
     }
     let arms = try Arm.list(list).flatMap { own in
-      try combinations(
-        of: own.inheriting(experiment), baseName: own.required("name").name(),
-        ownNames: sweepableNames.filter { own[$0] != nil })
+      try combinations(of: own.inheriting(experiment), baseName: own.required("name").name())
     }
     return try requiringUniqueNames(arms)
   }
 
-  /// The fields with the first of each list of values.
-  static func firstCombination(of fields: StudyFields) throws -> StudyFields {
-    try sweepableNames.reduce(fields) { fields, name in
-      let firstValue = try fields[name].flatMap { try FieldVariant.all(of: $0, setting: name).first?.field }
-      return fields.setting(name, to: firstValue)
-    }
-  }
-
-  private static func combinations(of fields: StudyFields, baseName: String, ownNames: [String]) throws -> [ArmFields] {
-    let present = sweepableNames.compactMap { name in fields[name].map { (name: name, field: $0) } }
+  private static func combinations(of fields: StudyFields, baseName: String) throws -> [ArmFields] {
+    let present = Arm.fields.names.compactMap { name in fields[name].map { (name: name, field: $0) } }
 
     func variants(listsValues: Bool) throws -> [[FieldVariant]] {
       try present.map { try FieldVariant.all(of: $0.field, setting: $0.name, listsValues: listsValues) }
@@ -85,7 +61,7 @@ struct ArmFields {
       arms.append(
         ArmFields(
           name: name(of: [baseName] + choices.map(\.label)), fields: armFields,
-          sweep: values.isEmpty ? nil : ArmSweep(baseName: baseName, values: values), ownNames: ownNames,
+          sweep: values.isEmpty ? nil : ArmSweep(baseName: baseName, values: values),
           ranges: chosen.flatMap(\.variant.ranges)))
     }
     return arms
@@ -125,7 +101,7 @@ struct ArmFields {
       let (low, high) = try bounds.bounds(in: setting.limits)
       return SettingRange(setting: setting.name, sampler: sampler, low: low, high: high)
     }
-    guard let index = arm.ranges?.firstIndex(where: { $0.sampler == .bayesian }), !arm.learningRate.isChosenBySearch
+    guard let index = arm.ranges.firstIndex(where: { $0.sampler == .bayesian }), !arm.learningRate.isChosenBySearch
     else { return }
     guard case .grid(let rates) = arm.learningRate, rates.count == 1 else {
       throw ranges[index].field.error("a Bayesian search needs a fixed or Bayesian `learning_rate`")

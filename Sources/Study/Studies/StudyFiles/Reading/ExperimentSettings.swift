@@ -1,25 +1,9 @@
 import Documents
 import Foundation
-import Networks
 
 extension Experiment {
-  /// The fields that a study file may set for the study or an experiment. Some are only checked here, and read when the
-  /// settings that they depend on are known.
+  /// The fields that a study file may set for the study or an experiment.
   static let settings: [Setting<Experiment>] = [
-    Setting(
-      "model",
-      """
-      A [network](networks.md): `compact` (default), `resnet18` and others by name, `{onnx: network.onnx}`, or \
-      `{layers: [...]}`.
-      """
-    ) { _ = try ModelSetting($1) },
-    Setting(
-      "attention_window",
-      """
-      For `dinov2_small`, the side in patches of the [windows](heatmap-losses.md#attention-windows) to which attention \
-      is confined, such as `4`, so that a cell sees 56 x 56 pixels; `none` by default.
-      """
-    ) { _ = try $1.attentionWindow() },
     Setting(
       "precision",
       """
@@ -28,39 +12,12 @@ extension Experiment {
       """
     ) { $0.precision = try $1.choice(Precision.self) },
     Setting(
-      "target_layers",
-      """
-      The [layer](networks.md#target-layers) or list of layers whose class activation maps are used for losses and \
-      evaluation; several maps are averaged. By default, the last layer of at least 5 x 5 pixels.
-      """
-    ) { $0.targetLayers = try $1.itemOrItems(expected: "layer names").map { try $0.name() } },
-    Setting(
-      "weights",
-      """
-      [Pretrained weights](pretrained.md) from the Hugging Face Hub, such as `timm/resnet18.a1_in1k`, a safetensors \
-      file, or a folder with `model.safetensors`. `none` (default) means random weights, or those of the model's ONNX \
-      file; `random` always means random weights. The dense layers at the end are initialized randomly.
-      """
-    ) { _ = try $1.weightsName() },
-    Setting(
-      "preprocessing",
-      """
-      The normalization that the weights were trained with: `imagenet` (torchvision and most of timm), `inception` \
-      (from -1 to 1), `unit` (from 0 to 1), `none` (from 0 to 255), or `{mean: [0.5, 0.4, 0.3], std: [0.2, 0.2, 0.2]}` \
-      for images from 0 to 1. By default, what the weights state or their first layers show, otherwise from -1 to 1.
-      """
-    ) { $0.inputNormalization = try InputNormalization($1) },
-    Setting(
       "images",
       """
       For a `scenario`, the number of images in each split, a multiple of the number of classes, such as \
       `{training: 1200, validation: 100, test: 300}`. All three numbers are required.
       """
     ) { $0.images = try ImageCounts($1) },
-    Setting(
-      "augmentation",
-      "Random changes of the training images and their masks in each epoch: the fields below, or `none` (default)."
-    ) { $0.augmentation = try $1.node.text == "none" ? nil : Augmentation($1) },
     Setting("trials_per_arm", "The number of models per arm; 3 by default.") {
       $0.trialsPerArm = try $1.integer(in: 1...Study.maxTrials)
     },
@@ -124,21 +81,19 @@ extension Experiment {
       "[Your own images](your-images.md), instead of a `scenario`; see the [fields of `data`](reference-data.md)."),
   ]
 
-  /// The names of the `fields` that an arm may have as well.
-  package static var modelFieldNames: [String] { ArmFields.modelNames }
-
   package static let defaultTrialsPerArm = 3
 
   /// The default settings, with placeholders for the images.
   private static let defaults = Experiment(
     name: "", source: .placeholder,
-    images: ImageCounts(training: 0, validation: 0, test: 0), model: .compact, trialsPerArm: defaultTrialsPerArm,
+    images: ImageCounts(training: 0, validation: 0, test: 0), trialsPerArm: defaultTrialsPerArm,
     minValidationAccuracy: 0, arms: [])
 
   /// Finds errors in the settings of a study, even if all experiments and arms override them.
   static func check(_ fields: StudyFields) throws {
-    try fields.check(settings, with: defaults)
-    try fields.check(Arm.settings, with: Arm(name: ""))
+    var experiment = defaults
+    try fields.read(settings, into: &experiment)
+    try Arm.check(fields)
   }
 
   /// - Parameters:
@@ -150,7 +105,7 @@ extension Experiment {
     name = try ownFields.required("name").name()
     try Self.check(ownFields)
     let fields = ownFields.inheriting(study)
-    try fields.read(Self.settings.filter { !ArmFields.modelNames.contains($0.name) }, into: &self)
+    try fields.read(Self.settings, into: &self)
     try readImages(ownFields, fields, seed: seed, files: files)
     if evaluation.sensitivity != nil, source.format.classes.count > 2, let field = fields["evaluation"] {
       throw field.error("`sensitivity` needs two classes, found \(source.format.classes.count); remove it")
@@ -158,91 +113,25 @@ extension Experiment {
     try readArms(fields, directory: files?.directory)
   }
 
-  /// An experiment with the fields `ArmFields.modelNames` of one of its arms.
-  private struct Variant {
-    let experiment: Experiment
-
-    /// The network; `nil` if it depends on files that are not read.
-    let network: Network?
-  }
-
   private mutating func readArms(_ fields: StudyFields, directory: URL?) throws {
     let allFields = try ArmFields.all(of: fields)
-    let hasOwnModels = allFields.contains {
-      ["model", "attention_window", "target_layers", "augmentation"].contains(where: $0.overrides)
-    }
-    let hasOwnWeights = allFields.contains { ["model", "weights", "preprocessing"].contains(where: $0.overrides) }
-    // Reading a model or its weights may take seconds.
-    var variants: [[String?]: Variant] = [:]
-
-    func variant(of fields: StudyFields) throws -> Variant {
-      let key = ArmFields.modelNames.map { fields[$0]?.node.flowText }
-      let variant = try variants[key] ?? readVariant(fields, directory: directory)
-      variants[key] = variant
-      return variant
-    }
-
-    // The experiment's own model need not fit anything if the arms replace it.
-    let commonFields = try hasOwnModels ? allFields[0].fields : ArmFields.firstCombination(of: fields)
-    var common = try variant(of: commonFields).experiment
+    var models: [[String?]: ArmModel] = [:]
     var canUseBFloat16 = false
-    common.arms = try allFields.map { armFields in
-      let variant = try variant(of: armFields.fields)
-      let own = variant.experiment
-      var arm = try Arm(armFields, in: own, network: variant.network, isPretrained: own.weights != nil)
-      if own.weights != nil, arm.trainableLayers != .all, variant.network?.gainsFromBFloat16 == true {
+    for armFields in allFields {
+      let key = ArmModel.fieldNames.map { armFields.fields[$0]?.node.flowText }
+      let model = try models[key] ?? ArmModel(armFields.fields, in: self, directory: directory)
+      models[key] = model
+      let arm = try Arm(armFields, model: model, in: self)
+      arms.append(arm)
+      if arm.isPretrained, arm.trainableLayers != .all, model.network?.gainsFromBFloat16 == true {
         canUseBFloat16 = true
       }
-      // Stored studies, which have no directory, skip this check so that they remain readable.
-      if let network = variant.network, directory != nil, let error = arm.ineffectiveMitigationError(in: network) {
-        throw armFields.fields.mapping.error("mitigation: \(error)")
-      }
-      // If any arm has its own model or weights, every arm states its model or weights.
-      if hasOwnModels {
-        arm.model = ArmModel(kind: own.model, targetLayers: own.targetLayers, augmentation: own.augmentation)
-      }
-      if hasOwnWeights {
-        arm.initialWeights = InitialWeights(file: own.weights, inputNormalization: own.inputNormalization)
-      }
-      return arm
     }
-    if canUseBFloat16, (precision ?? .auto).usesBFloat16 { common.usesBFloat16 = true }
-    // Arms that are compared learn from the same images.
-    let canRefitAll = common.arms.allSatisfy { arm in
-      arm.obstacleToRefitting(in: common.reduced(to: arm), isPretrained: common.weights(of: arm) != nil) == nil
-    }
-    for (index, armFields) in allFields.enumerated() where canRefitAll && armFields.fields["refit"] == nil {
-      common.arms[index].refit = true
-    }
-    self = common
-  }
-
-  private func readVariant(_ fields: StudyFields, directory: URL?) throws -> Variant {
-    var experiment = self
-    try fields.read(Self.settings.filter { ArmFields.modelNames.contains($0.name) }, into: &experiment)
-    let (network, modelWeights) = try experiment.readModel(fields, directory: directory)
-    if let network { try experiment.check(network, fields, readsFiles: directory != nil) }
-    experiment.weights = try WeightsFile.named(
-      by: fields["weights"], for: experiment.model, network, directory: directory, modelWeights: modelWeights)
-    if let network, experiment.inputNormalization == nil {
-      experiment.inputNormalization = experiment.weights?.statedNormalization(for: network)
-    }
-    return Variant(experiment: experiment, network: network)
-  }
-
-  private func check(_ network: Network, _ fields: StudyFields, readsFiles: Bool) throws {
-    if let error = evaluation.unsupportedMethod(of: network) { throw fields.mapping.error("evaluation: \(error)") }
-    // Stored studies, whose files are not read, skip this check so that they remain readable.
-    if readsFiles, let error = network.emptyMapError(ofLayers: targetLayers ?? []) {
-      throw (fields["target_layers"] ?? fields.mapping).error(error)
-    }
-    if let field = fields["preprocessing"], inputNormalization?.isValid(channels: network.imageChannels) == false {
-      throw field.error(
-        """
-        expected one mean and one standard deviation, or one for each of the \(network.imageChannels) channels of \
-        \(network.name)
-        """
-      )
+    usesBFloat16 = canUseBFloat16 && precision.usesBFloat16
+    // Arms that are compared learn from the same images, so that `refit` is the default only if it suits all of them.
+    guard arms.allSatisfy({ $0.obstacleToRefitting(on: source) == nil }) else { return }
+    for (index, armFields) in allFields.enumerated() where armFields.fields["refit"] == nil {
+      arms[index].refit = true
     }
   }
 
@@ -263,38 +152,6 @@ extension Experiment {
       images = try ImageCounts(field, divisor: source.imageCountDivisor)
     }
   }
-
-  /// Returns the network, `nil` if it depends on files that are not read, and the model's own weights, if any.
-  private mutating func readModel(_ fields: StudyFields, directory: URL?) throws -> (Network?, WeightsFile?) {
-    let field = fields["model"]
-    let format = source.format
-    do {
-      var weights: WeightsFile?
-      if let field { (model, weights) = try ModelSetting(field).model(for: format, directory: directory) }
-      if let field = fields["attention_window"], let side = try field.attentionWindow() {
-        guard let windowed = model.withAttentionWindow(side) else {
-          throw field.error("applies to `model: dinov2_small`, found \(model.name); remove it")
-        }
-        model = windowed
-      }
-      if case .file = model { return (nil, weights) }
-      guard !format.classes.isEmpty else { return (nil, weights) }
-      return (try model.network(for: format, layers: targetLayers ?? []), weights)
-    } catch let error as LayerNameError {
-      throw (fields["target_layers"] ?? fields.mapping).error("\(error)")
-    } catch let error as NetworkError {
-      // The default model fits all larger images.
-      let advice = field == nil ? ". Set a `size` of at least [32, 32] in `data`, or another `model`" : ""
-      throw (field ?? fields.mapping).error(
-        "the model does not fit images of \(format.height) x \(format.width) pixels: \(error)\(advice)")
-    }
-  }
-}
-
-extension StudyField {
-  fileprivate func attentionWindow() throws -> Int? {
-    try node.text == "none" ? nil : integer(in: 1...64)
-  }
 }
 
 extension StudyFields {
@@ -303,30 +160,5 @@ extension StudyFields {
       throw mapping.error("missing field `\(name)`; set it for the experiment or the study")
     }
     return field
-  }
-}
-
-extension InputNormalization {
-  /// Reads a value of the field `preprocessing` that is given elsewhere, such as on the command line.
-  package init(text: String, name: String) throws {
-    let root = try DocumentField(document: "preprocessing: \(text)", file: name, expected: "a normalization")
-    try self.init(root.fields(known: ["preprocessing"]).required("preprocessing"))
-  }
-
-  init(_ field: StudyField) throws {
-    guard field.node.fields != nil else {
-      let named: [String: Self] = [
-        "imagenet": .imagenet, "inception": .inception, "unit": .unitRange, "none": .pixelValues,
-      ]
-      self = try named[field.choice(among: named.keys.sorted())] ?? .inception
-      return
-    }
-    let fields = try field.fields(known: ["mean", "std"])
-
-    func numbers(_ name: String, in range: ClosedRange<Double>) throws -> [Double] {
-      try fields.required(name).itemOrItems(expected: "numbers").map { try $0.number(in: range) }
-    }
-
-    self.init(mean: try numbers("mean", in: 0...1), standardDeviation: try numbers("std", in: 1e-3...10))
   }
 }

@@ -79,7 +79,7 @@ struct FieldVariant {
 
   /// A range of weights without a sampler is searched together with the learning rate.
   private static func isRange(_ field: StudyField, of setting: NumericSetting) -> Bool {
-    setting.armSetting == .mitigationWeight ? field.hasEntry("sampler") : field.node.fields != nil
+    setting.name == "mitigation.weight" ? field.hasEntry("sampler") : field.node.fields != nil
   }
 
   /// The entries of a mapping, or the mitigations of a list; empty for other fields.
@@ -108,21 +108,5 @@ struct FieldVariant {
 extension StudyField {
   fileprivate func hasEntry(_ name: String) -> Bool {
     node.fields?.contains { $0.name.text == name } ?? false
-  }
-}
-
-extension StudyFields {
-  /// Finds the errors in all values of the fields that are set.
-  /// - Parameter settings: a value to read them into.
-  func check<Value>(_ settings: [Setting<Value>], with value: Value) throws {
-    for setting in settings {
-      guard let field = self[setting.name] else { continue }
-      let isSweepable = ArmFields.sweepableNames.contains(setting.name)
-      let variants = isSweepable ? try FieldVariant.all(of: field, setting: setting.name) : [FieldVariant(field: field)]
-      for variant in variants {
-        var variantValue = value
-        try setting.read(&variantValue, variant.field)
-      }
-    }
   }
 }

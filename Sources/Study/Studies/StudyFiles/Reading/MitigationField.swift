@@ -3,59 +3,15 @@ import Documents
 import Mitigations
 
 extension MitigationSettings {
-  /// Reads the field `mitigation`: one mitigation, a list, or `none`, which overrides an outer setting.
-  static func list(_ field: StudyField) throws -> [MitigationSettings] {
-    guard field.node.list != nil else { return field.node.text == "none" ? [] : [try MitigationSettings(field)] }
-    var list: [MitigationSettings] = []
-    var names: Set<String> = []
-    for item in try field.items(expected: "mitigations") {
-      guard item.node.text != "none" else {
-        throw item.error(
-          "all mitigations of a list are applied together; remove `none`, and add an arm with `mitigation: none`")
-      }
-      let settings = try MitigationSettings(item)
-      let name = item.node.text == "recommended" ? "recommended" : settings.type.name
-      guard names.insert(name).inserted else {
-        throw item.error("duplicate mitigation `\(name)`; to compare its settings, add an arm for each")
-      }
-      guard settings.weightRange == nil || list.allSatisfy({ $0.weightRange == nil }) else {
-        throw item.error("only the weight of one mitigation can be searched; set `weight` to a number")
-      }
-      list.append(settings)
-    }
-    return list
-  }
-
-  private init(_ field: StudyField) throws {
-    guard field.node.fields != nil else {
-      self = try Self.defaults(ofTypeIn: field)
-      return
-    }
+  /// Reads a mapping with the fields of a mitigation.
+  init(_ field: StudyField) throws {
     // The formula is read first, since the rest of a formula without quotes looks like an unknown field.
     let formula = try MitigationKind.formula(in: field)
     let fields = try field.fields(known: Self.fields.names)
-    let type = try formula ?? MitigationKind(typeField: fields.required("type"))
+    let type = try formula ?? fields.required("type").choice(MitigationKind.self)
     try type.rejectInapplicable(fields)
     self.init(type)
     try fields.read(Self.settings, into: &self)
-  }
-
-  /// Returns the position of `recommended` in the field `mitigation`; `nil` if it is not there.
-  static func recommendedIndex(in field: StudyField) throws -> Int? {
-    let items = field.node.list == nil ? [field] : try field.items(expected: "mitigations")
-    return items.firstIndex { $0.node.text == "recommended" }
-  }
-
-  /// Reads the name of a mitigation, which gets its default settings, or `recommended`.
-  private static func defaults(ofTypeIn field: StudyField) throws -> MitigationSettings {
-    let text = field.node.text ?? ""
-    // A placeholder until the masks and the network are known.
-    if text == "recommended" { return MitigationSettings(.backgroundExchange) }
-    if let type = MitigationKind(rawValue: text) { return MitigationSettings(type) }
-    let names = ["recommended", "none"] + MitigationKind.allCases.map(\.name)
-    throw field.error(
-      expected: "`recommended`, `none`, or the name or the fields of a mitigation",
-      suggestion: SpellingSuggestion.text(for: text, among: names))
   }
 
   package static let fields =
@@ -120,7 +76,7 @@ extension MitigationSettings {
       weight = try field.number(in: StudyLimits.mitigationWeight)
     } else {
       let range = try MitigationWeightRange(field)
-      // A placeholder until the weight of a trial is sampled.
+      // Each trial replaces this weight by one that is sampled from the range.
       weight = range.limits[0]
       weightRange = range
     }
@@ -132,11 +88,6 @@ extension MitigationSettings {
 }
 
 extension MitigationKind {
-  fileprivate init(typeField field: StudyField) throws {
-    // `choice` does not know former names.
-    self = try MitigationKind(rawValue: field.node.text ?? "") ?? field.choice(MitigationKind.self)
-  }
-
   fileprivate func rejectInapplicable(_ fields: StudyFields) throws {
     func reject(_ names: [String], because reason: String) throws {
       if let field = names.compactMap({ fields[$0] }).first {

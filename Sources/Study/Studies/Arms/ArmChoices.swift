@@ -1,0 +1,58 @@
+// The settings of arms whose value is one of a few names.
+
+/// The layers that turn features into logits.
+package enum HeadKind: String, Codable, Sendable, CaseIterable {
+  /// The network's own: usually a dense layer on pooled features.
+  case linear
+
+  /// A head whose logits are the mean of its cells' logits; see `Network.withAdditiveHead(standardizes:)`.
+  case additive
+}
+
+/// The classification term of a loss.
+package enum ClassificationLossKind: String, Codable, Sendable, CaseIterable {
+  case crossEntropy = "cross_entropy"
+
+  /// Cross-entropy of sigmoid(logits) divided by their sum: used in the paper (see `README.md`) without a heatmap term.
+  case sigmoidCrossEntropy = "sigmoid_cross_entropy"
+
+  /// Mean squared error between sigmoid(logits) and the one-hot label: used with a heatmap term in the paper.
+  case meanSquaredError = "mse"
+}
+
+/// The initial weights of the layer that computes the logits. Both kinds are the same random numbers, on another scale.
+package enum LastLayerInit: String, Codable, Sendable, CaseIterable {
+  /// Weights within ±0.0001. A heatmap loss that ignores the scale of maps then has a far larger gradient than the
+  /// classification loss at first, and moves the maps into position before the classes are learned.
+  case nearZero = "near_zero"
+
+  /// Weights within ±1 / sqrt(inputs), as in PyTorch.
+  case uniform
+}
+
+/// The statistics that batch normalization uses in training.
+package enum BatchNormMode: String, Codable, Sendable, CaseIterable {
+  /// The statistics of each batch, which also update the running statistics.
+  case batch
+
+  /// The initial running statistics, which come from the weights file.
+  case frozen
+}
+
+/// The algorithm that updates the weights.
+package enum OptimizerKind: String, Codable, Sendable, CaseIterable {
+  /// Adam (Kingma and Ba, 2015) with the default decay rates.
+  case adam
+
+  /// Adam with decoupled weight decay (Loshchilov and Hutter, 2019).
+  case adamw
+
+  /// Stochastic gradient descent with momentum 0.9.
+  case sgd
+
+  /// A quasi-Newton method that solves for a linear head on frozen features: one "epoch" without steps.
+  case lbfgs
+
+  /// The weight decay if the study sets none, as in PyTorch.
+  var defaultWeightDecay: Double { self == .adamw ? 0.01 : 0 }
+}

@@ -1,0 +1,223 @@
+import Documents
+import Mitigations
+import Networks
+
+extension ArmSetting {
+  /// All settings of arms. A study file may set them for the study, an experiment or an arm. 0 and `none` switch a
+  /// setting off, so that an arm can override an outer value.
+  ///
+  /// This is their order in the manual, in tables, and in the names of swept arms.
+  package static let all = modelSettings + lossSettings + optimizationSettings
+
+  private static let modelSettings: [ArmSetting] = [
+    ArmSetting(
+      "model", \.model.withoutAttentionWindow,
+      """
+      A [network](networks.md): `compact` (default), `resnet18` and others by name, `{onnx: network.onnx}`, or \
+      `{layers: [...]}`.
+      """,
+      columns: [.text("model") { $0.model.name }], checkedBy: { try ModelSetting($0) }),
+    ArmSetting(
+      "attention_window", \.model.attentionWindow,
+      """
+      For `dinov2_small`, the side in patches of the [windows](heatmap-losses.md#attention-windows) to which attention \
+      is confined, such as `4`, so that a cell sees 56 x 56 pixels; `none` by default.
+      """,
+      columns: [.text("attention_window") { $0.model.attentionWindow.map { "\($0)" } ?? "none" }],
+      checkedBy: { try $0.attentionWindow() }),
+    ArmSetting(
+      "target_layers", \.targetLayers,
+      """
+      The [layer](networks.md#target-layers) or list of layers whose class activation maps are used for losses and \
+      evaluation; several maps are averaged. By default, the last layer of at least 5 x 5 pixels.
+      """,
+      columns: [.list("target_layers", ifEmpty: "default") { $0.targetLayers }], checkedBy: { try $0.layerNames() }
+    ).titled("heatmap layers"),
+    ArmSetting(
+      "weights", \.weights,
+      """
+      [Pretrained weights](pretrained.md) from the Hugging Face Hub, such as `timm/resnet18.a1_in1k`, a safetensors \
+      file, or a folder with `model.safetensors`. `none` (default) means random weights, or those of the model's ONNX \
+      file; `random` always means random weights. The dense layers at the end are initialized randomly.
+      """,
+      columns: [.text("weights") { $0.weights?.title ?? "random" }], checkedBy: { try $0.weightsName() }
+    ).titled("initial weights").identified { $0.weights?.digest },
+    ArmSetting(
+      "preprocessing", \.inputNormalization,
+      """
+      The normalization that the weights were trained with: `imagenet` (torchvision and most of timm), `inception` \
+      (from -1 to 1), `unit` (from 0 to 1), `none` (from 0 to 255), or `{mean: [0.5, 0.4, 0.3], std: [0.2, 0.2, 0.2]}` \
+      for images from 0 to 1. By default, what the weights state or their first layers show, otherwise from -1 to 1.
+      """,
+      columns: [
+        .list("preprocessing.mean") { ($0.inputNormalization ?? .inception).mean.map { "\($0)" } },
+        .list("preprocessing.std") { ($0.inputNormalization ?? .inception).standardDeviation.map { "\($0)" } },
+      ], checkedBy: { try InputNormalization($0) }),
+    ArmSetting(
+      "augmentation", \.augmentation,
+      "Random changes of the training images and their masks in each epoch: the fields below, or `none` (default).",
+      columns: [
+        .list("augmentation.flip", ifEmpty: "none") { $0.augmentation.flips.map(\.rawValue) },
+        .number("augmentation.shift") { $0.augmentation.shift },
+        .number("augmentation.rotation") { $0.augmentation.rotation },
+        .number("augmentation.noise") { $0.augmentation.noise },
+      ],
+      numbers: [
+        NumericSetting("augmentation.shift", in: StudyLimits.shift) { $0.augmentation.shift = $1 },
+        NumericSetting("augmentation.rotation", in: StudyLimits.rotation) { $0.augmentation.rotation = $1 },
+        NumericSetting("augmentation.noise", in: StudyLimits.fraction) { $0.augmentation.noise = $1 },
+      ], parsedBy: { try Augmentation($0) }),
+  ]
+
+  private static let lossSettings: [ArmSetting] = [
+    .choice("classification_loss", \.classificationLoss, "`cross_entropy` (default), `sigmoid_cross_entropy` or `mse`."),
+    ArmSetting(
+      "class_weights", \.classWeights,
+      """
+      The weights of the classes in the classification loss: `none`, `balanced` (inversely proportional to the number \
+      of training images), or a number per class, such as `[1, 3]`. The default is `balanced` with `lbfgs` and with an \
+      additive head, and otherwise `none`. As in PyTorch, the loss is the weighted mean over each batch. Validation \
+      and test losses are not weighted.
+      """,
+      columns: [.list("class_weights") { $0.classWeights.fieldValues }], parsedBy: { try ClassWeights($0) }),
+    .number(
+      "label_smoothing", \.labelSmoothing, in: StudyLimits.fraction,
+      "For `cross_entropy`, the fraction of each label that is distributed over all classes; 0 by default."
+    ).requiringSteps(),
+    ArmSetting(
+      "mitigation", \.mitigations,
+      """
+      The method against shortcuts: `none` (default), [`recommended`](mitigations.md), the name of a \
+      [type](reference-mitigations.md), the fields below, or a list of these, which are applied together.
+      """,
+      columns: MitigationSettings.columns, numbers: MitigationSettings.numbers,
+      checkedBy: { try MitigationChoice.list($0) }
+    ).identified { $0.mitigations.map(\.withFixedWeight) },
+  ]
+
+  private static let optimizationSettings: [ArmSetting] = [
+    ArmSetting(
+      "trainable_layers", \.trainableLayers,
+      """
+      `all` (default), `head` (the dense layers at the end), or a layer such as `layer4`, which is trained with all \
+      later ones. Other layers are frozen.
+      """,
+      columns: [.text("trainable_layers") { $0.trainableLayers.rawValue }], parsedBy: { try TrainableLayers($0) }),
+    .choice(
+      "head", \.head,
+      """
+      `linear`, the network's own, or [`additive`](heatmap-losses.md#the-additive-head), whose logits are the mean of \
+      those of its cells, and whose map is the target layer. That is the default for a loss on heatmaps with a frozen \
+      network, unless `target_layers` is set.
+      """),
+    .choice(
+      "last_layer_init", \.lastLayerInit,
+      """
+      The initial weights of the layer that computes the logits: `near_zero`, or `uniform` as in PyTorch. The default \
+      is `uniform` with formulas and the losses `contrastive`, `energy`, `l1` and `dice`, and otherwise `near_zero`. \
+      Set it for the whole study, so that arms differ only in their losses.
+      """
+    ).titled("last-layer initialization").requiringSteps(),
+    .choice(
+      "batch_norm", \.batchNorm,
+      """
+      The statistics that batch normalization uses in training: `batch` (default), or `frozen`, the running statistics \
+      of the weights file, which is better for small batches.
+      """),
+    .choice(
+      "optimizer", \.optimizer,
+      """
+      `adam`, `adamw`, `sgd` (with momentum 0.9), or `lbfgs`, which solves for a linear head on frozen features. That \
+      is the default for such a head, unless a field for gradient descent, such as `epochs`, is set. Otherwise, the \
+      default is `adam` if `learning_rate` is set, or else `adamw`.
+      """),
+    .number(
+      "weight_decay", \.weightDecay, in: StudyLimits.weightDecay,
+      """
+      For `adamw` and `sgd`, as in PyTorch. The default is 0 for `sgd` and 0.01 for `adamw`, or 0.1 for the head of a \
+      pretrained network with the default learning rate.
+      """
+    ).requiringSteps(),
+    ArmSetting(
+      "learning_rate", \.learningRate,
+      """
+      A number, or a search: `{sampler: random, low: 1e-4, high: 1e-2}` (log-uniform), `sobol` (evenly spaced) or \
+      `bayesian` (learns from finished trials) with the same fields, or `{sampler: grid, values: [...]}`. The default \
+      is 1e-3 for random weights, 3e-4 for fine-tuning, and 2e-2 for the head of a pretrained network, or 3e-3 if it \
+      is additive.
+      """,
+      columns: [.number("learning_rate") { $0.learningRate.constantValue }], parsedBy: { try LearningRateSampler($0) }
+    ).requiringSteps(),
+    ArmSetting(
+      "lr_multipliers", \.learningRateMultipliers,
+      """
+      Factors of the learning rate, such as `{all: 0.1, layer4: 0.3, head: 1}`. Each applies from its layer to the \
+      next one that is listed.
+      """,
+      columns: [
+        .list("lr_multipliers", ifEmpty: "none") { arm in
+          arm.learningRateMultipliers.map { "\($0.layers.rawValue):\($0.factor)" }
+        }
+      ], parsedBy: { try LearningRateMultiplier.list($0) }
+    ).titled("learning rate by layer").requiringSteps(),
+    ArmSetting(
+      "lr_schedule", \.learningRateSchedule,
+      """
+      `constant`, or `{warmup_ratio: 0.1, decay: linear}`, which is the default unless `learning_rate` is set. \
+      `warmup_ratio` is the fraction of the steps in which the rate rises linearly; 0 if the mapping leaves it \
+      out. `decay` is required: `none`, or `linear` or `cosine` for a decay to zero.
+      """,
+      columns: [
+        .number("lr_schedule.warmup_ratio") { $0.learningRateSchedule.warmupRatio },
+        .text("lr_schedule.decay") { $0.learningRateSchedule.decay.rawValue },
+      ],
+      numbers: [
+        NumericSetting("lr_schedule.warmup_ratio", in: StudyLimits.fraction) { $0.learningRateSchedule.warmupRatio = $1 }
+      ], parsedBy: { try LearningRateSchedule($0) }
+    ).titled("learning rate schedule").requiringSteps(),
+    .number(
+      "max_grad_norm", \.maxGradientNorm, in: StudyLimits.gradientNorm,
+      "Larger gradients are scaled to this norm; 0 (default) for no limit."
+    ).titled("maximum gradient norm").requiringSteps(),
+    .number(
+      "ema", \.averageDecay, in: StudyLimits.fraction,
+      """
+      The decay of an exponential moving average of the weights, such as `0.999`; 0 (default) for none. The averaged \
+      weights are evaluated and saved.
+      """
+    ).titled("decay of the weights’ moving average").requiringSteps(),
+    .integer(
+      "epochs", \.epochs, in: StudyLimits.epochs,
+      "The number of epochs. The default depends on the weights and on the number of images."
+    ).requiringSteps(),
+    ArmSetting(
+      "patience", \.patience,
+      """
+      Ends the training after this number of epochs without a higher accuracy, as for `keep`; `none` by default. \
+      `lr_schedule` still refers to all `epochs`.
+      """,
+      columns: [.number("patience") { Double($0.patience ?? 0) }],
+      numbers: [NumericSetting("patience", integersIn: StudyLimits.epochs) { $0.patience = $1 }],
+      parsedBy: { try $0.node.text == "none" ? nil : $0.integer(in: StudyLimits.epochs) }
+    ).requiringSteps(),
+    .choice(
+      "keep", \.keep,
+      """
+      The epoch whose weights are tested and saved: `last` (default), or `best`, the one with the highest accuracy on \
+      validation images. With masks, this is the robust accuracy.
+      """
+    ).titled("tested epoch").requiringSteps(),
+    .integer(
+      "batch_size", \.batchSize, in: StudyLimits.batchSize,
+      "Images per step. The default depends on the weights and on the number of images."
+    ).requiringSteps(),
+    .flag(
+      "refit", \.refit,
+      """
+      Whether the head is trained again before the test, on the training and validation images together. This needs a \
+      head on frozen features in a cross-validation, without `keep` and `patience`. It is the default if all arms meet \
+      these conditions, so that all arms learn from the same images.
+      """
+    ).titled("learns from validation images"),
+  ]
+}

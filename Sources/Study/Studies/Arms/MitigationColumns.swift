@@ -1,0 +1,42 @@
+import Mitigations
+
+/// The parts of the setting `mitigation`, as columns of tables and as numbers that can be sampled.
+extension MitigationSettings {
+  static let columns: [SettingColumn] = [
+    .list("mitigation", ifEmpty: "none") { $0.mitigations.map(\.type.name) },
+    .number("mitigation.weight") { $0.mitigationWeight },
+    // The column above has the weight of only one mitigation.
+    .list("mitigation.weights") { arm in arm.mitigations.count > 1 ? arm.mitigations.map { "\($0.weight)" } : [] },
+    column("method") { $0.type.usesActivationMaps ? $0.method.rawValue : nil },
+    column("target_layers") { $0.targetLayers.isEmpty ? "default" : $0.targetLayers.joined(separator: "+") },
+    column("target_class") { $0.targetClass.rawValue },
+    column("mask") { $0.mask.rawValue },
+    column("scale") { $0.type.penalizesInputGradients ? ($0.scalesWeight ? "automatic" : "none") : nil },
+    column("fill") { $0.fill?.rawValue },
+    .number("mitigation.mask_fraction") { $0.mitigations.map(\.maskFraction).min() },
+    .number("mitigation.start_epoch") { $0.mitigations.map { Double($0.startEpoch) }.max() },
+  ]
+
+  static let numbers: [NumericSetting] = [
+    NumericSetting("mitigation.weight", in: StudyLimits.mitigationWeight) { $0.onlyMitigation?.weight = $1 },
+    NumericSetting("mitigation.mask_fraction", in: StudyLimits.fraction) { $0.onlyMitigation?.maskFraction = $1 },
+    NumericSetting("mitigation.start_epoch", integersIn: StudyLimits.epochs) { $0.onlyMitigation?.startEpoch = $1 },
+  ]
+
+  /// Returns a column with the texts of all mitigations of an arm to which a field applies.
+  private static func column(
+    _ field: String, _ text: @escaping @Sendable (MitigationSettings) -> String?
+  ) -> SettingColumn {
+    .list("mitigation.\(field)") { $0.mitigations.compactMap(text) }
+  }
+}
+
+extension Arm {
+  /// The arm's mitigation; `nil` unless the arm has exactly one.
+  fileprivate var onlyMitigation: MitigationSettings? {
+    get { mitigations.count == 1 ? mitigations[0] : nil }
+    set {
+      if let newValue { mitigations = [newValue] }
+    }
+  }
+}

@@ -1,0 +1,86 @@
+/// A setting, or a part of one, as a column of tables with a row per trial.
+package struct SettingColumn: Sendable {
+  package enum Value: Sendable, Hashable, CustomStringConvertible {
+    case number(Double)
+    case text(String)
+
+    package var description: String {
+      switch self {
+      case .number(let number): Int(exactly: number).map(String.init) ?? "\(number)"
+      case .text(let text): text
+      }
+    }
+  }
+
+  /// The path of the field in a study file, such as `mitigation.weight`.
+  package let field: String
+
+  package let isNumeric: Bool
+
+  /// Returns the value in an arm; `nil` if the arm has no such value, such as a weight without a mitigation.
+  package let valueInArm: @Sendable (Arm) -> Value?
+
+  /// The name of the column, such as `mitigation_weight`.
+  package var name: String { field.replacing(".", with: "_") }
+
+  /// Returns the value that a trial is trained with; `nil` if the setting does not apply to the trial.
+  package func value(_ trial: Trial) -> Value? {
+    valueInArm(trial.armWithLearningRate)
+  }
+
+  static func number(_ field: String, _ number: @escaping @Sendable (Arm) -> Double?) -> SettingColumn {
+    SettingColumn(field: field, isNumeric: true) { number($0).map(Value.number) }
+  }
+
+  static func text(_ field: String, _ text: @escaping @Sendable (Arm) -> String?) -> SettingColumn {
+    SettingColumn(field: field, isNumeric: false) { text($0).map(Value.text) }
+  }
+
+  /// Returns a column that joins texts with `+`.
+  /// - Parameter placeholder: the value if there are no texts.
+  static func list(
+    _ field: String, ifEmpty placeholder: String? = nil, _ texts: @escaping @Sendable (Arm) -> [String]
+  ) -> SettingColumn {
+    .text(field) { arm in
+      let texts = texts(arm)
+      return texts.isEmpty ? placeholder : texts.joined(separator: "+")
+    }
+  }
+}
+
+extension SettingColumn {
+  /// The columns of all settings. They are empty for arms on which the setting has no effect.
+  private static let all = ArmSetting.all.flatMap { setting in
+    setting.columns.map { column in
+      SettingColumn(field: column.field, isNumeric: column.isNumeric) { $0.uses(setting) ? column.valueInArm($0) : nil }
+    }
+  }
+
+  /// Creates the column of a field, such as `mitigation.weight`; `nil` if it has none.
+  package init?(field: String) {
+    guard let column = Self.all.first(where: { $0.field == field }) else { return nil }
+    self = column
+  }
+
+  /// Returns the columns that have several values among the trials to which they apply.
+  package static func varying(among trials: [Trial]) -> [SettingColumn] {
+    let arms = trials.map(\.armWithLearningRate)
+    return all.filter { Set(arms.compactMap($0.valueInArm)).count > 1 }
+  }
+}
+
+extension [ResultsColumn] {
+  /// Returns these columns with one more, after `seed`, for each other setting that varies among the trials. A setting
+  /// whose name is taken, such as `epochs`, gets the prefix `setting_`.
+  func addingSettings(of trials: [Trial]) -> [ResultsColumn] {
+    let position = firstIndex { $0.name == "seed" }.map { $0 + 1 } ?? 0
+    let listed = Set(self[..<position].map(\.name))
+    let taken = Set(map { $0.name.lowercased() })
+    let added = SettingColumn.varying(among: trials).filter { !listed.contains($0.name) }.map { setting in
+      ResultsColumn(taken.contains(setting.name) ? "setting_\(setting.name)" : setting.name) {
+        setting.value($0.trial)?.description
+      }
+    }
+    return self[..<position] + added + self[position...]
+  }
+}

@@ -1,0 +1,176 @@
+import DatasetSources
+import Documents
+import Mitigations
+import Networks
+
+extension Arm {
+  package static let fields = ArmSetting.all.map(\.definition)
+
+  /// Returns the own fields of each arm in the field `arms`. Finds errors even if no experiment uses an arm.
+  static func list(_ field: StudyField) throws -> [StudyFields] {
+    // Names are unique even if case is ignored, as some file systems do.
+    var names: Set<String> = []
+    return try field.items(expected: "arms").map { item in
+      let fields = try item.fields(known: ["name"] + Self.fields.names)
+      let name = try fields.required("name").name()
+      guard names.insert(name.lowercased()).inserted else {
+        throw try fields.required("name").error("duplicate arm \(StudyField.quoted(name))")
+      }
+      try check(fields)
+      return fields
+    }
+  }
+
+  /// Throws if a setting of arms has an invalid value, also within a list of values.
+  static func check(_ fields: StudyFields) throws {
+    for setting in ArmSetting.all {
+      guard let field = fields[setting.name] else { continue }
+      for variant in try FieldVariant.all(of: field, setting: setting.name) {
+        try setting.check(variant.field)
+      }
+    }
+  }
+
+  /// Reads the settings of an arm, resolves its defaults, and checks it against its network and images.
+  init(_ armFields: ArmFields, model: ArmModel, in experiment: Experiment) throws {
+    let fields = armFields.fields
+    try self.init(name: armFields.name, trainedInStepsBy: fields, model: model, in: experiment)
+    if let network = model.network {
+      if let error = additiveHeadError(in: network) { throw fields.mapping.error("head: \(error)") }
+      if try solvesForHead(fields, in: experiment, backbone: network) { self = try solved(fields, model: model) }
+    }
+    sweep = armFields.sweep
+    if !isSolved { try armFields.readRanges(into: &self) }
+    try check(fields, network: model.network, in: experiment)
+  }
+
+  /// Creates the arm as it is trained by gradient descent.
+  private init(name: String, trainedInStepsBy fields: StudyFields, model: ArmModel, in experiment: Experiment) throws {
+    // The defaults of the other settings depend on the trained layers, the mitigations and the head.
+    let isPretrained = model.weights != nil
+    let layers = try fields["trainable_layers"].map { try TrainableLayers($0) } ?? .all
+    let trainsPretrainedHead = isPretrained && layers == .head
+    let choices = try fields["mitigation"].map(MitigationChoice.list) ?? []
+    let recommended = experiment.source.recommendedMitigation(isBackboneFrozen: trainsPretrainedHead)
+    let mitigations = choices.map { $0.settings(recommending: recommended) }
+    let canBeAdditive = trainsPretrainedHead && model.targetLayers.isEmpty && fields["optimizer"]?.node.text != "lbfgs"
+    let defaultHead: HeadKind = canBeAdditive && mitigations.suitAdditiveHead ? .additive : .linear
+    let head = try fields["head"]?.choice(HeadKind.self) ?? defaultHead
+    let defaults = TrainingDefaults(
+      isPretrained: isPretrained, trainableLayers: layers, head: head, imageCount: experiment.images.training)
+
+    // A learning rate in the file is meant for Adam at a constant rate, unless the file says otherwise.
+    let hasDefaultRate = fields["learning_rate"] == nil
+    self.init(
+      name: name, mitigations: mitigations, optimizer: hasDefaultRate ? .adamw : .adam,
+      learningRate: .grid([defaults.learningRate]), learningRateSchedule: hasDefaultRate ? .standard : .constant,
+      epochs: defaults.epochs, batchSize: defaults.batchSize)
+    self.head = head
+    if choices.contains(.recommended) { recommendation = recommended }
+    if mitigations.contains(where: \.type.needsUniformLastLayer) { lastLayerInit = .uniform }
+    try read(ArmSetting.all, from: fields, model: model)
+
+    // These defaults depend on settings that have just been read.
+    if fields["weight_decay"] == nil {
+      weightDecay = hasDefaultRate && optimizer == .adamw ? defaults.weightDecay : optimizer.defaultWeightDecay
+    }
+    guard head == .additive else { return }
+    if fields["class_weights"] == nil, batchSize > 1 { classWeights = .balanced }
+    for (index, choice) in choices.enumerated() where mitigations[index].type.usesActivationMaps {
+      // Otherwise, the loss silences some heads before they have learned the classes.
+      if !choice.statesStartEpoch { self.mitigations[index].startEpoch = (epochs + 3) / 6 }
+    }
+  }
+
+  private mutating func read(_ settings: [ArmSetting], from fields: StudyFields, model: ArmModel) throws {
+    self.model = model.kind
+    targetLayers = model.targetLayers
+    weights = model.weights
+    inputNormalization = model.inputNormalization
+    for setting in settings {
+      if let field = fields[setting.name] { try setting.read(&self, field) }
+    }
+  }
+
+  /// Returns whether the head is solved for: if the study file says so, or if that is possible and the file does not
+  /// ask for steps.
+  private func solvesForHead(_ fields: StudyFields, in experiment: Experiment, backbone: Network) throws -> Bool {
+    // Studies set `last_layer_init` for all their arms, of which only some are trained in steps.
+    let stepSettings = ArmSetting.all.filter { $0.requiresSteps && $0.property != \Arm.lastLayerInit }
+    let asksForSteps = fields["optimizer"] != nil || stepSettings.contains { fields[$0.name] != nil }
+    guard isSolved || !asksForSteps else { return false }
+    if let obstacle = obstacleToSolving(backbone: backbone, format: experiment.source.format) {
+      if isSolved { throw fields.mapping.error("`optimizer: lbfgs` \(obstacle); set `optimizer: adamw`") }
+      return false
+    }
+    // A mitigation weight is searched together with the learning rate.
+    return isSolved || mitigationWeightRange == nil
+  }
+
+  /// Returns this arm with a head that is solved for. The fields that configure steps are meant for other arms, and
+  /// are ignored.
+  private func solved(_ fields: StudyFields, model: ArmModel) throws -> Arm {
+    var arm = Arm(
+      name: name, mitigations: mitigations, optimizer: .lbfgs, learningRate: .grid([0]), epochs: 1, batchSize: 1)
+    arm.recommendation = recommendation
+    arm.classWeights = .balanced
+    try arm.read(ArmSetting.all.filter { !$0.requiresSteps }, from: fields, model: model)
+    return arm
+  }
+
+  /// Throws if the settings do not fit each other, the network or the images.
+  /// - Parameter network: `nil` if it is unknown, since the files that define it have not been read.
+  private func check(_ fields: StudyFields, network: Network?, in experiment: Experiment) throws {
+    let field = fields.mapping
+    let source = experiment.source
+    // Without classes, the images have not been read, and the recommendation may still change.
+    if let type = recommendation, mitigations.count(where: { $0.type == type }) > 1, !source.format.classes.isEmpty {
+      throw field.error("mitigation: `recommended` means `\(type.name)`, which is also listed; remove one")
+    }
+    if refit, let obstacle = obstacleToRefitting(on: source) { throw field.error("`refit` \(obstacle)") }
+    guard batchSize <= experiment.images.training else {
+      throw field.error(
+        """
+        batch_size \(batchSize) is larger than the \(experiment.images.training) training images of experiment \
+        `\(experiment.name)`
+        """
+      )
+    }
+    if let network {
+      for mitigation in mitigations {
+        if let error = network.layerNameError(in: mitigation.targetLayers) { throw field.error("mitigation: \(error)") }
+        if let error = mitigation.unsupportedLayerError(in: network) { throw field.error(error) }
+      }
+      if let error = locatorError(in: network, format: source.format) { throw field.error(error) }
+    }
+    if let field = fields["class_weights"], classWeights != .equal {
+      try classWeights.check(field, classCount: network?.classCount, batchSize: isSolved ? .max : batchSize)
+    }
+    if let error = combinationError ?? network.flatMap({ layerError(in: $0) }) { throw field.error(error) }
+    for mitigation in mitigations {
+      switch mitigation.implementation.requirement {
+      case .masks: try source.requireMasks(for: "mitigation", at: field)
+      case .counterexamples where source.customDataset?.settings.counterexampleFolder == nil:
+        throw field.error("`\(mitigation.type.name)` needs images: set `counterexamples` in `data`")
+      case .counterexamples, nil: break
+      }
+    }
+    if let error = network.flatMap(ineffectiveMitigationError) { throw field.error("mitigation: \(error)") }
+  }
+}
+
+extension ImageSource {
+  /// Returns the best mitigation for the kind of masks and of network. No image takes part in this choice.
+  fileprivate func recommendedMitigation(isBackboneFrozen: Bool) -> MitigationKind {
+    let marksObjects = mayHaveMasks && !format.masksMarkIrrelevantRegion
+    return .recommended(masksMarkObjects: marksObjects, isBackboneFrozen: isBackboneFrozen)
+  }
+}
+
+extension [MitigationSettings] {
+  /// Whether there is a loss on the default heatmaps, and no mitigation with a head of its own.
+  fileprivate var suitAdditiveHead: Bool {
+    let losses = filter(\.type.usesActivationMaps)
+    return !losses.isEmpty && losses.allSatisfy(\.targetLayers.isEmpty) && !contains(where: \.replacesHead)
+  }
+}

@@ -1,0 +1,46 @@
+/// The values of the settings whose defaults depend on what is trained, and on how many images.
+struct TrainingDefaults {
+  let learningRate: Double
+  let epochs: Int
+  let batchSize: Int
+
+  /// The weight decay of AdamW at this learning rate.
+  let weightDecay: Double
+
+  /// - Parameter imageCount: the number of training images.
+  init(isPretrained: Bool, trainableLayers: TrainableLayers, head: HeadKind, imageCount: Int) {
+    /// Returns the number of epochs in which a model sees about `total` images.
+    func epochCount(forImages total: Int, in range: ClosedRange<Int>) -> Int {
+      min(max(total / max(imageCount, 1), range.lowerBound), range.upperBound)
+    }
+
+    let trainsPretrainedHead = isPretrained && trainableLayers == .head
+    let preferredBatchSize: Int
+    if trainsPretrainedHead, head == .additive {
+      // These values were chosen by the robust accuracy of validation images; see `heatmap-losses.md`.
+      learningRate = 3e-3
+      epochs = epochCount(forImages: 3_000, in: 4...12)
+      preferredBatchSize = 16
+    } else if trainsPretrainedHead {
+      // These values and the weight decay were chosen on the features of eight datasets, listed in `pretrained.md`.
+      learningRate = 2e-2
+      epochs = epochCount(forImages: 20_000, in: 20...60)
+      preferredBatchSize = 32
+    } else if isPretrained {
+      learningRate = 3e-4
+      epochs = epochCount(forImages: 6_000, in: 3...10)
+      preferredBatchSize = 16
+    } else {
+      learningRate = 1e-3
+      epochs = epochCount(forImages: 15_000, in: 2...20)
+      preferredBatchSize =
+        switch imageCount {
+        case ..<2000: 8
+        case ..<10_000: 16
+        default: 32
+        }
+    }
+    batchSize = min(preferredBatchSize, max(imageCount / 4, 1))
+    weightDecay = trainsPretrainedHead ? 0.1 : OptimizerKind.adamw.defaultWeightDecay
+  }
+}
