@@ -103,16 +103,10 @@ let training = group(
         "Networks", "Randomness", "Statistics", "Studies",
       ]),
     .target(
-      name: "Patches",
+      name: "Masking",
       dependencies: [
-        "Autodiff", "DatasetSources", "Datasets", "Files", "Images", "Kernels", "Networks", "Randomness", "Statistics",
-        "Studies", "Training",
-      ]),
-    .target(
-      name: "Cues",
-      dependencies: [
-        "Autodiff", "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "Networks", "Patches",
-        "Randomness", "Statistics", "Studies", "Training",
+        "Autodiff", "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "Networks", "Randomness",
+        "Statistics", "Studies", "Training",
       ]),
   ])
 
@@ -138,8 +132,7 @@ let sweep = group(
       resources: [
         "page.html", "style.css", "helpers.js", "progress.js", "charts.js", "plots.js", "tables.js",
         "logs.js",
-        "results.js", "heatmaps.js", "connection.js", "cues.html", "cues.css", "cues.js", "editor.js", "masks.html",
-        "masks.js",
+        "results.js", "heatmaps.js", "connection.js", "editor.css", "editor.js", "masks.html", "masks.js",
         "errors.html", "errors.js",
       ].map { .embedInCode($0) }),
     .target(
@@ -208,10 +201,10 @@ let interface = group(
     .target(
       name: "Commands",
       dependencies: [
-        "Attribution", "CProcessor", "Cluster", "Coordination", "Cues", "Dashboard", "DashboardPage",
-        "DatasetSources", "Datasets", "Demos", "Documents", "Downloads", "Files", "Images", "Kernels", "Mitigations",
-        "ModelExchange", "Networks",
-        "Processes", "Patches", "PyTorch", "Report", "Statistics", "Studies", "StudyRuns", "TensorBoard", "Training",
+        "Attribution", "CProcessor", "Cluster", "Coordination", "Dashboard", "DashboardPage",
+        "DatasetSources", "Datasets", "Demos", "Documents", "Downloads", "Files", "Images", "Kernels", "Masking",
+        "Mitigations", "ModelExchange", "Networks",
+        "Processes", "PyTorch", "Report", "Statistics", "Studies", "StudyRuns", "TensorBoard", "Training",
         "ZeroMQ",
         .product(name: "ArgumentParser", package: "swift-argument-parser"),
         logging,
@@ -305,12 +298,11 @@ let tests: [Target] = [
       "Training", protobuf,
     ]),
   .testTarget(
-    name: "CuesTests",
+    name: "MaskingTests",
     dependencies: [
-      "Autodiff", "Cues", "DatasetSources", "Datasets", "Images", "Networks", "Patches", "Randomness", "Statistics",
-      "Studies", "StudyTestKit", "Training",
-    ]
-  ),
+      "DatasetSources", "Datasets", "Documents", "Images", "Masking", "Mitigations", "Randomness", "Studies",
+      "StudyTestKit",
+    ]),
   .testTarget(name: "CoordinationTests", dependencies: ["Coordination", "Randomness", "TestKit"]),
   .testTarget(name: "SQLiteTests", dependencies: ["SQLite"]),
   .testTarget(name: "ZeroMQTests", dependencies: ["TestKit", "ZeroMQ"]),
@@ -331,7 +323,8 @@ let tests: [Target] = [
     name: "BenchTests",
     dependencies: ["heatsweep-bench", "Autodiff", "Kernels", "PyTorch", "Studies", "StudyTestKit", "TestKit"]),
   .testTarget(
-    name: "DashboardTests", dependencies: ["Dashboard", "Files", "Documents", "Cluster", "Processes", "TestKit"]),
+    name: "DashboardTests",
+    dependencies: ["Dashboard", "DashboardPage", "Files", "Documents", "Cluster", "Processes", "TestKit"]),
   .testTarget(
     name: "heatsweepTests",
     dependencies: [

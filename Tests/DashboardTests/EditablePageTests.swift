@@ -1,4 +1,5 @@
 import Dashboard
+import DashboardPage
 import Foundation
 import Synchronization
 import TestKit
@@ -32,11 +33,11 @@ import Testing
     #expect(page.headers["content-security-policy"]?.hasPrefix("default-src 'none'; script-src 'sha256-") == true)
     let origin = "Origin: http://127.0.0.1"
     let change = try RawHTTPClient.request(
-      server.port, "/api/cues?cue=1&decision=irrelevant", method: "POST", headers: [origin, "Content-Length: 0"])
+      server.port, "/api/change?picture=1&decision=irrelevant", method: "POST", headers: [origin, "Content-Length: 0"])
     #expect(change.status == 200 && change.body == "Saved.\n")
-    #expect(changes.all.withLock { $0 } == [["cue": "1", "decision": "irrelevant"]])
+    #expect(changes.all.withLock { $0 } == [["picture": "1", "decision": "irrelevant"]])
     #expect(try RawHTTPClient.request(server.port, "/").body == "<p>1 changes</p>")
-    let invalid = try RawHTTPClient.request(server.port, "/api/cues?cue=1", method: "POST", headers: [origin])
+    let invalid = try RawHTTPClient.request(server.port, "/api/change?picture=1", method: "POST", headers: [origin])
     #expect(invalid.status == 400 && invalid.body == "expected a decision\n")
     #expect(try RawHTTPClient.request(server.port, "/api/state").status == 404)
   }
@@ -47,6 +48,14 @@ import Testing
     defer { server.close() }
     let answer = try RawHTTPClient.request(server.port, "/?decision=relevant", method: "POST", headers: headers)
     #expect(answer.status == 403 && changes.all.withLock { $0.isEmpty })
+  }
+
+  @Test func `data of the page cannot end their script element`() throws {
+    let data = ["study": "</script>"]
+    let html = try EditorPage.masks.html(data: data)
+    let start = try #require(html.range(of: #"id="data">"#)).upperBound
+    let json = html[start...].prefix { $0 != "<" }
+    #expect(try JSONDecoder().decode([String: String].self, from: Data(json.utf8)) == data)
   }
 
   @Test func `change without the token is rejected`() throws {

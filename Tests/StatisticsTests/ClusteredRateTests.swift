@@ -3,40 +3,6 @@ import Statistics
 import Testing
 
 @Suite struct ClusteredRateTests {
-  @Test func `clusters of a single trial have Wilson's interval`() throws {
-    let rates = (0..<50).map { $0 < 12 ? 1.0 : 0 }
-    let estimate = try clusteredRate(rates, trialsPerCluster: 1)
-    let wilson = try rateInterval(12, of: 50)
-    #expect(estimate.value == wilson.rate && estimate.interval == wilson.interval)
-  }
-
-  @Test func `interval is narrower for independent trials than for equal ones`() throws {
-    func width(_ rates: [Double]) throws -> Double {
-      let interval = try #require(try clusteredRate(rates, trialsPerCluster: 4).interval)
-      return interval.upper - interval.lower
-    }
-
-    // Each cluster of four trials has the same result in all of them, or the mean of all clusters.
-    let dependent = try width((0..<40).map { $0.isMultiple(of: 2) ? 1 : 0 })
-    let independent = try width((0..<40).map { $0.isMultiple(of: 2) ? 0.55 : 0.45 })
-    let most = try rateInterval(20, of: 40).interval
-    let fewest = try rateInterval(80, of: 160).interval
-    #expect(abs(dependent - (most.upper - most.lower)) < 1e-12)
-    #expect(abs(independent - (fewest.upper - fewest.lower)) < 1e-12)
-  }
-
-  @Test func `no event in any cluster leaves room above 0`() throws {
-    let interval = try #require(try clusteredRate([0, 0, 0], trialsPerCluster: 3).interval)
-    #expect(interval.lower == 0 && interval.upper > 0.5)
-  }
-
-  @Test func `invalid input is rejected`() {
-    #expect(throws: StatisticsError.self) { try clusteredRate([], trialsPerCluster: 1) }
-    #expect(throws: StatisticsError.self) { try clusteredRate([0.5], trialsPerCluster: 0) }
-    #expect(throws: StatisticsError.self) { try clusteredRate([1.5], trialsPerCluster: 1) }
-    #expect(throws: StatisticsError.self) { try clusteredRate([.nan], trialsPerCluster: 1) }
-  }
-
   @Test func `interval contains the true rate as often as it says`() throws {
     var random = RandomGenerator(seed: 5)
     for (clusterCount, size, spread) in [(10, 12, 1.0), (30, 12, 1.0), (30, 5, 0.4), (200, 1, 1.0)] {

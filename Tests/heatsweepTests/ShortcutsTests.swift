@@ -12,8 +12,8 @@ let hasPatchWeights: Bool = {
 }()
 
 extension EndToEndTests {
-  /// `heatsweep masks` and `heatsweep shortcuts`, from images to studies with a mitigation. They need the weights of a
-  /// pretrained network.
+  /// `heatsweep masks` and `heatsweep counterexamples`, from images to studies with a mitigation. Masks need the
+  /// weights of a pretrained network.
   @Suite(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed")) struct ShortcutsTests {
     private let sandbox: StudySandbox
 
@@ -47,40 +47,6 @@ extension EndToEndTests {
 
     private func text(_ file: String) throws -> String {
       try String(contentsOf: sandbox.root.appending(path: file), encoding: .utf8)
-    }
-
-    @Test func `shortcut is found in a folder and removed by a study`() throws {
-      try writePhotos()
-      let search = try sandbox.start(["shortcuts", "photos.yaml", "--workers", "2"])
-      #expect(try search.waitForExit() == 0, "\(search.errors)")
-      #expect(search.output.contains("run: heatsweep shortcuts photos.yaml --irrelevant 1"), "\(search.output)")
-      #expect(try text("heatsweep-shortcuts-photos/cues.html").contains("data:image/png;base64,"))
-      let unknown = try sandbox.start(["shortcuts", "photos.yaml", "--irrelevant", "17"])
-      #expect(try unknown.waitForExit() == 1)
-      #expect(
-        unknown.errorLines.last?.hasPrefix("Error: --irrelevant 17: expected the number of a cue: 1") == true,
-        "\(unknown.errors)")
-
-      let hasBrowser = Chromium.path != nil
-      let decision = try sandbox.start(
-        ["shortcuts", "photos.yaml"] + (hasBrowser ? ["--web", "0"] : ["--irrelevant", "1"]))
-      if hasBrowser {
-        let page = try open(decision, "decide about the cues: ")
-        try page.waitUntil("document.querySelector('.cue img')")
-        #expect(try page.evaluate("(document.querySelector('.cue button').click(), true)"))
-        try page.waitUntil("document.querySelector('.cue').dataset.irrelevant === 'true'")
-        #expect(try page.evaluate("(document.getElementById('finish').click(), true)"))
-      }
-      #expect(try decision.waitForExit() == 0, "\(decision.errors)")
-      #expect(decision.output.contains("run: heatsweep run photos-cured.yaml"), "\(decision.output)")
-      // One model per arm, to save time.
-      let study = try text("photos-cured.yaml")
-      #expect(study.contains("trials_per_arm: 8\n"))
-      try sandbox.write(study.replacing("trials_per_arm: 8\n", with: "trials_per_arm: 1\n"), to: "photos-cured.yaml")
-      let cure = try sandbox.start(["run", "photos-cured.yaml", "--workers", "2", "--output", "output"])
-      #expect(try cure.waitForExit() == 0, "\(cure.errors)")
-      #expect(Set(try sandbox.results().values.compactMap { $0["arm"] }) == ["plain", "mitigated", "control"])
-      #expect(try text("output/report.html").contains("Do models still depend on cue 1?"))
     }
 
     @Test func `masks are made, and corrected by clicks`() throws {

@@ -28,8 +28,7 @@ struct RootCommand: ParsableCommand {
       CommandGroup(name: "Result", subcommands: [ReportCommand.self, CompareCommand.self, MergeCommand.self]),
       CommandGroup(
         name: "Model", subcommands: [PredictCommand.self, TestCommand.self, ExportCommand.self, LayersCommand.self]),
-      CommandGroup(
-        name: "Shortcut", subcommands: [MasksCommand.self, ShortcutsCommand.self, CounterexamplesCommand.self]),
+      CommandGroup(name: "Shortcut", subcommands: [MasksCommand.self, CounterexamplesCommand.self]),
       CommandGroup(name: "Cluster", subcommands: [CoordinatorCommand.self, WorkerCommand.self, KeysCommand.self]),
       CommandGroup(name: "Diagnostic", subcommands: [DoctorCommand.self, BenchCommand.self, ReferenceCommand.self]),
     ])

@@ -98,19 +98,6 @@ struct LocalWorkers {
   let deviceDescription: String?
 }
 
-/// `--workers` of commands that train on this machine.
-struct WorkersOption: ParsableArguments {
-  @Option(
-    name: .customLong("workers"),
-    help: .value(
-      "n", "Number of worker processes (default: GPUs times --workers-per-gpu, or CPU cores divided by --threads)."))
-  var count: Int?
-
-  func validate() throws {
-    if let count { try requireOption("--workers", count, in: 1...1024) }
-  }
-}
-
 /// The options of commands that can launch workers on hosts.
 struct HostOptions: ParsableArguments {
   @Option(name: .customLong("hosts"), help: .value("file", "Host file (YAML), to start workers on these hosts."))

@@ -25,10 +25,7 @@ struct SweepSession {
 
   let options: SweepOptions
   var hostFile: HostFile?
-  var printsConclusion = true
-
-  /// The options for an unattended study; `nil` if the study is a step of another command.
-  var unattended: UnattendedOptions?
+  let unattended: UnattendedOptions
 
   /// Whether results of other images or settings are moved to another directory instead of causing an error. Folders of
   /// photographs grow.
@@ -40,7 +37,7 @@ struct SweepSession {
 
   private var logs: StudyLogs { StudyLogs(of: directory) }
 
-  private var isDetached: Bool { unattended?.detach == true }
+  private var isDetached: Bool { unattended.detach }
 
   /// Runs the study and writes the report.
   /// - Throws: the `ExitCode` of the study's state, unless it is complete.
@@ -109,7 +106,7 @@ struct SweepSession {
 
   private func announce(_ ending: StudyEnding) {
     logs.appendToStudy(ending.logLine)
-    if let command = unattended?.onFinish { ending.run(command, study: study.name, directory: directory) }
+    if let command = unattended.onFinish { ending.run(command, study: study.name, directory: directory) }
   }
 
   /// Adapts the output directory if the study file was edited since the last run. Returns whether this is the first
@@ -159,7 +156,7 @@ struct SweepSession {
       PlainDisplay(write: logs.appendToStudy), TrialLogWriter(directory: directory),
     ]
     observers.append(isDetached ? DetachingDisplay(launcher: launcher, leaveTerminal: leaveTerminal) : makeDisplay())
-    if printsConclusion { observers.append(InterimReportWriter(studyRun)) }
+    observers.append(InterimReportWriter(studyRun))
     if let dashboard { observers.append(dashboard) }
     if options.writesTensorBoard { observers.append(TensorBoardObserver(directory: directory)) }
 
@@ -234,15 +231,13 @@ struct SweepSession {
       }
     }
     let (report, file, warnings) = try results.writeReport()
-    if printsConclusion {
-      for warning in warnings {
-        Logger.console.warning("\(warning)")
-      }
-      for line in [""] + report.summary(directory: directory.relativePath, studyFile: studyRun.file) + [""] {
-        Logger.console.info("\(line)")
-      }
-      Logger.console.info("report: \(file.path)")
+    for warning in warnings {
+      Logger.console.warning("\(warning)")
     }
+    for line in [""] + report.summary(directory: directory.relativePath, studyFile: studyRun.file) + [""] {
+      Logger.console.info("\(line)")
+    }
+    Logger.console.info("report: \(file.path)")
     let conclusion = DashboardConclusion(
       finding: report.finding, caveats: report.caveats, report: (try? String(contentsOf: file, encoding: .utf8)) ?? "")
     return (report, conclusion)

@@ -67,33 +67,11 @@ package func rateDifference(_ a: RateInterval, _ b: RateInterval) throws -> Rate
       lower: difference - below, upper: difference + above, confidence: a.interval.confidence))
 }
 
-/// Estimates the rate of an event from clusters of dependent trials, such as the predictions of models for an image.
-///
-/// The interval is Wilson's for the effective number of trials: the number of independent trials whose rate would vary
-/// as much as the mean of the clusters does (Korn and Graubard, Survey Methodology 24, 1998). It is at least the number
-/// of clusters, and at most the number of trials.
-/// - Parameter rates: the rate in each cluster, 0...1.
-package func clusteredRate(_ rates: [Double], trialsPerCluster: Int) throws -> Estimate {
-  guard !rates.isEmpty else { throw StatisticsError("clusters", .tooFew(needed: 1, found: 0)) }
-  guard trialsPerCluster > 0 else { throw StatisticsError("trials", .tooFew(needed: 1, found: trialsPerCluster)) }
-  if let rate = rates.first(where: { !(0...1).contains($0) }) {
-    throw StatisticsError("rates", .unexpected(expected: "numbers from 0 to 1", found: "\(rate)"))
-  }
-  let count = Double(rates.count)
-  let mean = min(max(rates.reduce(0, +) / count, 0), 1)
-  let squares = rates.reduce(0) { $0 + ($1 - mean) * ($1 - mean) }
-  // The variance of the mean of the clusters. It is unknown for a single cluster, and 0 if all clusters are equal.
-  let variance = count > 1 ? squares / (count - 1) / count : 0
-  let effectiveCount = variance > 0 ? mean * (1 - mean) / variance : count
-  let trialCount = count * Double(trialsPerCluster)
-  let limitedCount = min(max(effectiveCount, count), trialCount)
-  return Estimate(value: mean, interval: wilsonInterval(mean, observations: limitedCount))
-}
-
 /// Estimates the rate of an event among observations in clusters of any size, such as the images of patients.
 ///
-/// The interval is Wilson's for the effective number of observations, as above. For few clusters, it is wider by the
-/// ratio of the quantiles of Student's t distribution, since the variance is then uncertain.
+/// The interval is Wilson's for the effective number of observations: the number of independent observations whose
+/// rate would vary as much as that of the clusters does (Korn and Graubard, Survey Methodology 24, 1998). For few
+/// clusters, it is wider by the ratio of the quantiles of Student's t distribution, since the variance is uncertain.
 package func clusteredRate(_ outcomes: [Bool], clusters: [Int]) throws -> Estimate {
   precondition(outcomes.count == clusters.count, "expected a cluster per observation")
   let independent = try rateInterval(outcomes.count { $0 }, of: outcomes.count)

@@ -35,27 +35,3 @@ package enum DashboardPage {
     return html
   }
 }
-
-/// A page on which a person decides about cues, corrects masks or chooses counterexamples.
-package struct EditorPage: Sendable {
-  package static let cues = Self(PackageResources.cues_html, scriptName: "cues.js", PackageResources.cues_js)
-  package static let masks = Self(PackageResources.masks_html, scriptName: "masks.js", PackageResources.masks_js)
-
-  package static let errors = Self(PackageResources.errors_html, scriptName: "errors.js", PackageResources.errors_js)
-
-  package let styles = [DashboardPage.style, DashboardPage.text(PackageResources.cues_css)]
-  package let scripts: [String]
-  private let document: String
-
-  private init(_ page: [UInt8], scriptName: String, _ script: [UInt8]) {
-    scripts = [PackageResources.editor_js, script].map(DashboardPage.text)
-    document = DashboardPage.document(
-      page, styles: ["style.css": styles[0], "cues.css": styles[1]],
-      scripts: ["editor.js": scripts[0], scriptName: scripts[1]])
-  }
-
-  /// - Parameter data: JSON without `<`.
-  package func html(data: String) -> String {
-    document.replacing(/(<script type="application\/json" id="data">)[^<]*/) { "\($0.1)\(data)" }
-  }
-}

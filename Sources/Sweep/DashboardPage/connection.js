@@ -56,8 +56,6 @@ const explainLostConnection = async () => {
     const { status, body } = await fetch("/api/state");
     body?.cancel();
     if (status === 401) text = "Open the full address that heatsweep printed at the start: it contains this page's token.";
-    // After the training, `heatsweep shortcuts` shows another page at the same address.
-    if (status === 404) location.reload();
     if (status === 503) text = "Too many connections: close another page of this study.";
   } catch { }
   if (isConnected) return;

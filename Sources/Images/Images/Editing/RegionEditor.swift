@@ -51,7 +51,7 @@ package struct RegionEditor {
   }
 
   /// Replaces a region of an image by the same region of another image.
-  package func copy(_ source: [Float], to pixels: inout [Float], where region: [Bool]) {
+  private func copy(_ source: [Float], to pixels: inout [Float], where region: [Bool]) {
     for pixel in region.indices where region[pixel] {
       for value in pixel * channels..<(pixel + 1) * channels {
         pixels[value] = source[value]

@@ -1,5 +1,4 @@
 import ArgumentParser
-import Cues
 import Dashboard
 import DashboardPage
 import Datasets
@@ -64,7 +63,7 @@ struct CounterexamplesCommand: ParsableCommand {
     let chosen = Mutex<Set<Int>>([])
     try EditorPage.errors.serve(at: try WebAddress(web), directory: folder, purpose: "choose counterexamples") {
       let data = PageData(study: original.name, pictures: pictures, chosen: chosen.withLock { $0.sorted() })
-      return EditorPage.errors.html(data: try embeddableJSON(data))
+      return try EditorPage.errors.html(data: data)
     } change: { fields in
       let counts = chosen.withLock { chosen in
         if let picture = fields["picture"].flatMap({ Int($0) }), pictures.indices.contains(picture) {

@@ -1,4 +1,3 @@
-import Cues
 import Dashboard
 import DashboardPage
 import DatasetSources
@@ -6,7 +5,7 @@ import Files
 import Foundation
 import Images
 import Kernels
-import Patches
+import Masking
 import Synchronization
 import Training
 
@@ -107,7 +106,7 @@ final class MaskEditor: Sendable {
       try directory.makeDirectory()
       try DurableFile.write(try JSONEncoder().encode(state.clicks), to: clicksFile.path)
     }
-    return try embeddableJSON(outlines())
+    return String(decoding: try JSONEncoder.stable.encode(outlines()), as: UTF8.self)
   }
 
   /// Images of all classes and splits.
@@ -147,6 +146,6 @@ final class MaskEditor: Sendable {
     let data = PageData(
       study: directory.lastPathComponent, command: command, width: format.width, height: format.height,
       isServed: isServed, marksObjects: marksObjects, clickCount: clickCount, pictures: shown)
-    return EditorPage.masks.html(data: try embeddableJSON(data))
+    return try EditorPage.masks.html(data: data)
   }
 }

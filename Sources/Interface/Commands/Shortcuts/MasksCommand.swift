@@ -1,6 +1,5 @@
 import ArgumentParser
 import Cluster
-import Cues
 import Dashboard
 import DatasetSources
 import Documents
@@ -9,8 +8,8 @@ import Foundation
 import Images
 import Kernels
 import Logging
+import Masking
 import Mitigations
-import Patches
 import Processes
 import Studies
 import StudyRuns
@@ -69,9 +68,7 @@ struct MasksCommand: ParsableCommand {
     let progress = ProgressLine()
     defer { progress.update(nil) }
     let (sets, files) = try images(of: original)
-    let features = try PatchFeatures(
-      sets, cache: cache.makeFeatureCache(warn: { Logger.console.warning("\($0)") }), withAttention: true
-    ) {
+    let features = try PatchFeatures(sets, cache: cache.makeFeatureCache(warn: { Logger.console.warning("\($0)") })) {
       progress.update($0)
     }
     progress.update(nil)
@@ -81,13 +78,11 @@ struct MasksCommand: ParsableCommand {
       throw HeatsweepError("--irrelevant: click on what models must ignore; run: \(command) --web 8080")
     }
     let masks = editor.masks
-    let name = irrelevant ? "irrelevant" : "object"
-    let (data, imageCounts) = try MaskFiles(
-      directory: url, sets: sets, files: files, categories: [.init(name: name, value: 255)], marksObjects: !irrelevant
-    ).write(
-      regions: { split, index in
+    let maskFiles = MaskFiles(directory: url, sets: sets, files: files, marksObjects: !irrelevant)
+    let (data, markedCount) = try maskFiles.write(
+      region: { split, index in
         let pixels = sets[split].tensor([index], channels: sets[split].format.channels).array
-        return [masks.mask(sets.position(split, index), pixels, sets[split].format)]
+        return masks.mask(sets.position(split, index), pixels, sets[split].format)
       }, report: { progress.update($0) })
     try editor.writePage()
     progress.update(nil)
@@ -103,7 +98,7 @@ struct MasksCommand: ParsableCommand {
       arms: [(name: "baseline", mitigation: "none")] + mitigatedArms, data: data)
     print(
       """
-      masks of \(imageCounts[0]) of \(sets.imageCount.counted("image")): \(url.appending(path: "masks").relativePath)
+      masks of \(markedCount) of \(sets.imageCount.counted("image")): \(url.appending(path: "masks").relativePath)
       Look at some of them: \(url.appending(path: "masks.html").path)
       If they are wrong, correct them with a few clicks: \(command) --web 8080
       To find out whether models rely on \(irrelevant ? "it" : "the background"), run: heatsweep run \

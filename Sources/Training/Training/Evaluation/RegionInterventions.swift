@@ -3,39 +3,36 @@ import Mitigations
 import Statistics
 
 /// Changes regions of test images and classifies the results, to find out whether predictions depend on these regions.
-package struct RegionInterventions {
+struct RegionInterventions {
   /// A change of one image. A region says for each pixel whether it belongs to it.
-  package enum Change {
+  enum Change {
     /// The image is replaced by another image, without that image's irrelevant region.
     case substitute(Int)
 
     /// The region is inpainted from its surroundings.
     case remove([Bool])
 
-    /// The region gets the pixels of the same region in another image.
-    case paste([Bool], from: Int)
-
     /// The irrelevant region is replaced by the irrelevant region of another image; see `RegionEditor.exchange`.
     case exchange([Bool], with: Int, region: [Bool])
   }
 
-  private let models: [TrainedModel]
+  private let model: TrainedModel
   private let images: ImageDataset
   private let editor: RegionEditor
   private let isCancelled: () -> Bool
 
-  package init(_ models: [TrainedModel], images: ImageDataset, isCancelled: @escaping () -> Bool = { false }) {
-    self.models = models
+  init(_ model: TrainedModel, images: ImageDataset, isCancelled: @escaping () -> Bool) {
+    self.model = model
     self.images = images
     self.isCancelled = isCancelled
     editor = RegionEditor(images.format, channels: images.format.channels)
   }
 
-  /// Returns each model's decision on each image after the image's changes.
+  /// Returns the model's decision on each image after the image's changes.
   /// - Parameter changes: called once per image, in their order.
   /// - Throws: `TrialTrainer.Cancelled`.
-  package func decisions(on indices: [Int], after changes: (_ image: Int) -> [Change]) throws -> [[Decision]] {
-    var decisions = models.map { _ in [Decision]() }
+  func decisions(on indices: [Int], after changes: (_ image: Int) -> [Change]) throws -> [Decision] {
+    var decisions: [Decision] = []
     for range in ImageBatch.ranges(indices.count) {
       if range.lowerBound > 0, isCancelled() { throw TrialTrainer.Cancelled() }
       let originals = indices[range].map { images.subset([$0]) }
@@ -45,10 +42,7 @@ package struct RegionInterventions {
         let pixels = changes.reduce(into: pixels(of: image)) { apply($1, to: &$0) }
         return original.replacingImage(pixels: pixels, mask: original.mask(of: 0))
       }
-      let batch = ImageBatch(changed, originals: originals)
-      for (index, model) in models.enumerated() {
-        decisions[index] += try model.decisions(for: batch)
-      }
+      decisions += try model.decisions(for: ImageBatch(changed, originals: originals))
     }
     return decisions
   }
@@ -59,7 +53,6 @@ package struct RegionInterventions {
       changed = pixels(of: other)
       editor.remove(&changed, region: images.irrelevantPixels(of: other))
     case .remove(let region): editor.remove(&changed, region: region)
-    case .paste(let region, let source): editor.copy(pixels(of: source), to: &changed, where: region)
     case .exchange(let region, let source, let sourceRegion):
       editor.exchange(&changed, region: region, with: (pixels(of: source), sourceRegion))
     }

@@ -30,7 +30,7 @@ package struct RobustnessTest {
     let hasIrrelevantRegion = (0..<images.count).map(images.hasIrrelevantPixels)
     let known = (0..<images.count).filter { images.format.masksMarkIrrelevantRegion || hasIrrelevantRegion[$0] }
     guard hasIrrelevantRegion.contains(true), Set(known.map { images.classIndices[$0] }).count > 1 else { return nil }
-    interventions = RegionInterventions([model], images: images, isCancelled: isCancelled)
+    interventions = RegionInterventions(model, images: images, isCancelled: isCancelled)
     self.images = images
     self.hasIrrelevantRegion = hasIrrelevantRegion
     self.imagesWithKnownRegion = known
@@ -151,7 +151,7 @@ package struct RobustnessTest {
 
   /// The margin of each image after its changes.
   func margins(_ indices: [Int], after changes: (_ image: Int) -> [RegionInterventions.Change]) throws -> [Float] {
-    margins(try interventions.decisions(on: indices, after: changes)[0], indices)
+    margins(try interventions.decisions(on: indices, after: changes), indices)
   }
 
   /// The score of each image's class minus the largest other score: positive if the image is classified correctly.

@@ -5,32 +5,17 @@ import Files
 import Foundation
 import Images
 import Kernels
-import Patches
 import Studies
 
 /// Writes masks for all images of a study: as PNG files, and as a COCO file for other tools. Images that are not files
 /// of their own, such as the images in an array, are written too, with a table that lists them.
 package struct MaskFiles {
-  /// A kind of region in the masks.
-  package struct Category: Sendable {
-    package var name: String
-    package var value: UInt8
-
-    package init(name: String, value: UInt8) {
-      self.name = name
-      self.value = value
-    }
-
-    package init(_ cue: Cue) {
-      // The first cue has the value 255, so that masks look white.
-      self.init(name: "cue \(cue.number)", value: UInt8(256 - cue.number))
-    }
-  }
+  /// The value of marked pixels, with which masks look white.
+  private static let value: UInt8 = 255
 
   private let directory: URL
   private let sets: ImageSets
   private let files: [String: URL]?
-  private let categories: [Category]
   private let marksObjects: Bool
 
   /// The values of the study's own masks, if they mark irrelevant regions; these remain in the new masks.
@@ -39,12 +24,9 @@ package struct MaskFiles {
   /// - Parameters:
   ///   - files: see `DatasetSettings.imageFiles`.
   ///   - marksObjects: whether the masks mark what models should use, instead of what they should ignore.
-  package init(
-    directory: URL, sets: ImageSets, files: [String: URL]?, categories: [Category], marksObjects: Bool = false
-  ) {
+  package init(directory: URL, sets: ImageSets, files: [String: URL]?, marksObjects: Bool) {
     self.directory = directory
     self.sets = sets
-    self.categories = categories
     self.marksObjects = marksObjects
     // The slices of a volume are not files of their own.
     let names = DatasetSplit.allCases.flatMap { sets[$0].names }
@@ -57,14 +39,14 @@ package struct MaskFiles {
     }
   }
 
-  /// - Parameter regions: returns the pixels of each category in an image.
-  /// - Returns: the images for a derived study, and the number of images that have each category.
+  /// - Parameter region: returns whether each pixel of an image is marked.
+  /// - Returns: the images for a derived study, and the number of images with marked pixels.
   /// - Throws: `HeatsweepError` or `ImageFileError` that names the file.
   package func write(
-    regions: (DatasetSplit, Int) -> [[Bool]], report: (String) -> Void = { _ in }
-  ) throws -> (data: DerivedStudy.Data, imageCounts: [Int]) {
-    var imageCounts = [Int](repeating: 0, count: categories.count)
-    var annotations = COCOAnnotations(categories: categories.map(\.name))
+    region: (DatasetSplit, Int) -> [Bool], report: (String) -> Void = { _ in }
+  ) throws -> (data: DerivedStudy.Data, markedCount: Int) {
+    var markedCount = 0
+    var annotations = COCOAnnotations(category: marksObjects ? "object" : "irrelevant")
     var header = ["image", "mask", "label", "split"]
     if sets.training.format.groups != nil { header.append("group") }
     var table = [CSVWriter.line(header)]
@@ -75,16 +57,13 @@ package struct MaskFiles {
         report("Writing masks: \(table.count - 1) of \(sets.imageCount)")
         // All cores write masks, since large photographs take long to compress.
         let written = Threads.map(min(64, images.count - start)) { position in
-          let item = item(split, start + position, regions(split, start + position))
+          let item = item(split, start + position, region(split, start + position))
           return Result { (item, try write(item, of: images)) }
         }
         for result in written {
           let (item, (size, marked)) = try result.get()
-          for (category, region) in marked.enumerated() where region != nil {
-            imageCounts[category] += 1
-          }
-          annotations.add(
-            item.file == nil ? "images/\(item.name).png" : images.names[item.index], size, regions: marked)
+          if marked != nil { markedCount += 1 }
+          annotations.add(item.file == nil ? "images/\(item.name).png" : images.names[item.index], size, region: marked)
           let label = images.className(of: item.index)
           let group = images.format.groups.map { [$0[images.groupIndices[item.index]]] } ?? []
           table.append(
@@ -95,13 +74,13 @@ package struct MaskFiles {
     let encoder = JSONEncoder.stable
     encoder.keyEncodingStrategy = .convertToSnakeCase
     try DurableFile.write(try encoder.encode(annotations), to: directory.appending(path: "annotations.json").path)
-    let values = marksObjects ? [] : oldValues + categories.map(\.value)
+    let values = marksObjects ? [] : oldValues + [Self.value]
     guard files == nil else {
-      return (.masks(folder: directory.appending(path: "masks").path, values: values), imageCounts)
+      return (.masks(folder: directory.appending(path: "masks").path, values: values), markedCount)
     }
     let path = directory.appending(path: "images.csv").path
     try DurableFile.write(Data(table.joined().utf8), to: path)
-    return (.table(path: path, values: values), imageCounts)
+    return (.table(path: path, values: values), markedCount)
   }
 
   /// An image with its mask, before it is written.
@@ -118,13 +97,11 @@ package struct MaskFiles {
     var mask: [UInt8]
   }
 
-  private func item(_ split: DatasetSplit, _ index: Int, _ regions: [[Bool]]) -> Item {
+  private func item(_ split: DatasetSplit, _ index: Int, _ region: [Bool]) -> Item {
     let images = sets[split]
     var mask = oldValues.isEmpty ? [UInt8](repeating: 0, count: images.format.pixelsPerImage) : images.mask(of: index)
-    for (category, region) in zip(categories, regions) {
-      for pixel in region.indices where region[pixel] {
-        mask[pixel] = category.value
-      }
+    for pixel in region.indices where region[pixel] {
+      mask[pixel] = Self.value
     }
     let imageName = images.names.isEmpty ? "" : images.names[index]
     let file = files?[imageName]
@@ -132,8 +109,8 @@ package struct MaskFiles {
     return Item(name: name, file: file, index: index, mask: mask)
   }
 
-  /// Returns the size of the mask, and the region of each category.
-  private func write(_ item: Item, of images: ImageDataset) throws -> (PixelSize, [COCOAnnotations.Region?]) {
+  /// Returns the size of the mask, and its marked region; `nil` if it has none.
+  private func write(_ item: Item, of images: ImageDataset) throws -> (PixelSize, COCOAnnotations.Region?) {
     let preparedSize = PixelSize(rows: images.format.height, columns: images.format.width)
     var size = preparedSize
     if let file = item.file {
@@ -146,30 +123,12 @@ package struct MaskFiles {
     }
     let mask = NearestResize.resize(item.mask, from: preparedSize, to: size)
     try write(mask, size, .gray, to: "masks/\(item.name).png")
-    return (size, categories.map { COCOAnnotations.Region($0.value, in: mask, size) })
+    return (size, COCOAnnotations.Region(Self.value, in: mask, size))
   }
 
   private func write(_ pixels: [UInt8], _ size: PixelSize, _ colorType: PNGWriter.ColorType, to path: String) throws {
     let url = directory.appending(path: path)
     try url.deletingLastPathComponent().makeDirectory()
     try PNGWriter.encode(pixels, width: size.columns, height: size.rows, as: colorType).write(to: url)
-  }
-}
-
-extension MaskFiles {
-  /// Returns the numbers of the cues that the masks of a study mark as irrelevant. The next search continues after the
-  /// last one.
-  package static func cueNumbers(in format: ImageFormat) -> [Int] {
-    guard format.masksMarkIrrelevantRegion else { return [] }
-    // Lower values belong to masks that do not come from cues.
-    return format.segments.filter { $0.region != .inside && $0.value >= 156 }.map { 256 - Int($0.value) }
-  }
-}
-
-extension ImageSource {
-  /// Returns the file of each image; see `DatasetSettings.imageFiles`.
-  package func imageFiles() throws -> [String: URL]? {
-    guard case .custom(let dataset) = self else { return nil }
-    return try dataset.settings.imageFiles()
   }
 }

@@ -1,16 +1,18 @@
-import Cues
+import DatasetSources
 import Datasets
 import Documents
 import Foundation
 import Images
+import Masking
 import Mitigations
+import Randomness
 import Studies
 import StudyTestKit
 import Testing
 
 @Suite struct MaskFilesTests {
   private static func withFolder(_ body: (URL) throws -> Void) throws {
-    let url = FileManager.default.temporaryDirectory.appending(path: "heatsweep-cues-\(UUID().uuidString)")
+    let url = FileManager.default.temporaryDirectory.appending(path: "heatsweep-masks-\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: url, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: url) }
     try body(url)
@@ -43,15 +45,40 @@ import Testing
     }
   }
 
-  private static let cue = MaskFiles.Category(name: "cue 1", value: 255)
+  /// Noisy images without files. Those of class `b` have a white square at a random position, which their masks mark.
+  private static func images(_ count: Int, seed: UInt64) -> ImageDataset {
+    let side = 32
+    var pixels: [UInt8] = []
+    var masks: [UInt8] = []
+    for index in 0..<count {
+      var random = RandomGenerator(seed: RandomGenerator.derive(seed, "\(index)"))
+      let noise = (0..<side * side).map { _ in UInt8(100 + random.uniform(below: 50)) }
+      let top = random.uniform(below: side - 6)
+      let left = random.uniform(below: side - 6)
+      let rows = top..<top + 6
+      let columns = left..<left + 6
+      for (pixel, value) in noise.enumerated() {
+        let isInSquare = !index.isMultiple(of: 2) && rows.contains(pixel / side) && columns.contains(pixel % side)
+        pixels.append(isInSquare ? 255 : value)
+        masks.append(isInSquare ? 1 : 0)
+      }
+    }
+    let format = ImageFormat(
+      height: side, width: side, classes: ["a", "b"],
+      segments: [
+        Segment(value: 0, name: "photograph", region: .inside), Segment(value: 1, name: "square", region: .marker),
+      ])
+    return ImageDataset(
+      format: format, intensities: .uint8(pixels), masks: masks, classIndices: (0..<count).map { $0 % 2 })
+  }
 
   private static func isMarked(_ pixel: Int) -> Bool {
     pixel / 40 < 8 && (4..<20).contains(pixel % 40)
   }
 
-  /// Writes masks of a cue that half of the images have, and reads the derived study, whose images must have these
-  /// masks.
-  @Test func `study with the written masks marks the cue in each image`() throws {
+  /// Writes masks of an artefact that half of the images have, and reads the derived study, whose images must have
+  /// these masks.
+  @Test func `study with the written masks marks the artefact in each image`() throws {
     try Self.withFolder { folder in
       try Self.writePhotos(in: folder)
       let study = try Self.study("{folder: photos, size: [32, 40]}", in: folder)
@@ -64,9 +91,9 @@ import Testing
 
       let files = try #require(try dataset.settings.imageFiles())
       let output = folder.appending(path: "output")
-      let (data, imageCounts) = try MaskFiles(directory: output, sets: sets, files: files, categories: [Self.cue])
-        .write(regions: { [region($0, $1)] })
-      #expect(imageCounts == [12])
+      let (data, markedCount) = try MaskFiles(directory: output, sets: sets, files: files, marksObjects: false)
+        .write(region: region)
+      #expect(markedCount == 12)
       let annotations = try JSONSerialization.jsonObject(
         with: Data(contentsOf: output.appending(path: "annotations.json")))
       let regions = try #require((annotations as? [String: Any])?["annotations"] as? [[String: Any]])
@@ -102,8 +129,8 @@ import Testing
       let sets = try ImageSets(ImageSets.Source(of: study.trials()[0]))
       let (data, _) = try MaskFiles(
         directory: folder.appending(path: "output"), sets: sets, files: study.experiments[0].source.imageFiles(),
-        categories: [.init(name: "object", value: 255)], marksObjects: true
-      ).write(regions: { _, _ in [(0..<32 * 40).map(Self.isMarked)] })
+        marksObjects: true
+      ).write(region: { _, _ in (0..<32 * 40).map(Self.isMarked) })
       let derived = try DerivedStudy(StudyFile(path: folder.appending(path: "photos.yaml").path), experiment: nil)
       let arms = [(name: "baseline", mitigation: YAMLValue.text("none"))]
       let file = try derived.write(
@@ -121,10 +148,11 @@ import Testing
 
   @Test func `images without files are written with their masks`() throws {
     try Self.withFolder { folder in
-      let planted = try PlantedCue(moves: true)
+      let planted = ImageSets(
+        training: Self.images(8, seed: 1), validation: Self.images(200, seed: 2), test: Self.images(100, seed: 3))
       let output = folder.appending(path: "output")
-      let (data, _) = try MaskFiles(directory: output, sets: planted.sets, files: nil, categories: [Self.cue]).write(
-        regions: { split, index in [planted.sets[split].mask(of: .marker, image: index)] })
+      let (data, _) = try MaskFiles(directory: output, sets: planted, files: nil, marksObjects: false).write(
+        region: { split, index in planted[split].mask(of: .marker, image: index) })
       guard case .table(let path, let values) = data else {
         Issue.record("expected a table")
         return
@@ -133,9 +161,9 @@ import Testing
       let study = try Self.study("{table: output/images.csv, irrelevant: [255]}", in: folder)
       let sets = try ImageSets(ImageSets.Source(of: study.trials()[0]))
       for split in DatasetSplit.allCases {
-        #expect(sets[split].count == planted.sets[split].count)
+        #expect(sets[split].count == planted[split].count)
         let markedCount = (0..<sets[split].count).count { sets[split].hasRegion(.marker, image: $0) }
-        #expect(markedCount == planted.sets[split].count / 2)
+        #expect(markedCount == planted[split].count / 2)
       }
     }
   }
@@ -163,11 +191,11 @@ import Testing
       #expect(derived.plainArm == "plain" && derived.name == "photos" && derived.experiment == "first")
       #expect(derived.path(name: "photos-cured") == "photos-cured.yaml")
       let models = derived.text(
-        name: "models", heading: ["Models."], arms: [(name: "plain", mitigation: "none")], data: .original, trials: 3)
+        name: "models", heading: ["Models."], arms: [(name: "plain", mitigation: "none")], data: .original)
       let study = try StudyFile.parse(text: models, name: "models", directory: folder)
       #expect(study.name == "models" && study.seed == 7 && study.question == nil && study.comparisons.isEmpty)
       let experiment = study.experiments[0]
-      #expect(experiment.trialsPerArm == 3 && experiment.arms.map(\.name) == ["plain"])
+      #expect(experiment.trialsPerArm == 9 && experiment.arms.map(\.name) == ["plain"])
       #expect(experiment.arms[0].epochs == 2 && experiment.arms[0].mitigation == nil)
       guard case .custom(let dataset) = experiment.source else {
         Issue.record("expected the user's images")

@@ -2,7 +2,7 @@ import DatasetSources
 
 /// Masks in the format of the COCO dataset (Lin et al., 2014), which many tools read.
 struct COCOAnnotations: Encodable {
-  /// The pixels of an image that belong to a category.
+  /// The pixels of an image that belong to the category.
   struct Region: Sendable {
     /// Lengths of alternating runs of pixels outside (the first) and inside the region, column by column.
     fileprivate var counts = [0]
@@ -72,20 +72,18 @@ struct COCOAnnotations: Encodable {
   private var images: [Image] = []
   private var annotations: [Annotation] = []
 
-  init(categories names: [String]) {
-    categories = names.enumerated().map { Category(id: $0 + 1, name: $1) }
+  init(category name: String) {
+    categories = [Category(id: 1, name: name)]
   }
 
-  /// - Parameter regions: the region of each category; `nil` if the image does not have it.
-  mutating func add(_ file: String, _ size: PixelSize, regions: [Region?]) {
+  /// - Parameter region: `nil` if the image has none.
+  mutating func add(_ file: String, _ size: PixelSize, region: Region?) {
     images.append(Image(id: images.count + 1, fileName: file, width: size.columns, height: size.rows))
-    for (category, region) in zip(categories, regions) {
-      guard let region else { continue }
-      annotations.append(
-        Annotation(
-          id: annotations.count + 1, imageId: images.count, categoryId: category.id,
-          segmentation: .init(size: [size.rows, size.columns], counts: region.counts), area: region.area,
-          bbox: region.box))
-    }
+    guard let region else { return }
+    annotations.append(
+      Annotation(
+        id: annotations.count + 1, imageId: images.count, categoryId: categories[0].id,
+        segmentation: .init(size: [size.rows, size.columns], counts: region.counts), area: region.area,
+        bbox: region.box))
   }
 }

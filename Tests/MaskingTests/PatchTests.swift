@@ -1,8 +1,7 @@
 import DatasetSources
 import Foundation
 import Images
-import Patches
-import Statistics
+import Masking
 import Testing
 
 /// Features of patches, and masks made from them.
@@ -45,16 +44,6 @@ import Testing
     let expected: [Int: Float] = [0: 0.44956, 8: 0.73802, 17: -0.36305, 24: 0.07076, 33: -0.03483, 41: -0.12335]
     for (pixel, value) in expected {
       #expect(abs(result[pixel] - value) < 1e-3, "\(pixel): \(result[pixel])")
-    }
-  }
-
-  /// Against scikit-learn's `Ridge(alpha=10)`, fitted to four of five parts.
-  @Test func `cross-validated predictions equal those of scikit-learn`() {
-    let inputs = (0..<20).map { row -> [Double] in (0..<3).map { sin(Double(row) * 1.1 + Double($0)) } }
-    let predictions = crossValidatedPredictions(of: (0..<20).map { cos(Double($0) * 0.9) }, from: inputs)
-    let expected = [-0.281039, 0.118082, 0.253137, 0.023218, -0.317012, -0.520706]
-    for (row, value) in expected.enumerated() {
-      #expect(abs(predictions[row] - value) < 1e-4, "\(row)")
     }
   }
 
@@ -118,17 +107,5 @@ import Testing
     let clicks = (0..<3).map { ObjectMasks.Click(image: $0, row: 0.7, column: 0.7, isObject: true) }
     let masks = ObjectMasks(scene.features, clicks: clicks, marksObjects: false)
     #expect(Self.overlap(masks.mask(3, scene.pixels, Self.format), scene.black) > 0.9)
-  }
-
-  @Test func `things that images have in common are groups`() {
-    let scene = Self.scene(30)
-    let groups = PatchGroups(scene.features, seed: 1)
-    #expect(groups == PatchGroups(scene.features, seed: 1))
-    // Each of the three things is in groups of its own.
-    for image in [0, 17] {
-      let white = (0..<PatchGroups.count).filter { groups.patches(of: $0, image: image)[0] }
-      let isWhite = groups.patches(of: white[0], image: image)
-      #expect(!isWhite[63] && !isWhite[7], "image \(image)")
-    }
   }
 }

@@ -54,11 +54,9 @@ extension PatchFeatures {
   private static let sampledBatches = 8
 
   /// Computes the features of all images of a study. If the images need no resizing, their features are shared with the
-  /// training of models through the cache. Only `ObjectMasks` needs attention.
+  /// training of models through the cache.
   /// - Throws: `WeightsError` if the pretrained weights are missing.
-  package init(
-    _ sets: ImageSets, cache: FeatureCache, withAttention: Bool, report: @escaping (String) -> Void = { _ in }
-  ) throws {
+  package init(_ sets: ImageSets, cache: FeatureCache, report: @escaping (String) -> Void = { _ in }) throws {
     let transformer = try PatchTransformer(sets, cache: cache, report: report)
     let batches = DatasetSplit.allCases.flatMap { split in
       stride(from: 0, to: sets[split].count, by: Self.batchSize).map {
@@ -71,7 +69,6 @@ extension PatchFeatures {
     for number in stride(from: 0, to: batches.count, by: step) {
       let (split, images) = batches[number]
       sampled[number] = try transformer.features(split, images)
-      guard withAttention else { continue }
       for (image, values) in zip(images, transformer.attention(split, images)) {
         attention[sets.position(split, image)] = values
       }

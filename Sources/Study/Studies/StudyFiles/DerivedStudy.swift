@@ -2,7 +2,6 @@ import DatasetSources
 import Documents
 import Files
 import Foundation
-import Studies
 
 /// Writes study files that have the settings of another study, but other arms and possibly other images. They belong
 /// into the same directory, so that relative paths stay valid.
@@ -66,7 +65,7 @@ package struct DerivedStudy {
     isBackboneFrozen = isPretrained && field("trainable_layers", in: settings)?.text == "head"
   }
 
-  package var trialsPerArm: Int? {
+  private var trialsPerArm: Int? {
     (experimentFields + root).first { $0.name == "trials_per_arm" }?.value.text.flatMap { Int($0) }
   }
 
@@ -83,15 +82,10 @@ package struct DerivedStudy {
     case table(path: String, values: [UInt8])
   }
 
-  package var isCrossValidation: Bool {
-    let data = experimentFields.first { $0.name == "data" }?.value.fields ?? []
-    return data.contains { $0.name.text == "split" && $0.value.flowText.contains("folds") }
-  }
-
   package var directory: URL { URL(fileURLWithPath: file).deletingLastPathComponent() }
 
-  /// The file of a derived study: `photos-cured.yaml` for `photos`, then `photos-cured-2.yaml` and so on. Names have at
-  /// most 40 characters.
+  /// The file of a derived study: `photos-masked.yaml` for `photos`, then `photos-masked-2.yaml` and so on. Names have
+  /// at most 40 characters.
   /// - Parameter command: replaces the files that it has written before, but no others.
   package func file(suffix: String, command: String) -> (name: String, path: String) {
     var stem = name
@@ -116,13 +110,11 @@ package struct DerivedStudy {
 
   /// Writes a derived study next to the original one, and returns its path.
   package func write(
-    suffix: String, command: String, heading: [String], question: String? = nil,
-    arms: [(name: String, mitigation: YAMLValue)], data: Data, trials: Int? = nil, comparison: YAMLValue? = nil
+    suffix: String, command: String, heading: [String], arms: [(name: String, mitigation: YAMLValue)], data: Data,
+    comparison: YAMLValue? = nil
   ) throws -> String {
     let (name, path) = file(suffix: suffix, command: command)
-    let text = text(
-      name: name, heading: heading, question: question, arms: arms, data: data, trials: trials,
-      comparison: comparison)
+    let text = text(name: name, heading: heading, arms: arms, data: data, comparison: comparison)
     try DurableFile.write(
       Foundation.Data("\(Self.heading(command)), which replaces this file.\n\(text)".utf8), to: path)
     return path
@@ -134,20 +126,17 @@ package struct DerivedStudy {
     return "\(file[...slash])\(name).yaml"
   }
 
-  /// - Parameters:
-  ///   - heading: lines of a comment.
-  ///   - trials: the number of trials per arm; `nil` for as many as in the original study.
+  /// - Parameter heading: lines of a comment.
   package func text(
-    name: String, heading: [String], question: String? = nil, arms: [(name: String, mitigation: YAMLValue)], data: Data,
-    trials: Int? = nil, comparison: YAMLValue? = nil
+    name: String, heading: [String], arms: [(name: String, mitigation: YAMLValue)], data: Data,
+    comparison: YAMLValue? = nil
   ) -> String {
     var omitted = Self.omittedFields + ["data"]
     if case .table = data { omitted += Self.imageFields }
     var document = StudyDocument(heading: heading, experiment: experiment)
     document.settings = [.field("name", .text(name))]
-    if let question { document.settings.append(.field("question", .text(question))) }
     document.settings += Self.copies(of: root, except: omitted)
-    document.settings.append(.field("trials_per_arm", .number(trials ?? trialsPerArm ?? 3)))
+    document.settings.append(.field("trials_per_arm", .number(trialsPerArm ?? 3)))
     document.experimentSettings = Self.copies(of: experimentFields, except: omitted)
     document.data = fields(of: data)
     let armSettings = armFields.map { (name: $0.name, value: YAMLValue.copy($0.value)) }
