@@ -33,7 +33,7 @@ import Testing
     ("images: '{id}.png'\nlabel_from_mask: value", "it needs a pattern in `masks`"),
     ("images: '{label}/{id}.png'\nmasks: '{id}.png'\nlabel_from_mask: value", "`label` already defines the classes"),
     ("images: '{id}.jpg'\nmasks: '{id}.png'\nlabel_from_mask: value\ncounterexamples: .", "only masks define classes"),
-    ("images: '*.png'\nlabels: x", "its field `{label}` is the class"),
+    ("folder: .\npatients: 'p[0-9]+'", "to name the patients, use `{patient}` in `images`"),
     ("images: '{id}.png'\ntable: acdc.json\ncolumns: {patent: Id}", "did you mean"),
   ])
   func `invalid fields are rejected`(yaml: String, problem: String) {

@@ -147,12 +147,12 @@ private func expectLesions(
     }
   }
 
-  @Test func `regular expression of an earlier version finds the patients`() throws {
+  @Test func `pattern finds the patients and the classes in the names`() throws {
     try LesionFolder.with { set in
       for number in LesionFolder.numbers {
         try set.writeImage(number, to: "ab\(number / 2)-\(number)-\(number < 6 ? "ill" : "well").png")
       }
-      let prepared = try set.folder.prepare("folder: .\nlabels: '-([a-z]+)\\.png'\npatients: 'ab\\d'")
+      let prepared = try set.folder.prepare("images: '{patient}-{id}-{label}.png'")
       #expect(prepared.training.format.classes == ["well", "ill"])
       #expect(prepared.training.patientNames == prepared.training.names.map { String($0.prefix(3)) })
     }
@@ -162,21 +162,9 @@ private func expectLesions(
     try LesionFolder.with { set in
       try set.write(images: "cxr/a_N_D.png", masks: "masks/a_N_D.png")
       try set.write(images: "cxr/b_N_D.png", masks: "masks/b_N_D.png")
-      let yaml = "folder: .\nlabels: '_(\\d)\\.png'\n"
-      expectLesions(try set.folder.prepare(yaml + "files: /b_"), images: "cxr/b_N_D.png", label: "D")
-      #expect(set.folder.message(yaml + "files: z")?.contains("`files`: `z` matches no image") == true)
-      #expect(set.folder.message(yaml + "files: '('")?.contains("data.files: expected a regular expression") == true)
-      #expect(set.folder.message("folder: .\nlabels: png")?.contains("found only `png`") == true)
-      let partial = try set.folder.prepare("folder: .\nlabels: 'a_.*_(\\d)'")
-      #expect(partial.hasWarning("Ignored images in whose paths `labels` finds no class: 12"))
+      let yaml = "images: 'cxr/b_{id}_{label}.png'\nmasks: 'masks/b_{id}_*.png'"
+      expectLesions(try set.folder.prepare(yaml), images: "cxr/b_N_D.png", label: "D")
     }
-  }
-
-  @Test func `stored pattern is no path`() throws {
-    let pattern = try #require(PathPattern("/test/"))
-    let json = try JSONEncoder().encode(pattern)
-    #expect(try JSONDecoder().decode(PathPattern.self, from: json) == pattern)
-    #expect(try !JSONDecoder().decode(String.self, from: json).hasPrefix("/"))
   }
 }
 
@@ -305,22 +293,25 @@ private func expectLesions(
 
 /// External test sets in the same layouts.
 @Suite struct ExternalLayoutTests {
-  /// The preprocessing of a model that was trained on the files `a_*`, whose masks have the value 1.
+  /// The preprocessing of a model that was trained on the folder `old`, whose masks have the value 1.
   private func preprocessing(_ set: LesionFolder) throws -> Preprocessing {
     for number in LesionFolder.numbers {
-      try set.writeImage(number, to: LesionFolder.path("cxr/a_N_D.png", number))
-      try set.writeMask(number, to: LesionFolder.path("masks/a_N_D.png", number), value: 1)
+      try set.writeImage(number, to: LesionFolder.path("old/D/N.png", number))
+      try set.writeMask(number, to: LesionFolder.path("old/D/N_mask.png", number), value: 1)
     }
-    let data = try settings("folder: .\nfiles: a_\nlabels: '_(\\d)\\.png'", in: set.url)
+    let data = try settings("folder: old\nmasks: auto", in: set.url)
     return Preprocessing(data, format: try data.prepare(seed: 1).training.format)
   }
 
-  @Test func `selected files get the pattern and the mask values of the training images`() throws {
+  @Test func `selected files have their masks, whatever the mask values of the training images`() throws {
     try LesionFolder.with { set in
       let preprocessing = try preprocessing(set)
       try set.write(images: "cxr/b_N_D.png", masks: "masks/b_N_D.png")
-      let images = try preprocessing.labeledImages(
-        of: ExternalDataset(path: set.url.path, filePattern: PathPattern("b_")))
+      var dataset = ExternalDataset(path: set.url.path)
+      dataset.patterns = PatternSource(
+        root: set.url.path, images: try WildcardPattern("cxr/b_{id}_{label}.png"),
+        masks: try WildcardPattern("masks/b_{id}_*.png"))
+      let images = try preprocessing.labeledImages(of: dataset)
       #expect(images.names == LesionFolder.numbers.map { LesionFolder.path("cxr/b_N_D.png", $0) })
       #expect(images.classIndices == LesionFolder.numbers.map { $0 % 2 })
       for number in LesionFolder.numbers {
@@ -342,12 +333,5 @@ private func expectLesions(
       #expect(warnings[0].contains("Left out 1 of 13 rows"))
       #expect(warnings[1].hasSuffix("the image is classified without its mask"))
     }
-  }
-
-  @Test func `path of an earlier version and patterns are decoded`() throws {
-    let old = try JSONDecoder().decode(ExternalDataset.self, from: Data(#""/new""#.utf8))
-    #expect(old == ExternalDataset(path: "/new"))
-    let dataset = ExternalDataset(path: "/new", filePattern: PathPattern("a"), labelPattern: PathPattern("b"))
-    #expect(try JSONDecoder().decode(ExternalDataset.self, from: JSONEncoder().encode(dataset)) == dataset)
   }
 }

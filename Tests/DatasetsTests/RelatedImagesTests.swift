@@ -88,14 +88,7 @@ import Testing
     }
   }
 
-  @Test func `field patients replaces the recognition`() throws {
-    func path(_ label: String, _ patient: Int, _ image: Int) -> String {
-      "\(label)/x\(image)y\(patient + 10)z.png"
-    }
-
-    let patient = { (name: String) in String(name.suffix(7).prefix(2)) }
-    let named = try preparePatients(#"patients: 'y(\d+)z'"#, path)
-    #expect(dividedCount(named, patient: patient) == 0)
+  @Test func `field patients turns the recognition off`() throws {
     let separate = try preparePatients("patients: none") { "\($0)/patient\($1)/\($2).png" }
     #expect(separate.summary.grouping == nil)
     #expect(dividedCount(separate) { String($0.dropLast(6)) } > 0)

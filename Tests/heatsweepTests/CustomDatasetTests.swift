@@ -109,7 +109,7 @@ extension EndToEndTests {
       #expect(try Data(contentsOf: copy.file("report.html")) == report)
       #expect(String(decoding: report, as: UTF8.self).contains("<figure id=\"scans-maps\""))
 
-      let byPatient = try sandbox.run("predict", "output", "new", "--patients", #"patient\d+"#, "--output", "new.csv")
+      let byPatient = try sandbox.run("predict", "output", "new", "--pattern", "{patient}/*", "--output", "new.csv")
       let table = try CSVTable(path: sandbox.root.appending(path: "new.csv").path)
       let columns = try ["patient", "patient_probability"].map(table.index(ofColumn:))
       #expect(Set(table.rows.map { row in columns.map { row.cells[$0] } }).count == 6, "\(byPatient.errors)")

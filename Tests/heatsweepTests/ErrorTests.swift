@@ -74,15 +74,8 @@ extension EndToEndTests {
       (["rnu", "tiny.yaml"], "heatsweep: unknown command `rnu`; did you mean `run`? (see 'heatsweep --help')"),
       (["keys", "mkae", "lab1"], "heatsweep keys: unknown command `mkae`; did you mean `make`?"),
       (["tiny.yaml"], "heatsweep: unknown command `tiny.yaml`; did you mean `heatsweep run tiny.yaml`?"),
-      (["resume", "my results"], "`resume` is no longer a command; run: heatsweep run 'my results'"),
-      (["retry", "out", "--trial", "3", "--trial=4"], "run: heatsweep run out --retry 3 --retry=4"),
-      (["retry", "out", "--failed"], "run: heatsweep run out --retry-failed"),
-      (["launch", "tiny.yaml", "--hosts", "h.yaml"], "run: heatsweep run tiny.yaml --hosts h.yaml"),
-      (["data", "fetch", "mnist"], "`data fetch` is no longer a command; run: heatsweep fetch mnist"),
-      (["model", "export", "out", "--arm", "a"], "run: heatsweep export out --arm a"),
-      (["export", "tensorboard", "out"], "run: heatsweep export out --format tensorboard"),
     ])
-    func `misspelled or former command gets a suggestion`(arguments: [String], text: String) throws {
+    func `misspelled command gets a suggestion`(arguments: [String], text: String) throws {
       let sandbox = try StudySandbox()
       try expectSingleLineError(try sandbox.start(arguments), [text], code: 64)
     }

@@ -5,8 +5,6 @@ extension DatasetSettings {
   package static let fields = DatasetSource.fields + ownFields
 
   private static let ownFields = [
-    FieldDefinition("files", "Only read for study files of earlier versions; `images` selects files."),
-    FieldDefinition("labels", "Only read for study files of earlier versions; `{label}` in `images` is the class."),
     FieldDefinition(
       "slices", "For volumes, also those in DICOM and TIFF files: `masked` (default), `all` or `middle`."),
     FieldDefinition("frames", "For `acdc`, the phases to read; `[ED, ES]` by default."),

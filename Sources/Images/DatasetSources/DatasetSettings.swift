@@ -10,12 +10,6 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// The cardiac phases to read from the ACDC layout: the field `frames`.
   package var phases = CardiacPhase.allCases
 
-  /// Selects the images whose paths match: the field `files`. `nil` for all.
-  package var filePattern: PathPattern?
-
-  /// Finds the class of an image in its path: the field `labels`. `nil` if folders or a table define the classes.
-  package var labelPattern: PathPattern?
-
   /// The classes to use, in this order; `nil` for all, in the order of `ACDCInfo.diagnoses` or sorted.
   package var classes: [String]?
 
@@ -67,8 +61,9 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// The folds of a cross-validation, in which each model is tested on another one; `nil` for one test set.
   package var folds: Folds?
 
-  /// The rule that recognizes patients if the dataset does not name them; `nil` to use the names and contents of files.
-  package var patients: PatientRule?
+  /// Whether the names and contents of files identify patients that the dataset does not name: `false` with
+  /// `patients: none`.
+  package var recognizesPatients = true
 
   package var balance = ClassBalance.none
 
@@ -91,8 +86,6 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
     classes = try fields["classes"].map(Self.classes)
     positive = try fields["positive"]?.text(expected: ClassName.requirement, where: ClassName.isValid)
     maskValues = try MaskValues(fields, defaults: .defaults(for: source))
-    filePattern = try fields["files"].map(PathPattern.files)
-    labelPattern = try fields["labels"].map(PathPattern.labels)
     try readMasks(fields, directory: directory)
     counterexampleFolder = try fields["counterexamples"]?.path(directory, expected: "a folder", kind: .directory)
     annotations = try fields["annotations"]?.path(directory, expected: "annotations", kind: .fileOrDirectory)
@@ -108,7 +101,10 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
     stampedClass = try fields["stamp"]?.text(expected: "the name of a class") { !$0.isEmpty }
     intensities = try fields["intensities"].map(IntensityScaling.init)
     color = try fields["color"]?.choice(ColorMode.self)
-    patients = try fields["patients"].map(PatientRule.init)
+    if let patients = fields["patients"], patients.node.text != "none" {
+      throw patients.error(expected: "`none` (to name the patients, use `{patient}` in `images`)")
+    }
+    recognizesPatients = fields["patients"] == nil
     try readSplit(fields["split"])
     balance = try fields["balance"]?.choice(ClassBalance.self) ?? .none
     if folds != nil, balance != .none {
@@ -171,18 +167,6 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
         try fields[name]?.reject("arrays have no volumes")
       }
     case .folder, .table, .patterns, .acdc: break
-    }
-    switch source {
-    case .folder: break
-    case .table: try fields["labels"]?.reject("the table defines the classes")
-    case .patterns:
-      for name in ["files", "labels"] {
-        try fields[name]?.reject("the pattern in `images` selects the files, and its field `{label}` is the class")
-      }
-    case .archive, .arrays, .acdc:
-      for name in ["files", "labels"] {
-        try fields[name]?.reject("it applies to the paths of image files in a `folder`")
-      }
     }
     if case .acdc = source { return }
     try fields["frames"]?.reject("only `acdc` has frames")

@@ -118,8 +118,7 @@ extension DatasetSettings {
     var manifest: DatasetManifest
     switch source {
     case .folder(let path): manifest = try FolderLayout.manifest(path: path, self)
-    case .table(let path, let format):
-      manifest = try TableLayout.manifest(path: path, format: format, filePattern: filePattern)
+    case .table(let path, let format): manifest = try TableLayout.manifest(path: path, format: format)
     case .patterns(let source): manifest = try PatternLayout(source, classes: classes ?? []).manifest()
     case .archive(let path, let names): manifest = try NumPyLayout.manifest(archive: path, names: names)
     case .arrays(let names): manifest = try NumPyLayout.manifest(files: names)

@@ -5,8 +5,8 @@ import Images
 /// A dataset with a folder per class, which may be in folders such as `train`, `val` and `test`, or contain them, and
 /// have other subfolders. Folders such as `images` have no meaning.
 ///
-/// Without class folders, the class of an image is a part of its path or, as in datasets for object detection, the
-/// category of its objects. Masks are recognized wherever they are, and are no images.
+/// Without class folders, the class of an image is the category of its objects, as in datasets for object detection.
+/// Masks are recognized wherever they are, and are no images.
 struct FolderLayout {
   private let path: String
   private let settings: DatasetSettings
@@ -130,11 +130,10 @@ struct FolderLayout {
       masks.paths.contains(scans[image.path]?.name ?? "")
         || image.folders.prefix(1).contains(where: maskFolders.contains)
     }
-    if let pattern = settings.filePattern { allImages = try pattern.select(allImages, by: \.path, location: path) }
     let outerFolders = Self.outerFolders(of: allImages + unsupported, settings)
     images = allImages.map { $0.droppingOuterFolders(outerFolders.count) }
     unsupportedImages = unsupported.map { $0.droppingOuterFolders(outerFolders.count) }
-    if !outerFolders.isEmpty, settings.labelPattern == nil {
+    if !outerFolders.isEmpty {
       notes.append("The classes are the folders in \(quoted(outerFolders.joined(separator: "/"))).")
     }
     note(ignored: others, "files that are not images")
@@ -248,12 +247,7 @@ struct FolderLayout {
     guard images.count <= DatasetManifest.maxImages else {
       throw DatasetError(path, expected: "at most \(DatasetManifest.maxImages) images", found: "\(images.count)")
     }
-    let entries: [ManifestEntry]
-    if let pattern = settings.labelPattern {
-      entries = try self.entries(labeledBy: pattern)
-    } else {
-      entries = try entriesOfFolders()
-    }
+    let entries = try entriesOfFolders()
     if let problem = unsupportedImages.first.flatMap({ ImageFileName.unsupportedFormatProblem($0.path) }) {
       notes.append("Left out \(unsupportedImages.count.counted("file")): \(problem).")
     }
@@ -270,7 +264,7 @@ struct FolderLayout {
     let isOptional = masks.paths.allSatisfy { path in
       ImagePath.annotationFolders.contains(path.prefix { $0 != "/" }.lowercased())
     }
-    if isOptional, settings.maskSearch == nil, settings.labelPattern == nil, let example = masks.paths.min() {
+    if isOptional, settings.maskSearch == nil, let example = masks.paths.min() {
       manifest.notes.append(
         "Files such as \(quoted(example)) seem to be masks, and are not used. To use them, set `masks: auto`.")
       return
@@ -288,32 +282,6 @@ struct FolderLayout {
     return try images.map { image in
       try entry(image.path, label: nil, split: image.folders.lazy.compactMap { splits[$0] }.first)
     }
-  }
-
-  /// The images in whose paths a pattern finds a class.
-  private mutating func entries(labeledBy pattern: PathPattern) throws -> [ManifestEntry] {
-    var entries: [ManifestEntry] = []
-    var ignored: [String] = []
-    for (unlabeled, label) in zip(try unlabeledEntries(), pattern.captures(in: images.map(\.path))) {
-      guard let label else {
-        ignored.append(unlabeled.name)
-        continue
-      }
-      guard ClassName.isValid(label) else {
-        throw DatasetError(unlabeled.location, "`labels`: expected \(ClassName.requirement), found \(quoted(label))")
-      }
-      var entry = unlabeled
-      entry.label = label
-      entries.append(entry)
-    }
-    let classes = Set(entries.map(\.label))
-    guard classes.count > 1 else {
-      let found = classes.first.map { "only \(quoted($0))" } ?? "none"
-      let problem = "`labels`: expected that \(quoted(pattern.text)) finds 2 or more classes, found \(found)"
-      throw DatasetError(path, problem)
-    }
-    note(ignored: ignored, "images in whose paths `labels` finds no class")
-    return entries
   }
 
   /// The images in folders of classes or, without such folders, those with annotated objects.
@@ -456,7 +424,7 @@ struct FolderLayout {
     }
   }
 
-  /// - Parameter label: the folder's name; `nil` if annotations or a pattern define the class.
+  /// - Parameter label: the folder's name; `nil` if the image has no class, or annotations define it.
   private func entry(_ file: String, label: String?, split: DatasetSplit?) throws -> ManifestEntry {
     let location = "\(path)/\(file)"
     if let label, !ClassName.isValid(label) {

@@ -24,7 +24,7 @@ package struct TableLayout {
   /// The cells of the images that have the label `format.singleLabel`, in any of their rows.
   private var imagesWithLabel: Set<String> = []
 
-  static func manifest(path: String, format: TableFormat, filePattern: PathPattern?) throws -> DatasetManifest {
+  static func manifest(path: String, format: TableFormat) throws -> DatasetManifest {
     var layout = try TableLayout(path: path, format)
     let columns = layout.columns
     let rows = layout.table.rows.map { Row(cells: $0.cells, columns: columns, path: path, line: $0.line) }
@@ -35,9 +35,7 @@ package struct TableLayout {
     if layout.entries.isEmpty, let row = layout.absentRows.first {
       throw layout.files.folder.missingFileError(row[.image] ?? "", location: row.location(of: .image))
     }
-    var manifest = layout.manifest
-    if let filePattern { manifest.entries = try filePattern.select(manifest.entries, by: \.name, location: path) }
-    return manifest
+    return layout.manifest
   }
 
   private init(path: String, _ format: TableFormat) throws {

@@ -43,7 +43,8 @@ extension DatasetSettings {
     try checkMasks(images, entries)
     try checkRange(images)
     let pixels = StoredPixels(file: try draft.data(), format: images.format)
-    var related = RelatedImages(images.samples, classes: classes, rule: patients, pixels: pixels)
+    var related = RelatedImages(
+      images.samples, classes: classes, recognizesPatients: recognizesPatients, pixels: pixels)
     related.group(&images.samples, splitCount: selected.randomSplits.count, classes: classes)
     let seed = RandomGenerator.derive(seed, "dataset")
     do {

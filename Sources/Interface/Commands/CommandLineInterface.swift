@@ -17,7 +17,7 @@ package enum CommandLineInterface {
   /// Whether the first argument of a program is meant for heatsweep: a command, or a request for help or the version.
   package static func handles(_ argument: String) -> Bool {
     let commands = RootCommand.configuration.subcommands.map { $0._commandName }
-    return (commands + ["help", "-h", "--help", "--version"]).contains(argument) || FormerCommand([argument]) != nil
+    return (commands + ["help", "-h", "--help", "--version"]).contains(argument)
   }
 
   /// Runs the command that the arguments of this process name, and exits.

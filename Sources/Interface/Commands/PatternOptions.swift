@@ -14,23 +14,13 @@ struct PatternOptions: ParsableArguments {
     transform: WildcardPattern.init)
   var masks: WildcardPattern?
 
-  // These options take the regular expressions of earlier versions.
-  @Option(help: .private, transform: expression) var files: PathPattern?
-  @Option(help: .private, transform: expression) var labels: PathPattern?
-
   func validate() throws {
     if images == nil, masks != nil { throw ValidationError("--masks needs --images") }
-    if images != nil, files != nil || labels != nil { throw ValidationError("--images replaces --files and --labels") }
   }
 
   func dataset(at path: String) -> ExternalDataset {
-    var dataset = ExternalDataset(path: path, filePattern: files, labelPattern: labels)
+    var dataset = ExternalDataset(path: path)
     dataset.patterns = images.map { PatternSource(root: path, images: $0, masks: masks) }
     return dataset
   }
-}
-
-private func expression(_ text: String) throws -> PathPattern {
-  guard let pattern = PathPattern(text) else { throw ValidationError("expected a regular expression") }
-  return pattern
 }

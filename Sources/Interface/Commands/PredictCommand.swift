@@ -74,9 +74,6 @@ struct PredictCommand: ParsableCommand {
     transform: WildcardPattern.init)
   var pattern: WildcardPattern?
 
-  /// The regular expression of earlier versions.
-  @Option(help: .private) var patients: String?
-
   @Option(help: .value("fraction", "For two classes: use the threshold for this sensitivity, such as 0.95."))
   var sensitivity: Double?
 
@@ -90,9 +87,6 @@ struct PredictCommand: ParsableCommand {
     try requireOption("--count", count, in: 1...10_000)
     if let sensitivity, !(0.01...1).contains(sensitivity) {
       throw ValidationError("--sensitivity: expected a number from 0.01 to 1, found \(sensitivity)")
-    }
-    if let patients, (try? Regex(patients)) == nil {
-      throw ValidationError("--patients: expected a regular expression, found '\(patients)'")
     }
     if heatmaps == nil, !method.isEmpty || explainedClass != nil {
       throw ValidationError("--method and --class apply to heatmaps; add --heatmaps FOLDER")
@@ -175,8 +169,7 @@ struct PredictCommand: ParsableCommand {
   /// Classifies all files that can be read, and throws `ExitCode.failure` at the end if some cannot.
   private func classifyFiles(with predictor: Predictor) throws {
     let preprocessing = predictor.pipeline.preprocessing
-    var list = try ImageList(
-      paths: images, masks: mask, pattern: pattern, patients: patients.map(PatientRule.pattern), for: preprocessing)
+    var list = try ImageList(paths: images, masks: mask, pattern: pattern, for: preprocessing)
     guard list.count > 0 else { throw HeatsweepError("\(images.joined(separator: ", ")): contains no images") }
     if let pattern = list.pattern { Logger.console.info("patients and views by the pattern \(pattern.text)") }
     if !usesMasks(predictor.pipeline) { list.removeMasks() }

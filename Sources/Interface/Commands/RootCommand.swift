@@ -44,7 +44,6 @@ struct RootCommand: ParsableCommand {
   /// The error for an unknown command, which ArgumentParser would report as an unexpected argument; `nil` for known
   /// ones.
   static func unknownCommandMessage(_ arguments: [String]) -> String? {
-    if let former = FormerCommand(arguments) { return former.message }
     var commands = configuration.subcommands
     var path = "heatsweep"
     for name in arguments {

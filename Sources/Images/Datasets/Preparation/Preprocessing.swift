@@ -26,7 +26,6 @@ package struct Preprocessing: Codable, Sendable {
   package var withoutPaths: Preprocessing {
     var preprocessing = self
     preprocessing.settings.source = settings.source.withoutPaths
-    preprocessing.settings.filePattern = nil
     preprocessing.settings.maskFolder = nil
     preprocessing.settings.annotations = nil
     preprocessing.settings.counterexampleFolder = nil

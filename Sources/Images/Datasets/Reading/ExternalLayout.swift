@@ -34,9 +34,6 @@ struct ExternalLayout {
       throw DatasetError(dataset.path, "no such folder")
     }
     guard isFolder.boolValue else {
-      guard dataset.labelPattern == nil else {
-        throw DatasetError(dataset.path, "the table defines the classes: remove --labels")
-      }
       if let format = dataset.tableFormat { return try layout(.table(path: path, format: format)) }
       return try layout(guessed: .table(path: path, format: DatasetTables.format(path: path) ?? TableFormat()))
     }
@@ -44,8 +41,7 @@ struct ExternalLayout {
       if source.masks != nil, !source.namesLabel { source.maskClass = training.source.maskClass }
       return try layout(.patterns(source))
     }
-    if let pattern = dataset.labelPattern { return try layout(.folder(path: path), labelPattern: pattern) }
-    if case .patterns(let source) = training.source, dataset.filePattern == nil {
+    if case .patterns(let source) = training.source {
       // The patterns of the training images have been checked by a person, unlike a proposal.
       if let found = (try? layout(.patterns(source.moved(to: path)))) ?? proposedLayout(of: path) { return found }
     }
@@ -53,9 +49,8 @@ struct ExternalLayout {
     do {
       return try layout(.folder(path: path))
     } catch {
-      if dataset.filePattern == nil, let found = proposedLayout(of: path) { return found }
-      guard let pattern = training.labelPattern else { throw error }
-      return try layout(.folder(path: path), labelPattern: pattern)
+      guard let found = proposedLayout(of: path) else { throw error }
+      return found
     }
   }
 
@@ -76,13 +71,9 @@ struct ExternalLayout {
     return try layout(.table(path: path, format: format))
   }
 
-  private func layout(
-    _ source: DatasetSource, labelPattern: PathPattern? = nil
-  ) throws -> (DatasetSettings, DatasetManifest) {
+  private func layout(_ source: DatasetSource) throws -> (DatasetSettings, DatasetManifest) {
     var settings = DatasetSettings(source: source)
     settings.classes = classes
-    settings.filePattern = dataset.filePattern
-    settings.labelPattern = labelPattern
     settings.maskFolder = dataset.maskFolder
     settings.maskSearch = dataset.maskFolder == nil ? .automatic : nil
     if source.maskClass != nil { settings.maskValues = training.maskValues }

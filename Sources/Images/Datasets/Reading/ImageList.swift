@@ -44,7 +44,7 @@ package struct ImageList {
       }
     }
     entries.removeAll { !classes.contains($0.label) }
-    if !entries.contains(where: \.patient.isNamed) { assignPatients(by: preprocessing.settings.patients) }
+    if preprocessing.settings.recognizesPatients { recognizePatients() }
   }
 
   /// Lists images without labels. Their names are their paths as given.
@@ -53,10 +53,8 @@ package struct ImageList {
   ///   - masks: a file per image, or none. They replace the masks that tables list and folders contain.
   ///   - pattern: finds patients and views at the ends of the paths; `nil` to use the pattern of the training images,
   ///     if it fits all paths below the given folders.
-  ///   - patients: finds the patients in the paths, whatever a table says; `nil` for the rule of the training images.
   package init(
-    paths: [String], masks: [String] = [], pattern: WildcardPattern? = nil, patients: PatientRule? = nil,
-    for preprocessing: Preprocessing
+    paths: [String], masks: [String] = [], pattern: WildcardPattern? = nil, for preprocessing: Preprocessing
   ) throws {
     entries = []
     hasLabels = false
@@ -89,9 +87,7 @@ package struct ImageList {
       }
       _ = assignFields(by: source.images.withoutFolder, paths: relative)
     }
-    if patients != nil || !entries.contains(where: \.patient.isNamed) {
-      assignPatients(by: patients ?? preprocessing.settings.patients)
-    }
+    if preprocessing.settings.recognizesPatients { recognizePatients() }
   }
 
   private init(_ entries: [ManifestEntry], hasLabels: Bool) {
@@ -239,20 +235,13 @@ package struct ImageList {
     return nil
   }
 
-  /// Finds the patients of files in their paths: by a rule, or else by names such as `patient07`.
-  private mutating func assignPatients(by rule: PatientRule?) {
-    let patients: [Patient?]
-    if let rule {
-      patients = rule.patients(inPaths: entries.map(\.name)).map { $0.map(Patient.named) }
-    } else {
-      patients = entries.map { entry in
-        let parts = ImageNameParts(path: entry.name, className: entry.label)
-        let key = ImageNameParts.words.lazy.compactMap { word in parts.number(after: word).map { word[0] + $0 } }.first
-        return key.map(Patient.recognized)
-      }
-    }
-    for (index, patient) in patients.enumerated() {
-      if let patient { entries[index].patient = patient }
+  /// Finds the patients of files by names such as `patient07` in their paths, unless some are named already.
+  private mutating func recognizePatients() {
+    guard !entries.contains(where: \.patient.isNamed) else { return }
+    for (index, entry) in entries.enumerated() {
+      let parts = ImageNameParts(path: entry.name, className: entry.label)
+      let key = ImageNameParts.words.lazy.compactMap { word in parts.number(after: word).map { word[0] + $0 } }.first
+      if let key { entries[index].patient = .recognized(key) }
     }
   }
 }

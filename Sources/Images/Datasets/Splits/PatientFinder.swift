@@ -31,7 +31,6 @@ struct PatientFinder {
 
   let samples: [Sample]
   let classes: [String]
-  let rule: PatientRule?
   let descriptors: ImageDescriptors
 
   /// Pairs of images that are equal or similar.
@@ -39,13 +38,6 @@ struct PatientFinder {
 
   /// The groups that the images' paths or DICOM files name; `nil` if they name none.
   func naming() -> Naming? {
-    switch rule {
-    case .none?: return nil
-    case .pattern(let pattern)?:
-      let keys = PatientRule.pattern(pattern).patients(inPaths: samples.map(\.path))
-      return Naming(keys: keys, noun: "patient", source: "expression `\(pattern)`")
-    case nil: break
-    }
     // Anonymized files can have the same patient, or none.
     for identifier in [\FileOrigin.patient, \.study] {
       let keys = samples.map { $0.file.stack.origin[keyPath: identifier] }.map { $0.isEmpty ? nil : $0 }

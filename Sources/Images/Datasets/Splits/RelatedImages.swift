@@ -19,7 +19,7 @@ struct RelatedImages {
   /// A warning if groups are in several splits.
   private(set) var warnings: [DatasetWarning] = []
 
-  init(_ samples: [Sample], classes: [String], rule: PatientRule?, pixels: StoredPixels) {
+  init(_ samples: [Sample], classes: [String], recognizesPatients: Bool, pixels: StoredPixels) {
     let descriptors = ImageDescriptors(pixels, samples)
     let allPairs = SimilarImageFinder(pixels: pixels, samples: samples, descriptors: descriptors).pairs()
     let similarPairs = Self.distinctive(allPairs, samples)
@@ -29,8 +29,8 @@ struct RelatedImages {
     }
     self.originals = originals
     let finder = PatientFinder(
-      samples: samples, classes: classes, rule: rule, descriptors: descriptors, similarPairs: similarPairs)
-    naming = samples.contains { $0.patient.isNamed } ? nil : finder.naming()
+      samples: samples, classes: classes, descriptors: descriptors, similarPairs: similarPairs)
+    naming = recognizesPatients && !samples.contains(where: \.patient.isNamed) ? finder.naming() : nil
     var sets = DisjointSets(count: samples.count)
     sets.unite(by: samples.map { Optional($0.patient) })
     sets.unite(by: naming?.keys ?? [])

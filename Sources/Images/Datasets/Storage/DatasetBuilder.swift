@@ -41,7 +41,7 @@ struct DatasetBuilder {
     let firstByPatient = Dictionary(
       images.samples.enumerated().map { ($1.patient, $0) }, uniquingKeysWith: { first, _ in first })
     // Other patients are only recognized, possibly by identifiers in DICOM files, which must not be displayed.
-    let namesPatients = settings.patients?.pattern != nil || manifest.entries.contains(where: \.patient.isNamed)
+    let namesPatients = manifest.entries.contains(where: \.patient.isNamed)
     // The slices of a volume are classified together, even if nothing names their patient.
     let volumeNames = format.hasVolumes ? images.samples.patientNames : [:]
     let hasViews = images.samples.contains { $0.view != nil }

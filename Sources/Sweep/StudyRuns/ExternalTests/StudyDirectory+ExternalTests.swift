@@ -92,7 +92,7 @@ extension StudyDirectory {
   private static func name(of dataset: ExternalDataset, among tests: [ExternalTest]) -> String {
     if let earlier = tests.first(where: { $0.dataset?.hasSameImages(as: dataset) == true }) { return earlier.name }
     let location = URL(fileURLWithPath: dataset.path)
-    let selection = (dataset.patterns?.images.text ?? dataset.filePattern?.text).map { " \($0)" } ?? ""
+    let selection = dataset.patterns.map { " \($0.images.text)" } ?? ""
     let others = tests.filter { test in test.dataset.map { FileManager.default.fileExists(atPath: $0.path) } ?? false }
     // Tables of different datasets often have the same name, so the name of their folder is added.
     let counts = (location.hasDirectoryPath ? 1 : 2)..<max(location.pathComponents.count, 2)

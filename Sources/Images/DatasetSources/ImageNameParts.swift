@@ -1,33 +1,4 @@
-import Documents
 import Images
-
-/// The field `patients` of a dataset whose files do not name the patients.
-package enum PatientRule: Codable, Sendable, Equatable {
-  /// Each file counts as a patient.
-  case none
-
-  /// A regular expression that finds the patient in an image's path: its first group or, without groups, the match.
-  case pattern(String)
-
-  package init(_ field: DocumentField) throws {
-    let text = try field.text(
-      expected: "`none`, or a regular expression that finds the patient in the path of an image, such as `p\\d+`"
-    ) { $0 == "none" || (!$0.isEmpty && (try? Regex($0)) != nil) }
-    self = text == "none" ? .none : .pattern(text)
-  }
-
-  /// The pattern that finds the patient; `nil` for `none`.
-  package var pattern: String? {
-    guard case .pattern(let pattern) = self else { return nil }
-    return pattern
-  }
-
-  /// Returns the patient that the pattern finds in each path; `nil` for paths without a match.
-  package func patients(inPaths paths: [String]) -> [String?] {
-    guard let pattern = pattern.flatMap({ PathPattern($0) }) else { return paths.map { _ in nil } }
-    return pattern.captures(in: paths)
-  }
-}
 
 /// The parts of an image's path that can name a patient or a series.
 package struct ImageNameParts {
