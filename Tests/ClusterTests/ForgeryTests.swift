@@ -231,14 +231,15 @@ import ZeroMQ
     for id in ids {
       let json =
         #"""
-        {"attempt":{"trial":0,"number":1,"token":""},"request":\#(request),\#
+        {"attempt":{"trialNumber":0,"number":1,"token":""},"requestNumber":\#(request),\#
         "trialID":"\#(id)","checkpoints":[],"isIsolated":false,"sharesFiles":false}
         """#
       try send([header, Data(json.utf8), Data("plain".utf8)])
     }
     let nested = String(repeating: "[", count: 100_000)
     for json in [
-      nested, #"{"attempt":\#(nested)}"#, #"{"attempt":{"trial":-1,"number":1,"token":""},"request":1,"trialID":"a"}"#,
+      nested, #"{"attempt":\#(nested)}"#,
+      #"{"attempt":{"trialNumber":-1,"number":1,"token":""},"requestNumber":1,"trialID":"a"}"#,
       "{}", "",
       "null",
     ] {

@@ -156,8 +156,8 @@ struct KeyDirectoryTests {
   }
 
   @Test(arguments: [
-    "lab1", "lab1 short never", "lab1 KEY soon", "../lab1 KEY never", "lab1 KEY never\nlab1 OTHER never",
-    "a KEY never\nb KEY never",
+    "lab1", "lab1 short", "lab1 KEY soon", "../lab1 KEY", "lab1 KEY\nlab1 OTHER",
+    "a KEY\nb KEY",
   ])
   func `invalid allow-list gives an error with the line number`(text: String) throws {
     let sandbox = Sandbox()
@@ -168,7 +168,7 @@ struct KeyDirectoryTests {
     try Data("# comment\n\n\(text)\n".utf8).write(to: path)
     let error = #expect(throws: HeatsweepError.self) { try sandbox.keys.list() }
     let number = text.contains("\n") ? 4 : 3
-    #expect(error?.description.hasPrefix("\(path.path): line \(number): expected NAME PUBLICKEY never") == true)
+    #expect(error?.description.hasPrefix("\(path.path): line \(number): expected NAME PUBLICKEY") == true)
     #expect(throws: HeatsweepError.self) { try sandbox.keys.makeWorkerKey(name: "lab2") }
   }
 

@@ -161,7 +161,7 @@ import ZeroMQ
 
   /// A typo, and what editors leave for a moment while saving: an empty file or none.
   @Test(arguments: [
-    ("lab1 oops\n", "line 1: expected NAME PUBLICKEY never"), ("", "expected a list of keys, found an empty file"),
+    ("lab1 oops\n", "line 1: expected NAME PUBLICKEY"), ("", "expected a list of keys, found an empty file"),
     (nil, "the file is missing"),
   ])
   func `invalid allow-list disconnects no workers`(text: String?, line: String) throws {

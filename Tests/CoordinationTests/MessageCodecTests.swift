@@ -44,7 +44,7 @@ struct MessageCodecTests {
     let frames = try MessageCodec.encode(.heartbeat(WorkerStatus(requestNumber: 5, attempt: nil)))
     #expect(
       frames.map { String(decoding: $0, as: UTF8.self) } == [
-        "heatsweep \(MessageCodec.protocolVersion) heartbeat", #"{"request":5}"#,
+        "heatsweep \(MessageCodec.protocolVersion) heartbeat", #"{"requestNumber":5}"#,
       ])
   }
 
@@ -67,17 +67,21 @@ struct MessageCodecTests {
   }
 
   @Test(arguments: [
-    ("heartbeat", #"{}"#), ("heartbeat", #"{"request":"1"}"#), ("heartbeat", #"{"request":-1}"#),
-    ("heartbeat", #"{"request":1e30}"#),
-    ("heartbeat", #"{"request":1.5}"#), ("heartbeat", #"[]"#), ("heartbeat", #"null"#), ("heartbeat", ""),
-    ("HEARTBEAT", #"{"request":1}"#),
-    ("progress", #"{"attempt":{"trial":1,"number":1,"token":""},"fraction":1.01,"description":""}"#),
-    ("progress", #"{"attempt":{"trial":1,"number":1,"token":""},"fraction":-0.1,"description":""}"#),
-    ("progress", #"{"attempt":{"trial":1,"number":1,"token":""},"fraction":NaN,"description":""}"#),
-    ("progress", #"{"attempt":{"trial":1,"number":1,"token":""},"fraction":0.5,"description":"\u001b[2J"}"#),
-    ("heartbeat", #"{"request":1,"attempt":{"trial":-1,"number":1,"token":""}}"#),
-    ("failure", #"{"attempt":{"trial":1,"number":1,"token":""},"request":1,"cause":"unknown","reason":""}"#),
-    ("result", #"{"attempt":{"trial":1,"number":1,"token":""},"request":1,"digest":"","isDiverged":false}"#),
+    ("heartbeat", #"{}"#), ("heartbeat", #"{"requestNumber":"1"}"#), ("heartbeat", #"{"requestNumber":-1}"#),
+    ("heartbeat", #"{"requestNumber":1e30}"#),
+    ("heartbeat", #"{"requestNumber":1.5}"#), ("heartbeat", #"[]"#), ("heartbeat", #"null"#), ("heartbeat", ""),
+    ("HEARTBEAT", #"{"requestNumber":1}"#),
+    ("progress", #"{"attempt":{"trialNumber":1,"number":1,"token":""},"fraction":1.01,"description":""}"#),
+    ("progress", #"{"attempt":{"trialNumber":1,"number":1,"token":""},"fraction":-0.1,"description":""}"#),
+    ("progress", #"{"attempt":{"trialNumber":1,"number":1,"token":""},"fraction":NaN,"description":""}"#),
+    ("progress", #"{"attempt":{"trialNumber":1,"number":1,"token":""},"fraction":0.5,"description":"\u001b[2J"}"#),
+    ("heartbeat", #"{"requestNumber":1,"attempt":{"trialNumber":-1,"number":1,"token":""}}"#),
+    (
+      "failure", #"{"attempt":{"trialNumber":1,"number":1,"token":""},"requestNumber":1,"cause":"unknown","reason":""}"#
+    ),
+    (
+      "result", #"{"attempt":{"trialNumber":1,"number":1,"token":""},"requestNumber":1,"digest":"","isDiverged":false}"#
+    ),
   ])
   func `invalid values are errors`(kind: String, json: String) {
     #expect(throws: MalformedMessage.self) {
@@ -92,7 +96,7 @@ struct MessageCodecTests {
     func decode(_ id: String) throws -> CoordinatorMessage {
       let json =
         #"""
-        {"attempt":{"trial":1,"number":1,"token":""},"request":1,"trialID":"\#(id)","checkpoints":[],
+        {"attempt":{"trialNumber":1,"number":1,"token":""},"requestNumber":1,"trialID":"\#(id)","checkpoints":[],
         "isIsolated":false,"sharesFiles":false}
         """#
       let header = Data("heatsweep \(MessageCodec.protocolVersion) assign".utf8)
@@ -106,7 +110,7 @@ struct MessageCodecTests {
 
   @Test func `oversized frames are errors`() {
     let header = Data("heatsweep \(MessageCodec.protocolVersion) heartbeat".utf8)
-    let body = Data(#"{"request":1}"#.utf8)
+    let body = Data(#"{"requestNumber":1}"#.utf8)
     let large = Data(count: MessageLimits.jsonSize + 1)
     for frames in [[Data(count: 65), body], [header, large], [header], [], [header, body, Data(), Data()]] {
       #expect(throws: MalformedMessage.self) { try MessageCodec.decodeWorkerMessage(frames) }
@@ -146,15 +150,14 @@ struct MessageCodecTests {
   }
 
   @Test func `hello of another protocol version can be decoded`() throws {
-    // Sent by heatsweep 0.2, which named some fields differently. The coordinator needs the version and the names to
-    // reject the worker.
+    // Another version may have other fields. The coordinator needs the version and the names to reject the worker.
     let json = """
-      {"build":"b","host":"h","name":"n","process":7,"protocolVersion":5,"status":{"request":1},"threads":2}
+      {"build":"b","host":"h","name":"n","process":7,"protocolVersion":5,"status":{"requestNumber":1},"threads":2}
       """
     let frames = [Data("heatsweep 5 hello".utf8), Data(json.utf8)]
     let expected = Hello(protocolVersion: 5, build: "b", threads: 1, name: "n", host: "h", pid: 0)
     #expect(try MessageCodec.decodeWorkerMessage(frames) == .hello(expected))
-    let other = [Data("heatsweep 5 heartbeat".utf8), Data(#"{"request":1}"#.utf8)]
+    let other = [Data("heatsweep 5 heartbeat".utf8), Data(#"{"requestNumber":1}"#.utf8)]
     #expect(throws: MalformedMessage.self) { try MessageCodec.decodeWorkerMessage(other) }
   }
 }

@@ -41,7 +41,7 @@ struct MessageFuzzTests {
     "18446744073709551616", "-9223372036854775809", "0.1", "NaN", "\\u0000", "\\ud800", "\u{0}", "\u{1B}[2J",
     "\u{202E}",
     "\u{2028}", "../", "/", ".", "\n", String(repeating: "[", count: 5000), String(repeating: "a", count: 9000),
-    #""attempt":{"trial":1,"number":1,"token":""},"#, #""request":1,"#, #""request":-1,"#,
+    #""attempt":{"trialNumber":1,"number":1,"token":""},"#, #""requestNumber":1,"#, #""requestNumber":-1,"#,
   ]
 
   private static func mutate(_ frames: [Data], _ random: inout SplitMix64) -> [Data] {

@@ -219,8 +219,9 @@ extension String {
       try process.run()
       let worker: [String: Any] = ["number": 1, "name": "lab1-1", "logOffset": 0]
       let object: [String: Any] = [
-        "sweepID": "s", "host": "lab1", "endpoint": "tcp://127.0.0.1:1", "key": key, "workers": [worker], "threads": 1,
-        "device": "cpu", "python": "python3", "environment": [String: String](), "isIdleOnly": false, "nice": 0,
+        "studyDirectoryName": "s", "host": "lab1", "endpoint": "tcp://127.0.0.1:1", "key": key, "workers": [worker],
+        "threads": 1, "device": "cpu", "python": "python3", "environment": [String: String](), "isIdleOnly": false,
+        "nice": 0,
       ]
       input.fileHandleForWriting.write(try JSONSerialization.data(withJSONObject: object) + Data("\n".utf8))
     }

@@ -67,8 +67,8 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
 
   package var balance = ClassBalance.none
 
-  /// Whether image files that cannot be read are left out: `true` with the option `--skip-damaged`, otherwise `nil`.
-  package var skipsDamagedFiles: Bool?
+  /// Whether image files that cannot be read are left out: the option `--skip-damaged`.
+  package var skipsDamagedFiles = false
 
   package init(source: DatasetSource) {
     self.source = source

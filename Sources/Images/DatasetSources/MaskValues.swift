@@ -19,7 +19,7 @@ package struct MaskValues: Codable, Sendable, Equatable {
   package var marker: [UInt8] = []
 
   /// Whether masks mark only what models should ignore, with the values in `marker`, and everything else is relevant.
-  package var marksIrrelevantRegion: Bool?
+  package var marksIrrelevantRegion = false
 
   /// The names that stand for mask values in the study file or the annotations; `nil` for none.
   package var labels: [MaskLabel]?
@@ -51,7 +51,7 @@ package struct MaskValues: Codable, Sendable, Equatable {
       if value == ignoredValue { return .marker }
       if let name = valuesByRegionName?.first(where: { $0.value.contains(value) })?.key { return .named(name) }
       if marker.contains(value) { return .marker }
-      if marksIrrelevantRegion == true { return .inside }
+      if marksIrrelevantRegion { return .inside }
       if areSoft == true { return value >= ImageFormat.minSoftMaskValue ? .inside : nil }
       let isRelevant = relevant?.contains(value) ?? (value != 0)
       return isRelevant ? .inside : nil
@@ -125,7 +125,7 @@ package struct MaskValues: Codable, Sendable, Equatable {
   package func explicitValues(except defaults: MaskValues) -> [(field: String, values: [UInt8])] {
     var fields = [(field: "relevant", values: relevant == defaults.relevant ? [] : relevant ?? [])]
     fields += namedRegions.map { (field: "regions.\($0.name)", values: $0.values) }
-    fields.append((field: marksIrrelevantRegion == true ? "irrelevant" : "regions.marker", values: marker))
+    fields.append((field: marksIrrelevantRegion ? "irrelevant" : "regions.marker", values: marker))
     return fields.filter { !$0.values.isEmpty }
   }
 }

@@ -134,11 +134,6 @@ package struct DatasetWarning: Codable, Sendable, Equatable {
   /// Whether the problem disappears if the loss weights the classes.
   @OmittedIfFalse package var isSolvedByClassWeights = false
 
-  private enum CodingKeys: String, CodingKey {
-    case text, canOverturnConclusion, isSolvedByClassWeights
-    case testSetBias = "doubt"
-  }
-
   package init(_ text: String, canOverturnConclusion: Bool = false, testSetBias: String? = nil) {
     self.text = text
     self.canOverturnConclusion = canOverturnConclusion

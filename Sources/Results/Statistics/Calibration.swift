@@ -13,8 +13,8 @@ package struct Calibration: Codable, Sendable, Equatable {
   private static let minSlope = 0.02
 
   /// Creates a calibration without intercepts. By default, it changes nothing.
-  package init(classCount: Int, slope: Double = 1) {
-    self.slope = slope
+  package init(classCount: Int) {
+    slope = 1
     intercepts = Array(repeating: 0, count: classCount)
   }
 

@@ -7,9 +7,8 @@ package enum Incident: String, Sendable, CaseIterable {
   case failureRetried = "failure_retried"
   case trialFailed = "trial_failed"
 
-  /// Another attempt delivered the accepted result again, usually because its worker had lost the lease. Older stores
-  /// have repeated messages under the name `duplicate_result`, which do not count.
-  case duplicateResult = "fenced_result"
+  /// Another attempt delivered the accepted result again, usually because its worker had lost the lease.
+  case duplicateResult = "duplicate_result"
 
   /// A result differs from the accepted result. The first such result of a trial is kept, too.
   case resultMismatch = "result_mismatch"

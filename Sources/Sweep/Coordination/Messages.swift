@@ -121,11 +121,6 @@ package struct TrialAttempt: Codable, Sendable, Hashable {
   /// A secret that only the coordinator can compute, so that workers cannot send messages about other attempts.
   package var token: String
 
-  private enum CodingKeys: String, CodingKey {
-    case trialNumber = "trial"
-    case number, token
-  }
-
   package init(trialNumber: Int, number: Int, token: String = "") {
     self.trialNumber = trialNumber
     self.number = number

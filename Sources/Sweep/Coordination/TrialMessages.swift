@@ -8,11 +8,6 @@ package struct WorkerStatus: MessageBody, Equatable {
   /// The attempt that the worker is running; `nil` if the worker is waiting for a trial.
   package var attempt: TrialAttempt?
 
-  private enum CodingKeys: String, CodingKey {
-    case requestNumber = "request"
-    case attempt
-  }
-
   package init(requestNumber: Int, attempt: TrialAttempt?) {
     self.requestNumber = requestNumber
     self.attempt = attempt
@@ -38,10 +33,8 @@ package struct Assignment: PayloadBody, Equatable {
 
   package var payload = Data()
 
-  private enum CodingKeys: String, CodingKey {
-    case attempt
-    case requestNumber = "request"
-    case trialID, checkpoints, isIsolated, sharesFiles
+  private enum CodingKeys: CodingKey {
+    case attempt, requestNumber, trialID, checkpoints, isIsolated, sharesFiles
   }
 
   package init(
@@ -121,10 +114,8 @@ package struct ResultReport: PayloadBody, Equatable {
   /// The reason why the result is rejected. The coordinator sets it, and it is not part of the message.
   package var rejectionReason: String?
 
-  private enum CodingKeys: String, CodingKey {
-    case attempt
-    case requestNumber = "request"
-    case digest, isDiverged, artifacts, payloadFile
+  private enum CodingKeys: CodingKey {
+    case attempt, requestNumber, digest, isDiverged, artifacts, payloadFile
   }
 
   package init(
@@ -172,12 +163,6 @@ package struct FailureReport: MessageBody, Equatable {
   package var requestNumber: Int
   package var cause: Cause
   package var reason: String
-
-  private enum CodingKeys: String, CodingKey {
-    case attempt
-    case requestNumber = "request"
-    case cause, reason
-  }
 
   package init(attempt: TrialAttempt, requestNumber: Int, cause: Cause, reason: String) {
     self.attempt = attempt

@@ -52,7 +52,7 @@ extension Network {
     init(from decoder: any Decoder) throws {
       let fields = try decoder.container(keyedBy: CodingKeys.self)
       name = try fields.decode(String.self, forKey: .name)
-      aliases = try fields.decodeIfPresent([String].self, forKey: .aliases) ?? []
+      aliases = try fields.decode([String].self, forKey: .aliases)
       inputs = try fields.decode([Int].self, forKey: .inputs)
       let typeName = try fields.decode(String.self, forKey: .operation)
       guard let type = OperationRegistry.all.first(where: { OperationRegistry.name(of: $0) == typeName }) else {
@@ -65,7 +65,7 @@ extension Network {
     func encode(to encoder: any Encoder) throws {
       var fields = encoder.container(keyedBy: CodingKeys.self)
       try fields.encode(name, forKey: .name)
-      if !aliases.isEmpty { try fields.encode(aliases, forKey: .aliases) }
+      try fields.encode(aliases, forKey: .aliases)
       try fields.encode(inputs, forKey: .inputs)
       try fields.encode(OperationRegistry.name(of: type(of: operation)), forKey: .operation)
       try operation.encode(to: fields.superEncoder(forKey: .settings))

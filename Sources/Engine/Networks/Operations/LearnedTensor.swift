@@ -55,19 +55,6 @@ package struct ConstantParameter: Codable, Hashable, Sendable {
     self.storedSizes = storedSizes
   }
 
-  /// Studies of earlier versions contain only the shape.
-  package init(from decoder: any Decoder) throws {
-    if let shape = try? decoder.singleValueContainer().decode([Int].self) {
-      self.init(shape: shape)
-      return
-    }
-    let fields = try decoder.container(keyedBy: CodingKeys.self)
-    self.init(
-      name: try fields.decode(String.self, forKey: .name), shape: try fields.decode([Int].self, forKey: .shape),
-      isTrainable: try fields.decode(Bool.self, forKey: .isTrainable),
-      storedSizes: try fields.decodeIfPresent([Int].self, forKey: .storedSizes))
-  }
-
   var declaration: ParameterDeclaration {
     ParameterDeclaration(
       name: name, shape: Shape(shape), initializer: .ones, role: isTrainable ? .trainable : .constant,

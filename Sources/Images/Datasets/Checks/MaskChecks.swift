@@ -27,7 +27,7 @@ extension DatasetChecks {
 
     let fractions = samples.filter { $0.maskPosition != nil }.map(\.insideFraction)
     let mean = fractions.reduce(0, +) / Double(max(fractions.count, 1))
-    guard settings.maskValues.marksIrrelevantRegion != true, !fractions.isEmpty, mean <= Self.smallCoverage else {
+    guard !settings.maskValues.marksIrrelevantRegion, !fractions.isEmpty, mean <= Self.smallCoverage else {
       return
     }
     let example = settings.annotations == nil ? "values, such as `irrelevant: [1]`" : "categories"
@@ -43,7 +43,7 @@ extension DatasetChecks {
       let count = summary.splits.reduce(0) { $0 + $1.withoutMaskCount }
       warn(count, "image has", "images have", "no mask: excluded from heatmap losses and mask metrics.")
     }
-    if settings.maskValues.marksIrrelevantRegion == true {
+    if settings.maskValues.marksIrrelevantRegion {
       let count = samples.count { settings.maskValues.markedFraction(of: $0) == 0 }
       warn(count, "image has", "images have", "no marked region.")
     }
@@ -104,7 +104,7 @@ extension DatasetSettings {
       let defaults = MaskValues.defaults(for: source)
       guard maskValues.assignedValues != defaults.assignedValues else { return }
       let field =
-        if maskValues.marksIrrelevantRegion == true {
+        if maskValues.marksIrrelevantRegion {
           "irrelevant"
         } else if maskValues.relevant == defaults.relevant {
           "regions"

@@ -25,7 +25,7 @@ package struct MaskValueArea: Codable, Sendable, Equatable {
       let stored = images.maskEncoding == .noisyBinary ? images.maskEncoding.normalized([[value]])[0][0] : value
       return switch regions[Int(stored)] {
       case .inside?: "relevant"
-      case .marker? where settings.maskValues.marksIrrelevantRegion == true: "irrelevant"
+      case .marker? where settings.maskValues.marksIrrelevantRegion: "irrelevant"
       case let region?: region.name
       case nil: "background"
       }

@@ -42,7 +42,7 @@ struct PropertyTest {
     let chosen = chosenByClass.flatMap(\.self)
     let classes = chosenByClass.enumerated().flatMap { repeatElement($0, count: $1.count) }
     // If only some images have a mask, different parts of the images would be compared.
-    let isMasked = maskValues.marksIrrelevantRegion == true || samples.allSatisfy { $0.maskPosition != nil }
+    let isMasked = maskValues.marksIrrelevantRegion || samples.allSatisfy { $0.maskPosition != nil }
     let isRelevant = isMasked ? maskValues.regions.map { $0 == .inside } : nil
     let all = concurrentMap(chosen.count, threads: AvailableCores.count) {
       ImageProperties(samples[chosen[$0]], pixels, isRelevant: isRelevant)
@@ -113,7 +113,7 @@ extension DatasetChecks {
     let chance = summary.propertyChance
     // With masks of objects, properties are measured inside the object, where classes may rightly differ.
     let hasObjectMasks =
-      settings.maskValues.marksIrrelevantRegion != true && samples.allSatisfy { $0.maskPosition != nil }
+      !settings.maskValues.marksIrrelevantRegion && samples.allSatisfy { $0.maskPosition != nil }
     // The limits are well above what datasets without a shortcut reach, and higher for properties in which objects can
     // differ.
     let revealing = summary.properties.filter { result in

@@ -61,7 +61,7 @@ struct DatasetReader {
       try progress("Reading images: \(entryCount) of \(entries.count)\(estimate)")
     }
 
-    let maxDamagedFiles = settings.skipsDamagedFiles == true || target != nil ? files.count : Self.maxDamagedFiles
+    let maxDamagedFiles = settings.skipsDamagedFiles || target != nil ? files.count : Self.maxDamagedFiles
     while fileCount < files.count, images.damagedFiles.count < maxDamagedFiles {
       try reportProgress()
       // The first image determines the format, and whether there is enough space for all.
@@ -85,7 +85,7 @@ struct DatasetReader {
       fileCount += batch.count
     }
     guard target == nil else { return images }
-    if let error = images.damageError, settings.skipsDamagedFiles != true || images.samples.isEmpty { throw error }
+    if let error = images.damageError, !settings.skipsDamagedFiles || images.samples.isEmpty { throw error }
     try assumptions.check(images.masks, isComplete: true, settings)
     guard images.samples.count <= DatasetManifest.maxImages else {
       throw DatasetError(settings.source.path, "more than \(DatasetManifest.maxImages) images")
@@ -156,7 +156,7 @@ extension DatasetReader {
   /// The masks of a stack with the ignored boxes. If masks mark the irrelevant region, images without one are relevant.
   private func masks(of stack: PixelStack) -> [[UInt8]]? {
     let emptyMask = [UInt8](repeating: 0, count: stack.size.rows * stack.size.columns)
-    let emptyMasks = settings.maskValues.marksIrrelevantRegion == true ? stack.slices.map { _ in emptyMask } : nil
+    let emptyMasks = settings.maskValues.marksIrrelevantRegion ? stack.slices.map { _ in emptyMask } : nil
     guard let masks = stack.masks ?? emptyMasks else { return nil }
     return settings.markingIgnoredBoxes(
       in: target?.converted(masks) ?? assumptions.maskEncoding.normalized(masks), stack.size, imageSize: stack.fullSize)

@@ -17,7 +17,7 @@ extension DatasetSettings {
     for (entry, result) in zip(masked, results) {
       do {
         entries += try result.get()
-      } catch let error as DatasetError where error.damagedFile != nil && skipsDamagedFiles == true {
+      } catch let error as DatasetError where error.damagedFile != nil && skipsDamagedFiles {
         damaged.append(entry)
       }
     }

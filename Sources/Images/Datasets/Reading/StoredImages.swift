@@ -147,7 +147,7 @@ extension MaskValues {
   /// The fraction of an image that its mask marks, as relevant or as irrelevant; `nil` without a relevant region.
   func markedFraction(of image: Sample) -> Double? {
     guard image.maskPosition != nil else { return nil }
-    return marksIrrelevantRegion == true ? 1 - image.insideFraction : image.insideFraction
+    return marksIrrelevantRegion ? 1 - image.insideFraction : image.insideFraction
   }
 }
 

@@ -130,8 +130,7 @@ package struct KeyDirectory: Sendable {
   }
 }
 
-/// The file `allowed`: a line `NAME PUBLICKEY never` per key in order of creation, or `NAME revoked`. Earlier versions
-/// supported expiry dates instead of `never`.
+/// The file `allowed`: a line `NAME PUBLICKEY` per key in order of creation, or `NAME revoked`.
 package struct AllowList: Equatable {
   package fileprivate(set) var keys: [AllowedKey] = []
 
@@ -150,18 +149,18 @@ package struct AllowList: Equatable {
         revokedNames.append(words[0])
         continue
       }
-      guard words.count == 3, KeyDirectory.isValidName(words[0]), Curve.isKey(words[1]), words[2] == "never",
+      guard words.count == 2, KeyDirectory.isValidName(words[0]), Curve.isKey(words[1]),
         !keys.contains(where: { $0.name == words[0] || $0.publicKey == words[1] })
       else {
         throw HeatsweepError(
-          "\(path): line \(index + 1): expected NAME PUBLICKEY never, with unique names and keys; or NAME revoked")
+          "\(path): line \(index + 1): expected NAME PUBLICKEY, with unique names and keys; or NAME revoked")
       }
       keys.append(AllowedKey(name: words[0], publicKey: words[1]))
     }
   }
 
   fileprivate var text: String {
-    "# Keys that may connect: NAME PUBLICKEY never\n" + keys.map { "\($0.name) \($0.publicKey) never\n" }.joined()
+    "# Keys that may connect: NAME PUBLICKEY\n" + keys.map { "\($0.name) \($0.publicKey)\n" }.joined()
       + revokedNames.map { "\($0) revoked\n" }.joined()
   }
 }

@@ -251,11 +251,6 @@ struct AgentConfiguration: Codable, Equatable {
   var nice = 0
   var share: MachineShare?
 
-  private enum CodingKeys: String, CodingKey {
-    case studyDirectoryName = "sweepID"
-    case host, endpoint, key, workers, threads, device, python, environment, hours, isIdleOnly, nice, share
-  }
-
   /// Remains valid if another host with the same home directory replaces the file, unlike the path in `/proc/self/exe`.
   static var programPath: String { CommandLine.arguments[0] }
 

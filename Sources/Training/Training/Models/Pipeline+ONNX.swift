@@ -14,9 +14,6 @@ extension Pipeline {
     static let preprocessing = "heatsweep_preprocessing"
     static let operatingPoint = "heatsweep_operating_point"
     static let warnings = "heatsweep_warnings"
-
-    /// The key of the temperature in the files of version 0.4, whose logits were not calibrated.
-    static let temperature = "temperature"
   }
 
   /// The warning that an ONNX file lacks the models' steps for patients.
@@ -91,7 +88,7 @@ extension Pipeline {
       classes: classes, segments: [])
     var model = TrainedModel(network, Parameters(imported.weights.map { ($0.key, $0.value) }))
     model.rule = DecisionRule(
-      Calibration(classCount: classes.count, slope: 1 / (try decoded(Key.temperature) ?? 1.0)),
+      Calibration(classCount: classes.count),
       try decoded(Key.operatingPoint) ?? OperatingPoint(classCount: classes.count))
     self.init(preprocessing: preprocessing ?? Preprocessing(nil, format: format), models: [model])
     guard model.fits(self.preprocessing.format) else {
