@@ -66,7 +66,7 @@ import Testing
       try set.write((0..<1024).map { values[$0 < 768 ? 0 : $0 < 960 ? 1 : 2] }, to: "mask.png")
       try set.writeTable(header: "image,label,mask", row: "C/N.png,C,mask.png", to: "images.csv")
       let prepared = try set.folder.prepare("table: images.csv")
-      let areas = try #require(prepared.summary.maskValues)
+      let areas = prepared.summary.maskValues
       #expect(values.map { value in areas.first { $0.name == "\(value)" }?.fraction } == [0.75, 0.1875, 0.0625])
       #expect(areas.allSatisfy { $0.meaning == ($0.name == "0" ? "background" : "relevant") })
       #expect(prepared.hasWarning(remark))

@@ -112,10 +112,10 @@ package struct DatasetSummary: Codable, Sendable, Equatable {
   package var layout: String?
 
   /// The spellings of the labels; empty unless a table has the labels.
-  package var labels: [LabelSpelling]?
+  package var labels: [LabelSpelling] = []
 
   /// The values in the masks, with their areas; empty without masks.
-  package var maskValues: [MaskValueArea]?
+  package var maskValues: [MaskValueArea] = []
 
   package var sites: SiteSummary?
 }
@@ -194,7 +194,7 @@ extension DatasetSummary {
   }
 
   private var labelsText: String {
-    guard let labels, !labels.isEmpty else { return "" }
+    guard !labels.isEmpty else { return "" }
     let maxCount = 30
     let rows = labels.prefix(maxCount).map { label in
       let fate =
@@ -211,7 +211,7 @@ extension DatasetSummary {
   }
 
   private var maskValuesText: String {
-    guard let maskValues, !maskValues.isEmpty else { return "" }
+    guard !maskValues.isEmpty else { return "" }
     let rows = maskValues.map { [$0.name, $0.meaning, String(format: "%.2f %%", 100 * $0.fraction)] }
     return TextTable([["Mask value", "became", "area"]] + rows, textColumns: 2).description
   }

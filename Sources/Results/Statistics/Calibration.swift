@@ -12,7 +12,7 @@ package struct Calibration: Codable, Sendable, Equatable {
   /// The smallest slope for standardized logits. It is reached if they say nothing about the held-out observations.
   private static let minSlope = 0.02
 
-  /// Creates a calibration without intercepts. By default, it changes nothing.
+  /// Creates a calibration that changes nothing.
   package init(classCount: Int) {
     slope = 1
     intercepts = Array(repeating: 0, count: classCount)

@@ -66,32 +66,3 @@ package func rateDifference(_ a: RateInterval, _ b: RateInterval) throws -> Rate
     interval: ConfidenceInterval(
       lower: difference - below, upper: difference + above, confidence: a.interval.confidence))
 }
-
-/// Estimates the rate of an event among observations in clusters of any size, such as the images of patients.
-///
-/// The interval is Wilson's for the effective number of observations: the number of independent observations whose
-/// rate would vary as much as that of the clusters does (Korn and Graubard, Survey Methodology 24, 1998). For few
-/// clusters, it is wider by the ratio of the quantiles of Student's t distribution, since the variance is uncertain.
-package func clusteredRate(_ outcomes: [Bool], clusters: [Int]) throws -> Estimate {
-  precondition(outcomes.count == clusters.count, "expected a cluster per observation")
-  let independent = try rateInterval(outcomes.count { $0 }, of: outcomes.count)
-  let rate = independent.rate
-  let total = Double(outcomes.count)
-  var residuals: [Int: Double] = [:]
-  for (outcome, cluster) in zip(outcomes, clusters) {
-    residuals[cluster, default: 0] += (outcome ? 1 : 0) - rate
-  }
-  let count = Double(residuals.count)
-  guard count < total else { return Estimate(value: rate, interval: independent.interval) }
-  // The residuals are sorted, so that the sum does not depend on the order in a dictionary.
-  let squares = residuals.values.sorted().reduce(0) { $0 + $1 * $1 }
-  let variance = count > 1 ? count / (count - 1) * squares / (total * total) : 0
-  let effectiveCount = variance > 0 ? min(rate * (1 - rate) / variance, total) : count
-
-  func quantile(_ count: Int) -> Double {
-    studentTQuantile(upperTail: 0.025, degreesOfFreedom: max(count - 1, 1))
-  }
-
-  let correction = quantile(outcomes.count) / quantile(residuals.count)
-  return Estimate(value: rate, interval: wilsonInterval(rate, observations: effectiveCount * correction * correction))
-}
