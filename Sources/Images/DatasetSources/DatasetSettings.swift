@@ -34,7 +34,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   package var annotations: String?
 
   /// Boxes that are irrelevant in every image, whatever masks mark: the field `ignore`.
-  package var ignoredBoxes: [PixelBox]?
+  package var ignoredBoxes: [PixelBox] = []
 
   /// Millimeters per pixel to which volumes are resampled; `nil` to keep their spacing.
   package var spacing: Double?
@@ -89,7 +89,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
     try readMasks(fields, directory: directory)
     counterexampleFolder = try fields["counterexamples"]?.path(directory, expected: "a folder", kind: .directory)
     annotations = try fields["annotations"]?.path(directory, expected: "annotations", kind: .fileOrDirectory)
-    ignoredBoxes = try fields["ignore"].map(PixelBox.list)
+    ignoredBoxes = try fields["ignore"].map(PixelBox.list) ?? []
     spacing = try fields["spacing"]?.number(in: 0.01...100)
     crop = try fields["crop"].map(Crop.init)
     size = try fields["size"].map { try PixelSize($0, in: PixelSize.allowedSides) }

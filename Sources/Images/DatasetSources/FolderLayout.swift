@@ -386,7 +386,7 @@ struct FolderLayout {
     let files = try AnnotationFiles(path: annotations)
     // Categories such as `ruler`, which models should ignore, are no classes.
     let otherRegions = settings.maskValues.valuesOfOtherRegions
-    let otherCategories = (settings.maskValues.labels ?? []).filter { otherRegions.contains($0.value) }.map(\.name)
+    let otherCategories = settings.maskValues.labels.filter { otherRegions.contains($0.value) }.map(\.name)
     let entries = try unlabeledEntries()
     var categories = [Set<String>](repeating: [], count: entries.count)
     let matcher = ImageMatcher(entries)

@@ -12,8 +12,8 @@ package struct MaskValues: Codable, Sendable, Equatable {
   /// The relevant region, where a model should look; `nil` for all values except 0 and the values of other regions.
   package var relevant: [UInt8]?
 
-  /// The values of each `Region.named` except `marker`, by its name; `nil` if the dataset has no such region.
-  package var valuesByRegionName: [String: [UInt8]]?
+  /// The values of each `Region.named` except `marker`, by its name.
+  package var valuesByRegionName: [String: [UInt8]] = [:]
 
   /// A marker that correlates with the class.
   package var marker: [UInt8] = []
@@ -21,8 +21,8 @@ package struct MaskValues: Codable, Sendable, Equatable {
   /// Whether masks mark only what models should ignore, with the values in `marker`, and everything else is relevant.
   package var marksIrrelevantRegion = false
 
-  /// The names that stand for mask values in the study file or the annotations; `nil` for none.
-  package var labels: [MaskLabel]?
+  /// The names that stand for mask values in the study file or the annotations.
+  package var labels: [MaskLabel] = []
 
   /// The color of each name in RGB masks, such as `#ff0000`; `nil` until the masks of images are known.
   package var colors: [String: String]?
@@ -38,7 +38,7 @@ package struct MaskValues: Codable, Sendable, Equatable {
 
   /// The entries of `valuesByRegionName` in alphabetical order.
   var namedRegions: [(name: String, values: [UInt8])] {
-    (valuesByRegionName ?? [:]).sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
+    valuesByRegionName.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
   }
 
   /// The values of all regions except the relevant one.
@@ -49,7 +49,7 @@ package struct MaskValues: Codable, Sendable, Equatable {
     (0...255).map { index in
       let value = UInt8(index)
       if value == ignoredValue { return .marker }
-      if let name = valuesByRegionName?.first(where: { $0.value.contains(value) })?.key { return .named(name) }
+      if let name = valuesByRegionName.first(where: { $0.value.contains(value) })?.key { return .named(name) }
       if marker.contains(value) { return .marker }
       if marksIrrelevantRegion { return .inside }
       if areSoft == true { return value >= ImageFormat.minSoftMaskValue ? .inside : nil }
@@ -78,7 +78,7 @@ package struct MaskValues: Codable, Sendable, Equatable {
         try fields[name]?.reject("`irrelevant` already defines the irrelevant region, and everything else is relevant")
       }
       relevant = nil
-      valuesByRegionName = nil
+      valuesByRegionName = [:]
       marker = try parser.values(field)
       marksIrrelevantRegion = true
       labels = parser.labels
@@ -105,14 +105,14 @@ package struct MaskValues: Codable, Sendable, Equatable {
       } else if [Region.inside.name, "relevant", "irrelevant"].contains(name) {
         throw list.error("this name is reserved; use the field `relevant` or `irrelevant`, or the region `marker`")
       } else {
-        valuesByRegionName = (valuesByRegionName ?? [:]).merging([name: try parser.values(list)]) { $1 }
+        valuesByRegionName[name] = try parser.values(list)
       }
     }
   }
 
   /// The name that stands for a mask value in the study file or the annotations; `nil` if it has none.
   package func name(of value: UInt8) -> String? {
-    value == ignoredValue ? "ignored box" : labels?.first { $0.value == value }?.name
+    value == ignoredValue ? "ignored box" : labels.first { $0.value == value }?.name
   }
 
   /// The values that the study file or the source's defaults assign to a region.
@@ -145,7 +145,7 @@ struct MaskValueParser {
   private let hasMaskFolder: Bool
 
   private var unusedValues: [UInt8]
-  private var parsedLabels: [MaskLabel] = []
+  private(set) var labels: [MaskLabel] = []
 
   init(_ fields: DocumentFields) {
     let hasAnnotations = fields["annotations"] != nil && fields["masks"] == nil
@@ -158,8 +158,6 @@ struct MaskValueParser {
     hasMaskFolder = fields["masks"] != nil
   }
 
-  var labels: [MaskLabel]? { parsedLabels.isEmpty ? nil : parsedLabels }
-
   mutating func values(_ field: DocumentField) throws -> [UInt8] {
     var values: [UInt8] = []
     let expected = hasAnnotations ? "categories of the annotations" : "mask values from 1 to 255"
@@ -167,7 +165,7 @@ struct MaskValueParser {
     for item in items {
       let value = try value(item)
       guard !values.contains(value) else {
-        let isNamed = parsedLabels.contains { $0.value == value }
+        let isNamed = labels.contains { $0.value == value }
         throw item.error(isNamed ? "duplicate name" : "duplicate mask value \(value)")
       }
       values.append(value)
@@ -192,10 +190,10 @@ struct MaskValueParser {
   }
 
   private mutating func value(of name: String, _ item: DocumentField) throws -> UInt8 {
-    if let label = parsedLabels.first(where: { $0.name == name }) { return label.value }
+    if let label = labels.first(where: { $0.name == name }) { return label.value }
     guard let value = unusedValues.first else { throw item.error("more than 255 mask values") }
     unusedValues.removeFirst()
-    parsedLabels.append(MaskLabel(name: name, value: value))
+    labels.append(MaskLabel(name: name, value: value))
     return value
   }
 }

@@ -23,7 +23,7 @@ extension DatasetSettings {
     }
     if let annotations, maskFolder == nil { try addObjects(of: annotations, to: &manifest) }
 
-    guard ignoredBoxes != nil else { return }
+    guard !ignoredBoxes.isEmpty else { return }
     // Without other masks, everything outside the boxes is relevant.
     if maskValues.assignedValues.isEmpty, !manifest.entries.contains(where: { $0.mask != nil }) {
       maskValues.marksIrrelevantRegion = true
@@ -80,7 +80,7 @@ extension DatasetSettings {
           + quoted(matcher.images.first?.name ?? "no images"))
     }
     guard !shapes.isEmpty else {
-      let names = (maskValues.labels ?? []).map { quoted($0.name) }.joined(separator: " or ")
+      let names = maskValues.labels.map { quoted($0.name) }.joined(separator: " or ")
       throw DatasetError(path, "no image of the dataset has an object of \(names); found \(objects)")
     }
 
@@ -119,7 +119,7 @@ extension DatasetSettings {
   private mutating func nameColors(of folder: String) throws {
     let url = URL(filePath: folder)
     let files = [url, url.deletingLastPathComponent()].map { $0.appending(path: "labelmap.txt").path }
-    let listed = (maskValues.labels ?? []).map(\.name)
+    let listed = maskValues.labels.map(\.name)
     guard let file = files.first(where: { FileManager.default.fileExists(atPath: $0) }) else {
       guard let name = listed.first(where: { !$0.hasPrefix("#") }) else { return }
       throw DatasetError(
@@ -139,14 +139,14 @@ extension DatasetSettings {
     let categories = colors.keys.sorted()
     try checkCategories(categories + listed.filter { $0.hasPrefix("#") }, file)
     for name in categories where name.lowercased() == "background" && !listed.contains(name) {
-      maskValues.labels = (maskValues.labels ?? []) + [MaskLabel(name: name, value: 0)]
+      maskValues.labels.append(MaskLabel(name: name, value: 0))
     }
     _ = assignValues(to: categories)
     maskValues.colors = colors
   }
 
   private func checkCategories(_ categories: [String], _ path: String) throws {
-    guard let label = maskValues.labels?.first(where: { !categories.contains($0.name) }) else { return }
+    guard let label = maskValues.labels.first(where: { !categories.contains($0.name) }) else { return }
     let suggestion = SpellingSuggestion.text(for: label.name, among: categories)
     let list = "; the categories are " + categories.prefix(20).map(quoted).joined(separator: ", ")
     throw DatasetError(
@@ -155,7 +155,7 @@ extension DatasetSettings {
 
   /// The mask value of each category. Categories without a region have no mask value.
   private mutating func assignValues(to categories: [String]) -> [String: UInt8] {
-    var values = Dictionary(uniqueKeysWithValues: (maskValues.labels ?? []).map { ($0.name, $0.value) })
+    var values = Dictionary(uniqueKeysWithValues: maskValues.labels.map { ($0.name, $0.value) })
     guard maskValues.relevant == nil, !maskValues.marksIrrelevantRegion else { return values }
     // Each category without a value is relevant and gets its own, so that the report can name it. If there are too
     // many, they share the last value. Values above 200 are left for `ignoredValue`.
@@ -165,7 +165,7 @@ extension DatasetSettings {
       let value = unused.first ?? maxValue
       if !unused.isEmpty {
         unused.removeFirst()
-        maskValues.labels = (maskValues.labels ?? []) + [MaskLabel(name: category, value: value)]
+        maskValues.labels.append(MaskLabel(name: category, value: value))
       }
       values[category] = value
     }

@@ -76,7 +76,8 @@ extension DatasetChecks {
 
   /// Looks for boxes outside of images or, if there are none, images that differ in size.
   func checkIgnoredBoxes() {
-    guard let boxes = settings.ignoredBoxes else { return }
+    let boxes = settings.ignoredBoxes
+    guard !boxes.isEmpty else { return }
     let sizes = summary.sourceSizes
     let outsideCounts = boxes.map { box in
       sizes.filter { box.left >= $0.columns || box.top >= $0.rows }.reduce(0) { $0 + $1.imageCount }
@@ -116,7 +117,7 @@ extension DatasetSettings {
     }
     try rejectMissingValues(images.masks)
     guard !images.samples.contains(where: { (maskValues.markedFraction(of: $0) ?? 0) > 0 }) else { return }
-    if ignoredBoxes != nil, images.masks.presentValues.contains(where: { $0 != 0 }) {
+    if !ignoredBoxes.isEmpty, images.masks.presentValues.contains(where: { $0 != 0 }) {
       throw DatasetError(source.path, "the boxes of `ignore` cover everything that the masks mark")
     }
     let values = maskValues.assignedValues.map(String.init).joined(separator: ", ")

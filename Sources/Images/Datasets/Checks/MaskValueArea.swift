@@ -57,7 +57,8 @@ extension DatasetChecks {
     }
     let values = images.masks.presentValues
     let counts = images.masks.counts
-    guard settings.maskValues.assignedValues.isEmpty, settings.maskValues.labels == nil, images.maskEncoding == .labels,
+    guard settings.maskValues.assignedValues.isEmpty, settings.maskValues.labels.isEmpty,
+      images.maskEncoding == .labels,
       (2...MaskValueArea.maxValues).contains(values.count)
     else { return }
 

@@ -60,7 +60,7 @@ struct MaskColors {
 
   init(_ maskValues: MaskValues) {
     areSoft = maskValues.areSoft == true
-    let colorsAndValues = (maskValues.labels ?? []).compactMap { label in
+    let colorsAndValues = maskValues.labels.compactMap { label in
       MaskColor(name: maskValues.colors?[label.name] ?? label.name).map { ($0, label.value) }
     }
     listed = Dictionary(colorsAndValues, uniquingKeysWith: { first, _ in first })

@@ -38,7 +38,7 @@ enum MaskEncoding {
 
 extension MaskValues {
   /// Whether the study file leaves it open what mask values mean.
-  var mayBeSoft: Bool { areSoft == nil && assignedValues.isEmpty && labels == nil }
+  var mayBeSoft: Bool { areSoft == nil && assignedValues.isEmpty && labels.isEmpty }
 }
 
 extension DatasetSettings {

@@ -89,7 +89,7 @@ private struct Canvas {
 extension DatasetSettings {
   /// Draws `ignoredBoxes` over the contents of masks. Their coordinates refer to the size of the image in its file.
   func markingIgnoredBoxes(in masks: [[UInt8]], _ size: PixelSize, imageSize: PixelSize) -> [[UInt8]] {
-    guard let ignoredBoxes, let ignoredValue = maskValues.ignoredValue else { return masks }
+    guard !ignoredBoxes.isEmpty, let ignoredValue = maskValues.ignoredValue else { return masks }
     let shapes = ignoredBoxes.map { box in
       MaskShape(
         value: ignoredValue,

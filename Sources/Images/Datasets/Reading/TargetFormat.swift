@@ -95,7 +95,7 @@ extension DatasetSettings {
   fileprivate func drawnMaskValues(_ format: ImageFormat) -> (maskValues: MaskValues, markedValue: UInt8)? {
     let marksIrrelevantRegion = format.masksMarkIrrelevantRegion
     // If masks consist only of ignored boxes, `applyAnnotations` makes them mark the irrelevant region.
-    let hasOnlyBoxes = ignoredBoxes != nil && marksIrrelevantRegion && !maskValues.marksIrrelevantRegion
+    let hasOnlyBoxes = !ignoredBoxes.isEmpty && marksIrrelevantRegion && !maskValues.marksIrrelevantRegion
     let region = marksIrrelevantRegion ? Region.marker : .inside
     let unnamed = /background|ignored box|value \d+|#[0-9a-f]{6}/
     let hasNames = maskFolder != nil && format.segments.contains { $0.name.wholeMatch(of: unnamed) == nil }
