@@ -28,8 +28,7 @@ struct RootCommand: ParsableCommand {
       CommandGroup(name: "Result", subcommands: [ReportCommand.self, CompareCommand.self, MergeCommand.self]),
       CommandGroup(
         name: "Model", subcommands: [PredictCommand.self, TestCommand.self, ExportCommand.self, LayersCommand.self]),
-      CommandGroup(
-        name: "Shortcut", subcommands: [MasksCommand.self, ShortcutsCommand.self, CounterexamplesCommand.self]),
+      CommandGroup(name: "Shortcut", subcommands: [MasksCommand.self, CounterexamplesCommand.self]),
       CommandGroup(name: "Cluster", subcommands: [CoordinatorCommand.self, WorkerCommand.self, KeysCommand.self]),
       CommandGroup(name: "Diagnostic", subcommands: [DoctorCommand.self, BenchCommand.self, ReferenceCommand.self]),
     ])
@@ -45,7 +44,6 @@ struct RootCommand: ParsableCommand {
   /// The error for an unknown command, which ArgumentParser would report as an unexpected argument; `nil` for known
   /// ones.
   static func unknownCommandMessage(_ arguments: [String]) -> String? {
-    if let former = FormerCommand(arguments) { return former.message }
     var commands = configuration.subcommands
     var path = "heatsweep"
     for name in arguments {
