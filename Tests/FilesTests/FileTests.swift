@@ -83,8 +83,15 @@ import Testing
   @Test func `a full disk is recognized`() {
     let error = FileError(path: "p", action: "write", code: ENOSPC)
     #expect(error.isDiskFull)
-    #expect(error.description == "p: \(HeatsweepError.diskFullMessage)")
+    #expect(error.description.hasPrefix("p: no space left on the disk; "))
     #expect(!FileError(path: "p", action: "write", code: ENOENT).isDiskFull)
+  }
+
+  @Test func `a full disk is recognized by the kind of an error, not by its text`() {
+    let wrapped = HeatsweepError(FileError(path: "p/file", action: "write", code: EDQUOT), at: "p")
+    #expect(wrapped == HeatsweepError.diskFull(at: "p"))
+    #expect(HeatsweepError(wrapped, at: "other").isDiskFull)
+    #expect(!HeatsweepError("a worker says: \(wrapped)").isDiskFull)
   }
 
   private func inTemporaryDirectory(_ body: (URL) throws -> Void) throws {

@@ -77,7 +77,7 @@ package struct FileError: Error, Equatable, CustomStringConvertible {
   package var reason: String { String(cString: strerror(code)) }
 
   package var description: String {
-    isDiskFull ? "\(path): \(HeatsweepError.diskFullMessage)" : "\(path): cannot \(action) the file: \(reason)"
+    isDiskFull ? HeatsweepError.diskFull(at: path).description : "\(path): cannot \(action) the file: \(reason)"
   }
 
   package var isDiskFull: Bool { code == ENOSPC || code == EDQUOT }

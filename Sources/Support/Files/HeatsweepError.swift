@@ -2,32 +2,43 @@ import Foundation
 
 /// An error with a message of one line for the user: the file, field or option, the problem, and how to fix it.
 package struct HeatsweepError: Error, Equatable, CustomStringConvertible {
-  package let description: String
+  /// The problems on which code acts.
+  package enum Kind: Sendable {
+    case diskFull
+    case other
+  }
 
-  package init(_ description: String) {
+  package let description: String
+  package let kind: Kind
+
+  package init(_ description: String, kind: Kind = .other) {
     self.description = description
+    self.kind = kind
   }
 
   /// Wraps an error that was thrown while working on files below `path`.
   package init(_ error: any Error, at path: String) {
-    description =
-      switch error {
-      case is HeatsweepError: "\(error)"
-      case _ where error.isDiskFull: "\(path): \(Self.diskFullMessage)"
-      case is FileError: "\(error)"
-      default: "\(path): \(reason(of: error))"
-      }
+    switch error {
+    case let error as HeatsweepError: self = error
+    case _ where error.isDiskFull: self = .diskFull(at: path)
+    case is FileError: self = HeatsweepError("\(error)")
+    default: self = HeatsweepError("\(path): \(reason(of: error))")
+    }
   }
 
-  package static let diskFullMessage =
-    "no space left on the disk; nothing stored was lost. Free some space, then run the same command again"
+  /// Returns the error for a full disk or quota, which a write below `path` has met.
+  package static func diskFull(at path: String) -> HeatsweepError {
+    HeatsweepError(
+      "\(path): no space left on the disk; nothing stored was lost. Free some space, then run the same command again",
+      kind: .diskFull)
+  }
 }
 
 extension Error {
   /// Whether the disk or the user's quota is full, whichever library reported it.
   package var isDiskFull: Bool {
     if let error = self as? FileError { return error.isDiskFull }
-    if let error = self as? HeatsweepError { return error.description.hasSuffix(HeatsweepError.diskFullMessage) }
+    if let error = self as? HeatsweepError { return error.kind == .diskFull }
     let error = self as NSError
     if error.domain == NSPOSIXErrorDomain { return [ENOSPC, EDQUOT].contains(Int32(error.code)) }
     if error.domain == NSCocoaErrorDomain, error.code == CocoaError.Code.fileWriteOutOfSpace.rawValue { return true }
@@ -59,8 +70,8 @@ extension URL {
       // Foundation does not always pass on the system's error, so the call is repeated.
       guard mkdir(path, mode_t(mode)) != 0 else { return }
       let error = FileError(path: path, action: "create", code: errno)
-      throw HeatsweepError(
-        error.isDiskFull ? error.description : "\(path): cannot create the directory: \(error.reason)")
+      if error.isDiskFull { throw HeatsweepError.diskFull(at: path) }
+      throw HeatsweepError("\(path): cannot create the directory: \(error.reason)")
     }
   }
 }

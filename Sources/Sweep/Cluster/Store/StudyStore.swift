@@ -264,12 +264,12 @@ func withReadableErrors<Value>(path: String, _ work: () throws -> Value) throws 
   do {
     return try work()
   } catch let error as Database.Failure {
+    if error.code == SQLITE_FULL { throw HeatsweepError.diskFull(at: path) }
     let reason =
       switch error.code {
       // A missing table or column means that the schema is damaged.
       case SQLITE_NOTADB, SQLITE_CORRUPT, SQLITE_ERROR:
         "is damaged or not a heatsweep study; restore a backup, or choose another directory"
-      case SQLITE_FULL: HeatsweepError.diskFullMessage
       case SQLITE_IOERR: "cannot be read or written (\(error)); stored results are not affected"
       case SQLITE_CANTOPEN, SQLITE_PERM: "cannot be opened"
       case SQLITE_READONLY: "cannot be written"
@@ -278,7 +278,7 @@ func withReadableErrors<Value>(path: String, _ work: () throws -> Value) throws 
       }
     throw HeatsweepError("\(path): \(reason)")
   } catch let error where error.isDiskFull {
-    throw HeatsweepError("\(path): \(HeatsweepError.diskFullMessage)")
+    throw HeatsweepError.diskFull(at: path)
   }
 }
 

@@ -222,7 +222,7 @@ package final class TrialSession: Sendable {
       return { $0.didStop(attempt, at: $1) }
     } catch {
       let isFull = error.isDiskFull
-      let reason = isFull ? "\(directory.path): \(HeatsweepError.diskFullMessage)" : "\(error)"
+      let reason = isFull ? HeatsweepError.diskFull(at: directory.path).description : "\(error)"
       let cause: FailureReport.Cause = isFull || error is WorkerFault ? .worker : .trial
       logger.error("trial \(trialNumber) failed: \(reason)")
       return { $0.didFail(attempt, cause: cause, reason: reason, at: $1) }
