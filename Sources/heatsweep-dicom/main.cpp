@@ -185,10 +185,12 @@ void convert_colors(const gdcm::Image &image, const stored_samples &stored, heat
 
 int read_color(const gdcm::Image &image, size_t max_samples, heatsweep_image *result) {
   const int bits = image.GetPixelFormat().GetBitsAllocated();
-  if (bits != 8 && bits != 16) return heatsweep_image_fail(result, "expected colors of 8 or 16 bits, found %d bits", bits);
+  if (bits != 8 && bits != 16) {
+    return heatsweep_image_unsupported(result, "expected colors of 8 or 16 bits, found %d bits", bits);
+  }
   /* GDCM mixes up their bytes. */
   if (bits == 16 && image.GetTransferSyntax() == gdcm::TransferSyntax::RLELossless) {
-    return heatsweep_image_fail(result, "expected colors of 8 bits in run lengths, found 16 bits");
+    return heatsweep_image_unsupported(result, "expected colors of 8 bits in run lengths, found 16 bits");
   }
   result->channels = 3;
   result->type = bits == 8 ? HEATSWEEP_UINT8 : HEATSWEEP_UINT16;
@@ -219,7 +221,7 @@ int read_gray(const gdcm::Image &image, size_t max_samples, heatsweep_image *res
     case 8: convert<uint8_t>(stored, samples, pixels); return 1;
     case 16: convert<uint16_t>(stored, samples, pixels); return 1;
     case 32: convert<uint32_t>(stored, samples, pixels); return 1;
-    default: return heatsweep_image_fail(result, "expected 8, 16 or 32 bits per pixel, found %d", bits);
+    default: return heatsweep_image_unsupported(result, "expected 8, 16 or 32 bits per pixel, found %d", bits);
   }
 }
 
@@ -227,7 +229,7 @@ int read_gray(const gdcm::Image &image, size_t max_samples, heatsweep_image *res
 int read_plain(const std::string &file, const gdcm::File &parsed, const gdcm::Tag &tag, size_t max_samples, heatsweep_image *result) {
   const gdcm::DataSet &dataset = parsed.GetDataSet();
   const gdcm::ByteValue *bytes = find_bytes(dataset, tag);
-  if (!bytes) return heatsweep_image_fail(result, "expected uncompressed pixels, since they have a single bit");
+  if (!bytes) return heatsweep_image_unsupported(result, "expected uncompressed pixels, since they have a single bit");
   if (is_truncated(file, parsed.GetHeader().GetDataSetTransferSyntax(), dataset.GetDataElement(tag))) {
     return heatsweep_image_fail(result, "the file ends too early");
   }

@@ -17,6 +17,16 @@ int heatsweep_image_fail(heatsweep_image *image, const char *format, ...) {
   return 0;
 }
 
+int heatsweep_image_unsupported(heatsweep_image *image, const char *format, ...) {
+  char message[sizeof image->message];
+  va_list arguments;
+  va_start(arguments, format);
+  vsnprintf(message, sizeof message, format, arguments);
+  va_end(arguments);
+  image->is_unsupported = 1;
+  return heatsweep_image_fail(image, "%s", message);
+}
+
 static size_t sample_size(const heatsweep_image *image) {
   return image->type == HEATSWEEP_FLOAT ? 4 : image->type == HEATSWEEP_UINT16 ? 2 : 1;
 }

@@ -59,6 +59,7 @@ typedef struct {
   char device[72];
   char date[12];
   char message[160]; /* the error if a function returned 0 */
+  uint8_t is_unsupported; /* 1 if the error is a limit of the decoder, and no damage of the file */
 } heatsweep_image;
 
 /*
@@ -94,6 +95,9 @@ void heatsweep_release_freed_memory(void);
 
 /* Stores an error's text, releases the samples, and returns 0. */
 int heatsweep_image_fail(heatsweep_image *image, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* Like `heatsweep_image_fail`, for an intact file that the decoder does not support. */
+int heatsweep_image_unsupported(heatsweep_image *image, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* Returns 0 with a message if an image of this size has no samples, or too many. The number of channels must be set. */
 int heatsweep_image_check(heatsweep_image *image, uint32_t width, uint32_t height, size_t max_samples);

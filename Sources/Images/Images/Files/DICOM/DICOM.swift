@@ -24,7 +24,7 @@ enum DICOM: DecodableImageFormat {
       throw bytes.unsupported(problem)
     }
     let problem = "the DICOM file cannot be read: "
-    if samples.samples == nil, let reason = limitation(bytes, message: String(cArray: samples.message)) {
+    if samples.samples == nil, let reason = limitation(bytes, samples) {
       throw bytes.unsupported(
         "\(problem)\(reason). Decompress it, for example with pydicom's `Dataset.decompress`, or convert it")
     }
@@ -39,14 +39,14 @@ enum DICOM: DecodableImageFormat {
   }
 
   /// Returns the reason why an intact file cannot be decoded; `nil` if it is probably damaged.
-  private static func limitation(_ bytes: FileBytes, message: String) -> String? {
+  private static func limitation(_ bytes: FileBytes, _ samples: heatsweep_image) -> String? {
     // The compression is recognized by the beginning of the transfer syntax, which is among the first elements.
     let compressions = ["4.10": "MPEG", "4.11": "JPEG XL", "4.20": "High-Throughput JPEG 2000"]
     let start = bytes.data.prefix(1024)
     if let name = compressions.first(where: { start.range(of: Data("1.2.840.10008.1.2.\($0.key)".utf8)) != nil }) {
       return "it is compressed as \(name.value)"
     }
-    return message.hasPrefix("expected") && message.contains(" bit") ? message : nil
+    return samples.is_unsupported == 1 ? String(cArray: samples.message) : nil
   }
 }
 
