@@ -6,7 +6,7 @@ extension CoordinatorStateMachine {
     trials[number].cancel(reason: cause.description)
     actions.changes.append(.cancelled(trial: number, reason: cause.description))
     stopWorkers(of: number)
-    emit(.cancelled(eventAttempt(trials[number].stored.latestAttempt), reason: cause.description))
+    emit(.cancelled(eventAttempt(trials[number].stored.latestAttempt), cause))
   }
 
   /// Ends the leases on a finished trial.

@@ -55,7 +55,7 @@ package enum Event: Sendable, Equatable {
   case failed(Attempt, Worker, reason: String, willRetry: Bool)
 
   /// A trial ended without a result. The attempt is its latest one, or has the number 0.
-  case cancelled(Attempt, reason: String)
+  case cancelled(Attempt, CancellationCause)
 
   /// A line for the log of a trial.
   case logged(Attempt, Worker, text: String)

@@ -59,10 +59,10 @@ extension StudyStatus {
     case .failed(let attempt, let worker, let reason, let willRetry):
       let consequence = willRetry ? "retrying" : "not retried (\(count))"
       return "\(attempt.trialID) failed on \(worker.name): \(reason); \(consequence)"
-    case .cancelled(let attempt, let reason):
+    case .cancelled(let attempt, let cause):
       // The time limit of a study may cancel thousands that have not started.
-      let isNamed = attempt.number > 0 || reason == CancellationCause.request.description
-      return isNamed ? "\(attempt.trialID): \(reason) (\(count))" : nil
+      let isNamed = attempt.number > 0 || cause == .request
+      return isNamed ? "\(attempt.trialID): \(cause) (\(count))" : nil
     case .finished(let attempt, let worker, let seconds, let isDiverged):
       let outcome = isDiverged ? "diverged" : "done"
       var progress = count

@@ -106,7 +106,7 @@ package final class TrialLogWriter: StudyObserver {
     case .lost(let worker, let attempt?, let reason): (attempt, "lost \(worker.name): \(reason)")
     case .requeued(let attempt, _, let reason): (attempt, "requeued" + (reason.map { ": \($0)" } ?? ""))
     case .stopped(let attempt, _): (attempt, "stopped")
-    case .cancelled(let attempt, let reason): (attempt, reason)
+    case .cancelled(let attempt, let cause): (attempt, cause.description)
     case .failed(let attempt, _, let reason, let willRetry):
       (attempt, "failed, \(willRetry ? "retrying" : "not retried"): \(reason)")
     case .finished(let attempt, _, let seconds, let isDiverged):
