@@ -16,7 +16,7 @@ package struct DatasetManifest {
   package var suspectedPatientColumn: String?
 
   /// Remarks for the user, such as unused columns.
-  package var notes: [String] = []
+  package var notes: [ManifestNote] = []
 
   /// The one of `notes` that counts the rows of a table whose images are absent; `nil` if there are none.
   package var absenceNote: String?
@@ -30,7 +30,7 @@ package struct DatasetManifest {
 
   /// The `notes` that count images that were not listed.
   package var omissionNotes: [String] {
-    notes.filter { $0.hasPrefix("Left out ") || $0.hasPrefix("Ignored images ") }
+    notes.filter(\.isOmission).map(\.text)
   }
 
   /// The maximum number of images in a dataset. CelebA, a common dataset with shortcuts, has 202,599 images.

@@ -21,7 +21,7 @@ struct FolderLayout {
   /// The classes that files such as `val/val_annotations.txt` in Tiny ImageNet list, by the path without `images`.
   private var listedClasses: [String: String] = [:]
 
-  private var notes: [String] = []
+  private var notes: [ManifestNote] = []
 
   private struct Image {
     let path: String
@@ -75,7 +75,7 @@ struct FolderLayout {
       (listed.contains(scan.path) ? [] : [scan.name]) + scan.segmentations.map(\.path)
     }.uniqued.sorted()
     if let example = masks.first {
-      manifest.notes.append("Left out \(masks.count.counted("mask")), such as \(quoted(example)).")
+      manifest.notes.append(.omission("Left out \(masks.count.counted("mask")), such as \(quoted(example))."))
     }
     return manifest
   }
@@ -137,8 +137,8 @@ struct FolderLayout {
     if !outerFolders.isEmpty, settings.labelPattern == nil {
       notes.append("The classes are the folders in \(quoted(outerFolders.joined(separator: "/"))).")
     }
-    note(ignored: others, "files that are not images")
-    note(ignored: tree.emptyFolders, "empty folders")
+    note(ignored: others, "files that are not images", areImages: false)
+    note(ignored: tree.emptyFolders, "empty folders", areImages: false)
   }
 
   /// Returns the folders that enclose all class or split folders, outermost first. Repositories and unpacked archives
@@ -164,9 +164,10 @@ struct FolderLayout {
     return ImageDecoder.isDICOM(url)
   }
 
-  private mutating func note(ignored files: [String], _ description: String) {
+  private mutating func note(ignored files: [String], _ description: String, areImages: Bool = true) {
     guard let first = files.first else { return }
-    notes.append("Ignored \(description): \(files.count), such as \(quoted(first)).")
+    let text = "Ignored \(description): \(files.count), such as \(quoted(first))."
+    notes.append(ManifestNote(text, isOmission: areImages))
   }
 
   /// Folders such as `masks` if it contains `masks/cat` for the images in `cat`. Otherwise, `masks` is a class.
@@ -255,7 +256,7 @@ struct FolderLayout {
       entries = try entriesOfFolders()
     }
     if let problem = unsupportedImages.first.flatMap({ ImageFileName.unsupportedFormatProblem($0.path) }) {
-      notes.append("Left out \(unsupportedImages.count.counted("file")): \(problem).")
+      notes.append(.omission("Left out \(unsupportedImages.count.counted("file")): \(problem)."))
     }
     var manifest = DatasetManifest(entries: entries, randomSplits: [], notes: notes)
     addRecognizedMasks(to: &manifest)

@@ -41,7 +41,8 @@ extension DatasetSettings {
     let images = manifest.entries.filter { missing.contains($0.label) }
     guard let first = images.first else { return }
     manifest.entries.removeAll { missing.contains($0.label) }
-    manifest.notes.append("Left out \(images.count.counted("image")) without a label, such as \(quoted(first.name)).")
+    manifest.notes.append(
+      .omission("Left out \(images.count.counted("image")) without a label, such as \(quoted(first.name))."))
   }
 
   /// Rejects different spellings of a class, such as `cat` and `Cat` or `1` and `1.0`, which would be two classes.

@@ -54,7 +54,7 @@ package struct Scans {
   /// The DICOM files that are not images.
   private(set) var otherObjects: [(path: String, problem: String)] = []
 
-  package private(set) var notes: [String] = []
+  package private(set) var notes: [ManifestNote] = []
   private let files: [File]
   private let headers: [DICOMHeader?]
 
@@ -81,7 +81,10 @@ package struct Scans {
     images = groups.map { scan($0, hasOwnFolder: folderCounts[folder($0[0])] == 1) }
     addSegmentations(to: groups)
     let byProblem = Dictionary(grouping: otherObjects, by: \.problem).values.sorted { $0[0].path < $1[0].path }
-    notes += byProblem.map { "Left out \($0.count.counted("file")) such as \(quoted($0[0].path)): \($0[0].problem)." }
+    for objects in byProblem {
+      let example = "\(quoted(objects[0].path)): \(objects[0].problem)"
+      notes.append(.omission("Left out \(objects.count.counted("file")) such as \(example)."))
+    }
   }
 
   /// Reads the headers of DICOM files on all cores; `nil` for files that cannot be parsed.
@@ -133,8 +136,8 @@ package struct Scans {
     let others = groups.filter { headers[$0[0]]?.isLocalizer != true }
     let localizers = groups.joined().filter { headers[$0]?.isLocalizer == true }
     guard !others.isEmpty, let first = localizers.min() else { return groups }
-    notes.append(
-      "Left out localizers, which serve to plan scans: \(localizers.count), such as \(quoted(files[first].path)).")
+    let example = quoted(files[first].path)
+    notes.append(.omission("Left out localizers, which serve to plan scans: \(localizers.count), such as \(example)."))
     return others
   }
 

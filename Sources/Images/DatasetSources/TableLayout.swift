@@ -136,7 +136,7 @@ package struct TableLayout {
     if let first = absentRows.first {
       let note = Self.absenceNote(absentRows.count, of: table, example: first[.image] ?? "", line: first.line)
       manifest.absenceNote = note
-      manifest.notes.append(note)
+      manifest.notes.append(.omission(note))
     }
     if !columns.unused.isEmpty {
       manifest.notes.append("Unused columns of the table: \(TableColumns.list(columns.unused)).")

@@ -29,7 +29,7 @@ extension DatasetSettings {
     selected.groupAugmentedCopies()
     let entries = selected.entries
     let windows = CTWindows(intensities == nil ? entries : [])
-    if let note = windows.note { selected.notes.append(note) }
+    if let note = windows.note { selected.notes.append(ManifestNote(note)) }
     var settings = self
     settings.ctWindow = windows.common
     var images = try ImageDecoder.withReusedMemory {
@@ -37,7 +37,7 @@ extension DatasetSettings {
     }
     if !images.damagedFiles.isEmpty {
       selected.notes.append(
-        "Left out \(images.damagedFiles.count.counted("file")) that cannot be read: \(images.damagedPaths()).")
+        .omission("Left out \(images.damagedFiles.count.counted("file")) that cannot be read: \(images.damagedPaths())."))
     }
     try progress("Looking for related images among \(images.samples.count)")
     try checkMasks(images, entries)

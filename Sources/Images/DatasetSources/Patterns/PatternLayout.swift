@@ -27,7 +27,7 @@ struct PatternLayout {
   let source: PatternSource
   let table: FieldTable?
   private(set) var records: [Record] = []
-  private var notes: [String] = []
+  private var notes: [ManifestNote] = []
   private var absenceNote: String?
 
   /// - Parameter classes: the classes that the study file lists, whose folders contain no masks.
@@ -72,9 +72,10 @@ struct PatternLayout {
     if let table { try join(table) }
   }
 
+  /// Notes images that are left out.
   private mutating func note(_ text: String, _ names: [String]) {
     guard let first = names.first else { return }
-    notes.append("\(text): \(names.count), such as \(quoted(first)).")
+    notes.append(.omission("\(text): \(names.count), such as \(quoted(first))."))
   }
 
   /// The images and masks, in the order of their paths.
@@ -249,7 +250,7 @@ struct PatternLayout {
     guard let first = absent.first else { return }
     let note = TableLayout.absenceNote(absent.count, of: table.table, example: table.name(of: first), line: first.line)
     absenceNote = note
-    notes.append(note)
+    notes.append(.omission(note))
   }
 
   private func rejectContradictions(_ rows: [CSVTable.Row], in table: FieldTable) throws {

@@ -38,7 +38,7 @@ final class DatasetChecks {
     for check in checks {
       check()
     }
-    return warnings + related.warnings + manifest.notes.map { DatasetWarning($0) }
+    return warnings + related.warnings + manifest.notes.map { DatasetWarning($0.text) }
   }
 
   /// - Parameter isSerious: see `DatasetWarning.canOverturnConclusion`.

@@ -29,7 +29,7 @@ extension DatasetSettings {
       ("images or masks that cannot be read", damaged),
     ]
     for (reason, omitted) in omissions where !omitted.isEmpty {
-      labeled.notes.append("Left out \(reason): \(omitted.count), such as \(quoted(omitted[0].name)).")
+      labeled.notes.append(.omission("Left out \(reason): \(omitted.count), such as \(quoted(omitted[0].name))."))
     }
     return labeled
   }
