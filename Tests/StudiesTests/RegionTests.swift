@@ -126,6 +126,18 @@ import Training
     #expect(crops.allSatisfy { $0.lowerBound == 18 && abs($0.upperBound - 62.5) < 1e-4 }, "\(crops)")
   }
 
+  @Test func `mean of maps with different cells includes all of them`() {
+    let geometry = MapGeometry(height: 100, width: 100).resized(rows: 2, columns: 2)
+    let values = [Float](repeating: 0.5, count: 8)
+    let coarse = RegionMap.all(in: Tensor([1, 2, 2, 2], values), geometry: geometry)[0]
+    let fine = Self.map([(0..<50, 0..<100)])
+    for maps in [[coarse, fine], [fine, coarse]] {
+      let mean = RegionMap(meanOf: maps).probabilities
+      #expect(abs(mean[0] - 0.7) < 1e-5)
+      #expect(abs(mean[9999] - 0.25) < 1e-5)
+    }
+  }
+
   @Test func `map without a region has no area, and its crop is the whole image`() {
     let map = Self.map([])
     #expect(map.area == 0 && RegionCrop(map).rows == 0..<100 && RegionCrop(map).columns == 0..<100)

@@ -56,10 +56,22 @@ package struct RegionMap: Sendable {
 }
 
 extension RegionMap {
+  /// Creates the mean of some maps. If their cells differ, as those of different networks may, it has a cell per pixel.
   /// - Parameter maps: at least one map, all of the same image.
   package init(meanOf maps: [RegionMap]) {
-    let alike = maps.filter { $0.upsampling.geometry == maps[0].upsampling.geometry }
-    let cells = maps[0].cells.indices.map { cell in alike.reduce(0) { $0 + $1.cells[cell] } / Float(alike.count) }
-    self.init(cells: cells, upsampling: maps[0].upsampling)
+    let geometry = maps[0].upsampling.geometry
+    if maps.allSatisfy({ $0.upsampling.geometry == geometry }) {
+      self.init(cells: Self.mean(of: maps.map(\.cells)), upsampling: maps[0].upsampling)
+    } else {
+      let pixels = MapGeometry(height: geometry.rows.pixelCount, width: geometry.columns.pixelCount)
+      self.init(cells: Self.mean(of: maps.map(\.probabilities)), upsampling: BilinearUpsampling(pixels))
+    }
+  }
+
+  private static func mean(of maps: [[Float]]) -> [Float] {
+    maps[0].indices.map { index -> Float in
+      let sum: Float = maps.reduce(0) { $0 + $1[index] }
+      return sum / Float(maps.count)
+    }
   }
 }
