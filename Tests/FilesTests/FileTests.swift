@@ -94,6 +94,22 @@ import Testing
     #expect(!HeatsweepError("a worker says: \(wrapped)").isDiskFull)
   }
 
+  @Test func `a missing JSON file is absent, and a damaged one is an error`() throws {
+    try inTemporaryDirectory { directory in
+      let file = directory.appendingPathComponent("file.json")
+
+      func read() throws -> [Int]? {
+        try JSONDecoder().decodeIfPresent([Int].self, at: file, fix: "delete it")
+      }
+
+      #expect(try read() == nil)
+      try Data("[1, 2]".utf8).write(to: file)
+      #expect(try read() == [1, 2])
+      try Data("[1, ".utf8).write(to: file)
+      #expect(throws: HeatsweepError("\(file.path): the file is damaged; delete it")) { try read() }
+    }
+  }
+
   private func inTemporaryDirectory(_ body: (URL) throws -> Void) throws {
     let directory = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString)
     try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)

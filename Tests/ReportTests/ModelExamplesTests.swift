@@ -54,6 +54,18 @@ import Testing
     #expect(damaged.warnings == ["\(file.path): the file is damaged"])
     #expect(Set(damaged.maps.map(\.arm)) == ["cce"])
   }
+
+  @Test func `damaged examples of an external test set give a warning`() throws {
+    defer { try? FileManager.default.removeItem(at: models) }
+    var study = SyntheticStudy(trials: [3])
+    try saveExamples(of: &study)
+    let id = study.records[0].trial.id
+    var test = ExternalTest(name: "clinic")
+    test.regionExamples = [id: Data("[{".utf8)]
+    let examples = ModelExamples(records: study.records, study: study.study, models: models, externalTests: [test])
+    let warning = "no pictures of the regions that \(id) finds: the results on clinic: the file is damaged"
+    #expect(examples.warnings == [warning])
+  }
 }
 
 @Suite struct MedianModelTests {

@@ -155,6 +155,15 @@ extension EndToEndTests {
       try sandbox.expectMatchesReference()
     }
 
+    @Test func `analysis plan that cannot be decoded is an error`() throws {
+      let sandbox = try FinishedStudy.reference.get().sandbox()
+      let sweep = try StoredStudy(directory: sandbox.output).sweep
+      let damaged = try Sweep(
+        name: sweep.name, studyText: sweep.studyText, analysisPlan: Data("{".utf8), trials: sweep.trials)
+      try replaceResults(of: sandbox, in: damaged) { _ in nil }
+      try expectSingleLineError(try sandbox.start(["report", "output"]), ["study.sqlite: the analysis plan is damaged"])
+    }
+
     @Test func `result that cannot be decoded is omitted with a warning`() throws {
       let sandbox = try FinishedStudy.reference.get().sandbox()
       try replaceResults(of: sandbox) { $0 == "size-heatmap-01" ? Data("garbage".utf8) : nil }

@@ -162,6 +162,28 @@ extension EndToEndTests {
       #expect(kept.count == 1 && run.errors.contains("external.json"), "\(run.errors)")
     }
 
+    @Test func `damaged and partial results of a study are named when they are read`() throws {
+      try runStudy(GeneratedScans(), count: 30)
+      try FileManager.default.copyItem(at: sandbox.output, to: url("untested"))
+      try GeneratedScans().write(100..<112, to: url("new"), hasMasks: false)
+      try sandbox.succeed("test", "output", "new/images.csv")
+      try sandbox.write("[{", to: "untested/external.json")
+      let merge = try sandbox.succeed("merge", "output", "untested", "--output", "merged")
+      #expect(merge.errors.contains("untested: external.json cannot be read"), "\(merge.errors)")
+      #expect(merge.errors.contains("is left out, since not all directories have it"), "\(merge.errors)")
+
+      let problem = "datasets.json: the file is damaged; to write it again, run: heatsweep run "
+      try sandbox.write("[{", to: "output/datasets.json")
+      try sandbox.succeed("report", "output")
+      #expect(sandbox.text("output/summary.json").contains(problem))
+      try expectSingleLineError(try sandbox.run("export", "output", "--output", "model.heatsweep"), [problem])
+      try FileManager.default.removeItem(at: sandbox.file("datasets.json"))
+      try sandbox.succeed("report", "output")
+      #expect(sandbox.text("output/summary.json").contains("datasets.json: the file is missing"))
+      try sandbox.succeed("run", "output")
+      #expect(!sandbox.text("output/summary.json").contains("datasets.json: "))
+    }
+
     @Test(arguments: ["", ", split: {folds: 3}"]) func `planted letter misleads a model, which says so`(split: String)
       throws
     {

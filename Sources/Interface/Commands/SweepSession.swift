@@ -244,7 +244,7 @@ struct SweepSession {
       Logger.console.info("report: \(file.path)")
     }
     let conclusion = DashboardConclusion(
-      finding: report.finding, caveats: report.caveats, report: (try? String(contentsOf: file, encoding: .utf8)) ?? "")
+      finding: report.finding, caveats: report.caveats, report: try String(contentsOf: file, encoding: .utf8))
     return (report, conclusion)
   }
 
@@ -255,7 +255,12 @@ struct SweepSession {
       return
     }
     // It may have been edited during the study.
-    let current = (try? HostFile(path: hostFile.path)) ?? hostFile
+    var current = hostFile
+    do {
+      current = try HostFile(path: hostFile.path)
+    } catch {
+      Logger.console.warning("\(error); testing on the hosts that the study began with")
+    }
     // A port that the user has chosen is still in use, and a firewall may block all others. Workers reach a loopback
     // address through ssh.
     let loopback = endpoint.map { _ in Endpoint(.tcp(host: "127.0.0.1", port: 0)) }

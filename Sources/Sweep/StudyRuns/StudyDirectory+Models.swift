@@ -31,14 +31,18 @@ extension StudyDirectory {
           + experiments.map(\.name).joined(separator: ", "))
     }
     let own = records.filter { $0.trial.experiment.name == experiments[0].name }
-    let name =
-      arm ?? StudyReport.advisedArms(of: study, analysisPlan, records: records, datasets: datasets)[experiments[0].name]
+    let name = try arm ?? advisedArms()[experiments[0].name]
     let exact = own.filter { $0.trial.arm.name == name }
     let members = (exact.isEmpty ? own.filter { $0.trial.arm.baseName == name } : exact).bestConfiguration()
     guard !members.isEmpty else {
       throw HeatsweepError("\(url.path): no trained model is included in the comparisons; choose one with --trial")
     }
     return members
+  }
+
+  /// Returns the name of the arm that the report advises, by experiment.
+  private func advisedArms() throws -> [String: String] {
+    StudyReport.advisedArms(of: study, analysisPlan, records: records, datasets: try storedDatasets())
   }
 
   /// Returns the mean of some trained models of an experiment, with the preparation of its images.

@@ -15,6 +15,7 @@ package struct StudyDirectory: Sendable {
   package let study: Study
   package let records: [TrialRecord]
   let stored: StoredStudy
+  let analysisPlan: AnalysisPlan
 
   /// - Throws: `HeatsweepError` if the directory contains no study or a damaged one, `DocumentError` if this version
   ///   cannot read its study.
@@ -36,6 +37,11 @@ package struct StudyDirectory: Sendable {
     }
     self.url = url
     self.stored = stored
+    // Without the plan, a report would present comparisons that were added later as planned.
+    guard let plan = try? JSONDecoder().decode(AnalysisPlan.self, from: stored.sweep.analysisPlan) else {
+      throw HeatsweepError("\(name): the analysis plan is damaged; restore a backup, or choose another directory")
+    }
+    analysisPlan = plan
     // Decoding the results takes seconds if there are thousands.
     let threads = trials.count < 100 ? 1 : AvailableCores.count
     records = concurrentMap(trials.count, threads: threads) { TrialRecord(trials[$0], stored.trials[$0]) }
@@ -148,22 +154,33 @@ package struct StudyDirectory: Sendable {
   /// Analyzes the results, without writing a file.
   /// - Parameter examples: `nil` for a report without pictures.
   package func report(examples: ModelExamples?) -> StudyReport {
-    StudyReport(
+    var datasets: [DatasetRecord] = []
+    var caveats = [externalFileProblem].compactMap(\.self)
+    do {
+      datasets = try storedDatasets()
+    } catch {
+      caveats.append("The patients of the test images and the warnings about the images are unknown (\(error)).")
+    }
+    return StudyReport(
       study: study, studyText: stored.sweep.studyText,
       analysisPlan: analysisPlan, records: records,
       images: examples?.images ?? [], examples: examples?.maps ?? [], regions: examples?.regions ?? [],
-      datasets: datasets, externalTests: externalTests, caveats: [externalFileProblem].compactMap(\.self),
+      datasets: datasets, externalTests: externalTests, caveats: caveats,
       versions: .current, isContinuing: stored.isRunning || stored.trials.contains { $0.state == .otherShard })
   }
-
-  var analysisPlan: AnalysisPlan? { try? JSONDecoder().decode(AnalysisPlan.self, from: stored.sweep.analysisPlan) }
 
   static let datasetsFileName = "datasets.json"
 
   /// The records that `StudyRun.recordDatasets` has stored; empty if the study has only demo datasets.
-  package var datasets: [DatasetRecord] {
-    let data = try? Data(contentsOf: url.appending(path: Self.datasetsFileName))
-    return data.flatMap { try? JSONDecoder().decode([DatasetRecord].self, from: $0) } ?? []
+  /// - Throws: `HeatsweepError` if the study has other datasets, and the file is missing or damaged.
+  func storedDatasets() throws -> [DatasetRecord] {
+    guard study.experiments.contains(where: { $0.source.customDataset != nil }) else { return [] }
+    let file = url.appending(path: Self.datasetsFileName)
+    let fix = "to write it again, run: heatsweep run \(url.relativePath.shellWord)"
+    guard let datasets = try JSONDecoder().decodeIfPresent([DatasetRecord].self, at: file, fix: fix) else {
+      throw HeatsweepError("\(file.path): the file is missing; \(fix)")
+    }
+    return datasets
   }
 
   /// The directory of the models, which contains a directory per trial.

@@ -76,9 +76,9 @@ package struct StudyMerge {
       throw HeatsweepError(error, at: output.path)
     }
     try StudyStore(directory: draft, sweep: parts[0].stored.sweep).adopt(outcomes.map(\.trial))
-    try writeExternalTests(to: draft)
+    let externalWarnings = try writeExternalTests(to: draft)
     try DurableFile.rename(draft.path, to: output.path)
-    return warnings(missingCount: parts[0].storedTrials.count - outcomes.count, output: output)
+    return warnings(missingCount: parts[0].storedTrials.count - outcomes.count, output: output) + externalWarnings
   }
 
   private func outcome(ofTrial number: Int) -> (part: StudyDirectory, trial: StoredTrial)? {
@@ -101,7 +101,8 @@ package struct StudyMerge {
   }
 
   /// Keeps the tests on other images that all parts have made.
-  private func writeExternalTests(to output: URL) throws {
+  /// - Returns: warnings about those that are left out.
+  private func writeExternalTests(to output: URL) throws -> [String] {
     let all = parts.map(\.externalTests)
     let merged = all[0].compactMap { first -> ExternalTest? in
       var test = first
@@ -124,9 +125,15 @@ package struct StudyMerge {
       }
       return test
     }
-    guard !merged.isEmpty else { return }
+    var lines = parts.compactMap { part in part.externalFileProblem.map { "\(part.url.path): \($0)" } }
+    let omitted = Set(all.joined().map(\.name)).subtracting(merged.map(\.name))
+    for name in omitted.sorted() {
+      lines.append("the test set '\(name)' is left out, since not all directories have it; run `heatsweep test` again")
+    }
+    guard !merged.isEmpty else { return lines }
     let file = output.appending(path: StudyDirectory.externalFileName)
     try DurableFile.write(try JSONEncoder.stable.encode(merged), to: file.path)
+    return lines
   }
 
   private func warnings(missingCount: Int, output: URL) -> [String] {

@@ -87,10 +87,17 @@ package struct StudyRun: Sendable {
   }
 
   /// Stores what reports say about the user's own images in the output directory, which must exist, and returns it.
-  /// If the images can no longer be read, the stored records are kept.
+  /// If the images can no longer be read, the stored records are kept; without any, the error is thrown.
   @discardableResult package func recordDatasets() throws -> [DatasetRecord] {
-    guard let records = try? study.datasetRecords(from: datasets), !records.isEmpty else { return [] }
     let file = directory.appending(path: StudyDirectory.datasetsFileName)
+    let records: [DatasetRecord]
+    do {
+      records = try study.datasetRecords(from: datasets)
+    } catch {
+      guard FileManager.default.fileExists(atPath: file.path) else { throw error }
+      return []
+    }
+    guard !records.isEmpty else { return [] }
     try DurableFile.write(try JSONEncoder.stable.encode(records), to: file.path)
     return records
   }

@@ -47,7 +47,8 @@ final class MaskEditor: Sendable {
   private let command: String
   private let state: Mutex<State>
 
-  init(_ sets: ImageSets, _ features: PatchFeatures, marksObjects: Bool, directory: URL, command: String) {
+  /// - Throws: `HeatsweepError` if the stored clicks are damaged, since the next click would overwrite them.
+  init(_ sets: ImageSets, _ features: PatchFeatures, marksObjects: Bool, directory: URL, command: String) throws {
     self.sets = sets
     self.features = features
     self.marksObjects = marksObjects
@@ -55,9 +56,8 @@ final class MaskEditor: Sendable {
     self.command = command
     // Clicks on objects say nothing about what is irrelevant.
     clicksFile = directory.appending(path: marksObjects ? "clicks.json" : "irrelevant-clicks.json")
-    let stored = (try? Data(contentsOf: clicksFile)).flatMap {
-      try? JSONDecoder().decode([ObjectMasks.Click].self, from: $0)
-    }
+    let stored = try JSONDecoder().decodeIfPresent(
+      [ObjectMasks.Click].self, at: clicksFile, fix: "restore it, or delete it to start without corrections")
     let clicks = (stored ?? []).filter { (0..<sets.imageCount).contains($0.image) }
     state = Mutex(State(clicks: clicks, masks: ObjectMasks(features, clicks: clicks, marksObjects: marksObjects)))
   }

@@ -75,7 +75,7 @@ struct MasksCommand: ParsableCommand {
       progress.update($0)
     }
     progress.update(nil)
-    let editor = MaskEditor(sets, features, marksObjects: !irrelevant, directory: url, command: command)
+    let editor = try MaskEditor(sets, features, marksObjects: !irrelevant, directory: url, command: command)
     if let web { try editor.edit(at: try WebAddress(web)) }
     guard !irrelevant || editor.hasClicks else {
       throw HeatsweepError("--irrelevant: click on what models must ignore; run: \(command) --web 8080")

@@ -35,7 +35,13 @@ package struct ModelExamples: Sendable {
       if experiment.arms.count == 1 { maps += errors(of: arms[0].modelsByFold, in: models) }
     }
     for test in externalTests {
-      regions += records.flatMap { $0.regionExamples(on: test) }
+      for record in records {
+        do {
+          regions += try record.regionExamples(on: test)
+        } catch {
+          warnings.append("no pictures of the regions that \(record.trial.id) finds: \(error)")
+        }
+      }
     }
   }
 
@@ -83,10 +89,10 @@ extension TrialRecord {
     return RegionExample.all(in: saved, of: trial, testSet: nil)
   }
 
-  fileprivate func regionExamples(on test: ExternalTest) -> [RegionExample] {
+  fileprivate func regionExamples(on test: ExternalTest) throws -> [RegionExample] {
     guard let data = test.regionExamples?[trial.id] else { return [] }
-    let saved = try? TrialExamples(
-      encoded: data, name: test.name, format: trial.experiment.source.format, imageCount: .max)
+    let saved = try TrialExamples(
+      encoded: data, name: "the results on \(test.name)", format: trial.experiment.source.format, imageCount: .max)
     return RegionExample.all(in: saved, of: trial, testSet: test.name)
   }
 
