@@ -56,6 +56,16 @@ import Testing
     }
   }
 
+  @Test func `series with a slice that cannot be read is an error`() throws {
+    try withSeries { folder in
+      let rows = (0..<6).map { "\($0 < 3 ? "a" : "b")/p\($0),\($0 < 3 ? "a" : "b")\n" }
+      try folder.write("image,label\n" + rows.joined(), to: "series.csv")
+      try folder.link("b/p4/IM5", to: folder.url.appending(path: "missing"))
+      let problem = try #require(folder.message("table: series.csv"))
+      #expect(problem.contains("the link `IM5` leads to"), "\(problem)")
+    }
+  }
+
   @Test(arguments: ["binary.dcm", "fractional.dcm", "labelmap.dcm", "positions.dcm"])
   func `segmentation is the mask of the series to which it refers`(name: String) throws {
     try withSeries([name]) { folder in

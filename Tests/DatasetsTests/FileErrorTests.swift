@@ -197,6 +197,11 @@ import Testing
     )
   }
 
+  @Test func `folder of test patients that cannot be read is an error`() throws {
+    let problem = try errorMessage { try Data().write(to: $0.appendingPathComponent("testing")) }
+    #expect(problem == "acdc/testing: the folder cannot be read")
+  }
+
   @Test func `invalid volumes are rejected`() throws {
     let frame = "patient001/patient001_frame01"
     let path = "acdc/\(frame).nii.gz"

@@ -158,6 +158,20 @@ import Testing
       // Those of the test are secret.
       #expect(prepared.names[.training]?.count == 6 && prepared.byName.count == 10)
       #expect(prepared.names[.test]?.allSatisfy { $0.hasPrefix("val/") } == true)
+      try folder.write(Data([0x76, 0xFF]), to: "val/val_annotations.txt")
+      #expect(folder.message("folder: .")?.contains("val_annotations.txt line 1: expected UTF-8 text") == true)
+    }
+  }
+
+  @Test func `tables that cannot be used are named if the folders define the classes instead`() throws {
+    let paths = (0..<40).map { "\($0 % 2 == 0 ? "cat" : "dog")/\($0).png" }
+    try inFolder(paths) { folder in
+      let rows = paths.dropLast().map { "\($0),\($0.prefix(3))\n" }
+      for name in ["first.csv", "second.csv"] {
+        try folder.write("image,label\n" + rows.joined(), to: name)
+      }
+      let notes = try DatasetSurvey(folder: folder.url.path).notes
+      #expect(notes.contains { $0.contains("several tables list images") }, "\(notes)")
     }
   }
 

@@ -11,14 +11,14 @@ package enum ACDCLayout {
   static func manifest(directory: String, phases: [CardiacPhase]) throws -> DatasetManifest {
     let root = URL(fileURLWithPath: directory)
     let folder = DatasetFolder(root)
-    let subfolders = ["training", "testing"].filter { !patients(in: root.appendingPathComponent($0)).isEmpty }
+    let subfolders = try ["training", "testing"].filter { try !patients(in: root.appendingPathComponent($0)).isEmpty }
     let hasTestSet = subfolders.count == 2
     var manifest = DatasetManifest(
       entries: [], randomSplits: hasTestSet ? [.training, .validation] : DatasetSplit.allCases,
       classOrder: ACDCInfo.diagnoses)
     for subfolder in subfolders.isEmpty ? [""] : subfolders {
       let split: DatasetSplit? = hasTestSet && subfolder == "testing" ? .test : nil
-      for patient in patients(in: root.appendingPathComponent(subfolder)) {
+      for patient in try patients(in: root.appendingPathComponent(subfolder)) {
         let path = subfolder.isEmpty ? patient : "\(subfolder)/\(patient)"
         manifest.entries += try entries(path, patient, split, folder, phases)
       }
@@ -31,8 +31,13 @@ package enum ACDCLayout {
     return manifest
   }
 
-  private static func patients(in url: URL) -> [String] {
-    let names = (try? FileManager.default.contentsOfDirectory(atPath: url.path)) ?? []
+  /// Returns the names of the patients' folders; empty if the folder does not exist.
+  private static func patients(in url: URL) throws -> [String] {
+    if let problem = DatasetFolder.brokenLinkProblem(url) { throw DatasetError(url.path, problem) }
+    guard FileManager.default.fileExists(atPath: url.path) else { return [] }
+    guard let names = try? FileManager.default.contentsOfDirectory(atPath: url.path) else {
+      throw DatasetError(url.path, "the folder cannot be read")
+    }
     return names.filter { $0.wholeMatch(of: /patient[0-9]+/) != nil }.sorted()
   }
 

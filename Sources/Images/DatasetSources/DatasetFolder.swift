@@ -61,19 +61,38 @@ struct DatasetFolder {
     return file
   }
 
+  /// Returns the pixels of a DICOM file; `nil` for other files, and for folders.
+  private func slice(_ path: String, location: String) throws -> PixelSource? {
+    var isFolder: ObjCBool = false
+    _ = FileManager.default.fileExists(atPath: url.appending(path: relativePath(path)).path, isDirectory: &isFolder)
+    guard !isFolder.boolValue else { return nil }
+    let found = try file(path, location: location)
+    guard FileManager.default.isReadableFile(atPath: found.path) else {
+      throw DatasetError(location, "no permission to read \(quoted(path))")
+    }
+    guard let pixels = PixelSource(file: found), pixels.isDICOM else { return nil }
+    return pixels
+  }
+
   /// Returns the volume in a folder of DICOM files; `nil` if the path is not a folder with a series.
   func series(_ path: String, location: String) throws -> PixelSource? {
     guard ImageFileName(path).fileExtension == nil,
       let names = try? FileManager.default.contentsOfDirectory(atPath: url.appending(path: relativePath(path)).path)
     else { return nil }
-    let files = names.sorted().compactMap { name -> Scans.File? in
-      guard let file = try? file("\(path)/\(name)", location: location), let pixels = PixelSource(file: file) else {
-        return nil
+    var files: [Scans.File] = []
+    var errors: [any Error] = []
+    for name in names.sorted() {
+      do {
+        guard let pixels = try slice("\(path)/\(name)", location: location) else { continue }
+        files.append(Scans.File(path: name, pixels: pixels))
+      } catch {
+        if !name.hasPrefix(".") { errors.append(error) }
       }
-      return pixels.isDICOM ? Scans.File(path: name, pixels: pixels) : nil
     }
     let volumes = Scans(files).images
     guard volumes.contains(where: \.pixels.isVolume) else { return nil }
+    // A file that cannot be read may be a slice, which the volume would lack.
+    if let error = errors.first { throw error }
     guard volumes.count == 1 else {
       throw DatasetError(
         location, expected: "one DICOM series in \(quoted(path))",

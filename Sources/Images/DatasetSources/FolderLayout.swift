@@ -98,7 +98,9 @@ struct FolderLayout {
       } else if file.hasSuffix("_annotations.txt") {
         // A line has the name of an image and its class, separated by a tab.
         let list = folder.url.appending(path: file).path
-        let text = (try? DocumentFile.text(path: list, expected: "a list of images", maxBytes: 100_000_000)) ?? ""
+        let text = try withErrorLocation(list) {
+          try DocumentFile.text(path: list, expected: "a list of images", maxBytes: 100_000_000)
+        }
         for cells in text.split(whereSeparator: \.isNewline).map({ $0.split(separator: "\t") }) where cells.count > 1 {
           listedClasses[image.neighbor(cells[0])] = String(cells[1])
         }

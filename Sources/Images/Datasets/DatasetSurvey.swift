@@ -27,7 +27,7 @@ package struct DatasetSurvey: Sendable {
   package let hasMasks: Bool
   package let hasSites: Bool
 
-  /// The reasons why masks or annotations beside the images cannot be used.
+  /// The reasons why tables, masks or annotations beside the images cannot be used.
   package let notes: [String]
 
   /// The size of the sample of all images.
@@ -90,7 +90,7 @@ package struct DatasetSurvey: Sendable {
     }
   }
 
-  /// Settings that describe a folder, the images that they list, and why other masks cannot be used.
+  /// Settings that describe a folder, the images that they list, and why other tables or masks cannot be used.
   private typealias Layout = (settings: DatasetSettings, manifest: DatasetManifest, notes: [String])
 
   /// The patterns that describe a folder with its classes; `nil` if there are none, or if it needs none.
@@ -102,6 +102,15 @@ package struct DatasetSurvey: Sendable {
   /// The patterns that are proposed for the folder, unless a table or a folder per class describes it as well.
   private static func layout(of folder: String) throws -> Layout {
     let table = Result { try DatasetTables.withCommonNames(in: folder).map { try addingMasks(to: $0, folder: folder) } }
+    var chosen = try layout(of: folder, table: table)
+    if case .patterns(let source) = chosen.settings.source, source.table != nil { return chosen }
+    // The table may have other classes than the folders, or the patients.
+    if case .failure(let error) = table { chosen.notes.append("no table is used: \(error)") }
+    return chosen
+  }
+
+  /// - Parameter table: the layout that a table with common column names gives; `nil` if the folder has none.
+  private static func layout(of folder: String, table: Result<Layout?, any Error>) throws -> Layout {
     if let layout = try? table.get(), layout.settings.maskSearch == nil, layout.settings.maskFolder == nil {
       // Only a second table can list masks that have not been found.
       let lacksMasks = layout.settings.annotations == nil && layout.manifest.entries.allSatisfy { $0.mask == nil }
@@ -185,7 +194,12 @@ package struct DatasetSurvey: Sendable {
     var annotated = layout
     annotated.settings.annotations = folder
     var applied = annotated.settings
-    return (try? applied.applyAnnotations(to: &annotated.manifest)) == nil ? layout : annotated
+    do {
+      try applied.applyAnnotations(to: &annotated.manifest)
+      return annotated
+    } catch {
+      return (layout.settings, layout.manifest, layout.notes + ["\(error)"])
+    }
   }
 
   /// Lists the images and, unless they have masks already, adds the first masks or annotations that fit them.
