@@ -161,7 +161,8 @@ extension EndToEndTests {
       let damaged = try Sweep(
         name: sweep.name, studyText: sweep.studyText, analysisPlan: Data("{".utf8), trials: sweep.trials)
       try replaceResults(of: sandbox, in: damaged) { _ in nil }
-      try expectSingleLineError(try sandbox.start(["report", "output"]), ["study.sqlite: the analysis plan is damaged"])
+      try expectSingleLineError(
+        try sandbox.start(["report", "output"]), ["study.sqlite: the analysis plan is damaged"])
     }
 
     @Test func `result that cannot be decoded is omitted with a warning`() throws {

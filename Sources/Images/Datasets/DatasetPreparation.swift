@@ -37,7 +37,8 @@ extension DatasetSettings {
     }
     if !images.damagedFiles.isEmpty {
       selected.notes.append(
-        .omission("Left out \(images.damagedFiles.count.counted("file")) that cannot be read: \(images.damagedPaths())."))
+        .omission(
+          "Left out \(images.damagedFiles.count.counted("file")) that cannot be read: \(images.damagedPaths())."))
     }
     try progress("Looking for related images among \(images.samples.count)")
     try checkMasks(images, entries)

@@ -72,10 +72,9 @@ struct PatternLayout {
     if let table { try join(table) }
   }
 
-  /// Notes images that are left out.
-  private mutating func note(_ text: String, _ names: [String]) {
+  private mutating func note(_ text: String, _ names: [String], areImages: Bool = true) {
     guard let first = names.first else { return }
-    notes.append(.omission("\(text): \(names.count), such as \(quoted(first))."))
+    notes.append(ManifestNote("\(text): \(names.count), such as \(quoted(first)).", isOmission: areImages))
   }
 
   /// The images and masks, in the order of their paths.
@@ -124,7 +123,8 @@ struct PatternLayout {
     guard records.contains(where: { PathWords($0.scan.name).mentionsMask }) else { return }
     let masks = MaskFinder.masks(among: records.map(\.scan.file), classes: classes)
     records.removeAll { masks.paths.contains($0.scan.name) }
-    note("Ignored files that seem to be masks, for which `masks` has no pattern", masks.paths.sorted())
+    note(
+      "Ignored files that seem to be masks, for which `masks` has no pattern", masks.paths.sorted(), areImages: false)
   }
 
   /// Adds the fields of their rows in the table of masks, if there is one. Returns the masks, each once per row, and
@@ -147,7 +147,7 @@ struct PatternLayout {
     }
     note(
       "Ignored masks that have no row in their table",
-      masks.filter { table.rows(for: $0.values).isEmpty }.map(\.scan.name))
+      masks.filter { table.rows(for: $0.values).isEmpty }.map(\.scan.name), areImages: false)
     return (joined, (fields + table.columns.keys.sorted()).uniqued)
   }
 
