@@ -176,7 +176,7 @@ package struct StudyRun: Sendable {
         do {
           return try source.encodedImages(from: datasets)
         } catch {
-          throw HeatsweepError("\(error)")
+          throw HeatsweepError("\(error)", kind: error.isDiskFull ? .diskFull : .other)
         }
       }
       return weights[name]?.dataForWorkers
