@@ -83,8 +83,31 @@ import Testing
   @Test func `a full disk is recognized`() {
     let error = FileError(path: "p", action: "write", code: ENOSPC)
     #expect(error.isDiskFull)
-    #expect(error.description == "p: \(HeatsweepError.diskFullMessage)")
+    #expect(error.description.hasPrefix("p: no space left on the disk; "))
     #expect(!FileError(path: "p", action: "write", code: ENOENT).isDiskFull)
+  }
+
+  @Test func `a full disk is recognized by the kind of an error, not by its text`() {
+    let wrapped = HeatsweepError(FileError(path: "p/file", action: "write", code: EDQUOT), at: "p")
+    #expect(wrapped == HeatsweepError.diskFull(at: "p"))
+    #expect(HeatsweepError(wrapped, at: "other").isDiskFull)
+    #expect(!HeatsweepError("a worker says: \(wrapped)").isDiskFull)
+  }
+
+  @Test func `a missing JSON file is absent, and a damaged one is an error`() throws {
+    try inTemporaryDirectory { directory in
+      let file = directory.appendingPathComponent("file.json")
+
+      func read() throws -> [Int]? {
+        try JSONDecoder().decodeIfPresent([Int].self, at: file, fix: "delete it")
+      }
+
+      #expect(try read() == nil)
+      try Data("[1, 2]".utf8).write(to: file)
+      #expect(try read() == [1, 2])
+      try Data("[1, ".utf8).write(to: file)
+      #expect(throws: HeatsweepError("\(file.path): the file is damaged; delete it")) { try read() }
+    }
   }
 
   private func inTemporaryDirectory(_ body: (URL) throws -> Void) throws {

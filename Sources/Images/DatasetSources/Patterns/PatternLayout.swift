@@ -27,7 +27,7 @@ struct PatternLayout {
   let source: PatternSource
   let table: FieldTable?
   private(set) var records: [Record] = []
-  private var notes: [String] = []
+  private var notes: [ManifestNote] = []
   private var absenceNote: String?
 
   /// - Parameter classes: the classes that the study file lists, whose folders contain no masks.
@@ -72,9 +72,9 @@ struct PatternLayout {
     if let table { try join(table) }
   }
 
-  private mutating func note(_ text: String, _ names: [String]) {
+  private mutating func note(_ text: String, _ names: [String], areImages: Bool = true) {
     guard let first = names.first else { return }
-    notes.append("\(text): \(names.count), such as \(quoted(first)).")
+    notes.append(ManifestNote("\(text): \(names.count), such as \(quoted(first)).", isOmission: areImages))
   }
 
   /// The images and masks, in the order of their paths.
@@ -123,7 +123,8 @@ struct PatternLayout {
     guard records.contains(where: { PathWords($0.scan.name).mentionsMask }) else { return }
     let masks = MaskFinder.masks(among: records.map(\.scan.file), classes: classes)
     records.removeAll { masks.paths.contains($0.scan.name) }
-    note("Ignored files that seem to be masks, for which `masks` has no pattern", masks.paths.sorted())
+    note(
+      "Ignored files that seem to be masks, for which `masks` has no pattern", masks.paths.sorted(), areImages: false)
   }
 
   /// Adds the fields of their rows in the table of masks, if there is one. Returns the masks, each once per row, and
@@ -146,7 +147,7 @@ struct PatternLayout {
     }
     note(
       "Ignored masks that have no row in their table",
-      masks.filter { table.rows(for: $0.values).isEmpty }.map(\.scan.name))
+      masks.filter { table.rows(for: $0.values).isEmpty }.map(\.scan.name), areImages: false)
     return (joined, (fields + table.columns.keys.sorted()).uniqued)
   }
 
@@ -249,7 +250,7 @@ struct PatternLayout {
     guard let first = absent.first else { return }
     let note = TableLayout.absenceNote(absent.count, of: table.table, example: table.name(of: first), line: first.line)
     absenceNote = note
-    notes.append(note)
+    notes.append(.omission(note))
   }
 
   private func rejectContradictions(_ rows: [CSVTable.Row], in table: FieldTable) throws {
