@@ -154,7 +154,7 @@ let sweep = group(
 let results = group(
   "Results",
   [
-    .target(name: "Statistics", dependencies: ["Randomness"]),
+    .target(name: "Statistics"),
     .target(
       name: "Report",
       dependencies: [

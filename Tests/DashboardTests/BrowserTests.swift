@@ -99,6 +99,28 @@ struct BrowserTests {
     #expect(browser.consoleErrors == [])
   }
 
+  @Test func `arm has the mean of the report, in which folds count equally`() throws {
+    let server = try DashboardServer(at: WebAddress("127.0.0.1:0"))
+    defer { server.close() }
+    server.open(SyntheticSweep().study, token: nil)
+    let values: [Double] = [0.1, 0.1, 0.9, 0.3]
+    let trials = values.enumerated().map { number, value -> DashboardTrial in
+      var trial = DashboardTrial(number: number, id: "cce-\(number)", experiment: "size", arm: "cce", state: .done)
+      trial.fold = number % 3
+      trial.metrics = ["hirescam_inside": value]
+      trial.validationAccuracy = [1]
+      return trial
+    }
+    server.publish(.trials(trials))
+    let browser = try BrowserPage(width: 1280)
+    try browser.open(server.url(token: nil))
+    try browser.waitUntil("document.querySelector('canvas[aria-label*=\"cce: 4 models\"]') !== null")
+    let label = try browser.evaluate(
+      "document.querySelector('canvas[aria-label*=\"cce: 4 models\"]').getAttribute('aria-label')", as: String.self)
+    let mean = try browser.evaluate("formatFraction(0.4)", as: String.self)
+    #expect(label.contains("cce: 4 models, mean \(mean)"), "\(label)")
+  }
+
   @Test func `durations and epochs are labeled correctly`() throws {
     let server = try DashboardServer(at: WebAddress("127.0.0.1:0"))
     defer { server.close() }

@@ -182,7 +182,7 @@ import Testing
       """
     let explanation =
       """
-       But their median test accuracy is higher, 78.0\u{A0}% compared with 41.0\u{A0}%: the included models may rely \
+       But their mean test accuracy is higher, 78.0\u{A0}% compared with 41.0\u{A0}%: the included models may rely \
       on a shortcut that the validation images share.
       """
     #expect(study.report().caveats.contains(warning + explanation) && study.report().warnings == [])

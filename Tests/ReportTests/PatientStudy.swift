@@ -169,7 +169,7 @@ struct PatientStudy {
   func report(_ examples: [ExampleMap] = []) -> StudyReport {
     StudyReport(
       study: study, studyText: "", records: records, images: [], examples: examples, datasets: datasets,
-      externalTests: external, versions: SyntheticStudy.versions, resamples: 20)
+      externalTests: external, versions: SyntheticStudy.versions)
   }
 }
 

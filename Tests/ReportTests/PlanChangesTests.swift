@@ -25,7 +25,7 @@ import Testing
     }
     return StudyReport(
       study: study.study, studyText: "", analysisPlan: plan, records: study.records, images: [], examples: [],
-      versions: SyntheticStudy.versions, resamples: 200)
+      versions: SyntheticStudy.versions)
   }
 
   private func comparisons(_ report: StudyReport) throws -> [[String: Any]] {

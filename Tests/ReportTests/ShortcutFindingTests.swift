@@ -10,7 +10,7 @@ import Testing
 
 /// Findings of studies without planned comparisons, for all kinds of datasets.
 @Suite struct ShortcutFindingTests {
-  /// Median accuracies of an arm.
+  /// The accuracies of an arm.
   struct Models {
     var test = 0.98
     var robust: Double?
@@ -145,8 +145,7 @@ import Testing
       "Color alone predicts the class.", canOverturnConclusion: true, testSetBias: "color alone reveals the class")
     let report = StudyReport(
       study: study.study, studyText: "", records: study.records, images: [], examples: [],
-      datasets: [DatasetRecord(experiment: "photos", warnings: [warning])], versions: SyntheticStudy.versions,
-      resamples: 100)
+      datasets: [DatasetRecord(experiment: "photos", warnings: [warning])], versions: SyntheticStudy.versions)
     #expect(report.title.hasPrefix("Models show no clear reliance on the marked artifact: accuracy is 98 %"))
     #expect(report.caveats == ["Accuracy on images from elsewhere may be far lower: color alone reveals the class."])
   }
@@ -223,7 +222,7 @@ import Testing
   }
 
   @Test func `long run summary includes all experiments`() throws {
-    let lines = SyntheticStudy.evidence(trials: 6).report(resamples: 50).summary()
+    let lines = SyntheticStudy.evidence(trials: 6).report().summary()
     for name in ["marker", "weak", "strong", "weights"] {
       #expect(lines.contains { $0.hasPrefix("\(name): ") })
     }
@@ -269,7 +268,7 @@ import Testing
     let report = StudyReport(
       study: study.study, studyText: "", records: study.records, images: [], examples: [],
       datasets: [DatasetRecord(experiment: "photos", warnings: warnings)],
-      versions: SyntheticStudy.versions, resamples: 100)
+      versions: SyntheticStudy.versions)
     #expect(report.caveats.suffix(1) == [copies])
     #expect(report.summary().contains("caveat: \(copies)"))
     let sections = try report.html().components(separatedBy: "<h2>")

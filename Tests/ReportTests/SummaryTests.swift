@@ -41,7 +41,7 @@ import Testing
     ]
     let fields = [
       "undefined_a", "undefined_b", "empty_a", "empty_b", "is_primary", "is_exploratory", "is_significant", "p_holm",
-      "excluding_empty_maps", "worst_rank", "worst_rank_p_holm", "rank_test",
+      "excluding_empty_maps", "worst_rank", "worst_rank_p_holm", "rank_test", "is_planned",
     ]
     let rankFields = [
       "n_a", "n_b", "median_a", "median_b", "q1_a", "q3_a", "q1_b", "q3_b", "u", "rank_biserial", "cles", "cohen_d",

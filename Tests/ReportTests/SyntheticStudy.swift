@@ -65,10 +65,9 @@ struct SyntheticStudy {
     }
   }
 
-  func report(text: String = "name: Paper, both experiments\nseed: 2023\n", resamples: Int = 200) -> StudyReport {
+  func report(text: String = "name: Paper, both experiments\nseed: 2023\n") -> StudyReport {
     StudyReport(
-      study: study, studyText: text, records: records, images: images, examples: examples, versions: Self.versions,
-      resamples: resamples)
+      study: study, studyText: text, records: records, images: images, examples: examples, versions: Self.versions)
   }
 
   static func arm(_ name: String, guided: Bool) -> Arm {

@@ -25,10 +25,8 @@ import Testing
 
   @Test(arguments: samples)
   func `one-sample statistics are valid or throw`(_ sample: [Double]) {
-    let few = Resampling(count: 50)
     expectValueOrError("signed rank") { try wilcoxonSignedRank(sample) }
     expectValueOrError("Hodges-Lehmann") { try hodgesLehmannPaired(sample) }
-    expectValueOrError("bootstrap") { try bootstrapMedian(sample, few) }
     expectValueOrError("Holm") { try holm(sample) }
   }
 
@@ -49,7 +47,6 @@ import Testing
     let a = Recipe(count: 12, seed: 1).values()
     let b = Recipe(count: 12, seed: 2, shift: 0.2).values()
     try expectSurvival(hodgesLehmannShift(a, b))
-    try expectSurvival(bootstrapMedian(a, Resampling(count: 50)))
     try expectSurvival(rateInterval(1, of: 3))
     try expectSurvival(rateDifference(rateInterval(1, of: 3), rateInterval(2, of: 3)))
   }

@@ -93,21 +93,44 @@ import Testing
 
     """
 
-  @Test func `results.csv is compared like in the report`() throws {
+  @Test func `results.csv is compared by experiment, without excluded models`() throws {
     let both = try compare(Self.results, "--value", "x", "--group", "arm", "--json")
     let experiments = try comparisons(both)
     #expect(experiments.map(\.experiment) == ["size", "marker"])
     let size = experiments[0].statistics
     #expect(size.countA == 2 && size.countB == 3 && size.pairs == 2 && size.test == .signedRank)
     #expect(abs(try #require(size.shift) - 0.45) < 1e-12)
-    // Experiments without values of the metric are skipped.
-    let one = try compare(Self.results, "--value", "y", "--group", "arm", "--json")
-    #expect(try one.errors.isEmpty && comparisons(one).map(\.experiment) == ["size"])
-    // Options override the rules of the report.
+    // Options override the rules for studies.
     let byExperiment = try compare(
       Self.results, "--value", "x", "--group", "experiment", "--where", "included=true", "--where", "arm=cce", "--json")
     let others = try #require(try comparisons(byExperiment).first)
     #expect(others.a == "size" && others.statistics.countA == 2 && others.statistics.test == .mannWhitney)
+  }
+
+  @Test func `experiment that cannot be compared is named with the reason`() throws {
+    let outcome = try compare(Self.results + "lost,cce,false,r0,0.5,1\n", "--value", "y", "--json")
+    #expect(try outcome.status == 0 && comparisons(outcome).map(\.experiment) == ["size"])
+    #expect(
+      outcome.errors == """
+        warning: experiment marker is not compared: t.csv: column "y": expected a number in group "cce", found only \
+        empty cells
+        warning: experiment lost is not compared: t.csv: has no rows of it where included=true
+
+        """)
+    let none = try compare(Self.results, "--value", "x", "--where", "arm=cce")
+    #expect(none.status != 0 && none.errors.hasSuffix("Error: t.csv: no experiment can be compared by x\n"))
+  }
+
+  @Test(arguments: [
+    ("marker,cce,true,q2,abc,\n", "column \"x\": expected a number, found \"abc\""),
+    (
+      "marker,cce,true,q1,0.5,\n", "column \"match_id\": expected unique match IDs in group \"cce\", found \"q1\" twice"
+    ),
+  ])
+  func `invalid row in one of two experiments is an error`(row: String, message: String) throws {
+    let outcome = try compare(Self.results + row, "--value", "x")
+    #expect(outcome.status != 0 && outcome.output.isEmpty)
+    #expect(outcome.errors == "Error: t.csv line 12: \(message)\n")
   }
 
   @Test func `duplicate pair in a group is an error`() throws {

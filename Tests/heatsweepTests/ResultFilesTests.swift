@@ -1,3 +1,4 @@
+import Documents
 import Foundation
 import Networks
 import Report
@@ -110,6 +111,44 @@ extension EndToEndTests {
         #expect(page.contains(NumberText.difference(entry.shift, nil, .fraction).value))
         #expect(page.contains(">\(NumberText.probability(entry.p))<"))
       }
+    }
+
+    @Test func `compare gives the report's figures for a directory`() throws {
+      let finished = try FinishedStudy.reference.get()
+      let sandbox = try finished.sandbox()
+      let file = try JSONSerialization.jsonObject(with: try #require(finished.files["summary.json"])) as? [String: Any]
+      let all = try #require(file?["comparisons"] as? [[String: Any]])
+      let planned = all.filter { $0["metric"] as? String == "hirescam_inside" }
+      try #require(planned.count == 2)
+
+      let json = try sandbox.run("compare", "output", "--value", "hirescam_inside", "--json")
+      #expect(try json.waitForExit() == 0, "\(json.errors)")
+      let printed = try JSONSerialization.jsonObject(with: Data(json.output.utf8))
+      let expected = try JSONSerialization.data(withJSONObject: planned, options: .sortedKeys)
+      #expect(try JSONSerialization.data(withJSONObject: printed, options: .sortedKeys) == expected)
+
+      let csv = try sandbox.run("compare", "output", "--value", "hirescam_inside", "--format", "csv")
+      #expect(try csv.waitForExit() == 0, "\(csv.errors)")
+      let table = try CSVTable(parsing: Data(csv.output.utf8), file: "output")
+      try #require(table.rows.count == 2)
+      for name in ["mean_a", "mean_b", "shift", "p", "p_holm"] {
+        let column = try table.index(ofColumn: name)
+        for (row, entry) in zip(table.rows, planned) {
+          let shown = try #require(Double(row.cells[column]))
+          let stored = try #require(entry[name] as? Double)
+          #expect(abs(shown - stored) < 1e-12, "\(name)")
+        }
+      }
+    }
+
+    @Test func `compare refers to results.csv for what the report cannot compare`() throws {
+      let sandbox = try FinishedStudy.reference.get().sandbox()
+      try expectSingleLineError(
+        try sandbox.start(["compare", "output", "--value", "training_seconds"]),
+        ["--value: expected a metric", "output/results.csv"])
+      try expectSingleLineError(
+        try sandbox.start(["compare", "output", "--value", "test_accuracy", "--where", "experiment=size"]),
+        ["--where need a CSV file", "output/results.csv"])
     }
 
     @Test func `status of a finished study is available as JSON`() throws {

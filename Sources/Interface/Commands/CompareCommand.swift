@@ -4,19 +4,25 @@ import Documents
 import Files
 import Foundation
 import Logging
+import Report
 import Statistics
+import Studies
+import StudyRuns
 
 struct CompareCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "compare", abstract: "Compare groups of rows in a CSV file statistically.",
+    commandName: "compare", abstract: "Compare the arms of a study, or groups of rows in a CSV file.",
     discussion: """
-      Prints a row for each pair of groups, where A is the group that appears first in the file: the medians, the \
-      shift from A to B with its 95 % confidence interval, the p-value of a test (Wilcoxon signed-rank for matched \
-      rows, otherwise Mann-Whitney U), and the p-value after Holm's correction for all pairs. Rows with empty cells \
-      are skipped.
+      For the output directory of a study, prints the report's figures for a metric: the means of the reference A and \
+      of the arm B, the shift from A to B with its 95 % confidence interval, and the p-value before and after the \
+      correction. Arms that the report does not compare by this metric get the same test, with Bonferroni's \
+      correction for all comparisons.
 
-      The arms of a study are compared like in the report: only within an experiment, without excluded models, and \
-      with matching trials as pairs.
+      For a CSV file, prints a row for each pair of groups, where A is the group that appears first in the file: the \
+      medians, the Hodges-Lehmann shift with its interval, the p-value of a rank test (Wilcoxon signed-rank for \
+      matched rows, otherwise Mann-Whitney U), and the p-value after Holm's correction for all pairs. Rows with empty \
+      cells are skipped. In a study's results.csv, arms are compared only within an experiment, without excluded \
+      models, and with matching trials as pairs.
 
       Examples: heatsweep compare results --value test_accuracy
                 heatsweep compare table.csv --value weight --group diet
@@ -26,9 +32,9 @@ struct CompareCommand: ParsableCommand {
     case text, csv
   }
 
-  @Argument(help: .value("file", "CSV file with a header row, or output directory of a study.")) var file: String
+  @Argument(help: .value("file", "Output directory of a study, or CSV file with a header row.")) var file: String
 
-  @Option(help: .value("column", "Column with the values to compare.")) var value: String
+  @Option(help: .value("column", "Metric of the study, or column with the values to compare.")) var value: String
 
   @Option(help: .value("column", "Column with the group of each row.")) var group = "arm"
 
@@ -40,15 +46,66 @@ struct CompareCommand: ParsableCommand {
 
   @Option(help: .value("format", "text (rounded numbers in aligned columns) or csv.")) var format = Format.text
 
-  @Flag(help: "Print JSON, which also contains means, quartiles and effect sizes.") var json = false
+  @Flag(help: "Print JSON, which also contains quartiles and effect sizes.") var json = false
 
   func validate() throws {
     guard !json || format == .text else { throw ValidationError("--json cannot be combined with --format") }
   }
 
   func run() throws {
-    let results = URL(filePath: file).appending(path: "results.csv").path
-    let table = try CSVTable(path: FileManager.default.fileExists(atPath: results) ? results : file)
+    var isDirectory: ObjCBool = false
+    if FileManager.default.fileExists(atPath: file, isDirectory: &isDirectory), isDirectory.boolValue {
+      try compareArms()
+    } else {
+      try compareRows()
+    }
+  }
+
+  // MARK: The arms of a study
+
+  private func compareArms() throws {
+    let url = URL(filePath: file)
+    let table = url.appending(path: "results.csv").relativePath.shellWord
+    guard group == "arm", pair == nil, conditions.isEmpty else {
+      throw HeatsweepError("\(file): --group, --pair and --where need a CSV file, such as \(table)")
+    }
+    guard let metric = Metric(name: value) else {
+      let suggestion = SpellingSuggestion.text(for: value, among: (Metric.all + Metric.scoped).map(\.name))
+      let fix = suggestion.isEmpty ? "; for other columns, compare \(table)" : suggestion
+      throw HeatsweepError("\(file): --value: expected a metric, such as test_accuracy, found '\(value)'\(fix)")
+    }
+    let comparisons = MetricComparisons(try StudyDirectory(url).report(examples: nil), by: metric)
+    for warning in comparisons.warnings {
+      Logger.console.warning("\(warning)")
+    }
+    let results = comparisons.results
+    guard !results.isEmpty else { throw HeatsweepError("\(file): no arms can be compared by \(value)") }
+    if json {
+      try printJSON(comparisons)
+      return
+    }
+    let header = [
+      "experiment", "a", "b", "mean_a", "mean_b", "shift", "shift_lower", "shift_upper", "p", "p_holm", "is_planned",
+      "sample",
+    ]
+    printTable(header, results.map { cells(of: $0) })
+  }
+
+  private func cells(of result: ComparisonResult) -> [String] {
+    let names = [result.experiment, result.reference, result.arm]
+    let shift = result.difference
+    let numbers: [Double?] = [
+      result.referenceMean, result.armMean, shift?.value, shift?.interval?.lower, shift?.interval?.upper, result.p,
+      result.adjustedP,
+    ]
+    let design = ["\(result.isPlanned)", result.sampleSizes]
+    return names + texts(of: numbers) + design
+  }
+
+  // MARK: The rows of a CSV file
+
+  private func compareRows() throws {
+    let table = try CSVTable(path: file)
     if group == "arm", !table.columns.contains(group) {
       throw HeatsweepError("\(file): has no column `arm`; name the column that contains the groups with --group")
     }
@@ -65,13 +122,7 @@ struct CompareCommand: ParsableCommand {
       let adjusted = try holm(comparisons.map { $0.statistics.p })
       return zip(comparisons, adjusted).map { cells(of: $0, adjustedP: $1) }
     }
-    switch format {
-    case .text:
-      // Without its title, an empty column is omitted.
-      let titles = header.indices.map { column in rows.contains { !$0[column].isEmpty } ? header[column] : "" }
-      print(TextTable([titles] + rows, textColumns: 3))
-    case .csv: print(([header] + rows).map(CSVWriter.line).joined(), terminator: "")
-    }
+    printTable(header, rows)
   }
 
   private func cells(of comparison: Comparison, adjustedP: Double?) -> [String] {
@@ -83,11 +134,7 @@ struct CompareCommand: ParsableCommand {
       statistics.p, adjustedP,
     ]
     let countTexts = counts.map { count in count.map { "\($0)" } ?? "" }
-    let numberTexts = numbers.map { number -> String in
-      guard let number else { return "" }
-      return format == .text ? String(format: "%.4g", number) : "\(number)"
-    }
-    return names + countTexts + numberTexts
+    return names + countTexts + texts(of: numbers)
   }
 
   /// The comparisons within each experiment: arms of different experiments are not comparable, even if they have the
@@ -103,36 +150,54 @@ struct CompareCommand: ParsableCommand {
     var rowConditions = conditions
     if isStudy, isUnused("included") { rowConditions.append(RowCondition(column: "included", value: "true")) }
     guard isStudy, isUnused("experiment") else {
-      return [try comparePairs(in: table, experiment: nil, where: rowConditions)]
+      let column = try groupedColumn(of: table, where: rowConditions)
+      if let error = obstacle(to: column) { throw error }
+      return [try comparePairs(of: column, experiment: nil)]
     }
     let index = try table.index(ofColumn: "experiment")
-    let results = table.rows.map { $0.cells[index] }.uniqued().map { name in
+    let selected = try GroupedColumn(table: table, value: value, group: "experiment", where: rowConditions).groups
+    // Some metrics are undefined for some datasets, which must not keep the other experiments from being compared.
+    var experiments: [[Comparison]] = []
+    for name in table.rows.map({ $0.cells[index] }).uniqued() {
+      guard selected.contains(where: { $0.name == name }) else {
+        let filter = rowConditions.map(\.description).joined(separator: ", ")
+        Logger.console.warning("experiment \(name) is not compared: \(file): has no rows of it where \(filter)")
+        continue
+      }
       let isInExperiment = RowCondition(column: "experiment", value: name)
-      return Result { try comparePairs(in: table, experiment: name, where: rowConditions + [isInExperiment]) }
+      let column = try groupedColumn(of: table, where: rowConditions + [isInExperiment])
+      if let error = obstacle(to: column) {
+        Logger.console.warning("experiment \(name) is not compared: \(error.description)")
+      } else {
+        experiments.append(try comparePairs(of: column, experiment: name))
+      }
     }
-    // Omits experiments without values, since some metrics are undefined for some datasets. If no experiment has
-    // values, throws the first error.
-    let successful = results.compactMap { try? $0.get() }
-    return successful.isEmpty ? try results.map { try $0.get() } : successful
+    guard !experiments.isEmpty else { throw HeatsweepError("\(file): no experiment can be compared by \(value)") }
+    return experiments
   }
 
-  /// Compares all pairs of groups, in the order of the table.
-  private func comparePairs(
-    in table: CSVTable, experiment: String?, where conditions: [RowCondition]
-  ) throws -> [Comparison] {
+  private func groupedColumn(of table: CSVTable, where conditions: [RowCondition]) throws -> GroupedColumn {
     // In the results of a study, matched trials have the same `match_id`.
     let matchID = pair ?? table.columns.first { $0 == "match_id" }
-    let column = try GroupedColumn(table: table, value: value, group: group, matchID: matchID, where: conditions)
+    return try GroupedColumn(table: table, value: value, group: group, matchID: matchID, where: conditions)
+  }
+
+  /// Returns the reason why the groups cannot be compared; `nil` if they can.
+  private func obstacle(to column: GroupedColumn) -> CSVError? {
     let groups = column.groups
     guard groups.count >= 2 else {
       let found = groups.first.map { "only \(CSVError.quoted($0.name))" } ?? "none"
-      throw CSVError(file: file, column: group, expected: "at least two groups", found: found)
+      return CSVError(file: file, column: group, expected: "at least two groups", found: found)
     }
-    if let empty = groups.first(where: \.values.isEmpty) {
-      throw CSVError(
-        file: file, column: value, expected: "a number in group \(CSVError.quoted(empty.name))",
-        found: "only empty cells")
-    }
+    guard let empty = groups.first(where: \.values.isEmpty) else { return nil }
+    return CSVError(
+      file: file, column: value, expected: "a number in group \(CSVError.quoted(empty.name))",
+      found: "only empty cells")
+  }
+
+  /// Compares all pairs of groups, in the order of the table.
+  private func comparePairs(of column: GroupedColumn, experiment: String?) throws -> [Comparison] {
+    let groups = column.groups
     if column.skippedRowCount > 0 {
       let scope = experiment.map { " of experiment \($0)" } ?? ""
       Logger.console.info(
@@ -144,6 +209,25 @@ struct CompareCommand: ParsableCommand {
         let statistics = try compareGroups(a.values, b.values, pairs: b.pairs(with: a))
         return Comparison(experiment: experiment, metric: value, a: a.name, b: b.name, statistics: statistics)
       }
+    }
+  }
+
+  // MARK: Output
+
+  private func texts(of numbers: [Double?]) -> [String] {
+    numbers.map { number -> String in
+      guard let number else { return "" }
+      return format == .text ? String(format: "%.4g", number) : "\(number)"
+    }
+  }
+
+  private func printTable(_ header: [String], _ rows: [[String]]) {
+    switch format {
+    case .text:
+      // Without its title, an empty column is omitted.
+      let titles = header.indices.map { column in rows.contains { !$0[column].isEmpty } ? header[column] : "" }
+      print(TextTable([titles] + rows, textColumns: 3))
+    case .csv: print(([header] + rows).map(CSVWriter.line).joined(), terminator: "")
     }
   }
 }

@@ -8,23 +8,44 @@ package struct ComparisonResult: Sendable {
   package let arm: String
   package let reference: String
 
+  /// The means of all included models; `nil` if the arm has no value.
+  package let armMean: Double?
+
+  package let referenceMean: Double?
+
   /// The arm's value minus the reference's; `nil` if the test has no estimate.
   package let difference: Estimate?
 
-  /// The p-value after Holm's correction; `nil` if the arms could not be compared.
+  /// The two-sided p-value; `nil` if the arms could not be compared.
+  package let p: Double?
+
+  /// The p-value after the correction for multiple comparisons; `nil` if the arms could not be compared.
   package let adjustedP: Double?
+
+  /// Whether the study had this comparison before its result was known.
+  package let isPlanned: Bool
+
+  /// What the test is based on, such as "30 matched pairs".
+  package let sampleSizes: String
+
+  init(_ comparison: ArmComparison) {
+    experiment = comparison.experiment.name
+    metric = comparison.metric.name
+    arm = comparison.arm.name
+    reference = comparison.reference.name
+    armMean = comparison.armMean
+    referenceMean = comparison.referenceMean
+    difference = comparison.effect?.difference
+    p = comparison.effect?.p
+    adjustedP = comparison.adjustedP
+    isPlanned = comparison.isPlanned
+    sampleSizes = comparison.sampleSizes
+  }
 }
 
 extension StudyReport {
   /// The trials by their number, with the metrics of patients and external test sets.
   package var completedRecords: [TrialRecord] { analysis.records }
 
-  package var comparisonResults: [ComparisonResult] {
-    analysis.comparisons.map { comparison in
-      ComparisonResult(
-        experiment: comparison.experiment.name, metric: comparison.metric.name, arm: comparison.arm.name,
-        reference: comparison.reference.name, difference: comparison.effect?.difference,
-        adjustedP: comparison.adjustedP)
-    }
-  }
+  package var comparisonResults: [ComparisonResult] { analysis.comparisons.map { ComparisonResult($0) } }
 }

@@ -62,13 +62,13 @@ package struct StudyReport: Sendable {
     study: Study, studyText: String, analysisPlan: AnalysisPlan? = nil, records: [TrialRecord],
     images: [ExampleImage], examples: [ExampleMap], regions: [RegionExample] = [], datasets: [DatasetRecord] = [],
     externalTests: [ExternalTest] = [], caveats: [String] = [],
-    versions: SoftwareVersions, resamples: Int = 10_000, isContinuing: Bool = false
+    versions: SoftwareVersions, isContinuing: Bool = false
   ) {
     self.study = study
     self.studyText = studyText
     self.analysisPlan = analysisPlan
     testSets = TestSets(datasets: datasets, external: externalTests)
-    analysis = Analysis(study: study, plan: analysisPlan, records: records, testSets: testSets, resamples: resamples)
+    analysis = Analysis(study: study, plan: analysisPlan, records: records, testSets: testSets)
     self.images = images
     self.examples = examples
     self.regions = regions

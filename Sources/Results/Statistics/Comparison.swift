@@ -146,8 +146,6 @@ package struct GroupComparison: Codable, Sendable, Equatable {
     return ConfidenceInterval(lower: lowerShift, upper: upperShift, confidence: 0.95)
   }
 
-  package var estimate: Estimate? { shift.map { Estimate(value: $0, interval: interval) } }
-
   /// Number of matched pairs, or the size of the smaller group.
   package var sampleSize: Int { pairs ?? min(countA, countB) }
 

@@ -34,6 +34,13 @@ package struct ModelScores: Sendable {
     self.patientCount = patientCount
   }
 
+  /// Creates the scores of models for which the influences of the patients are unknown.
+  package init(values: [Int: Double], foldCount: Int?) {
+    self.init(
+      byReplicate: values.mapValues { LinearizedMetric(value: $0, influences: []) }, foldCount: foldCount,
+      patientCount: 0)
+  }
+
   /// The number of patients that limits the precision.
   var effectiveCount: Int { min(maxEffectiveCount ?? patientCount, patientCount) }
 
@@ -67,6 +74,20 @@ package struct ModelScores: Sendable {
     let lower = min(max(center - halfWidth, range.lowerBound), value)
     let upper = max(min(center + halfWidth, range.upperBound), value)
     return Estimate(value: value, interval: ConfidenceInterval(lower: lower, upper: upper, confidence: 0.95))
+  }
+
+  /// The 95 % t interval of the mean over the models, or over the folds of a cross-validation: what further models
+  /// would reach on the same patients. It is `nil` unless at least two of them differ.
+  package var intervalOverModels: ConfidenceInterval? {
+    let metrics = units.sortedValues
+    let squares = squaredDeviations(ofScaled: metrics.map(\.value))
+    guard squares > 0, let value = LinearizedMetric.mean(metrics)?.value else { return nil }
+    let count = metrics.count
+    let t = studentTQuantile(upperTail: 0.025, degreesOfFreedom: min(count - 1, maxDegreesOfFreedom))
+    let halfWidth = t * (squares / Double(count * (count - 1))).squareRoot()
+    return ConfidenceInterval(
+      lower: min(max(value - halfWidth, range.lowerBound), value),
+      upper: max(min(value + halfWidth, range.upperBound), value), confidence: 0.95)
   }
 }
 

@@ -1,5 +1,5 @@
 /// A small seeded generator (Steele, Lea and Flood, 2014, "Fast splittable pseudorandom number generators") for
-/// hyperparameters, resampling and retry delays. Any seed is suitable, and gives the same numbers on every machine.
+/// hyperparameters and retry delays. Any seed is suitable, and gives the same numbers on every machine.
 @frozen @usableFromInline package struct SplitMix64: RandomNumberGenerator, Sendable, Equatable {
   @usableFromInline var state: UInt64
 

@@ -92,6 +92,9 @@ package struct DashboardTrial: Codable, Sendable, Equatable {
   package var state: State
   package var attempts = 0
 
+  /// The fold on which the model is tested; `nil` without a cross-validation.
+  package var fold: Int?
+
   /// The worker that returned the result.
   package var worker: String?
 

@@ -37,6 +37,8 @@ const formatDuration = (seconds) => {
   return `${Math.floor(whole / 3600)} h ${twoDigits(Math.floor((whole % 3600) / 60))} min`;
 };
 
+const mean = (values) => values.length === 0 ? undefined : values.reduce((sum, value) => sum + value) / values.length;
+
 const median = (values) => {
   if (values.length === 0) return undefined;
   const sorted = [...values].sort((a, b) => a - b);

@@ -18,18 +18,20 @@ const beeswarmOffsets = (positions, diameter, maxOffset) => {
   return offsets;
 };
 
-// A row per arm with a dot per model, hollow if the model is excluded, and the median of the included models.
+// A row per arm with a dot per model, hollow if the model is excluded, and the mean of the included models.
 const makeStripPlot = (experiment, metric, trialsByArm, width) => {
   const value = (trial) => trial.metrics[metric.name];
   const rows = experiment.arms.map((arm) => {
     const trials = (trialsByArm.get(arm.name) ?? []).filter((trial) => isNumber(value(trial)));
-    return { arm, trials, median: median(trials.filter((trial) => trial.state === "done").map(value)) };
+    // As in the report, the folds of a cross-validation count equally.
+    const folds = Map.groupBy(trials.filter((trial) => trial.state === "done"), (trial) => trial.fold);
+    return { arm, trials, mean: mean([...folds.values()].map((models) => mean(models.map(value)))) };
   });
   const values = rows.flatMap((row) => row.trials.map(value));
   if (values.length === 0) return null;
   const rowHeight = 48, height = rows.length * rowHeight + 22;
   const summary = rows.map((row) =>
-    `${row.arm.name}: ${formatCount(row.trials.length, "model")}${isNumber(row.median) ? `, median ${formatFraction(row.median)}` : ""}`);
+    `${row.arm.name}: ${formatCount(row.trials.length, "model")}${isNumber(row.mean) ? `, mean ${formatFraction(row.mean)}` : ""}`);
   return { height, summary: summary.join("; "), draw: (context, marks) => {
     const scale = new Scale(values, 6, width - 12);
     drawHorizontalAxis(context, scale, rows.map((_, index) => [index * rowHeight + 18, (index + 1) * rowHeight - 3]), height - 22, width);
@@ -38,7 +40,7 @@ const makeStripPlot = (experiment, metric, trialsByArm, width) => {
       [context.fillStyle, context.textAlign] = [themeColor("--text"), "left"];
       context.fillText(row.arm.name, 0, top + 13, width * 0.55);
       [context.fillStyle, context.textAlign] = [themeColor("--secondary"), "right"];
-      if (isNumber(row.median)) context.fillText(`median ${formatFraction(row.median)}`, width - 2, top + 13);
+      if (isNumber(row.mean)) context.fillText(`mean ${formatFraction(row.mean)}`, width - 2, top + 13);
       const positions = row.trials.map((trial) => scale.position(value(trial)));
       const offsets = beeswarmOffsets(positions, 6.4, 11);
       [context.fillStyle, context.strokeStyle, context.lineWidth] = [color, color, 1.2];
@@ -49,9 +51,9 @@ const makeStripPlot = (experiment, metric, trialsByArm, width) => {
         marks.push({ x, y, text: `${trial.id}: ${formatFraction(value(trial))}` });
       });
       context.globalAlpha = 1;
-      if (isNumber(row.median)) {
+      if (isNumber(row.mean)) {
         context.lineWidth = 2.5;
-        drawLine(context, [[scale.position(row.median), middle - 14], [scale.position(row.median), middle + 14]]);
+        drawLine(context, [[scale.position(row.mean), middle - 14], [scale.position(row.mean), middle + 14]]);
       }
     });
   } };

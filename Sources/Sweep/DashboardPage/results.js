@@ -18,9 +18,9 @@ const makeResults = () => {
       legend.append(item);
     }
     const addChart = (title, makePlot) => result.charts.push(new Chart(title, makePlot));
-    addChart("Validation accuracy by epoch",
+    addChart("Validation accuracy by epoch (thick: median)",
       (width) => makeCurvePlot(experiment, (trial) => trial.validation_accuracy, result.trialsByArm, width));
-    addChart("Validation loss by epoch",
+    addChart("Validation loss by epoch (thick: median)",
       (width) => makeCurvePlot(experiment, (trial) => trial.validation_loss, result.trialsByArm, width));
     for (const metric of experiment.metrics)
       addChart(metric.title, (width) => makeStripPlot(experiment, metric, result.trialsByArm, width));

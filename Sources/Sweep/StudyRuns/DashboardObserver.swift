@@ -184,6 +184,7 @@ extension DashboardTrial {
       number: stored.number, id: stored.id, experiment: trial.experiment.name, arm: trial.arm.name,
       state: State(record, stored), worker: stored.worker, reason: reason?.firstLine)
     attempts = stored.attempts
+    fold = trial.fold
     for metric in study.experiments.first(where: { $0.name == experiment })?.metrics ?? [] {
       guard let value = Metric(name: metric.name)?.value(of: record), value.isFinite else { continue }
       metrics[metric.name] = value.rounded(places: 4)

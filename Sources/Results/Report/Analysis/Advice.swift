@@ -62,9 +62,7 @@ extension StudyReport {
   package static func advisedArms(
     of study: Study, _ plan: AnalysisPlan?, records: [TrialRecord], datasets: [DatasetRecord]
   ) -> [String: String] {
-    // Few resamples suffice, since they serve only the intervals of medians, which have no part in the advice.
-    let analysis = Analysis(
-      study: study, plan: plan, records: records, testSets: TestSets(datasets: datasets), resamples: 100)
+    let analysis = Analysis(study: study, plan: plan, records: records, testSets: TestSets(datasets: datasets))
     return Dictionary(
       uniqueKeysWithValues: analysis.verdicts.compactMap { verdict in
         verdict.advice.map { (verdict.experiment.name, $0.arm.name) }

@@ -1,4 +1,3 @@
-import Parallelism
 import Statistics
 import Studies
 
@@ -9,18 +8,18 @@ struct Analysis: Sendable {
 
   let counts: TrialCounts
   private(set) var experiments: [ExperimentAnalysis]
-  let resampling: Resampling
+
+  /// The number of comparisons that the unplanned ones are corrected for: all that have a test, and the removed ones.
+  private(set) var totalComparisonCount = 0
 
   /// The verdicts, one per experiment, the one that answers the study's question first.
   private(set) var verdicts: [Verdict] = []
 
   /// - Parameter plan: `nil` to regard all comparisons as planned.
-  init(study: Study, plan: AnalysisPlan?, records: [TrialRecord], testSets: TestSets, resamples: Int) {
+  init(study: Study, plan: AnalysisPlan?, records: [TrialRecord], testSets: TestSets) {
     let sorted = testSets.completing(records).sortedByNumber()
-    let resampling = Resampling(count: resamples, seed: study.seed)
     let plannedComparisons = study.plannedComparisons
     self.records = sorted
-    self.resampling = resampling
     var styles: [String: ArmStyle] = [:]
     experiments = study.experiments.map { experiment in
       let planned = plannedComparisons.filter { $0.experiment == experiment.name }
@@ -32,13 +31,11 @@ struct Analysis: Sendable {
         styles[arm.name] = style
         return style
       }
-      // The intervals of an arm with a thousand models take a second.
-      let arms = concurrentMap(experiment.arms.count, threads: sorted.count < 100 ? 1 : 2) { index in
-        let arm = experiment.arms[index]
-        return ArmAnalysis(
+      let arms = experiment.arms.enumerated().map { index, arm in
+        ArmAnalysis(
           arm, label: labels[index], style: armStyles[index], in: experiment,
           records: sorted.filter { $0.trial.experiment.name == experiment.name && $0.trial.arm.name == arm.name },
-          metrics: metrics, testSets: testSets, resampling: resampling)
+          metrics: metrics, testSets: testSets)
       }
       return ExperimentAnalysis(
         experiment, arms: arms, metrics: metrics, planned: planned, areDefaults: study.comparisons.isEmpty, plan: plan)
@@ -91,6 +88,8 @@ struct Analysis: Sendable {
     let compared = all.filter { $0.test != nil }
     let plannedCount = compared.count { $0.role == .planned }
     let unplannedCount = experiments.flatMap(\.unplannedComparisons).count { $0.test != nil }
+    let count = compared.count + unplannedCount + removedCount
+    totalComparisonCount = count
     for experiment in experiments.indices {
       for index in experiments[experiment].comparisons.indices {
         let isPlanned = experiments[experiment].comparisons[index].role == .planned
@@ -99,7 +98,6 @@ struct Analysis: Sendable {
           worstRankP: adjustedWorstRankP.removeFirst())
       }
       // Unplanned comparisons get Bonferroni's correction, since they must not change the order of the others.
-      let count = compared.count + unplannedCount + removedCount
       for index in experiments[experiment].unplannedComparisons.indices {
         experiments[experiment].unplannedComparisons[index].applyBonferroniCorrection(comparisonCount: count)
       }

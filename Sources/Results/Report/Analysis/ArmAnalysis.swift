@@ -14,14 +14,13 @@ struct ArmAnalysis: Sendable {
   let counts: TrialCounts
   let testSets: TestSets
   private let source: ImageSource
-  private var medians: [Metric: Estimate] = [:]
 
   /// The results of `values(of:)` for the reported metrics, which every table and figure asks for.
   private var reportedValues: [Metric: [Double]] = [:]
 
   init(
     _ arm: Arm, label: ArmLabel, style: ArmStyle, in experiment: Experiment, records: [TrialRecord], metrics: [Metric],
-    testSets: TestSets, resampling: Resampling
+    testSets: TestSets
   ) {
     self.testSets = testSets
     source = experiment.source
@@ -33,7 +32,6 @@ struct ArmAnalysis: Sendable {
     counts = TrialCounts(records, planned: experiment.trialsPerArm)
     for metric in metrics {
       reportedValues[metric] = values(of: metric)
-      medians[metric] = Estimate(medianOf: values(of: metric), resampling)
     }
   }
 
@@ -65,27 +63,30 @@ struct ArmAnalysis: Sendable {
     return metric == .robustAccuracy && isUndefined ? "these test images allow no test with a misleading shortcut" : nil
   }
 
-  /// Median over the included models with its bootstrap interval; `nil` for metrics that aren't reported.
-  func median(of metric: Metric) -> Estimate? {
-    medians[metric]
-  }
-
   /// The included models by a metric, with the influence of each patient.
   func scores(of metric: Metric) -> ModelScores {
     testSets.scores(of: unreliability(of: metric) == nil ? included : [], by: metric)
   }
 
-  /// Returns the mean over the included models. Its interval is computed over the patients if these are known.
-  /// Otherwise, an arm with a single model gets that model's interval over its images.
-  func mean(of metric: Metric) -> Estimate? {
-    guard let mean = scores(of: metric).mean() else { return nil }
-    guard mean.interval == nil, included.count == 1, metric.scope.isEmpty else { return mean }
-    return included[0].result?.predictionMetrics?.overall[metric.quantity] ?? mean
+  /// Returns the arm's value of a metric, which all sentences, tables and figures show: the mean of all its included
+  /// models. It is `nil` if `values(of:)` is empty.
+  func mean(of metric: Metric) -> Double? {
+    values(of: metric).isEmpty ? nil : included.mean { metric.value(of: $0) }
   }
 
-  /// The mean if patients count as evidence, and otherwise the median.
+  /// Returns `mean(of:)` with its 95 % interval: over the patients if they count as evidence, else over the models.
   func estimate(of metric: Metric) -> Estimate? {
-    source.countsPatients(in: metric) ? mean(of: metric) : median(of: metric)
+    mean(of: metric).map { Estimate(value: $0, interval: interval(of: metric)) }
+  }
+
+  private func interval(of metric: Metric) -> ConfidenceInterval? {
+    guard source.countsPatients(in: metric) else {
+      return included.estimate(within: metric.quantity.range) { metric.value(of: $0) }?.interval
+    }
+    if let interval = scores(of: metric).mean()?.interval { return interval }
+    // If the patients are unknown, a single model still has its interval over the images.
+    guard included.count == 1, metric.scope.isEmpty else { return nil }
+    return included[0].result?.predictionMetrics?.overall[metric.quantity]?.interval
   }
 
   /// The fraction of empty heatmaps above which the arm's metrics of heatmaps say little. A few empty heatmaps, such as
@@ -107,7 +108,7 @@ struct ArmAnalysis: Sendable {
     return source.format.classes.compactMap { name in
       let evaluations = included.compactMap { $0.result?.testByClass[name] }
       guard let first = evaluations.first, first.imageCount >= 5,
-        let sensitivity = try? Statistics.mean(evaluations.map(\.accuracy)), sensitivity <= 0.05
+        let sensitivity = included.mean(of: { $0.result?.testByClass[name]?.accuracy }), sensitivity <= 0.05
       else { return nil }
       return (name, sensitivity)
     }
@@ -138,14 +139,6 @@ extension ImageSource {
   /// these, and are compared over models, as in the paper (see `README.md`).
   func countsPatients(in metric: Metric) -> Bool {
     customDataset != nil || !metric.scope.isEmpty
-  }
-}
-
-extension Estimate {
-  /// A median with its bootstrap interval, which a single value doesn't have; `nil` for no values.
-  init?(medianOf values: [Double], _ resampling: Resampling) {
-    guard let first = values.first else { return nil }
-    self = (try? bootstrapMedian(values, resampling)) ?? Estimate(value: first)
   }
 }
 

@@ -20,12 +20,9 @@ struct ArmComparison: Sendable {
     case unplanned
   }
 
-  /// The means of both arms and their difference.
+  /// The result of the test. The values of the arms themselves are `armMean` and `referenceMean`.
   struct Effect: Sendable {
-    let reference: Double
-    let arm: Double
-
-    /// The difference of the means. It has no interval if there are too few models.
+    /// The difference of the means of the models that are compared. It has no interval if there are too few models.
     let difference: Estimate
 
     let p: Double
@@ -140,8 +137,7 @@ struct ArmComparison: Sendable {
   ) -> Test? {
     let scores = [arm, reference].map { group in
       let values = group.outcomes(value).compactMapValues(\.self)
-      var scores = ModelScores(
-        byReplicate: values.mapValues { LinearizedMetric(value: $0, influences: []) }, foldCount: nil, patientCount: 0)
+      var scores = ModelScores(values: values, foldCount: nil)
       scores.range = range
       return scores
     }
@@ -154,7 +150,7 @@ struct ArmComparison: Sendable {
   }
 
   /// Compares two arms by ranks, as matched pairs if possible. Returns `nil` if one of the arms has no values.
-  static func rankTest(
+  private static func rankTest(
     _ experiment: Experiment, _ arm: ArmAnalysis, _ reference: ArmAnalysis, by value: (TrialRecord) -> Double?
   ) -> GroupComparison? {
     let armOutcomes = arm.outcomes(value)
@@ -186,8 +182,7 @@ struct ArmComparison: Sendable {
 
   private static func effect(of test: Test) -> Effect {
     func effect(_ means: PooledDifference, interval: ConfidenceInterval?, p: Double) -> Effect {
-      let difference = Estimate(value: means.arm - means.reference, interval: interval)
-      return Effect(reference: means.reference, arm: means.arm, difference: difference, p: p)
+      Effect(difference: Estimate(value: means.arm - means.reference, interval: interval), p: p)
     }
 
     switch test {
@@ -200,6 +195,19 @@ struct ArmComparison: Sendable {
     case .pooled(let means): return effect(means, interval: means.interval, p: means.p)
     }
   }
+
+  var armMean: Double? { arm.mean(of: metric) }
+
+  var referenceMean: Double? { reference.mean(of: metric) }
+
+  /// Whether the difference is not `armMean` minus `referenceMean`, since the test leaves out models without a partner.
+  var omitsUnmatchedModels: Bool {
+    guard let effect, let armMean, let referenceMean else { return false }
+    return abs(armMean - referenceMean - effect.difference.value) > 1e-9
+  }
+
+  /// Whether the study had this comparison before its result was known.
+  var isPlanned: Bool { role == .planned || role == .secondary }
 
   var isExploratory: Bool { role == .exploratory }
 

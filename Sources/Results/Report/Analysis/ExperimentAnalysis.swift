@@ -180,7 +180,7 @@ extension ExperimentAnalysis {
       let testSets = arm.testSets.only(test)
       return ArmAnalysis(
         arm.settings, label: arm.label, style: arm.style, in: settings, records: testSets.completing(arm.records),
-        metrics: [], testSets: testSets, resampling: Resampling())
+        metrics: [], testSets: testSets)
     }
   }
 

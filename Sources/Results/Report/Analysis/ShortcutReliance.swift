@@ -1,4 +1,3 @@
-import Statistics
 import Studies
 
 /// Whether an arm's models rely on the irrelevant region: their accuracy on unchanged images, compared with that if the
@@ -43,8 +42,8 @@ struct ShortcutReliance {
   init?(_ arm: ArmAnalysis, in source: ImageSource) {
     guard source.mayHaveIrrelevantRegions, let accuracy = Self.accuracyWithShortcut(arm, source) else { return nil }
     let unreliability = arm.unreliability(of: .robustAccuracy)
-    let bounds = arm.included.compactMap { $0.result?.robustness?.maxRobustAccuracy }
-    let misled = unreliability == nil ? arm.estimate(of: .robustAccuracy)?.value : try? mean(bounds)
+    let bound = arm.included.mean { $0.result?.robustness?.maxRobustAccuracy }
+    let misled = unreliability == nil ? arm.mean(of: .robustAccuracy) : bound
     let chance = 1 / Double(max(source.format.classes.count, 2))
     self.arm = arm
     self.accuracy = accuracy
@@ -64,13 +63,14 @@ struct ShortcutReliance {
   /// The mean over the classes, like the accuracy with a misleading shortcut.
   private static func accuracyWithShortcut(_ arm: ArmAnalysis, _ source: ImageSource) -> Double? {
     guard !source.description.hasMisleadingTestImages else {
-      return try? median(arm.included.compactMap { $0.result?.selectedEpoch?.validationAccuracy }.filter(\.isFinite))
+      return arm.included.mean { $0.result?.selectedEpoch?.validationAccuracy }
     }
     // The test images include slices that show nothing, unlike the validation images and those with changed regions.
     guard !source.format.hasVolumes else {
-      return try? mean(
-        arm.included.compactMap(\.result?.selectedEpoch).map { $0.balancedAccuracy ?? $0.validationAccuracy })
+      return arm.included.mean { record in
+        record.result?.selectedEpoch.map { $0.balancedAccuracy ?? $0.validationAccuracy }
+      }
     }
-    return (arm.estimate(of: Metric(.balancedAccuracy)) ?? arm.estimate(of: .testAccuracy))?.value
+    return arm.mean(of: Metric(.balancedAccuracy)) ?? arm.mean(of: .testAccuracy)
   }
 }

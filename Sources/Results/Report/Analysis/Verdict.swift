@@ -67,12 +67,6 @@ struct Verdict: Sendable {
     answer = isFinished ? decide() : .unfinished
   }
 
-  /// Returns the figure of an arm in the table: the mean of its models, or the arm's estimate if it is the only one.
-  func value(of arm: ArmAnalysis) -> Double? {
-    let hasEstimate = rows.isEmpty || experiment.source.countsPatients(in: metric)
-    return hasEstimate ? arm.estimate(of: metric)?.value : try? mean(arm.values(of: metric))
-  }
-
   /// Returns the comparisons that have the given outcome, with the best arms first.
   func comparisons(_ outcome: Outcome) -> [ArmComparison] {
     rows.filter { $0.outcome == outcome }.map(\.comparison).sorted { $0.gain > $1.gain }

@@ -183,7 +183,7 @@ extension StudyReport {
     guard let verdict, isVerdictExternal, verdict.metric.quantity.higherIsBetter else { return nil }
     let arm = verdict.chosenArm
     let metric = Metric(verdict.metric.quantity, scope: verdict.metric.scope.subtracting(.external))
-    guard let own = arm.mean(of: metric)?.value, let external = arm.mean(of: verdict.metric)?.value,
+    guard let own = arm.mean(of: metric), let external = arm.mean(of: verdict.metric),
       own - external > Self.maxExternalLoss
     else { return nil }
     let (before, after) = metric.quantity.unit.texts(own, external)
@@ -295,7 +295,7 @@ extension StudyReport {
     }
   }
 
-  private var pendingNote: String? {
+  var pendingNote: String? {
     let counts = analysis.counts
     guard counts.pending > 0 else { return nil }
     return
@@ -325,16 +325,16 @@ extension StudyReport {
       "Experiment \(experiment.name): models excluded due to low accuracy: \(counts.joined(separator: ", "))"
       + "\(required)."
 
-    func medianAccuracy(isIncluded: Bool) -> Double? {
+    func meanAccuracy(isIncluded: Bool) -> Double? {
       let records = experiment.arms.flatMap(\.records).filter { $0.state == .done && $0.isIncluded == isIncluded }
-      return try? median(records.compactMap { Metric.testAccuracy.value(of: $0) }.filter(\.isFinite))
+      return records.mean { Metric.testAccuracy.value(of: $0) }
     }
 
-    guard let included = medianAccuracy(isIncluded: true), let excluded = medianAccuracy(isIncluded: false),
+    guard let included = meanAccuracy(isIncluded: true), let excluded = meanAccuracy(isIncluded: false),
       excluded > included
     else { return Remark(kind: .warning, text: text) }
     let explanation =
-      " But their median test accuracy is higher, \(NumberText.percent(excluded)) compared with "
+      " But their mean test accuracy is higher, \(NumberText.percent(excluded)) compared with "
       + "\(NumberText.percent(included)): the included models may rely on a shortcut that the validation images share."
     return Remark(kind: .caveat, text: text + explanation)
   }

@@ -49,6 +49,9 @@ private struct Replication {
       [title, published.joined(separator: " → "), own.joined(separator: " → ")].map { RichText($0) }
     }
 
+    let means = [reference, treatment].map { group -> Double? in
+      experiment.arms.first { $0.name == group.arm }?.mean(of: published.metric)
+    }
     // `GroupComparison.u` is the statistic of the second group.
     let u = Double(statistics.countA * statistics.countB) - statistics.u
     let normality = [statistics.shapiroA, statistics.shapiroB].map { $0.map { NumberText.probability($0.p) } ?? "–" }
@@ -60,8 +63,7 @@ private struct Replication {
         row(
           "models", [reference, treatment].map { "\($0.modelCount)" },
           [statistics.countA, statistics.countB].map { "\($0)" }),
-        row(
-          "mean", [reference.mean, treatment.mean].map(unit.text), [statistics.meanA, statistics.meanB].map(unit.text)),
+        row("mean", [reference.mean, treatment.mean].map(unit.text), means.map(unit.text)),
         row(
           "median", reference.median == nil ? ["–"] : [reference.median, treatment.median].map(unit.text),
           [statistics.medianA, statistics.medianB].map(unit.text)),

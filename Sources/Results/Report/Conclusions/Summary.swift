@@ -14,7 +14,6 @@ struct Summary: Encodable {
 
   let caveats: [String]
   let seed: UInt64
-  let bootstrap: Resampling
 
   /// The limits of the subset that was run; `nil` if the full study was run.
   let subset: [String: Int]?
@@ -36,10 +35,10 @@ struct Summary: Encodable {
     /// Fraction of finished trials without a usable model, which comparisons exclude; `nil` if none is finished.
     let failureRate: RateInterval?
 
-    /// Medians of the included models and the ends of their 95 % bootstrap intervals, by metric.
-    let medians: [String: [String: Double]]
+    /// The means of the included models and the ends of their 95 % intervals, by metric.
+    let means: [String: [String: Double]]
 
-    /// Medians of the prediction metrics by subgroup of the images.
+    /// The means of the prediction metrics by subgroup of the images.
     let subgroups: [String: [String: Double]]?
 
     /// Test images by true and predicted class, in the order of `classes`, over all included models.
@@ -48,7 +47,7 @@ struct Summary: Encodable {
     let classes: [String]
 
     enum CodingKeys: String, CodingKey {
-      case experiment, arm, trials, medians, subgroups, classes
+      case experiment, arm, trials, means, subgroups, classes
       case failureRate = "failure_rate"
       case confusionMatrix = "confusion_matrix"
     }
@@ -58,31 +57,32 @@ struct Summary: Encodable {
       self.arm = arm.name
       trials = arm.counts
       failureRate = try? rateInterval(arm.counts.excluded, of: arm.counts.finished)
-      var medians: [String: [String: Double]] = [:]
+      var means: [String: [String: Double]] = [:]
       for metric in experiment.metrics {
-        guard let median = arm.median(of: metric) else { continue }
+        guard let estimate = arm.estimate(of: metric) else { continue }
         let values: [String: Double?] = [
-          "median": median.value, "lower": median.interval?.lower, "upper": median.interval?.upper,
+          "mean": estimate.value, "lower": estimate.interval?.lower, "upper": estimate.interval?.upper,
         ]
-        medians[metric.name] = values.compactMapValues(\.self)
+        means[metric.name] = values.compactMapValues(\.self)
       }
-      self.medians = medians
+      self.means = means
       classes = experiment.source.format.classes
       confusionMatrix = arm.confusion(classCount: classes.count)?.counts
-      var values: [String: [String: [Double]]] = [:]
+      var subgroups: [String: [String: Double]] = [:]
       for metrics in arm.included.compactMap({ $0.result?.predictionMetrics }) {
         for (group, estimates) in metrics.byGroup {
-          for (quantity, estimate) in estimates {
-            values[group, default: [:]][quantity.rawValue, default: []].append(estimate.value)
+          for quantity in estimates.keys where subgroups[group]?[quantity.rawValue] == nil {
+            let mean = arm.included.mean { $0.result?.predictionMetrics?.byGroup[group]?[quantity]?.value }
+            subgroups[group, default: [:]][quantity.rawValue] = mean
           }
         }
       }
-      subgroups = values.isEmpty ? nil : values.mapValues { $0.compactMapValues { try? median($0) } }
+      self.subgroups = subgroups.isEmpty ? nil : subgroups
     }
   }
 
   enum CodingKeys: String, CodingKey {
-    case study, question, finding, verdicts, caveats, seed, bootstrap, subset, trials, groups, comparisons, versions
+    case study, question, finding, verdicts, caveats, seed, subset, trials, groups, comparisons, versions
     case notCompared = "not_compared"
   }
 
@@ -95,7 +95,6 @@ struct Summary: Encodable {
     finding = report.finding
     verdicts = analysis.verdicts.map { VerdictSummary($0, counts: analysis.counts) }
     caveats = report.texts(.caveat)
-    bootstrap = analysis.resampling
     trials = analysis.counts
     subset = study.subset.map { subset in
       let values: [String: Int?] = [
@@ -122,7 +121,7 @@ struct Summary: Encodable {
 }
 
 /// The summary of a comparison. `a` is the reference and `b` the arm. Undefined statistics are null. A test over the
-/// models alone has a field `rank_test` with what `heatsweep compare` writes.
+/// models alone has a field `rank_test` with what `heatsweep compare` writes for `results.csv`.
 struct ComparisonSummary: Encodable {
   let comparison: ArmComparison
 
@@ -156,8 +155,8 @@ struct ComparisonSummary: Encodable {
     try add("b", arm.name)
     if let effect = comparison.effect {
       try add("test", comparison.pooled == nil ? "models" : "patients_and_models")
-      try add("mean_a", effect.reference)
-      try add("mean_b", effect.arm)
+      try add("mean_a", comparison.referenceMean)
+      try add("mean_b", comparison.armMean)
       try add("shift", effect.difference.value)
       try add("shift_lower", effect.difference.interval?.lower)
       try add("shift_upper", effect.difference.interval?.upper)
@@ -176,6 +175,7 @@ struct ComparisonSummary: Encodable {
       try add("model_variance", pooled.modelVariance)
     }
     try add("is_primary", comparison.isFirstOfPair)
+    try add("is_planned", comparison.isPlanned)
     try add("is_exploratory", comparison.isExploratory)
     try add("is_significant", comparison.isSignificant)
     try add("p_holm", comparison.adjustedP)
@@ -227,13 +227,13 @@ struct VerdictSummary: Encodable {
     sentence = verdict.sentence(counts: counts)
     metric = verdict.metric.name
     reference = verdict.reference.name
-    referenceValue = verdict.value(of: verdict.reference)
+    referenceValue = verdict.reference.mean(of: verdict.metric)
     margin = verdict.margin
     model = ModelTable(verdict)
     arms = verdict.rows.map { row in
       let difference = row.comparison.effect?.difference
       return Row(
-        arm: row.comparison.arm.name, value: verdict.value(of: row.comparison.arm),
+        arm: row.comparison.arm.name, value: row.comparison.armMean,
         difference: difference?.value, lower: difference?.interval?.lower, upper: difference?.interval?.upper,
         outcome: row.outcome.word, needs: row.needText)
     }

@@ -30,8 +30,7 @@ extension StudyReport {
     let metric = verdict.metric
     let arms = verdict.experiment.arms.filter { !$0.values(of: metric).isEmpty }
     guard arms.contains(where: { $0.values(of: metric).count > 1 }) else { return nil }
-    let plot = StripPlot(
-      metric: metric, source: verdict.experiment.source, arms: arms, width: 560, showsMeans: !verdict.rows.isEmpty)
+    let plot = StripPlot(metric: metric, source: verdict.experiment.source, arms: arms, width: 560)
     return Figure(
       name: "finding", title: "All models", caption: RichText("Each point is a model. \(StripPlot.legend(of: [plot]))"),
       panels: [plot.panel], data: StripPlot.data([metric], arms))
@@ -70,11 +69,10 @@ extension ExperimentAnalysis {
     let flipRates = source.misleadingVariants.map { (Metric(.flipRate(on: $0)), "predictions changed \($0.title)") }
     let others = (changedRegions + flipRates).filter { hasValues($0.metric) }
     let usual = source.description.hasMisleadingTestImages ? "as in training (validation images)" : "unchanged"
-    let average = source.countsPatients(in: .robustAccuracy) ? "means" : "medians"
     let rows = reliances.map { reliance -> [RichText] in
       let bound = reliance.isUpperBound && reliance.accuracyWhenMisled != nil ? "at most " : ""
       var texts = [NumberText.percent(reliance.accuracy), bound + NumberText.percent(reliance.accuracyWhenMisled)]
-      texts += others.map { NumberText.percent(reliance.arm.estimate(of: $0.metric)?.value) }
+      texts += others.map { NumberText.percent(reliance.arm.mean(of: $0.metric)) }
       texts.append(reliance.summary)
       return [.arm(reliance.arm)] + texts.map { RichText($0) }
     }
@@ -84,7 +82,7 @@ extension ExperimentAnalysis {
     }
     let subject = "Experiment \(name): accuracy after changes to \(source.shortcut)"
     return Table(
-      caption: RichText("\(subject); \(average) of the models.\(reasons.uniqued().joined())"),
+      caption: RichText("\(subject); means of the models.\(reasons.uniqued().joined())"),
       columns: [.text("arm"), .number(usual), .number("misleading")]
         + others.map { .number($0.title, isHiddenOnPhones: true) } + [.text("conclusion")],
       rows: rows)

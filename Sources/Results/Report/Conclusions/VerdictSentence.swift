@@ -84,9 +84,12 @@ extension Verdict {
       "\(comparison.direction > 0 ? "raises" : "lowers") \(name(comparison.metric))"
     }
 
-    let (before, after) = metric.quantity.unit.texts(best.effect?.reference ?? 0, best.effect?.arm ?? 0)
     var changes: [String] = []
-    if before != after { changes.append("from \(before) to \(after)") }
+    // The models without a partner, which the test leaves out, can reverse the order of the means.
+    if let first = best.referenceMean, let second = best.armMean, (second - first) * best.direction > 0 {
+      let (before, after) = metric.quantity.unit.texts(first, second)
+      if before != after { changes.append("from \(before) to \(after)") }
+    }
     changes.append("by \(best.amount)")
     let arm = best.arm.quotedName
     if let cost { return changes.map { "\(arm) \(verb(best)) \($0), but \(verb(cost)) by \(cost.amount)" } }

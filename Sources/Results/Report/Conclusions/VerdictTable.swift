@@ -25,13 +25,13 @@ struct VerdictTable {
     let unit = verdict.metric.quantity.unit
     let estimate = verdict.reference.estimate(of: verdict.metric)
     let first = Row(
-      arm: verdict.reference, value: unit.text(verdict.value(of: verdict.reference)),
+      arm: verdict.reference, value: unit.text(estimate?.value),
       difference: verdict.rows.isEmpty ? unit.text(estimate?.interval) ?? "–" : "", outcome: nil, need: nil)
     let others = verdict.rows.map { row -> Row in
       let arm = row.comparison.arm
       let difference = row.comparison.effect?.difference
       return Row(
-        arm: arm, value: unit.text(verdict.value(of: arm)),
+        arm: arm, value: unit.text(row.comparison.armMean),
         difference: NumberText.difference(difference?.value, difference?.interval, unit).text, outcome: row.outcome,
         qualification: row.qualification, need: row.needText)
     }
@@ -56,15 +56,13 @@ struct VerdictTable {
     if metric.scope.contains(.external), let testSets = names.map({ "“\($0)”" }).enumeration {
       external = " on the external test \(names.count == 1 ? "set" : "sets") \(testSets)"
     }
-    let start = "\(isPooled || hasComparisons ? "Means" : "Medians") of each arm’s models\(external)"
+    let start = "Means of each arm’s models\(external)"
     let compared = verdict.rows.map(\.comparison).filter { $0.test != nil }
     guard let first = compared.first else {
       let count = isPooled ? verdict.reference.scores(of: metric).patientCount : 0
       return count > 0 ? "\(start), for \(count.counted(verdict.reference.testedNoun(metric)))." : "\(start)."
     }
     let sizes = Set(compared.map(\.sampleSizes)).count == 1 ? first.sampleSizes : "different numbers of models"
-    let hasUnmatchedModels = compared.contains { $0.isMatched && $0.arm.included.count != $0.reference.included.count }
-    let matching = hasUnmatchedModels ? " Differences use only the replicates that both arms have." : ""
     let sources =
       switch first.pooled {
       case _ where compared.allSatisfy({ $0.pooled?.areStable == true }): "the test set, as the models are stable"
@@ -77,7 +75,7 @@ struct VerdictTable {
     let familySize = (compared.first { $0.role != .unplanned } ?? first).familySize
     let correction = familySize > 1 ? ", corrected for \(familySize) comparisons" : ""
     return """
-      \(start) (\(sizes)).\(matching) Intervals cover the uncertainty from \(sources). Better, worse: \
+      \(start) (\(sizes)).\(compared.matchingNote) Intervals cover the uncertainty from \(sources). Better, worse: \
       significant\(correction). Equivalent: the interval is within ±\(margin).
       """
   }

@@ -43,7 +43,7 @@ extension StudyReport {
       caption: """
         Planned comparisons of the included models. Small print: 95 % confidence intervals (not corrected) and \
         p-values after Holm’s correction for \(familySize.counted("comparison")).\(notes.joined()) \
-        Bold: significant.
+        Bold: significant.\(analysis.comparisons.matchingNote)
         """,
       columns: [
         .text("metric, arm vs. reference"),
@@ -62,7 +62,7 @@ extension StudyReport {
         }
 
         return [
-          rowHeader(comparison), RichText("\(unit.text(effect.reference)), \(unit.text(effect.arm))"),
+          rowHeader(comparison), RichText("\(unit.text(comparison.referenceMean)), \(unit.text(comparison.armMean))"),
           emphasized(difference.value).noting(difference.interval ?? "too few for an interval"),
           emphasized(NumberText.probability(effect.p))
             .noting(comparison.adjustedP.map { "corrected \(NumberText.probability($0))" }),
@@ -133,16 +133,18 @@ extension ExperimentAnalysis {
       columns: [.text("arm")] + Table.Column.metrics(metrics, in: source)
         + [.number("models", isHiddenOnPhones: true), .number("seconds", isHiddenOnPhones: true)],
       rows: arms.map { arm in
-        let seconds = try? mean(arm.included.compactMap { $0.result?.trainingSeconds })
+        let seconds = arm.included.mean { $0.result?.trainingSeconds }
         return [RichText(arm.label.title).noting(arm.label.title == arm.name ? nil : arm.name)]
-          + metrics.map { Self.meanText(arm.values(of: $0), $0.quantity.unit) }
+          + metrics.map { Self.meanText(arm, $0) }
           + [RichText("\(arm.included.count)"), RichText(seconds.map { NumberText.short($0.rounded()) } ?? "–")]
       })
   }
 
   /// Formats the mean and the standard deviation, such as `88.7 % ± 0.3`.
-  private static func meanText(_ values: [Double], _ unit: MetricUnit) -> RichText {
-    guard let mean = try? mean(values) else { return "–" }
+  private static func meanText(_ arm: ArmAnalysis, _ metric: Metric) -> RichText {
+    guard let mean = arm.mean(of: metric) else { return "–" }
+    let values = arm.values(of: metric)
+    let unit = metric.quantity.unit
     guard values.count > 1 else { return RichText(unit.text(mean)) }
     let deviation = (values.reduce(0) { $0 + ($1 - mean) * ($1 - mean) } / Double(values.count - 1)).squareRoot()
     let text = unit == .fraction ? NumberText.fixed(deviation * 100, 1) : NumberText.fixed(deviation, 2)

@@ -8,7 +8,7 @@ extension StudyReport {
     let blocks = analysis.experiments.flatMap { experiment -> [Block] in
       let tables = experiment.predictionsByTestSet
       guard !tables.isEmpty else { return [] }
-      let details = [experiment.predictionsByGroup(analysis.resampling), experiment.predictionsByClass]
+      let details = [experiment.predictionsByGroup, experiment.predictionsByClass]
       let name = analysis.experiments.count > 1 ? "Experiment \(experiment.name): confusion" : "Confusion"
       let folded = (details.compactMap(\.self) + experiment.confusionTables).map(Block.table)
       return tables.map(Block.table) + [.details(summary: "\(name) matrices and single classes", folded)]
@@ -33,7 +33,6 @@ extension ExperimentAnalysis {
     return external + [.patients, []].compactMap { predictions(of: arms, scope: $0, on: "internal test set") }
   }
 
-  /// Means, so that the columns of a row fit together: sensitivity and specificity give the balanced accuracy.
   private func predictions(of arms: [ArmAnalysis], scope: Metric.Scope, on testSet: String) -> Table? {
     let quantities = Metric.Quantity.predictionQuantities.filter { quantity in
       // The accuracy is in other tables, and so many columns would not fit.
@@ -42,10 +41,11 @@ extension ExperimentAnalysis {
     }
     guard !quantities.isEmpty else { return nil }
     let rows = arms.filter { !$0.included.isEmpty }.map { arm in
-      (arm: arm, means: quantities.map { arm.mean(of: Metric($0, scope: scope)) })
+      (arm: arm, means: quantities.map { arm.estimate(of: Metric($0, scope: scope)) })
     }
     let hasIntervals = rows.contains { $0.means.contains { $0?.interval != nil } }
-    let note = hasIntervals ? " Small print: 95\u{A0}% confidence intervals over the test set." : ""
+    let sample = source.countsPatients(in: Metric(.testAccuracy, scope: scope)) ? "test set" : "models"
+    let note = hasIntervals ? " Small print: 95\u{A0}% confidence intervals over the \(sample)." : ""
     let unit = scope.contains(.patients) ? "patient" : "image"
     return Table(
       caption: "Experiment \(name), \(testSet), per \(unit): means of each arm’s models.\(note)",
@@ -53,13 +53,13 @@ extension ExperimentAnalysis {
       rows: rows.map { arm, means in [.arm(arm)] + zip(means, quantities).map { .estimate($0, $1.unit) } })
   }
 
-  fileprivate func predictionsByGroup(_ resampling: Resampling) -> Table? {
+  fileprivate var predictionsByGroup: Table? {
     let groups = trainedArms.flatMap(\.included).flatMap {
       $0.result?.predictionMetrics?.byGroup.keys.map(\.self) ?? []
     }
     return table(
       Set(groups).sorted(), header: "subgroup", Metric.Quantity.predictionQuantities.filter { $0 != .brierScore },
-      resampling
+      showsIntervals: true
     ) { $0.byGroup[$1] }
   }
 
@@ -67,38 +67,44 @@ extension ExperimentAnalysis {
   fileprivate var predictionsByClass: Table? {
     let classes = source.format.classes
     guard classes.count > 2 else { return nil }
-    // Computing intervals for a hundred classes would take minutes.
-    return table(classes, header: "class", [.sensitivity, .specificity, .auroc, .averagePrecision], nil) {
-      $0.byClass[$1]
-    }
+    let quantities: [Metric.Quantity] = [.sensitivity, .specificity, .auroc, .averagePrecision]
+    return table(classes, header: "class", quantities, showsIntervals: false) { $0.byClass[$1] }
   }
 
-  /// - Parameter resampling: `nil` for no intervals.
+  /// Returns a table with a row per name and arm.
   private func table(
-    _ names: [String], header: String, _ quantities: [Metric.Quantity], _ resampling: Resampling?,
+    _ names: [String], header: String, _ quantities: [Metric.Quantity], showsIntervals: Bool,
     _ estimates: (PredictionMetrics, String) -> PredictionMetrics.Estimates?
   ) -> Table? {
-    /// The rows, each with the estimates of its arm's models.
-    let rows: [(name: String, arm: ArmAnalysis, estimates: [PredictionMetrics.Estimates])] = names.flatMap { name in
-      trainedArms.map { arm in
-        (name, arm, arm.included.compactMap { $0.result?.predictionMetrics.flatMap { estimates($0, name) } })
+    var rows: [(title: RichText, means: [Estimate?])] = []
+    for name in names {
+      for arm in trainedArms {
+        let means = quantities.map { quantity -> Estimate? in
+          if arm.included.count == 1, let metrics = arm.included[0].result?.predictionMetrics {
+            return estimates(metrics, name)?[quantity]
+          }
+          return arm.included.estimate(within: quantity.range) { record in
+            guard let metrics = record.result?.predictionMetrics else { return nil }
+            return estimates(metrics, name)?[quantity]?.value
+          }
+        }
+        rows.append((title: RichText("\(name) ") + .arm(arm), means: means))
       }
     }
-    let defined = quantities.filter { quantity in rows.contains { $0.estimates.contains { $0[quantity] != nil } } }
+    let defined = quantities.indices.filter { column in rows.contains { $0.means[column] != nil } }
     guard !defined.isEmpty else { return nil }
-    let cells = rows.map { name, arm, estimates -> [RichText] in
-      let medians = defined.map { quantity -> RichText in
-        let models = estimates.compactMap { $0[quantity] }
-        guard let resampling else { return RichText(quantity.unit.text(try? median(models.map(\.value)))) }
-        let estimate: Estimate? = models.count == 1 ? models[0] : Estimate(medianOf: models.map(\.value), resampling)
-        return .estimate(estimate, quantity.unit)
+    let cells = rows.map { row -> [RichText] in
+      let texts = defined.map { column -> RichText in
+        let unit = quantities[column].unit
+        guard showsIntervals else { return RichText(unit.text(row.means[column]?.value)) }
+        return .estimate(row.means[column], unit)
       }
-      return [RichText("\(name) ") + .arm(arm)] + medians
+      return [row.title] + texts
     }
-    let note = resampling == nil ? "" : " Small print: 95 % confidence intervals."
+    let intervals = " Small print: 95\u{A0}% confidence intervals over the models, or over the images of a single one."
     return Table(
-      caption: "Experiment \(name) by \(header): medians over the included models.\(note)",
-      columns: [.text("\(header) and arm")] + Table.Column.metrics(defined.map { Metric($0) }, in: source),
+      caption: "Experiment \(name) by \(header): means of the included models.\(showsIntervals ? intervals : "")",
+      columns: [.text("\(header) and arm")] + Table.Column.metrics(defined.map { Metric(quantities[$0]) }, in: source),
       rows: cells)
   }
 

@@ -1,5 +1,4 @@
 import Images
-import Statistics
 import Studies
 
 extension StudyReport {
@@ -21,16 +20,16 @@ extension ExperimentAnalysis {
   fileprivate var regionTable: Table? {
     let tests = mainReference.testSets.externalTests(of: name)
     let rows = arms.flatMap { arm -> [[RichText]] in
-      let own = (name: "test images", overlaps: arm.included.compactMap { $0.result?.regionOverlap })
-      let external = tests.map { test in
-        (name: test.name, overlaps: arm.included.compactMap { test.regionOverlaps?[$0.trial.id] })
-      }
-      return ([own] + external).filter { !$0.overlaps.isEmpty }.map { name, overlaps in
-        let dice = try? mean(overlaps.compactMap(\.dice))
-        let missing = try? mean(overlaps.map(\.missingFraction))
+      func row(_ name: String, overlap: (TrialRecord) -> RegionOverlap?) -> [RichText]? {
+        guard let missing = arm.included.mean(of: { overlap($0)?.missingFraction }) else { return nil }
+        let dice = arm.included.mean { overlap($0)?.dice }
         let texts = [name, dice == nil ? "no masks" : NumberText.percent(dice), NumberText.percent(missing)]
         return [.arm(arm)] + texts.map { RichText($0) }
       }
+
+      let own = row("test images") { $0.result?.regionOverlap }
+      let external = tests.map { test in row(test.name) { test.regionOverlaps?[$0.trial.id] } }
+      return ([own] + external).compactMap(\.self)
     }
     guard !rows.isEmpty else { return nil }
     let caption = """

@@ -32,8 +32,7 @@ private struct SweepAnalysis {
 
     /// Returns the mean of a value over the included models; `nil` if none has a value.
     func mean(_ value: (TrialRecord) -> Double?) -> Double? {
-      let values = included.compactMap(value).filter(\.isFinite)
-      return values.isEmpty ? nil : values.reduce(0, +) / Double(values.count)
+      included.mean(of: value)
     }
   }
 

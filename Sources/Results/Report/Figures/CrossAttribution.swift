@@ -12,16 +12,17 @@ extension ExperimentAnalysis {
     let rows: [[Cell]] = arms.map { arm in
       let reference = reference(for: arm)
       return shown.map { metric in
-        let difference = reference.flatMap { reference in
-          ArmComparison.rankTest(settings, arm, reference) { metric.value(of: $0) }
+        let comparison = reference.map {
+          ArmComparison(experiment: settings, metric: metric, arm: arm, reference: $0, role: .unplanned)
         }
-        return Cell(arm: arm, metric: metric, difference: difference?.estimate)
+        return Cell(
+          arm: arm, metric: metric, mean: arm.estimate(of: metric), difference: comparison?.effect?.difference)
       }
     }
     return figure(
       "cross-attribution", title: "Cross-attribution",
       caption: """
-        median percentage of the heatmap \(source.targetLocation) by arm (rows) and attribution method (columns), with \
+        mean percentage of the heatmap \(source.targetLocation) by arm (rows) and attribution method (columns), with \
         the difference from the arm’s reference in percentage points. Frames mark the method that the loss optimizes. \
         The differences are exploratory. Their confidence intervals, in the figure’s data, are not corrected for \
         multiple comparisons.
@@ -29,12 +30,12 @@ extension ExperimentAnalysis {
       panels: [panel(rows)],
       data: DataTable(
         columns: [
-          "arm", "optimized_method", "reference", "metric", "median", "median_lower", "median_upper", "shift",
+          "arm", "optimized_method", "reference", "metric", "mean", "mean_lower", "mean_upper", "shift",
           "shift_lower", "shift_upper",
         ],
         rows: rows.joined().map { cell in
           let names = [cell.arm.settings.text(of: .attributionMethod), reference(for: cell.arm)?.name]
-          return [cell.arm.name] + names.map { $0 ?? "" } + [cell.metric.name] + DataTable.numbers(cell.median)
+          return [cell.arm.name] + names.map { $0 ?? "" } + [cell.metric.name] + DataTable.numbers(cell.mean)
             + DataTable.numbers(cell.difference)
         }))
   }
@@ -45,7 +46,7 @@ extension ExperimentAnalysis {
       width: 200 + width * Double(rows[0].count) + 6, height: 62 + height * Double(rows.count) + 6, left: 200, top: 62)
     let methods = rows[0].compactMap(\.metric.method?.title)
     let descriptions = rows.map { row in
-      "\(row[0].arm.label.title): " + row.map { NumberText.percent($0.median?.value) }.joined(separator: ", ")
+      "\(row[0].arm.label.title): " + row.map { NumberText.percent($0.mean?.value) }.joined(separator: ", ")
     }
     return plot.panel(
       title: "Heatmap \(source.targetLocation)",
@@ -79,16 +80,15 @@ private struct Cell {
 
   let arm: ArmAnalysis
   let metric: Metric
+  let mean: Estimate?
 
   /// The difference from the arm's reference, as in the planned comparisons.
   let difference: Estimate?
 
-  var median: Estimate? { arm.median(of: metric) }
-
   func markup(x: Double, y: Double, in source: ImageSource) -> Markup {
     let middle = x + Self.size.width / 2
-    let text = NumberText.percent(median?.value)
-    let heat = Float(min(max(median?.value ?? 0, 0), 1))
+    let text = NumberText.percent(mean?.value)
+    let heat = Float(min(max(mean?.value ?? 0, 0), 1))
     // Above this value, the color map is so light that dark text is easier to read.
     let style = heat > 0.62 ? "on-light" : "on-dark"
     let frame: KeyValuePairs<String, Double> = [
@@ -96,7 +96,7 @@ private struct Cell {
     ]
     return group {
       svgShape(
-        "rect", frame, ["fill": median == nil ? "#6b7280" : ColorMap.color(heat).css],
+        "rect", frame, ["fill": mean == nil ? "#6b7280" : ColorMap.color(heat).css],
         title: "\(arm.name), \(metric.title(in: source)): \(text)")
       if arm.settings.mitigations.contains(where: { $0.optimizedMethod == metric.method }) {
         svgShape("rect", frame, ["class": "frame"])

@@ -2,7 +2,7 @@ import Statistics
 import Studies
 
 extension ExperimentAnalysis {
-  /// Medians and quartiles of all metrics over the included models of each arm; `nil` if no model is included.
+  /// Means and quartiles of all metrics over the included models of each arm; `nil` if no model is included.
   var metricsByArm: Table? {
     guard arms.contains(where: { !$0.included.isEmpty }) else { return nil }
     let metrics = Metric.all(regions: source.format.regionNames).filter { metric in
@@ -10,7 +10,7 @@ extension ExperimentAnalysis {
     }
     let countRow = [RichText("models")] + arms.map { RichText("\($0.included.count)") }
     let metricRows = metrics.map { metric -> [RichText] in
-      let cells = arms.map { Self.medianWithQuartiles($0.values(of: metric), metric.quantity.unit) }
+      let cells = arms.map { Self.meanWithQuartiles($0, metric) }
       return [RichText(metric.title(in: source)).noting(metric.name)] + cells
     }
     let emptyMapRows = settings.evaluation.methods.map { method -> [RichText] in
@@ -19,14 +19,18 @@ extension ExperimentAnalysis {
     }
     // Arms are columns because there are many more metrics than arms.
     return Table(
-      caption: "Experiment \(name): medians over the included models. Small print: quartiles.",
+      caption: "Experiment \(name): means of the included models. Small print: quartiles.",
       columns: [.text("metric")] + arms.map { .number($0.name) },
       rows: [countRow] + metricRows + emptyMapRows)
   }
 
-  private static func medianWithQuartiles(_ values: [Double], _ unit: MetricUnit) -> RichText {
-    guard let (lower, median, upper) = try? quartiles(values) else { return "–" }
-    return RichText(unit.text(median)).noting("[\(unit.text(lower)), \(unit.text(upper))]")
+  private static func meanWithQuartiles(_ arm: ArmAnalysis, _ metric: Metric) -> RichText {
+    // Only an empty list has no quartiles.
+    guard let mean = arm.mean(of: metric), let (lower, _, upper) = try? quartiles(arm.values(of: metric)) else {
+      return "–"
+    }
+    let unit = metric.quantity.unit
+    return RichText(unit.text(mean)).noting("[\(unit.text(lower)), \(unit.text(upper))]")
   }
 
   /// Accuracy and localization per class, because a mean over all images can hide a failing class.
@@ -39,21 +43,20 @@ extension ExperimentAnalysis {
     let shown = (fractions.map { Metric(.hirescam, $0) } + fractions.map { Metric(.gradcam, $0) })
       .filter(metrics.contains)
     return Table(
-      caption: "Experiment \(name) by class: medians over the included models.",
+      caption: "Experiment \(name) by class: means of the included models.",
       columns: [.text("class and arm"), .number("Test accuracy")] + shown.map { .number($0.title(in: source)) },
       rows: names.flatMap { name in
-        arms.map { arm in
-          let evaluations = arm.included.compactMap { $0.result?.testByClass[name] }
-
-          func text(_ values: [Double]) -> RichText {
-            RichText(NumberText.percent(try? median(values.filter(\.isFinite))))
+        arms.map { arm -> [RichText] in
+          func text(_ value: (Evaluation) -> Double?) -> RichText {
+            let mean = arm.included.mean { record in record.result?.testByClass[name].flatMap(value) }
+            return RichText(NumberText.percent(mean))
           }
 
+          let accuracy = text { $0.accuracy }
           let mapCells = shown.map { metric -> RichText in
-            guard let method = metric.method else { return text([]) }
-            return text(evaluations.compactMap { $0[method]?.value(of: metric.quantity) })
+            text { evaluation in metric.method.flatMap { evaluation[$0]?.value(of: metric.quantity) } }
           }
-          return [RichText("\(name) ") + .arm(arm), text(evaluations.map(\.accuracy))] + mapCells
+          return [RichText("\(name) ") + .arm(arm), accuracy] + mapCells
         }
       })
   }

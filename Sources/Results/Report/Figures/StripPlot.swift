@@ -39,15 +39,12 @@ extension ExperimentAnalysis {
   }
 }
 
-/// Strip plot of a metric: a point for each included model, and the arm's average with its interval below.
+/// Strip plot of a metric: a point for each included model, and the arm's mean with its interval below.
 struct StripPlot {
   let metric: Metric
   let source: ImageSource
   let arms: [ArmAnalysis]
   var width = Plot.defaultWidth
-
-  /// Whether the lines are means even if the arms are compared over the models alone, as in the table of a verdict.
-  var showsMeans = false
 
   private static let rowHeight = 34.0
 
@@ -55,16 +52,11 @@ struct StripPlot {
   static func legend(of plots: [StripPlot]) -> String {
     let isPooled = plots.contains { $0.source.countsPatients(in: $0.metric) }
     let hasIntervals = plots.contains { plot in
-      plot.arms.contains { arm in plot.average(of: arm)?.interval.map { $0.lower < $0.upper } == true }
+      plot.arms.contains { arm in arm.estimate(of: plot.metric)?.interval.map { $0.lower < $0.upper } == true }
     }
     let intervals =
       hasIntervals ? ", with 95\u{A0}% confidence intervals over the \(isPooled ? "test set" : "models")" : ""
-    return "Lines: \(isPooled || plots.contains(where: \.showsMeans) ? "means" : "medians")\(intervals)."
-  }
-
-  private func average(of arm: ArmAnalysis) -> Estimate? {
-    guard showsMeans, !source.countsPatients(in: metric) else { return arm.estimate(of: metric) }
-    return (try? mean(arm.values(of: metric))).map { Estimate(value: $0) }
+    return "Lines: means\(intervals)."
   }
 
   var panel: Panel {
@@ -82,13 +74,13 @@ struct StripPlot {
     }
   }
 
-  /// Logarithmic for fractions on a named region if an arm has less than 1 % of the highest value.
+  /// Logarithmic for fractions on a named region if half of an arm's models have less than 1 % of the highest value.
   private func scale(_ plot: Plot) -> Scale {
-    let intervals = arms.compactMap { average(of: $0)?.interval }
+    let intervals = arms.compactMap { $0.estimate(of: metric)?.interval }
     let values = arms.flatMap { $0.values(of: metric) } + intervals.flatMap { [$0.lower, $0.upper] }
     let quantity = metric.quantity
     let highest = values.max() ?? 0
-    let lowestMedian = arms.compactMap { $0.median(of: metric)?.value }.min() ?? highest
+    let lowestMedian = arms.compactMap { try? median($0.values(of: metric)) }.min() ?? highest
     if quantity.regionName != nil, lowestMedian < highest / 100 {
       return .logarithmic(values, floor: 1e-6, on: plot.xRange)
     }
@@ -98,11 +90,11 @@ struct StripPlot {
 
   private var description: String {
     let texts = arms.map { arm -> String in
-      guard let average = average(of: arm) else { return "\(arm.label.title): no value" }
+      guard let mean = arm.estimate(of: metric) else { return "\(arm.label.title): no value" }
       let unit = metric.quantity.unit
       let models = arm.values(of: metric).count.counted("model")
-      let interval = unit.text(average.interval).map { " (\($0))" } ?? ""
-      return "\(arm.label.title): \(models), average \(unit.text(average.value))\(interval)"
+      let interval = unit.text(mean.interval).map { " (\($0))" } ?? ""
+      return "\(arm.label.title): \(models), mean \(unit.text(mean.value))\(interval)"
     }
     return texts.joined(separator: "; ") + "."
   }
@@ -119,10 +111,10 @@ struct StripPlot {
           x: positions[index], y: top + 13 + beeswarm.offsets[index], radius: beeswarm.diameter / 2 - 0.2,
           title: "\(record.trial.id): \(metric.quantity.unit.text(values[index]))")
       }
-      if let average = average(of: arm) {
-        let x = scale.position(average.value)
-        Plot.interval(average.interval, y: top + 28, scale, arm.style)
-        Plot.line(from: (x, top + 24), to: (x, top + 32), style: "median \(arm.style.stroke)")
+      if let mean = arm.estimate(of: metric) {
+        let x = scale.position(mean.value)
+        Plot.interval(mean.interval, y: top + 28, scale, arm.style)
+        Plot.line(from: (x, top + 24), to: (x, top + 32), style: "mean \(arm.style.stroke)")
       }
     }
   }

@@ -200,11 +200,10 @@ extension StudyReport {
       \(texts.joined(separator: "; ").capitalizedStart). With few models, no p-value is smaller than the smallest one \
       that an exact rank test can reach with as many models (Wilcoxon, 1945; Mann and Whitney, 1947). \
       \(correction)Differences are called significant if \(isCorrected ? "the adjusted p" : "p") is below \
-      \(NumberText.short(GroupComparison.significanceLevel)). Intervals of medians are bias-corrected and \
-      accelerated bootstrap intervals (Efron, 1987) from \(analysis.resampling.count) resamples. Intervals are not \
-      corrected for multiple comparisons. To account for excluded trials (diverged, below the accuracy threshold, or \
-      failed), all comparisons were repeated with these trials ranked worst (Lachin, 1999), by Mann–Whitney U tests \
-      with their own Holm correction.
+      \(NumberText.short(GroupComparison.significanceLevel)). The mean of an arm has a t interval over its models. \
+      Intervals are not corrected for multiple comparisons. To account for excluded trials (diverged, below the \
+      accuracy threshold, or failed), all comparisons were repeated with these trials ranked worst (Lachin, 1999), by \
+      Mann–Whitney U tests with their own Holm correction.
       """
   }
 

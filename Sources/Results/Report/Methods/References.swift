@@ -36,8 +36,6 @@ package struct Reference: Sendable {
     Bayle, P., Bayle, A., Janson, L., Mackey, L. (2020). Cross-validation confidence intervals for test error. NeurIPS.
     Bengio, Y., Grandvalet, Y. (2004). No unbiased estimator of the variance of K-fold cross-validation. Journal of \
     Machine Learning Research 5, 1089–1105.
-    Efron, B. (1987). Better bootstrap confidence intervals. Journal of the American Statistical Association 82, \
-    171–185.
     Guo, C., Pleiss, G., Sun, Y., Weinberger, K. Q. (2017). On calibration of modern neural networks. ICML, 1321–1330.
     Hodges, J. L., Lehmann, E. L. (1963). Estimates of location based on rank tests. Annals of Mathematical Statistics \
     34, 598–611.

@@ -21,7 +21,7 @@ enum FigureStyle {
       .mark { fill-opacity: 0.75; stroke-width: 1.1; }
       .hollow { fill: \(background); }
       .interval { stroke-width: 2.2; fill: none; }
-      .median { stroke-width: 3; }
+      .mean { stroke-width: 3; }
       .cross { fill: none; stroke-width: 1.6; }
       .curve { fill: none; stroke-width: 1.3; stroke-opacity: 0.6; }
       .curve.excluded { stroke-dasharray: 2 3; stroke-opacity: 0.9; }

@@ -49,6 +49,13 @@ extension ArmComparison {
   }
 }
 
+extension [ArmComparison] {
+  /// A sentence after a space that explains why a difference is not that of the means beside it; empty if all are.
+  var matchingNote: String {
+    contains(where: \.omitsUnmatchedModels) ? " Differences use only the replicates that both arms have." : ""
+  }
+}
+
 extension ArmAnalysis {
   var quotedName: String { "“\(name)”" }
 

@@ -1,0 +1,131 @@
+import Demos
+import Foundation
+import Report
+import Statistics
+import Studies
+import StudyTestKit
+import Testing
+
+/// An arm has one value of a metric, and two arms have one difference, wherever they are shown.
+@Suite struct SameFigureTests {
+  private struct SummaryFile: Decodable {
+    struct Group: Decodable {
+      let means: [String: [String: Double]]
+    }
+
+    let groups: [Group]
+    let comparisons: [Entry]
+  }
+
+  /// An item of `comparisons`.
+  private struct Entry: Decodable, Equatable {
+    let metric: String
+    let meanA: Double
+    let meanB: Double
+    let shift: Double
+    let shiftLower: Double?
+    let p: Double
+    let pHolm: Double
+
+    enum CodingKeys: String, CodingKey {
+      case metric, shift, p
+      case meanA = "mean_a"
+      case meanB = "mean_b"
+      case shiftLower = "shift_lower"
+      case pHolm = "p_holm"
+    }
+  }
+
+  /// A study of a demo dataset in which the arm “cured” has a mean robust accuracy of 21 %, and a median of 6 %.
+  private static func skewedStudy() -> SyntheticStudy {
+    let models = ShortcutFindingTests.Models(robust: 0)
+    var study = ShortcutFindingTests.study(
+      .synthetic(.marker, shortcutStrength: nil), [("plain", models), ("cured", models)], trials: 20)
+    study.study.comparisons = [PlannedComparison(metric: .robustAccuracy, reference: "plain", arm: "cured")]
+    for index in study.records.indices {
+      let trial = study.records[index].trial
+      let accuracy: Double = trial.replicate < 15 ? 0.06 : 0.66
+      study.records[index].result?.robustness = Robustness(.measured(trial.arm.name == "cured" ? accuracy : 0))
+    }
+    return study
+  }
+
+  private func summary(_ report: StudyReport) throws -> SummaryFile {
+    try JSONDecoder().decode(SummaryFile.self, from: report.summaryJSON())
+  }
+
+  private func text(_ report: StudyReport) throws -> String {
+    try #require(ReportTests.Reader.read(report.html())).text.replacing("\u{A0}", with: " ")
+  }
+
+  @Test func `skewed values have their mean in headline, caveat, tables and figures`() throws {
+    let report = Self.skewedStudy().report()
+    #expect(report.title.hasSuffix("from 0 % to 21 %."), "\(report.title)")
+    let caveats = report.caveats.map { $0.replacing("\u{A0}", with: " ") }
+    #expect(caveats.contains { $0.contains("to 21 % if it indicates a wrong class") }, "\(caveats)")
+    #expect(report.summary().contains { $0.hasPrefix("cured") && $0.contains(" 21.0 %") })
+    let page = try text(report)
+    #expect(page.contains("20 models, mean 21.0 %"))
+    // Only single models and quartiles have the value of the median.
+    #expect(page.replacing("[6.0 %", with: "").replacing(/-\d+: 6\.0 %/, with: "").contains(/[^\d]6\.0 %/) == false)
+    let mean = try #require(try summary(report).groups[1].means["robust_accuracy"]?["mean"])
+    #expect(abs(mean - 0.21) < 1e-12)
+  }
+
+  @Test func `model without a partner counts in its arm's value everywhere`() throws {
+    let control: [Double] = [0.9] + (1..<10).map { 0.2 + 0.001 * Double($0) }
+    let guided: [FindingsTests.Model?] = [nil] + (1..<10).map { _ in FindingsTests.Model(fraction: 0.95) }
+    let report = FindingsTests.study(control.map { FindingsTests.Model(fraction: $0) }, guided).report()
+    // The mean of the models that have a partner is 20.5 %.
+    #expect(report.title.hasSuffix("from 27 % to 95 %."), "\(report.title)")
+    let file = try summary(report)
+    let mean = file.comparisons[0].meanA
+    #expect(abs(mean - 0.2745) < 1e-12)
+    #expect(try report.mainVerdict().referenceValue == mean)
+    #expect(file.groups[0].means["hirescam_inside"]?["mean"] == mean)
+    #expect(report.summary().contains { $0.contains("Differences use only the replicates that both arms have.") })
+  }
+
+  @Test func `repeated fold counts once in every mean`() throws {
+    let study = PatientStudy(.init(foldCount: 3, trials: 4, patientCount: 60))
+    let values = study.records.filter { $0.trial.arm.name == "arm0" }.compactMap { Metric(.auroc).value(of: $0) }
+    try #require(values.count == 4)
+    let firstFold: Double = (values[0] + values[3]) / 2
+    let expected: Double = (firstFold + values[1] + values[2]) / 3
+    let report = study.report()
+    let file = try summary(report)
+    let comparison = try #require(file.comparisons.first { $0.metric == "auroc" })
+    #expect(abs(comparison.meanA - expected) < 1e-12)
+    #expect(abs(comparison.meanB - comparison.meanA - comparison.shift) < 1e-12)
+    #expect(file.groups[0].means["auroc"]?["mean"] == comparison.meanA)
+  }
+
+  @Test func `comparisons by a metric are those of the report, with its correction`() throws {
+    let reports = [SyntheticStudy(trials: [12, 12]).report(), PatientStudy(.init(foldCount: 5)).report()]
+    for (report, metric) in zip(reports, [Metric.hirescamInside, Metric(.auroc)]) {
+      let planned = try summary(report).comparisons.filter { $0.metric == metric.name }
+      let json = try JSONEncoder().encode(MetricComparisons(report, by: metric))
+      let compared = try JSONDecoder().decode([Entry].self, from: json)
+      #expect(!planned.isEmpty && compared == planned)
+    }
+  }
+
+  @Test func `unplanned metric gets the report's test, corrected for all comparisons`() throws {
+    var study = SyntheticStudy(trials: [12])
+    let result = try #require(MetricComparisons(study.report(), by: .gradcamInside).results.first)
+    let p = try #require(result.p)
+    // The study has three default comparisons.
+    #expect(!result.isPlanned && result.adjustedP == min(4 * p, 1))
+    study.study.comparisons = [PlannedComparison(metric: .gradcamInside, reference: "cce", arm: "heatmap")]
+    let planned = try summary(study.report()).comparisons[0]
+    #expect(planned.p == p && planned.shift == result.difference?.value)
+  }
+
+  @Test func `experiment without the metric is named`() {
+    let comparisons = MetricComparisons(SyntheticStudy(trials: [4, 4]).report(), by: Metric(.accuracyMarkerSwapped))
+    #expect(comparisons.results.map(\.experiment) == ["marker"])
+    #expect(comparisons.warnings.contains { $0.hasPrefix("Experiment size: heatmap is not compared with cce. ") })
+    let single = MetricComparisons(SyntheticStudy(trials: [2], armNames: ["cce"]).report(), by: .testAccuracy)
+    #expect(single.warnings == ["Experiment size is not compared: it has only one arm."])
+  }
+}
