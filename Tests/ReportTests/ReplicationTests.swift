@@ -53,6 +53,16 @@ import Testing
     #expect(study.report().summary().contains("Replication: not decided until all trials have finished."))
   }
 
+  @Test func `published result without models is counted and named`() throws {
+    var study = FindingsTests.study(
+      low.map { FindingsTests.Model(fraction: $0) }, [FindingsTests.Model?](repeating: nil, count: low.count))
+    study.study.published = try StudyFile.parse(text: Self.studyText, name: "study.yaml").published
+    let line = """
+      Replicated: 0 of 1 published result. Not compared, since an arm has no value: hirescam_inside, experiment size.
+      """
+    #expect(study.report().summary().contains(line))
+  }
+
   @Test func `reversed or missing difference is not replicated`() throws {
     let line = "Replicated: 0 of 1 published result. Not replicated: HiResCAM heatmap in the heart, experiment size."
     #expect(try report(high, low).summary().contains(line))

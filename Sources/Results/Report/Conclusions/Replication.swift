@@ -79,14 +79,19 @@ extension StudyReport {
 
   /// A text that states how many of the published results the study confirms; `nil` if it has none to compare.
   var replicationSummary: String? {
-    let replications = replications
-    guard !replications.isEmpty else { return nil }
+    guard !study.published.isEmpty else { return nil }
     // The first few models cannot show a significant difference, which would look like a failure to replicate.
     guard analysis.counts.pending == 0 else { return "Replication: not decided until all trials have finished." }
+    let replications = replications
     let others = replications.filter { !$0.agrees }
-    let summary =
-      "Replicated: \(replications.count - others.count) of \(replications.count.counted("published result"))."
-    return others.isEmpty ? summary : "\(summary) Not replicated: \(others.map(\.title).joined(separator: "; "))."
+    let total = study.published.count.counted("published result")
+    var summary = "Replicated: \(replications.count - others.count) of \(total)."
+    if !others.isEmpty { summary += " Not replicated: \(others.map(\.title).joined(separator: "; "))." }
+    let missing = study.published.filter { Replication($0, in: analysis) == nil }.map {
+      "\($0.metric.name), experiment \($0.experiment)"
+    }
+    if !missing.isEmpty { summary += " Not compared, since an arm has no value: \(missing.joined(separator: "; "))." }
+    return summary
   }
 
   var replicationSection: Section? {
