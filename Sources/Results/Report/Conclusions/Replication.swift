@@ -49,6 +49,9 @@ private struct Replication {
       [title, published.joined(separator: " → "), own.joined(separator: " → ")].map { RichText($0) }
     }
 
+    let means = [reference, treatment].map { group -> Double? in
+      experiment.arms.first { $0.name == group.arm }?.mean(of: published.metric)
+    }
     // `GroupComparison.u` is the statistic of the second group.
     let u = Double(statistics.countA * statistics.countB) - statistics.u
     let normality = [statistics.shapiroA, statistics.shapiroB].map { $0.map { NumberText.probability($0.p) } ?? "–" }
@@ -60,8 +63,7 @@ private struct Replication {
         row(
           "models", [reference, treatment].map { "\($0.modelCount)" },
           [statistics.countA, statistics.countB].map { "\($0)" }),
-        row(
-          "mean", [reference.mean, treatment.mean].map(unit.text), [statistics.meanA, statistics.meanB].map(unit.text)),
+        row("mean", [reference.mean, treatment.mean].map(unit.text), means.map(unit.text)),
         row(
           "median", reference.median == nil ? ["–"] : [reference.median, treatment.median].map(unit.text),
           [statistics.medianA, statistics.medianB].map(unit.text)),
@@ -77,14 +79,19 @@ extension StudyReport {
 
   /// A text that states how many of the published results the study confirms; `nil` if it has none to compare.
   var replicationSummary: String? {
-    let replications = replications
-    guard !replications.isEmpty else { return nil }
+    guard !study.published.isEmpty else { return nil }
     // The first few models cannot show a significant difference, which would look like a failure to replicate.
     guard analysis.counts.pending == 0 else { return "Replication: not decided until all trials have finished." }
+    let replications = replications
     let others = replications.filter { !$0.agrees }
-    let summary =
-      "Replicated: \(replications.count - others.count) of \(replications.count.counted("published result"))."
-    return others.isEmpty ? summary : "\(summary) Not replicated: \(others.map(\.title).joined(separator: "; "))."
+    let total = study.published.count.counted("published result")
+    var summary = "Replicated: \(replications.count - others.count) of \(total)."
+    if !others.isEmpty { summary += " Not replicated: \(others.map(\.title).joined(separator: "; "))." }
+    let missing = study.published.filter { Replication($0, in: analysis) == nil }.map {
+      "\($0.metric.name), experiment \($0.experiment)"
+    }
+    if !missing.isEmpty { summary += " Not compared, since an arm has no value: \(missing.joined(separator: "; "))." }
+    return summary
   }
 
   var replicationSection: Section? {
