@@ -16,7 +16,8 @@ struct SimulationTests {
 
   private static let runsAllSeeds = requestedSeed == nil
 
-  @Test(.enabled(if: runsAllSeeds)) func `random clusters violate no invariant`() async throws {
+  @Test(.enabled(if: runsAllSeeds, "SIMULATION_SEED is set")) func `random clusters violate no invariant`() async throws
+  {
     let processors = ProcessInfo.processInfo.activeProcessorCount
     let counts = try await withThrowingTaskGroup(of: EventCounts.self) { group in
       for first in 0..<processors {
@@ -40,7 +41,7 @@ struct SimulationTests {
     #expect(counts.mistakes < clusters / 100)
   }
 
-  @Test(.enabled(if: !runsAllSeeds)) func `cluster with the seed of the environment`() throws {
+  @Test(.enabled(if: !runsAllSeeds, "needs SIMULATION_SEED")) func `cluster with the seed of the environment`() throws {
     let seed = try #require(Self.requestedSeed.flatMap { UInt64($0) }, "SIMULATION_SEED must be a non-negative integer")
     let scenario = SimulatedScenario(seed: seed)
     let history = try scenario.history()
@@ -51,7 +52,8 @@ struct SimulationTests {
     }
   }
 
-  @Test(.enabled(if: runsAllSeeds), arguments: isThorough ? [(500, 1), (500, 2)] : [(200, 1)])
+  @Test(
+    .enabled(if: runsAllSeeds, "SIMULATION_SEED is set"), arguments: isThorough ? [(500, 1), (500, 2)] : [(200, 1)])
   func `cluster with hundreds of workers violates no invariant`(workers: Int, seed: UInt64) throws {
     var random = SplitMix64(seed: seed)
     let trials = (0..<workers + 100).map { _ in SimulatedTrial.random(using: &random) }
@@ -74,7 +76,9 @@ struct SimulationTests {
 
   /// A checkpoint, the weights and the payload of a result each take more than a minute, and the connection fails for
   /// up to a minute at a time.
-  @Test(.enabled(if: runsAllSeeds), arguments: [(workers: 2, bandwidth: 8000.0, isShared: false), (16, 125_000, true)])
+  @Test(
+    .enabled(if: runsAllSeeds, "SIMULATION_SEED is set"),
+    arguments: [(workers: 2, bandwidth: 8000.0, isShared: false), (16, 125_000, true)])
   func `everything is delivered over slow lines`(workers: Int, bandwidth: Double, isShared: Bool) throws {
     for seed in UInt64(0)..<2 {
       let trials = (0..<workers * 2).map { _ in
@@ -93,7 +97,9 @@ struct SimulationTests {
   }
 
   /// Kills the coordinator or a worker before its first action, before its second one, and so on.
-  @Test(.enabled(if: runsAllSeeds)) func `killing a process before any action loses nothing`() throws {
+  @Test(.enabled(if: runsAllSeeds, "SIMULATION_SEED is set")) func `killing a process before any action loses nothing`()
+    throws
+  {
     let trials = [
       SimulatedTrial(seconds: 3, behavior: .succeeds), SimulatedTrial(seconds: 6, behavior: .fails(times: 1)),
       SimulatedTrial(seconds: 2, behavior: .crashes(times: 1)), SimulatedTrial(seconds: 4, behavior: .diverges),
@@ -112,7 +118,7 @@ struct SimulationTests {
     }
   }
 
-  @Test(.enabled(if: runsAllSeeds)) func `encoding messages changes no history`() throws {
+  @Test(.enabled(if: runsAllSeeds, "SIMULATION_SEED is set")) func `encoding messages changes no history`() throws {
     for seed in UInt64(0)..<10 {
       var cluster = SimulatedScenario(seed: seed).cluster
       cluster.usesCodec = true
@@ -121,7 +127,7 @@ struct SimulationTests {
     }
   }
 
-  @Test(.enabled(if: runsAllSeeds)) func `same seed gives the same history`() throws {
+  @Test(.enabled(if: runsAllSeeds, "SIMULATION_SEED is set")) func `same seed gives the same history`() throws {
     for seed in UInt64(0)..<5 {
       let histories = try (0..<2).map { _ in try SimulatedScenario(seed: seed).history().lines }
       #expect(histories[0] == histories[1])

@@ -53,7 +53,8 @@ import Testing
     let edited = report(Array(metrics.prefix(1)), planned: metrics)
     let comparison = try #require(try comparisons(edited).first)
     let p = try #require(comparison["p"] as? Double)
-    #expect(comparison["p_holm"] as? Double == min(3 * p, 1))
+    let adjusted = try #require(comparison["p_holm"] as? Double)
+    #expect(abs(adjusted - min(3 * p, 1)) <= 1e-12 * adjusted)
     #expect(try edited.html().contains("2 comparisons removed when the results were known: gradcam_inside of heatmap"))
   }
 

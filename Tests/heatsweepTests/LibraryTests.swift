@@ -5,6 +5,21 @@ import Testing
 extension EndToEndTests {
   /// Programs that import only `HeatsweepKit`: `cluster/example` and `Tests/Fixtures/LibraryFixture`.
   @Suite struct LibraryTests {
+    /// `JSONDecoder` reads exactly the number that was written. `JSONSerialization` can miss the last bit.
+    private struct Summary: Decodable {
+      struct Entry: Decodable {
+        let shift: Double
+        let adjustedP: Double
+
+        enum CodingKeys: String, CodingKey {
+          case shift
+          case adjustedP = "p_holm"
+        }
+      }
+
+      let comparisons: [Entry]
+    }
+
     /// The fixture's loss `everything`.
     private static let formula = """
       ratio(mean(relu(map) * outside), max(map)) + 0.01 * sum(log(1 + exp(-contrast)) - tanh(contrast) / \
@@ -99,9 +114,9 @@ extension EndToEndTests {
 
       let read = try run("library-fixture", ["results", "output"], in: sandbox)
       #expect(read.output.contains("size-loss-00 size loss 0 included true \(fraction)\n"), "\(read.output)")
-      let summary = try JSONSerialization.jsonObject(with: Data(contentsOf: sandbox.file("summary.json")))
-      let comparison = try #require(((summary as? [String: Any])?["comparisons"] as? [[String: Any]])?.first)
-      let numbers = try ["shift", "p_holm"].map { try #require(comparison[$0] as? Double) }
+      let summary = try JSONDecoder().decode(Summary.self, from: Data(contentsOf: sandbox.file("summary.json")))
+      let comparison = try #require(summary.comparisons.first)
+      let numbers = [comparison.shift, comparison.adjustedP]
       #expect(read.output.contains("size hirescam_fraction loss plain \(numbers)\n"), "\(read.output)")
     }
 

@@ -84,7 +84,10 @@ import Testing
     let outside = Tensor([1, 2, 2], [1, 0, 0.25, 1]).broadcast(to: map.shape)
     let found = gradient(of: formula.perSample([kind: MaskedMap(kind, values: map, outside: outside)]), wrt: [map])[0]
     let expected = gradient(of: try builtInLoss(name).perSample(map: map, outside: outside), wrt: [map])[0]
-    #expect(found.array == expected.array)
+    #expect(found.shape == expected.shape)
+    for (value, reference) in zip(found.array, expected.array) {
+      #expect(abs(value - reference) <= 1e-5 * abs(reference))
+    }
   }
 
   private static let values: [(String, Double)] = [

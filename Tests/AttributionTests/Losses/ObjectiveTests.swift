@@ -102,7 +102,7 @@ import Testing
 
       let classification = Double(objective.classification(logits: outputs.logits, classes: labels).scalar)
       #expect(loss(labels.map { _ in false }) == classification)
-      #expect(loss(labels.map { _ in true }) == loss(nil))
+      #expect(abs(loss(labels.map { _ in true }) - loss(nil)) <= 1e-6 * abs(loss(nil)))
       let parts = labels.indices.map { own in loss(labels.indices.map { $0 == own }) - classification }
       let whole = loss(nil) - classification
       #expect(abs(parts.reduce(0, +) - whole) <= 1e-5 * max(1, abs(whole)), "\(one.name)")

@@ -35,7 +35,7 @@ import Testing
     #expect(try network.identity != Self.network().identity && network.attention == nil)
   }
 
-  @Test func `features in bfloat16 are near those in Float32, and do not depend on the batch`() throws {
+  @Test func `features in bfloat16 are near those in Float32`() throws {
     var network = try Self.network()
     let parameters = network.initialParameters(seed: 1)
     let exact = try Self.cells(network, parameters, Self.images)
@@ -43,7 +43,14 @@ import Testing
     network.bfloat16LayerCount = network.featureLayerIndex + 1
     let rounded = try Self.cells(network, parameters, Self.images)
     #expect((1e-4..<0.1).contains(relativeError(rounded, exact.map(Double.init))))
-    guard BFloat16Product.isFast else { return }
+  }
+
+  @Test(.enabled(if: BFloat16Product.isFast, "needs a CPU with instructions for bfloat16"))
+  func `features in bfloat16 do not depend on the batch`() throws {
+    var network = try Self.network()
+    let parameters = network.initialParameters(seed: 1)
+    network.bfloat16LayerCount = network.featureLayerIndex + 1
+    let rounded = try Self.cells(network, parameters, Self.images)
     #expect(try Self.cells(network, parameters, Self.images.sliced(2..<3, axis: 0)) == Array(rounded.suffix(30 * 384)))
   }
 
