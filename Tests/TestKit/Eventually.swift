@@ -14,10 +14,15 @@ package func eventually(
   _ condition: @autoclosure () -> String, _ sourceLocation: SourceLocation = #_sourceLocation,
   timeout: Duration = testTimeout, _ isTrue: () throws -> Bool
 ) throws {
-  let deadline = ContinuousClock.now + timeout
-  while try !isTrue() {
-    try #require(
-      ContinuousClock.now < deadline, "timeout; expected that \(condition())", sourceLocation: sourceLocation)
-    usleep(5_000)
+  let start = ContinuousClock.now
+  while true {
+    let before = ContinuousClock.now
+    if try isTrue() { return }
+    let now = ContinuousClock.now
+    try #require(now < start + timeout, "timeout; expected that \(condition())", sourceLocation: sourceLocation)
+    // Conditions that list processes or start one would otherwise occupy a core, and long waits need no precision.
+    let pause: Duration = max((now - before) * 3, (now - start) / 200)
+    let microseconds: Double = pause / Duration.microseconds(1)
+    usleep(UInt32(min(max(microseconds, 5_000), 100_000)))
   }
 }

@@ -44,7 +44,8 @@ struct WorkerProcess {
     let arguments = commandLine.split(separator: "\0")
     guard let flag = arguments.firstIndex(of: "--name"), flag + 1 < arguments.count,
       let log = try? String(contentsOf: sandbox.file("logs/\(arguments[flag + 1]).log"), encoding: .utf8),
-      let trial = TinyStudy.keys.last(where: { log.matches(of: /starting (\S+)/).last?.1 == $0[...] }),
+      let started = log.matches(of: /starting (\S+)/).last?.1,
+      let trial = TinyStudy.keys.last(where: { $0[...] == started }),
       !sandbox.checkpoints(trial).isEmpty, !sandbox.exists("models/\(trial)/weights.safetensors")
     else { return nil }
     return trial

@@ -9,6 +9,7 @@ extension EndToEndTests {
     @Test func `launch resumes after Ctrl-C, lost connections and network outages`() throws {
       let sandbox = try StudySandbox()
       let lab = try NetworkLab(machines: 3, in: sandbox)
+      try lab.disableCompression()
       try sandbox.write(LabStudy.text, to: "lab.yaml")
       try sandbox.write(lab.hostFile(base: sandbox.root, tunnelled: [2]), to: "hosts.yaml")
       let arguments = ["run", "lab.yaml", "--hosts", "hosts.yaml", "--output", "output", "--keys", "keys"]

@@ -69,6 +69,13 @@ final class NetworkLab {
     _ = try? Self.script(["down", directory.path])
   }
 
+  /// Copies of the program are no longer compressed, which takes seconds per machine.
+  func disableCompression() throws {
+    let gzip = directory.appending(path: "programs/gzip")
+    try Data("#!/bin/sh\nexec cat\n".utf8).write(to: gzip)
+    try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: gzip.path)
+  }
+
   func cut(_ machine: Machine, _ way: Cut) throws {
     _ = try Self.script(["cut", directory.path, "\(machine.number)", way.rawValue])
   }

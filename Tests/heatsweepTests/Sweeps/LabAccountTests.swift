@@ -51,15 +51,13 @@ extension EndToEndTests {
 
     @Test(.enabled(if: shells.allSatisfy { access("/usr/bin/\($0)", X_OK) == 0 }, "needs fish, tcsh and zsh"))
     func `accounts work with any shell, whatever their startup files print`() throws {
-      // Compressing the program would take most of the time.
-      let programs = sandbox.root.appending(path: "network/programs").path
-      try install("#!/bin/sh\nexec cat\n", as: "network/programs/gzip")
+      try lab.disableCompression()
       let noise = "printf 'Loading modules... '; sh -c 'printf \"no such module\" >&2'; cd /\n"
       // dash has no startup file for commands.
       let startupFiles = [
         "bash/.bashrc": "export LD_LIBRARY_PATH=/opt/bash", "zsh/.zshenv": "export LD_LIBRARY_PATH=/opt/zsh",
         "fish/.config/fish/config.fish": "set -x LD_LIBRARY_PATH /opt/fish",
-        "tcsh/.cshrc": "setenv LD_LIBRARY_PATH /opt/tcsh; setenv PATH \(programs):$PATH",
+        "tcsh/.cshrc": "setenv LD_LIBRARY_PATH /opt/tcsh",
       ]
       for (path, text) in startupFiles {
         try install("\(text)\n\(noise)", as: "network/home/\(path)")
