@@ -3,11 +3,6 @@ import TestKit
 import Testing
 
 @Suite struct DeviceCheckTests {
-  @Test(.enabled(if: TestDevice.installation != nil, "PyTorch is not installed: run scripts/test without --no-install"))
-  func `PyTorch agrees with the CPU`() throws {
-    try DeviceCheck.run(on: #require(try TestDevice.torch()))
-  }
-
   @Test func `rounding is tolerated`() throws {
     try DeviceCheck.compare(["conv1/kernel": [1.001, 2]], with: ["conv1/kernel": [1, 2]])
   }
@@ -18,5 +13,11 @@ import Testing
       try DeviceCheck.compare(["conv1/kernel": found], with: ["conv1/kernel": [1, 2]])
     }
     #expect(error?.description.contains("conv1/kernel") == true)
+  }
+}
+
+@Suite(.integration(if: TestDevice.installation != nil, "needs PyTorch")) struct PyTorchCheckTests {
+  @Test func `PyTorch agrees with the CPU`() throws {
+    try DeviceCheck.run(on: #require(try TestDevice.torch()))
   }
 }

@@ -23,15 +23,46 @@ import heatsweep_bench
     #expect(!line.contains("\n"))
   }
 
-  @Test(.onAllDevices, arguments: BenchLoss.all) func `loss decreases over several steps`(loss: BenchLoss) {
+  @Test(arguments: [
+    (["--threads", "2000"], "--threads: expected a number from 1 to 1024, found 2000"),
+    (["--threads", "0"], "--threads: expected a number from 1 to 1024, found 0"),
+    (["--batch-size", "0"], "--batch-size: expected a number from 1 to 1024, found 0"),
+    (
+      ["--batch-size", "9223372036854775807"],
+      "--batch-size: expected a number from 1 to 1024, found 9223372036854775807"
+    ),
+    (["--steps=-1"], "--steps: expected a number from 1 to 100000, found -1"),
+  ])
+  func `value out of range is a one-line error`(arguments: [String], message: String) throws {
+    let command = try BenchStepCommand.parse(arguments)
+    let error = #expect(throws: (any Error).self) { try command.run() }
+    #expect(error.map { "\($0)" } == message)
+  }
+
+  @Test(arguments: [["--model", "resnet"], ["--loss", "mse"], ["--batch-size", "many"]])
+  func `invalid value is rejected`(arguments: [String]) {
+    #expect(throws: (any Error).self) { try BenchStepCommand.parse(arguments) }
+  }
+
+  @Test(arguments: [["--images", "32"], ["--rounds", "2"], ["tiny.yaml", "--workers", "2"]])
+  func `options of the other mode are rejected`(arguments: [String]) {
+    #expect(throws: (any Error).self) { try BenchSweepCommand.parse(arguments) }
+  }
+}
+
+@Suite(.onAllDevices) struct BenchTrainingTests {
+  @Test(arguments: BenchLoss.all) func `loss decreases over several steps`(loss: BenchLoss) {
     var step = BenchStep(StepSettings(model: .compact, loss: loss, batchSize: 2), seed: 1)
     let losses = (0..<6).map { _ in step.run() }
     #expect(losses.allSatisfy { $0.isFinite && $0 > 0 })
     #expect(losses[5] < losses[0])
   }
+}
 
+@Suite(.integration(if: TestDevice.installation != nil, "needs PyTorch"), .needsSimulatedGPU)
+struct BenchGPUTests {
   /// A GPU has to wait for the CPU each time that something else is read, and each time that it needs more memory.
-  @Test(.needsSimulatedGPU, arguments: BenchLoss.all)
+  @Test(arguments: BenchLoss.all)
   func `steps read only the loss from a GPU, and free their memory`(loss: BenchLoss) throws {
     let gpu = try SimulatedGPU()
     try gpu.device.run {
@@ -60,7 +91,7 @@ import heatsweep_bench
 
   /// The CPU needs more time to call a small operator than a GPU to compute it. Without a special case for batch
   /// normalization, there were 1,430.
-  @Test(.needsSimulatedGPU) func `step of ResNet-18 calls few operators`() throws {
+  @Test func `step of ResNet-18 calls few operators`() throws {
     let gpu = try SimulatedGPU()
     let model = try #require(BenchModel(argument: "resnet18"))
     try gpu.device.run {
@@ -71,31 +102,5 @@ import heatsweep_bench
       #expect((gpu.counts - before).operators <= 700)
       try gpu.device.throwPendingError()
     }
-  }
-
-  @Test(arguments: [
-    (["--threads", "2000"], "--threads: expected a number from 1 to 1024, found 2000"),
-    (["--threads", "0"], "--threads: expected a number from 1 to 1024, found 0"),
-    (["--batch-size", "0"], "--batch-size: expected a number from 1 to 1024, found 0"),
-    (
-      ["--batch-size", "9223372036854775807"],
-      "--batch-size: expected a number from 1 to 1024, found 9223372036854775807"
-    ),
-    (["--steps=-1"], "--steps: expected a number from 1 to 100000, found -1"),
-  ])
-  func `value out of range is a one-line error`(arguments: [String], message: String) throws {
-    let command = try BenchStepCommand.parse(arguments)
-    let error = #expect(throws: (any Error).self) { try command.run() }
-    #expect(error.map { "\($0)" } == message)
-  }
-
-  @Test(arguments: [["--model", "resnet"], ["--loss", "mse"], ["--batch-size", "many"]])
-  func `invalid value is rejected`(arguments: [String]) {
-    #expect(throws: (any Error).self) { try BenchStepCommand.parse(arguments) }
-  }
-
-  @Test(arguments: [["--images", "32"], ["--rounds", "2"], ["tiny.yaml", "--workers", "2"]])
-  func `options of the other mode are rejected`(arguments: [String]) {
-    #expect(throws: (any Error).self) { try BenchSweepCommand.parse(arguments) }
   }
 }

@@ -6,7 +6,7 @@ import TestKit
 import Testing
 
 /// Opens the page in a browser while its study runs.
-@Suite(.enabled(if: Chromium.path != nil, "no Chromium (Debian: chromium) is installed"), .serialized)
+@Suite(.integration(if: Chromium.path != nil, "no Chromium (Debian: chromium) is installed"), .serialized)
 struct BrowserTests {
   /// A PNG file with a single pixel.
   private static let pixel = Data(

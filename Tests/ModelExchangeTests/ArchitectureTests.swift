@@ -10,7 +10,7 @@ import Testing
 private let python = Python.withModules("onnxscript", "safetensors", "timm", "torch", "torchvision")
 
 /// Architectures of timm and torchvision, exported by PyTorch with the default call.
-@Suite(.enabled(if: python != nil, "requires Python with onnxscript, safetensors, timm, torch and torchvision"))
+@Suite(.integration(if: python != nil, "requires Python with onnxscript, safetensors, timm, torch and torchvision"))
 struct ArchitectureTests {
   /// Exports architectures and calls `body` with the files of each.
   private func export(_ exporter: String, _ names: [String], _ body: (String, URL, Safetensors) throws -> Void) throws {

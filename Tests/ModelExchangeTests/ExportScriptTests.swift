@@ -9,7 +9,8 @@ import Testing
 private let python = Python.withModules("onnx", "safetensors", "torch")
 
 /// `scripts/export-model` and `scripts/pth-to-safetensors`, with a model of the user's own.
-@Suite(.enabled(if: python != nil, "requires Python with onnx, safetensors and torch")) final class ExportScriptTests {
+@Suite(.integration(if: python != nil, "requires Python with onnx, safetensors and torch"))
+final class ExportScriptTests {
   private let directory = FileManager.default.temporaryDirectory.appending(path: "script-\(UUID().uuidString)")
 
   init() throws {

@@ -6,7 +6,7 @@ import Testing
 private let python = Python.withModules("numpy", "onnx", "onnxruntime", "safetensors", "torch")
 
 /// Compares exported models in onnxruntime and PyTorch with heatsweep.
-@Suite(.enabled(if: python != nil, "requires Python with numpy, onnx, onnxruntime, safetensors and torch"))
+@Suite(.integration(if: python != nil, "requires Python with numpy, onnx, onnxruntime, safetensors and torch"))
 struct ExportedModelTests {
   struct Report: Decodable {
     struct Model: Decodable {

@@ -9,7 +9,8 @@ import Testing
 private let python = Python.withModules("numpy", "onnx", "safetensors")
 
 /// Runs the ONNX project's tests of all supported operators, except those listed in `excluded`.
-@Suite(.enabled(if: python != nil, "requires Python with numpy, onnx and safetensors")) struct ONNXConformanceTests {
+@Suite(.integration(if: python != nil, "requires Python with numpy, onnx and safetensors")) struct ONNXConformanceTests
+{
   struct Case: Decodable {
     let name: String
     let `operator`: String

@@ -133,8 +133,8 @@ import Testing
 private let python = Python.withModules("numpy", "onnx", "safetensors", "torch")
 
 /// Files from PyTorch's exporter, in which shapes are computed by operators.
-@Suite(.enabled(if: python != nil, "requires Python with numpy, onnx, safetensors and torch")) struct PyTorchExportTests
-{
+@Suite(.integration(if: python != nil, "requires Python with numpy, onnx, safetensors and torch"))
+struct PyTorchExportTests {
   struct Outcome: Decodable {
     let refused: String
   }

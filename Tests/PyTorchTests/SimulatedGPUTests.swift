@@ -4,7 +4,8 @@ import TestKit
 import Testing
 
 /// Problems that only GPUs have.
-@Suite(.needsSimulatedGPU) struct SimulatedGPUTests {
+@Suite(.integration(if: TestDevice.installation != nil, "needs PyTorch"), .needsSimulatedGPU)
+struct SimulatedGPUTests {
   private let gpu: SimulatedGPU
 
   private var device: TorchDevice { gpu.device }

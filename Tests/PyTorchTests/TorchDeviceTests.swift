@@ -7,7 +7,7 @@ import Testing
 
 /// What the tests of the engine (`DeviceTrait`) do not cover: errors, datasets, and windows that PyTorch does not
 /// support directly.
-@Suite(.enabled(if: TestDevice.installation != nil, "PyTorch is not installed: run scripts/test without --no-install"))
+@Suite(.integration(if: TestDevice.installation != nil, "needs PyTorch"))
 struct TorchDeviceTests {
   private let device: TorchDevice
 

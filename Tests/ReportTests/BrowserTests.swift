@@ -4,7 +4,7 @@ import TestKit
 import Testing
 
 /// Layout of the report in a browser, on screens and on paper.
-@Suite(.enabled(if: Chromium.path != nil, "no Chromium (Debian: chromium) is installed"), .serialized)
+@Suite(.integration(if: Chromium.path != nil, "no Chromium (Debian: chromium) is installed"), .serialized)
 struct BrowserTests {
   private static let page = Result { try SyntheticStudy.evidence().report().html() }
 

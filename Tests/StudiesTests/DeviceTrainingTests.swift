@@ -10,7 +10,7 @@ import Testing
 import Training
 
 /// Trials with PyTorch's operators. Results differ from those of the CPU only by rounding.
-@Suite(.enabled(if: TestDevice.installation != nil, "PyTorch is not installed: run scripts/test without --no-install"))
+@Suite(.integration(if: TestDevice.installation != nil, "needs PyTorch"))
 struct DeviceTrainingTests {
   /// Without a mitigation, with a heatmap loss, and with counterexamples and augmentation, which change the images.
   private static let arms: [Arm] = {

@@ -5,22 +5,13 @@ import TestKit
 import Testing
 
 /// Event files, checked with TensorBoard's own readers.
-@Suite final class SummaryWriterTests {
+@Suite(.integration(if: RunReport.python != nil, "needs Python with tensorboard and Pillow"))
+final class EventReadingTests {
   private let directory = FileManager.default.temporaryDirectory.appending(path: "events-\(UUID().uuidString)")
   private let start = Date(timeIntervalSince1970: 1_700_000_000)
 
   deinit {
     try? FileManager.default.removeItem(at: directory)
-  }
-
-  private func writer(_ run: String = "a") throws -> SummaryWriter {
-    try SummaryWriter(directory: directory.appending(path: run), startTime: start)
-  }
-
-  private func file(_ run: String = "a") throws -> URL {
-    let names = try FileManager.default.contentsOfDirectory(atPath: directory.appending(path: run).path)
-    try #require(names == ["events.out.tfevents.1700000000.heatsweep"])
-    return directory.appending(path: run).appending(path: names[0])
   }
 
   /// A red pixel.
@@ -29,14 +20,13 @@ import Testing
       base64Encoded: "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAIAAACQd1PeAAAADElEQVR4nGP4z8AAAAMBAQDJ/pLvAAAAAElFTkSuQmCC")
     ?? Data()
 
-  @Test(.enabled(if: RunReport.python != nil, "needs Python with tensorboard and Pillow"))
-  func `TensorBoard reads all written data`() throws {
+  @Test func `TensorBoard reads all written data`() throws {
     let root = try SummaryWriter(directory: directory, startTime: start)
     try root.addExperiment(
       name: "Größen", hyperparameters: [("arm", [.text("cce"), .text("paper")]), ("learning_rate", [.number(1)])],
       metrics: ["test/accuracy"], wallTime: start)
     for (run, ending) in [("a", SummaryWriter.RunOutcome.success), ("b", .failure)] {
-      let writer = try writer(run)
+      let writer = try SummaryWriter(directory: directory.appending(path: run), startTime: start)
       try writer.addHyperparameters(["arm": .text("cce"), "learning_rate": .number(0.125)], wallTime: start + 1)
       for step in 1...3 {
         try writer.addScalars(
@@ -70,6 +60,26 @@ import Testing
       // The file version, the hyperparameters, three epochs, two test results and the end.
       #expect(run.events == 8)
     }
+  }
+}
+
+/// Event files that are continued, incomplete or damaged.
+@Suite final class SummaryWriterTests {
+  private let directory = FileManager.default.temporaryDirectory.appending(path: "events-\(UUID().uuidString)")
+  private let start = Date(timeIntervalSince1970: 1_700_000_000)
+
+  deinit {
+    try? FileManager.default.removeItem(at: directory)
+  }
+
+  private func writer(_ run: String = "a") throws -> SummaryWriter {
+    try SummaryWriter(directory: directory.appending(path: run), startTime: start)
+  }
+
+  private func file(_ run: String = "a") throws -> URL {
+    let names = try FileManager.default.contentsOfDirectory(atPath: directory.appending(path: run).path)
+    try #require(names == ["events.out.tfevents.1700000000.heatsweep"])
+    return directory.appending(path: run).appending(path: names[0])
   }
 
   @Test func `a second writer continues an existing file`() throws {

@@ -6,14 +6,29 @@ import Testing
 /// Runs each test of a suite on the CPU and again on `TestDevice.torch()`, if PyTorch is installed.
 ///
 /// The tests do not know the device: what they create and compute is on the default device.
+/// `scripts/test` runs them only on the CPU, and `scripts/test --integration` only on PyTorch's device. As with
+/// `integration(if:_:)`, the script finds the trait in the source, and only on suites.
 package struct DeviceTrait: TestTrait, SuiteTrait, TestScoping {
+  /// The only device to run on, which `scripts/test` sets as `TEST_DEVICE`.
+  private enum Choice: String {
+    case cpu
+    case pytorch
+  }
+
+  private static let choice = ProcessInfo.processInfo.environment["TEST_DEVICE"].flatMap { Choice(rawValue: $0) }
+
   package let isRecursive = true
+
+  package func prepare(for test: Test) async throws {
+    guard Self.choice == .pytorch else { return }
+    try await ConditionTrait.enabled(if: TestDevice.installation != nil, "needs PyTorch").prepare(for: test)
+  }
 
   package func provideScope(
     for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void
   ) async throws {
-    try await function()
-    guard let device = try TestDevice.torch() else { return }
+    if Self.choice != .pytorch { try await function() }
+    guard Self.choice != .cpu, let device = try TestDevice.torch() else { return }
     let trait = IssueHandlingTrait.compactMapIssues { issue in
       var issue = issue
       issue.comments.append("on the device \(device.type.rawValue) of PyTorch")
@@ -32,7 +47,7 @@ extension Trait where Self == DeviceTrait {
 }
 
 package enum TestDevice {
-  /// The PyTorch that `scripts/test` has installed, or the system's; `nil` if there is none.
+  /// The PyTorch that `scripts/test --integration` has installed, or the system's; `nil` if there is none.
   /// `scripts/test --device gpu` sets `TEST_GPU_PYTHON` to an interpreter whose PyTorch must be able to use a GPU.
   package static let installation: TorchInstallation? = {
     guard let python = ProcessInfo.processInfo.environment["TEST_GPU_PYTHON"] else { return findPyTorch() }

@@ -8,7 +8,7 @@ package let repositoryRoot = URL(filePath: #filePath).deletingLastPathComponent(
 package struct Python: Sendable {
   package let path: String
 
-  /// The first interpreter that can import all modules: the one set up by `scripts/test`, or one of the system's.
+  /// The first interpreter that can import all modules: that of `scripts/test --integration`, or one of the system's.
   /// - Returns: `nil` if there is none; tests are skipped in this case.
   package static func withModules(_ modules: String...) -> Python? {
     let installed = repositoryRoot.appending(path: ".build-test/bin/python").path

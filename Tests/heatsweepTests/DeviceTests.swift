@@ -2,11 +2,11 @@ import Foundation
 import TestKit
 import Testing
 
+private let pythonWithPyTorch = Python.withModules("torch")
+
 extension EndToEndTests {
   /// The settings `--device` and `device`.
-  @Suite struct DeviceTests {
-    private static let python = Python.withModules("torch")
-
+  @Suite(.integration(if: pythonWithPyTorch != nil, "needs PyTorch")) struct DeviceTests {
     /// The test loss of each tested model by trial ID.
     private func losses(_ table: [[String]]) throws -> [String: Double] {
       let columns = try ["trial_id", "test_loss"].map { try #require(table[0].firstIndex(of: $0)) }
@@ -28,12 +28,11 @@ extension EndToEndTests {
     }
 
     /// PyTorch's CPU build uses the same code as GPUs. With one worker, since each loads PyTorch for seconds.
-    @Test(.enabled(if: python != nil, "PyTorch is not installed: run scripts/test without --no-install"))
-    func `trial of a killed worker resumes on PyTorch, and all results agree with those of the CPU`() throws {
+    @Test func `trial of a killed worker resumes on PyTorch, and all results agree with those of the CPU`() throws {
       let sandbox = try StudySandbox()
       let run = try sandbox.start([
         "run", "tiny.yaml", "--trials", "1", "--workers", "1", "--output", "output", "--device", "torch-cpu",
-        "--python", try #require(Self.python).path,
+        "--python", try #require(pythonWithPyTorch).path,
       ])
       let worker = try WorkerProcess.pausedWhileTraining(run, sandbox)
       kill(worker.identifier, SIGKILL)
@@ -112,7 +111,10 @@ extension EndToEndTests {
       #expect(run.errors.contains("training on the CPU: a GPU was found, but ") && run.errors.contains(reason))
       #expect(try sandbox.results().values.allSatisfy { $0["worker_device"] == "CPU" })
     }
+  }
 
+  /// Devices that cannot be used.
+  @Suite struct DeviceErrorTests {
     /// Also on machines with a GPU, since there is no PyTorch.
     @Test func `missing GPU is an error if one is required`() throws {
       let sandbox = try StudySandbox()

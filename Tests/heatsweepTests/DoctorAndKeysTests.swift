@@ -84,17 +84,17 @@ extension EndToEndTests {
 private let systemdAnalyze = ["/usr/bin/systemd-analyze", "/bin/systemd-analyze"].first(
   where: FileManager.default.isExecutableFile)
 
-/// The systemd unit in `cluster/systemd`.
-@Suite struct SystemdUnitTests {
-  private let unit = repositoryRoot.appending(path: "cluster/systemd/heatsweep-worker.service")
+private let systemdUnit = repositoryRoot.appending(path: "cluster/systemd/heatsweep-worker.service")
 
+/// What systemd says about the unit in `cluster/systemd`.
+@Suite(.integration(if: systemdAnalyze != nil, "systemd-analyze is not installed")) struct SystemdTests {
   /// The output of `systemd-analyze verify` for the unit with this name, after replacing the program by an existing
   /// one.
   private func verify(name: String, replacing old: String = "", by new: String = "") throws -> String {
     let directory = FileManager.default.temporaryDirectory.appending(path: "unit-\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: directory) }
-    var text = try String(contentsOf: unit, encoding: .utf8)
+    var text = try String(contentsOf: systemdUnit, encoding: .utf8)
     text.replace("/usr/bin/heatsweep", with: "/bin/true")
     if !old.isEmpty { text.replace(old, with: new) }
     try Data(text.utf8).write(to: directory.appending(path: name.replacing(/@.*\./, with: "@.")))
@@ -110,17 +110,17 @@ private let systemdAnalyze = ["/usr/bin/systemd-analyze", "/bin/systemd-analyze"
     return output
   }
 
-  @Test(
-    .enabled(if: systemdAnalyze != nil, "systemd-analyze is not installed"),
-    arguments: ["heatsweep-worker.service", "heatsweep-worker@2.service"])
+  @Test(arguments: ["heatsweep-worker.service", "heatsweep-worker@2.service"])
   func `systemd accepts the unit`(name: String) throws {
     #expect(try verify(name: name) == "")
     // Checks that mistakes are reported.
     #expect(try verify(name: name, replacing: "RestartSec=", by: "RestartAfter=").contains("RestartAfter"))
   }
+}
 
+@Suite struct SystemdUnitTests {
   @Test func `command of the unit uses existing options`() throws {
-    let text = try String(contentsOf: unit, encoding: .utf8)
+    let text = try String(contentsOf: systemdUnit, encoding: .utf8)
     let command = try #require(text.firstMatch(of: /ExecStart=\S+ (.*)/)).1.split(separator: " ").map(String.init)
     let sandbox = try StudySandbox()
     let help = try sandbox.run("help", command[0])

@@ -6,7 +6,7 @@ private let pythonWithValidator = Python.withModules("yaml", "kubernetes_validat
 
 extension EndToEndTests {
   /// `cluster/kubernetes` with a fake `kubectl` that runs pods as local processes.
-  @Suite(.enabled(if: pythonWithValidator != nil, "needs Python with PyYAML and kubernetes-validate"))
+  @Suite(.integration(if: pythonWithValidator != nil, "needs Python with PyYAML and kubernetes-validate"))
   struct KubernetesTests {
     private static let directory = repositoryRoot.appending(path: "cluster/kubernetes")
 

@@ -2,7 +2,7 @@ import Foundation
 import TestKit
 import Testing
 
-/// The functions of `scripts/lib` that install something, and those that find what tests have left behind.
+/// The functions of `scripts/lib` that install something, choose suites, and find what tests have left behind.
 struct SetupScriptTests {
   /// Runs `require_test_packages` as `scripts/test` does, on a machine that lacks a package.
   private static let requirePackages = """
@@ -11,7 +11,7 @@ struct SetupScriptTests {
     administrator() { :; }
     install_packages() { echo "installed $*"; }
     asks_before_installing=yes
-    require_test_packages
+    require_test_packages "$integration_packages"
     """
 
   /// Returns the output and the errors of a script.
@@ -50,6 +50,29 @@ struct SetupScriptTests {
     #expect(
       output == "clean\n\nThe tests have left behind:\nprocess N: sleep 1001 \ntemporary file folder\nremoved\nspared\n"
     )
+  }
+
+  @Test func `each suite is of one kind, except those on all devices`() throws {
+    let output = try run(
+      """
+      source scripts/lib/suites.sh
+      for kind in heatsweep integration; do
+        printf '%s\\n' "$@" | suites_of_kind $kind | group_suites
+        echo
+      done
+      """, "AttributionTests.ArchitectureTests", "AttributionTests.DeviceCheckTests",
+      "AttributionTests.PyTorchCheckTests", "heatsweepTests.ArchitectureTests",
+      "heatsweepTests.EndToEndTests/SlurmTests")
+    let expected = """
+      AttributionTests ^AttributionTests[.](ArchitectureTests|DeviceCheckTests)/
+      heatsweepTests.ArchitectureTests ^heatsweepTests[.](ArchitectureTests)/
+
+      AttributionTests ^AttributionTests[.](ArchitectureTests|PyTorchCheckTests)/
+      heatsweepTests.EndToEndTests/SlurmTests ^heatsweepTests[.](EndToEndTests/SlurmTests)/
+
+
+      """
+    #expect(output == expected)
   }
 
   @Test func `without a terminal, packages are named and installed`() throws {

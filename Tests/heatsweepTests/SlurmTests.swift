@@ -157,7 +157,7 @@ struct SlurmStudy {
 extension EndToEndTests {
   /// The batch files in `cluster/slurm` on a real Slurm cluster.
   @Suite(
-    .enabled(
+    .integration(
       if: SlurmCluster.unavailableReason == nil, "no Slurm can be run here: \(SlurmCluster.unavailableReason ?? "")"))
   struct SlurmTests {
     private let cluster: SlurmCluster

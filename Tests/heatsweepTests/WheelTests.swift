@@ -5,8 +5,8 @@ import Testing
 private let python = Python.withModules("pandas", "pip", "venv")
 
 extension EndToEndTests {
-  /// The wheel that `scripts/package` writes, with a shell script in place of the program.
-  @Suite(.enabled(if: python != nil, "needs Python with pandas and pip")) struct WheelTests {
+  /// The wheel that `scripts/package` writes, with a shell script in place of the program in most tests.
+  @Suite(.integration(if: python != nil, "needs Python with pandas and pip")) struct WheelTests {
     private let sandbox: StudySandbox
     private let wheel: URL
 
@@ -103,6 +103,23 @@ extension EndToEndTests {
       #expect(lines[2...] == ["run", "my study.yaml"])
       let study = environment.appending(path: "share/heatsweep/studies/quick.yaml")
       #expect(try String(contentsOf: study, encoding: .utf8) == "a study")
+    }
+
+    /// Unlike in a package, the program uses the libraries of this machine.
+    @Test func `installed wheel with the real program runs a study`() throws {
+      let folder = sandbox.root.appending(path: "tree/lib/heatsweep")
+      for name in ["heatsweep", "lib"] {
+        try FileManager.default.removeItem(at: folder.appending(path: name))
+      }
+      try FileManager.default.copyItem(at: ProgramRun.program, to: folder.appending(path: "heatsweep"))
+      try run([repositoryRoot.appending(path: "scripts/lib/wheel.py").path, "tree", "1.2.3", "any", "."])
+      let command = try install().appending(path: "bin/heatsweep")
+      try FileManager.default.removeItem(at: sandbox.output)
+      try sandbox.write(SmallStudy.text(arms: ["{name: a}"], trials: 1), to: "small.yaml")
+      let study = try ProgramRun(SmallStudy.run, in: sandbox.root, program: command)
+      try #require(try study.waitForExit() == 0, "\(study.errors)")
+      #expect(try sandbox.column("state") == ["size-a-00": "done"])
+      #expect(sandbox.hasFinalReport)
     }
 
     @Test func `scripts that messages name are installed as commands`() throws {

@@ -124,25 +124,28 @@ LIBRARIES
   install_packages $missing
 }
 
-# Installs dependencies of tests if possible. Tests with missing dependencies are skipped.
-require_test_packages() {
-  local missing
-  missing=$(missing_packages <<'PACKAGES'
-chromium chromium
-ensurepip.py python3-venv
-fish fish
+# What `scripts/test` needs: lines with a dependency and its Debian package.
+test_packages='fish fish
 ip iproute2
-munged munge
 nft nftables
-sbatch slurm-client
-slurmctld slurmctld
-slurmd slurmd
+python3 python3
 ssh openssh-client
 sshd openssh-server
 tcsh tcsh
-zsh zsh
-PACKAGES
-  )
+zsh zsh'
+
+# What `scripts/test --integration` needs from Debian.
+integration_packages='chromium chromium
+ensurepip.py python3-venv
+munged munge
+sbatch slurm-client
+slurmctld slurmctld
+slurmd slurmd'
+
+# Installs one of these lists if possible. Tests with missing dependencies are skipped.
+require_test_packages() {
+  local missing
+  missing=$(missing_packages <<<"$1")
   [[ -n $missing ]] || return 0
   # shellcheck disable=SC2086 # one word per package
   if administrator >/dev/null && confirm_installation $missing; then
@@ -152,7 +155,7 @@ PACKAGES
   fi
 }
 
-# Installs Python packages that tests use to read heatsweep's output, into a virtual environment. Tests with missing packages are skipped.
+# Installs Python packages for `scripts/test --integration` into a virtual environment. Tests with missing packages are skipped.
 require_test_python() {
   # Shared by all clones, since it takes a minute and a gigabyte.
   local environment=${XDG_CACHE_HOME:-$HOME/.cache}/heatsweep-test python torchvision lock

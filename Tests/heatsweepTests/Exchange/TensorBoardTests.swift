@@ -60,7 +60,8 @@ private struct RunReport: Decodable {
 
 extension EndToEndTests {
   /// `heatsweep export --format tensorboard` and `--tensorboard`.
-  @Suite(.enabled(if: RunReport.python != nil, "needs Python with tensorboard and Pillow")) struct TensorBoardTests {
+  @Suite(.integration(if: RunReport.python != nil, "needs Python with tensorboard and Pillow")) struct TensorBoardTests
+  {
     private func expectWhole(_ sandbox: StudySandbox) throws {
       let runs = try RunReport.all(in: sandbox.file("tensorboard"))
       #expect(Set(runs.keys) == Set(TinyStudy.keys + ["."]))
