@@ -13,13 +13,8 @@ import PackageDescription
   let wideMicrokernels: [Target.Dependency] = []
 #endif
 
-/// With `HEATSWEEP_FAST_BUILD=1`, which `scripts/run` and `scripts/test` set, a release build does not optimize the
-/// modules that do no heavy computation. That saves minutes of the first build, but reports take about one and a half
-/// times as long. Loops over the pixels of training images do not belong in these modules.
-let isFastBuild = Context.environment["HEATSWEEP_FAST_BUILD"] == "1"
-
-/// The settings of modules that `isFastBuild` applies to.
-let fastBuildSettings = isFastBuild ? [SwiftSetting.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])] : []
+/// The flags of the kernels. Like `optimized` below, they take precedence over the optimization level of the build.
+let unchecked = ["-Xfrontend", "-Ounchecked"]
 
 let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
 let protobuf = Target.Dependency.product(name: "SwiftProtobuf", package: "swift-protobuf")
@@ -41,22 +36,20 @@ let engine = group(
     .target(name: "Microkernels"),
     .target(
       name: "Microkernels8", dependencies: ["CProcessor", "Microkernels"],
-      swiftSettings: [.unsafeFlags(["-Ounchecked"] + vectorInstructions)]),
+      swiftSettings: [.unsafeFlags(unchecked + vectorInstructions)]),
     .target(
       name: "Microkernels16", dependencies: ["CProcessor", "Microkernels"],
-      swiftSettings: [.define("LANES16"), .unsafeFlags(["-Ounchecked"] + wideVectorInstructions)]),
+      swiftSettings: [.define("LANES16"), .unsafeFlags(unchecked + wideVectorInstructions)]),
     .target(
       name: "Kernels",
       dependencies: ["COneDNN", "CProcessor", "Microkernels", "Microkernels8", "Parallelism"] + wideMicrokernels,
-      swiftSettings: [.unsafeFlags(["-Ounchecked"] + vectorInstructions)]),
+      swiftSettings: [.unsafeFlags(unchecked + vectorInstructions)]),
     .target(name: "Autodiff", dependencies: ["Kernels"]),
     .target(
-      name: "Networks", dependencies: ["Autodiff", "Files", "Kernels", "Randomness", "Registry"],
-      swiftSettings: fastBuildSettings),
+      name: "Networks", dependencies: ["Autodiff", "Files", "Kernels", "Randomness", "Registry"]),
     .target(name: "Attribution", dependencies: ["Autodiff", "Kernels", "Networks", "Randomness", "Registry"]),
     .target(
-      name: "ModelExchange", dependencies: ["Autodiff", "Files", "Kernels", "Networks", protobuf],
-      swiftSettings: fastBuildSettings),
+      name: "ModelExchange", dependencies: ["Autodiff", "Files", "Kernels", "Networks", protobuf]),
     .target(name: "PyTorch", dependencies: ["Files", "Kernels", "Processes"]),
   ])
 
@@ -65,8 +58,7 @@ let images = group(
   [
     .target(name: "Images", dependencies: ["CImageFormats", "CNIfTI", "CZlib", "Files", "Processes", "Randomness"]),
     .target(
-      name: "DatasetSources", dependencies: ["CExpat", "Documents", "Files", "Images", "Parallelism", "Processes"],
-      swiftSettings: fastBuildSettings),
+      name: "DatasetSources", dependencies: ["CExpat", "Documents", "Files", "Images", "Parallelism", "Processes"]),
     .target(
       name: "Datasets",
       dependencies: [
@@ -84,7 +76,7 @@ let study = group(
       dependencies: [
         "Attribution", "DatasetSources", "Datasets", "Demos", "Documents", "Files", "Images", "Kernels", "Mitigations",
         "ModelExchange", "Networks", "Randomness", "Search", "Statistics",
-      ], swiftSettings: fastBuildSettings),
+      ]),
   ])
 
 let training = group(
@@ -119,13 +111,13 @@ let sweep = group(
       dependencies: [
         "CSQLite", "Coordination", "Documents", "Files", "Processes", "Randomness", "SQLite", "ZeroMQ",
         logging,
-      ], swiftSettings: fastBuildSettings),
+      ]),
     .target(
       name: "Dashboard",
       dependencies: [
         "Cluster", "DashboardPage", "Files", .product(name: "NIOCore", package: "swift-nio"),
         .product(name: "NIOHTTP1", package: "swift-nio"), .product(name: "NIOPosix", package: "swift-nio"),
-      ], swiftSettings: fastBuildSettings),
+      ]),
     // On its own, since the compiler takes seconds for embedded files.
     .target(
       name: "DashboardPage",
@@ -141,7 +133,7 @@ let sweep = group(
         "Attribution", "COneDNN", "Cluster", "Coordination", "Dashboard", "Datasets", "Documents", "Files", "Images",
         "Kernels", "Mitigations", "Networks", "Parallelism", "Processes", "PyTorch", "Report", "SQLite", "Statistics",
         "Studies", "Training", "ZeroMQ", logging,
-      ], swiftSettings: fastBuildSettings),
+      ]),
   ])
 
 let results = group(
@@ -153,8 +145,7 @@ let results = group(
       dependencies: [
         "Attribution", "Datasets", "Documents", "Files", "Images", "Mitigations", "Parallelism", "Statistics",
         "Studies",
-      ],
-      swiftSettings: fastBuildSettings),
+      ]),
   ])
 
 let support = group(
@@ -163,13 +154,13 @@ let support = group(
     .target(name: "Files", dependencies: ["CSodium"]),
     .target(name: "Documents", dependencies: ["CYAML"]),
     .target(name: "Downloads", dependencies: ["CCurl"]),
-    .target(name: "Processes", dependencies: ["Files"], swiftSettings: fastBuildSettings),
+    .target(name: "Processes", dependencies: ["Files"]),
     .target(name: "Parallelism"),
     .target(name: "Randomness"),
     .target(name: "Registry"),
     .target(name: "SQLite", dependencies: ["CSQLite"]),
     .target(name: "ZeroMQ", dependencies: ["CZeroMQ"]),
-    .target(name: "TensorBoard", dependencies: ["Files", protobuf], swiftSettings: fastBuildSettings),
+    .target(name: "TensorBoard", dependencies: ["Files", protobuf]),
   ])
 
 let system = group(
@@ -208,7 +199,7 @@ let interface = group(
         "ZeroMQ",
         .product(name: "ArgumentParser", package: "swift-argument-parser"),
         logging,
-      ], swiftSettings: fastBuildSettings),
+      ]),
     .target(
       name: "HeatsweepKit",
       dependencies: [
@@ -232,7 +223,7 @@ let programs: [Target] = [
       "Processes", "PyTorch", "Randomness", "Studies", "StudyRuns", "Training",
       .product(name: "ArgumentParser", package: "swift-argument-parser"),
       logging,
-    ], swiftSettings: fastBuildSettings),
+    ]),
 ]
 
 let tests: [Target] = [
@@ -329,7 +320,7 @@ let tests: [Target] = [
     name: "heatsweepTests",
     dependencies: [
       "Cluster", "Coordination", "Dashboard", "Documents", "Images", "Kernels", "Mitigations", "ModelExchange",
-      "Networks", "Processes", "PyTorch", "Randomness", "Report", "Statistics", "Studies", "StudyRuns", "StudyTestKit",
+      "Networks", "Processes", "PyTorch", "Randomness", "Report", "SQLite", "Statistics", "Studies", "StudyRuns", "StudyTestKit",
       "TensorBoard", "TestKit", "Training", "ZeroMQ", logging,
       // The programs that the tests run.
       "heatsweep", "heatsweep-dicom", "heatsweep-example", "library-fixture",
@@ -355,10 +346,15 @@ let package = Package(
   cxxLanguageStandard: .cxx17
 )
 
-// Some tests compute their expected results themselves.
-for target in package.targets
-where target.type == .test
-  && !["CardiacMRITests", "KernelsTests", "RandomnessTests", "StatisticsTests"].contains(target.name)
-{
-  target.swiftSettings = fastBuildSettings
+// `scripts/run` and `scripts/test` build with -Onone, which saves minutes. These modules are optimized in every build,
+// since they loop over pixels, tensors or simulated events. Such loops do not belong in other modules.
+let optimized = [
+  "Attribution", "Autodiff", "Coordination", "Datasets", "Demos", "Images", "Masking", "Microkernels", "Mitigations",
+  "Parallelism", "PyTorch", "Randomness", "Search", "Statistics", "Training",
+  // Tests that generate images, simulate clusters or compute their expected results.
+  "CardiacMRITests", "KernelsTests", "RandomnessTests", "StatisticsTests", "StudyTestKit", "TestKit",
+]
+for target in package.targets where optimized.contains(target.name) {
+  // A flag of the frontend takes precedence over `-Xswiftc -Onone`.
+  target.swiftSettings = [.unsafeFlags(["-Xfrontend", "-O"])]
 }

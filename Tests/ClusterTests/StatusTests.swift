@@ -89,7 +89,8 @@ enum StatusSample {
     {"state":"running","generation":2,
     "failures":[{"attempts":3,"is_final":true,"reason":"no \\u001b[2Jluck","trial":"t3"}],
     "incidents":{"result_mismatches":1,"duplicate_results":1,"failures_retried":2,"trials_failed":1,
-    "trials_requeued":1,"workers_lost":1},"is_running":true,"subset":"the first trial of each \
+    "trials_requeued":1,"workers_lost":1},"is_running":true,"may_have_workers":false,
+    "subset":"the first trial of each \
     arm","elapsed_seconds":3600,
     "seconds_left":5400,"study":"sample","time":1700000000.5,"trials":{"diverged":1,"done":3,"retrying":1,"failed":1,
     "pending":4,"planned":10,"running":1},"trials_per_hour":4,"omitted_failures":0,"omitted_workers":0,

@@ -116,14 +116,14 @@ final class StoreTests {
     #expect(error?.description.contains("another study") == true)
   }
 
-  @Test(arguments: [(1, "an older"), (3, "a newer")])
-  func `store of another version is rejected`(version: Int, age: String) throws {
+  @Test(arguments: [StudyStore.formatVersion - 1, StudyStore.formatVersion + 1])
+  func `store of another format version is rejected`(version: Int) throws {
     do {
       _ = try StudyStore(directory: directory, sweep: sweep())
     }
     try Database(path: file.path).execute("PRAGMA user_version = \(version)")
     let error = #expect(throws: HeatsweepError.self) { try StoredStudy(directory: self.directory) }
-    #expect(error?.description.hasPrefix("\(file.path): was created by \(age) version of heatsweep; ") == true)
+    #expect(error?.description.hasPrefix("\(file.path): the study has format version \(version), ") == true)
   }
 
   @Test(arguments: [0, 1, 99, 100, 2000, 4095, 4096, 10_000])

@@ -1,4 +1,5 @@
 import Demos
+import Datasets
 import Foundation
 import Images
 import Report
@@ -60,7 +61,7 @@ import Testing
     var study = SyntheticStudy(trials: [3])
     try saveExamples(of: &study)
     let id = study.records[0].trial.id
-    var test = ExternalTest(name: "clinic")
+    var test = ExternalTest(name: "clinic", dataset: ExternalDataset(path: "clinic"))
     test.regionExamples = [id: Data("[{".utf8)]
     let examples = ModelExamples(records: study.records, study: study.study, models: models, externalTests: [test])
     let warning = "no pictures of the regions that \(id) finds: the results on clinic: the file is damaged"

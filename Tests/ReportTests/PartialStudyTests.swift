@@ -23,7 +23,7 @@ import Testing
     #expect(html.contains("“heatmap” has no models to compare: 3 pending."))
   }
 
-  /// Coordinators reject such results, but older versions stored them.
+  /// Coordinators reject such results, but a report must not depend on that.
   @Test(arguments: [1.7e308, -1.7e308, .leastNonzeroMagnitude, 0])
   func `extreme numbers in a result`(value: Double) throws {
     var study = SyntheticStudy(trials: [3, 2])
@@ -152,7 +152,7 @@ import Testing
     study.records[1].result = nil
     let html = try html(study)
     let line =
-      "1 trial excluded because this version of heatsweep cannot read the stored results: size-cce-01."
+      "1 trial excluded because the stored results cannot be read: size-cce-01."
     #expect(html.contains(line) && study.report().warnings.contains(line))
     #expect(html.contains("16 trials in 2 experiments, 14 included, 1 below the accuracy threshold, 1 unreadable"))
     #expect(!html.contains("The study is unfinished"))
@@ -224,7 +224,7 @@ import Testing
     let warning = "cells, too few to localize attributions"
     #expect(try !study.report().html().contains(warning))
     for index in study.study.experiments.indices {
-      study.study.experiments[index].targetLayers = ["pool5"]
+      study.study.experiments[index].arms[0].targetLayers = ["pool5"]
     }
     #expect(try study.report().html().contains("heatmaps have only 3 x 4 \(warning)"))
   }

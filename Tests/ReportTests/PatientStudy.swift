@@ -66,7 +66,7 @@ struct PatientStudy {
       return arm
     }
     let experiment = Experiment(
-      name: "scans", source: .custom(dataset), images: counts[0], model: .compact, trialsPerArm: shape.trials,
+      name: "scans", source: .custom(dataset), images: counts[0], trialsPerArm: shape.trials,
       minValidationAccuracy: 0, arms: arms)
     study = Study(name: "scans", seed: 1, experiments: [experiment])
     datasets = [DatasetRecord(experiment: "scans", folds: folds)]
@@ -133,7 +133,7 @@ struct PatientStudy {
         for: images, skill: skills[trial.number / shape.trials], difficulties: difficulties)
     }
     guard !byTrial.isEmpty else { return }
-    var test = ExternalTest(name: name)
+    var test = ExternalTest(name: name, dataset: ExternalDataset(path: name))
     var stored = ExternalTest.Predictions(images: images, trueClasses: Self.trueClasses(images))
     stored.probabilities = byTrial.mapValues { ClassProbabilities($0, classCount: 2) }
     test.add(stored, of: study.experiments[0], records: records)

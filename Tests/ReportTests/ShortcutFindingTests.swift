@@ -23,7 +23,7 @@ import Testing
   ) -> SyntheticStudy {
     let losses: [MitigationKind] = [.backgroundExchange, .energy, .mask, .l1, .dice, .paper]
     let experiment = Experiment(
-      name: "photos", source: source, images: ImageCounts(training: 200, validation: 100, test: 100), model: .compact,
+      name: "photos", source: source, images: ImageCounts(training: 200, validation: 100, test: 100),
       trialsPerArm: trials, minValidationAccuracy: 0,
       arms: arms.enumerated().map { index, arm in
         var result = SyntheticStudy.arm(arm.name, guided: index > 0)

@@ -45,7 +45,7 @@ extension SyntheticStudy {
     ]
     return Experiment(
       name: name, source: .synthetic(setting, shortcutStrength: strength),
-      images: ImageCounts(training: 2000, validation: 600, test: 300), model: .compact, trialsPerArm: trials,
+      images: ImageCounts(training: 2000, validation: 600, test: 300), trialsPerArm: trials,
       minValidationAccuracy: 0.95,
       evaluation: EvaluationPlan(methods: AttributionMethodKind.allCases, slowMethodImages: 5),
       arms: arms.map { name, term in

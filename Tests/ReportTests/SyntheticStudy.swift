@@ -41,7 +41,7 @@ struct SyntheticStudy {
       study.experiments.append(
         Experiment(
           name: isMarker ? "marker" : "size", source: .synthetic(isMarker ? .marker : .size, shortcutStrength: nil),
-          images: ImageCounts(training: 2000, validation: 600, test: 300), model: .compact, trialsPerArm: count,
+          images: ImageCounts(training: 2000, validation: 600, test: 300), trialsPerArm: count,
           minValidationAccuracy: 0.95,
           arms: armNames.enumerated().map { Self.arm($0.element, guided: $0.offset > 0) }))
     }

@@ -270,7 +270,6 @@ import Training
       trial.learningRate = 1e-3
       trial.arm.classificationLoss = .crossEntropy
       trial.arm.optimizer = .adam
-      trial.experiment.arms = [trial.arm]
       let directory = FileManager.default.temporaryDirectory.appending(path: "heatsweep-\(UUID().uuidString)")
       try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
       defer { try? FileManager.default.removeItem(at: directory) }
@@ -298,13 +297,13 @@ import Training
 
   @Test func `unset fields have the defaults of the literature`() throws {
     #expect(try term("recommended") == MitigationSettings(.backgroundExchange))
-    #expect(try term("{type: counterexamples}")?.fill == .exchangeAll)
+    #expect(try term("{type: background_exchange}")?.fill == .exchangeAll)
     #expect(try term("{type: hint}")?.method == .gradcam)
     #expect(try term("{type: right_reasons}")?.scalesWeight == true)
     #expect(try term("{type: right_reasons, scale: none}")?.scalesWeight == false)
-    #expect(try term("{type: energy}")?.scalesWeight == nil)
+    #expect(try term("{type: energy}")?.scalesWeight == false)
     let all = try #require(
-      try term("{type: counterexamples, fill: noise, weight: 0.5, mask: half, mask_fraction: 0.1, start_epoch: 1}"))
+      try term("{type: background_exchange, fill: noise, weight: 0.5, mask: half, mask_fraction: 0.1, start_epoch: 1}"))
     #expect(all.fill == .noise && all.mask == .half && all.maskFraction == 0.1 && all.startEpoch == 1)
     let again = try JSONDecoder().decode(MitigationSettings.self, from: JSONEncoder().encode(all))
     #expect(again == all)

@@ -8,7 +8,7 @@ import Testing
       .replacing("- name: b", with: "- name: b\n        class_weights: none")
       .replacing("scenario: marker", with: "scenario: marker\n    class_weights: [1, 2, 0.5, 4]")
     let study = try StudyFile.parse(text: text, name: "study.yaml")
-    #expect(study.experiments[0].arms.map(\.classWeights) == [.balanced, nil])
+    #expect(study.experiments[0].arms.map(\.classWeights) == [.balanced, .equal])
     #expect(study.experiments[1].arms.map(\.classWeights) == [.values([1, 2, 0.5, 4])])
   }
 
@@ -20,7 +20,7 @@ import Testing
   }
 
   @Test func `class weights affect training unless the classes are balanced`() throws {
-    let weights = try [nil, ClassWeights.balanced, .values([1, 1, 1, 5])].map { classWeights in
+    let weights = try [ClassWeights.equal, .balanced, .values([1, 1, 1, 5])].map { classWeights in
       var arm = TrainingSamples.arm(epochs: 1)
       arm.classWeights = classWeights
       let directory = try TrialDirectory()

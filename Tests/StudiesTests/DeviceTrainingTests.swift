@@ -43,7 +43,7 @@ struct DeviceTrainingTests {
       trial.experiment.evaluation = EvaluationPlan(methods: [], slowMethodImages: 0)
       trial.experiment.evaluation.skipsRobustness = true
     }
-    trial.experiment.augmentation = Augmentation(flips: [.horizontal], shift: 0.1, rotation: 10)
+    trial.arm.augmentation = Augmentation(flips: [.horizontal], shift: 0.1, rotation: 10)
     return trial
   }
 
@@ -103,7 +103,7 @@ struct DeviceTrainingTests {
   @Test func `interrupted trial gives the same result as an uninterrupted one`() throws {
     let device = try #require(try TestDevice.torch())
     var trial = trial(Self.arms[2])
-    trial.experiment.augmentation?.noise = 0.1
+    trial.arm.augmentation.noise = 0.1
     let undisturbed = try TrialDirectory()
     let disturbed = try TrialDirectory()
     let expected = try train(trial, in: undisturbed, on: device)

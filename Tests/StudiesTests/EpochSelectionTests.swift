@@ -11,7 +11,7 @@ import Training
     var arm = TrainingSamples.arm(hasHeatmap: startEpoch != nil, epochs: 6)
     arm.patience = patience
     arm.keep = keep
-    arm.mitigation?.startEpoch = startEpoch
+    arm.mitigation?.startEpoch = startEpoch ?? 0
     return arm
   }
 
@@ -127,7 +127,7 @@ import Training
     #expect(try disturbed.weights() == undisturbed.weights())
   }
 
-  @Test(arguments: [nil, 0.9]) func `finished model is evaluated again without training`(averageDecay: Double?) throws {
+  @Test(arguments: [0, 0.9]) func `finished model is evaluated again without training`(averageDecay: Double) throws {
     let directory = try TrialDirectory()
     var old = trial()
     old.arm.averageDecay = averageDecay

@@ -44,8 +44,8 @@ import Training
     let plain = try arms("optimizer: adamw\nlabel_smoothing: 0\nema: 0\nmax_grad_norm: 0")[0]
     // PyTorch's default.
     #expect(plain.weightDecay == 0.01)
-    #expect(plain.labelSmoothing == nil && plain.averageDecay == nil && plain.maxGradientNorm == nil)
-    #expect(try arms("")[0].weightDecay == nil)
+    #expect(plain.labelSmoothing == 0 && plain.averageDecay == 0 && plain.maxGradientNorm == 0)
+    #expect(try arms("")[0].weightDecay == 0)
   }
 
   @Test func `settings that a study leaves out have defaults`() throws {
@@ -67,7 +67,7 @@ import Training
     let head = try arm("model: resnet18\nweights: timm/resnet18.a1_in1k\ntrainable_layers: head")
     let tuned = try arm("model: resnet18\nweights: timm/resnet18.a1_in1k")
     #expect(head.optimizer == .lbfgs && tuned.epochs < scratch.epochs)
-    // Without a schedule, a learning rate means a constant one, as in earlier versions.
+    // Without a schedule, a learning rate means a constant one.
     let earlier = try arm("learning_rate: 0.01")
     #expect(earlier.learningRateSchedule == .constant && earlier.optimizer == .adam)
   }
@@ -135,8 +135,8 @@ import Training
       of: .compact, data: Network.compact.initialParameters(seed: 77).safetensors().encoded(), name: "shared")
     let result = try TrialDirectory().train(stored, pretrained: weights, features: sandbox.cache())
     #expect(sandbox.files().count == 3 && result.divergence == nil)
-    // An augmentation without an effect.
-    stored.experiment.augmentation = Augmentation()
+    // This noise is too weak to change a pixel.
+    stored.arm.augmentation = Augmentation(noise: 1e-12)
     let other = FeatureSandbox()
     let whole = try TrialDirectory().train(stored, pretrained: weights, features: other.cache())
     // Validation and test images are not augmented.

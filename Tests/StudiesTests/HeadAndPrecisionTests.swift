@@ -41,7 +41,6 @@ import Testing
   @Test func `loss of an additive head starts late, unless the study says when`() throws {
     let starts = try ["contrastive", "{type: contrastive, start_epoch: 0}"].map { mitigation in
       try Self.study("\(Self.frozen), epochs: 12, mitigation: \(mitigation)").trials()[0].arm.mitigations[0].startEpoch
-        ?? 0
     }
     #expect(starts == [2, 0])
   }
@@ -56,7 +55,7 @@ import Testing
   @Test(arguments: [true, false]) func `study keeps the precision with which it began`(usesBFloat16: Bool) throws {
     let begun = try Self.study(Self.frozen, settings: "precision: \(usesBFloat16 ? "bfloat16" : "float32")")
     let automatic = try Self.study(Self.frozen)
-    for study in [begun, automatic.keepingRecommendations(of: begun), automatic.resolvingFiles(from: begun.trials())] {
+    for study in [begun, automatic.keepingArithmetic(of: begun)] {
       let trial = study.trials()[0]
       #expect((trial.network.bfloat16LayerCount > 0) == usesBFloat16 && trial.identity == begun.trials()[0].identity)
     }

@@ -164,7 +164,7 @@ import Testing
     // Matched arms search the same points.
     #expect(trials.prefix(16).map(\.learningRate) == trials.suffix(16).map(\.learningRate))
     #expect(own.map(\.arm.mitigation?.weight) == trials.suffix(16).map(\.arm.mitigation?.weight))
-    #expect(trials.allSatisfy { $0.rejectionReason == nil && $0.experiment.arms == [$0.arm] })
+    #expect(trials.allSatisfy { $0.rejectionReason == nil })
   }
 
   @Test func `grid has all pairs`() throws {

@@ -151,7 +151,7 @@ import Training
           settings: DatasetSettings(source: .table(path: "", format: TableFormat())), seed: 1, format: training.format,
           counts: counts,
           digest: "")),
-      images: counts, augmentation: Augmentation(shift: 0.3), model: .compact, trialsPerArm: 12,
+      images: counts, augmentation: Augmentation(shift: 0.3), trialsPerArm: 12,
       minValidationAccuracy: 0, arms: [arm])
     let sets = ImageSets(training: training, validation: others, test: others)
     let norms = try Study(name: "s", seed: 1, experiments: [experiment]).trials().map { trial in

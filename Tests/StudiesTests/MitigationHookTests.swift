@@ -61,13 +61,12 @@ import Training
     #expect(failure?.contains(message) == true, "\(failure ?? "no error")")
   }
 
-  @Test func `stored arms keep the form and the names of earlier versions`() throws {
-    let old = try Self.arm("{type: counterexamples}")
-    #expect(try old == Self.arm("{type: background_exchange}"))
-    #expect(try old == Self.arm("[background_exchange]"))
-    let stored = #"{"fill":"exchange_all","mask":"inside","method":"hirescam","targetClass":"true","targetLayers":[],"#
-    let json = String(decoding: try JSONEncoder.stable.encode(old), as: UTF8.self)
-    #expect(json.contains(#""mitigation":\#(stored)"type":"counterexamples","weight":1}"#), "\(json)")
+  @Test func `mitigation has one name in study files and in stored arms`() throws {
+    let arm = try Self.arm("{type: background_exchange}")
+    #expect(try arm == Self.arm("[background_exchange]"))
+    let json = String(decoding: try JSONEncoder.stable.encode(arm), as: UTF8.self)
+    #expect(json.contains(#""type":"background_exchange""#), "\(json)")
+    #expect(throws: StudyFileError.self) { try Self.arm("counterexamples") }
     let list = try Self.arm("[{type: energy}, recommended]")
     #expect(try JSONDecoder().decode(Arm.self, from: JSONEncoder().encode(list)) == list)
   }

@@ -36,9 +36,9 @@ import Training
 
   @Test func `model can be a built-in architecture`() throws {
     let study = try StudyFile.parse(text: text("model: resnet18\ntarget_layers: layer2"), name: "study.yaml")
-    #expect(study.experiments[0].model == .named("resnet18"))
-    #expect(study.experiments[0].network.attributionLayers == ["layer2"])
-    #expect(try StudyFile.parse(text: text(""), name: "study.yaml").experiments[0].network.name == "compact")
+    #expect(study.experiments[0].arms[0].model == .named("resnet18"))
+    #expect(study.trials()[0].backbone.attributionLayers == ["layer2"])
+    #expect(try StudyFile.parse(text: text(""), name: "study.yaml").trials()[0].backbone.name == "compact")
     #expect(failure("model: resnet19").contains("model: expected `compact`, `vgg16`, `resnet18`"))
     let wrong = failure("model: resnet18\ntarget_layers: layer9")
     #expect(
@@ -49,7 +49,7 @@ import Training
   @Test func `model can be a list of layers`() throws {
     let study = try StudyFile.parse(
       text: text("model: {layers: [conv 5x5x8, pool 4, conv 3x3x8, pool 2, dense 16, dense 4]}"), name: "study.yaml")
-    #expect(study.experiments[0].network.availableAttributionLayers == ["conv1", "conv2"])
+    #expect(study.trials()[0].backbone.availableAttributionLayers == ["conv1", "conv2"])
     // Trials are sent to workers as JSON.
     let trial = study.trials()[0]
     #expect(trial.rejectionReason == nil)
@@ -101,14 +101,14 @@ import Training
     let file = directory.url.appending(path: "study.yaml")
     try Data(text("model: {onnx: network.onnx}").utf8).write(to: file)
     let trial = try StudyFile.load(path: file.path).study.trials()[0]
-    #expect(trial.experiment.model.name == "network" && trial.rejectionReason == nil)
-    #expect(trial.experiment.network.parameterDeclarations.map(\.name) == network.parameterDeclarations.map(\.name))
+    #expect(trial.arm.model.name == "network" && trial.rejectionReason == nil)
+    #expect(trial.backbone.parameterDeclarations.map(\.name) == network.parameterDeclarations.map(\.name))
     let weights = try #require(try WeightsCache().weights(for: trial))
-    let start = trial.experiment.network.initialParameters(seed: 1, pretrained: weights)
+    let start = trial.backbone.initialParameters(seed: 1, pretrained: weights)
     #expect(start.names.allSatisfy { start[$0].array == parameters[$0].array })
     // Reports parse the study without the file.
     let unread = try StudyFile.parse(text: text("model: {onnx: network.onnx}"), name: "study.yaml")
-    #expect(unread.experiments[0].model.name == "network")
+    #expect(unread.experiments[0].arms[0].model.name == "network")
     try Data("no model".utf8).write(to: directory.url.appending(path: "network.onnx"))
     let error = #expect(throws: StudyFileError.self) { try StudyFile.load(path: file.path) }
     #expect(error?.description.contains("model: the model does not fit images of 105 x 135 pixels: ") == true)
@@ -117,10 +117,10 @@ import Training
   /// Trials may come from another machine.
   @Test func `trial with an invalid model is rejected`() throws {
     var trial = try StudyFile.parse(text: text("model: resnet18"), name: "study.yaml").trials()[0]
-    trial.experiment.model = .named("resnet9000")
+    trial.arm.model = .named("resnet9000")
     #expect(trial.rejectionReason == "model: unknown model resnet9000")
-    trial.experiment.model = .named("resnet18")
-    trial.experiment.targetLayers = ["fc"]
+    trial.arm.model = .named("resnet18")
+    trial.arm.targetLayers = ["fc"]
     #expect(trial.rejectionReason?.hasPrefix("model: resnet18 has no layer `fc`") == true)
   }
 }

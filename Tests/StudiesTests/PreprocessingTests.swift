@@ -37,12 +37,12 @@ import Testing
   private let gray = InputNormalization(mean: [0.25], standardDeviation: [0.125])
 
   @Test func `field determines the normalization of the network`() throws {
-    let experiment = try study("model: resnet18\npreprocessing: imagenet").experiments[0]
-    #expect(experiment.inputNormalization == .imagenet && experiment.network.inputNormalization == .imagenet)
-    #expect(try study("preprocessing: inception").experiments[0].inputNormalization == .inception)
-    #expect(try study("preprocessing: none").experiments[0].inputNormalization == .pixelValues)
-    #expect(try study("preprocessing: {mean: 0.25, std: [0.125]}").experiments[0].inputNormalization == gray)
-    #expect(try study("").experiments[0].inputNormalization == nil)
+    let trial = try study("model: resnet18\npreprocessing: imagenet").trials()[0]
+    #expect(trial.arm.inputNormalization == .imagenet && trial.backbone.inputNormalization == .imagenet)
+    #expect(try study("preprocessing: inception").experiments[0].arms[0].inputNormalization == .inception)
+    #expect(try study("preprocessing: none").experiments[0].arms[0].inputNormalization == .pixelValues)
+    #expect(try study("preprocessing: {mean: 0.25, std: [0.125]}").experiments[0].arms[0].inputNormalization == gray)
+    #expect(try study("").experiments[0].arms[0].inputNormalization == nil)
   }
 
   @Test(arguments: [
@@ -57,13 +57,13 @@ import Testing
 
   @Test func `weights state the normalization`() throws {
     try write(metadata: gray.metadata)
-    #expect(try study("weights: weights.safetensors").experiments[0].inputNormalization == gray)
+    #expect(try study("weights: weights.safetensors").experiments[0].arms[0].inputNormalization == gray)
     // The field takes precedence.
     let explicit = try study("weights: weights.safetensors\npreprocessing: inception")
-    #expect(explicit.experiments[0].inputNormalization == .inception && explicit.modelWarnings == [])
+    #expect(explicit.experiments[0].arms[0].inputNormalization == .inception && explicit.modelWarnings == [])
     // A normalization for three channels cannot be that of a network for gray images.
     try write(metadata: InputNormalization.imagenet.metadata)
-    #expect(try study("weights: weights.safetensors").experiments[0].inputNormalization == nil)
+    #expect(try study("weights: weights.safetensors").experiments[0].arms[0].inputNormalization == nil)
   }
 
   @Test func `network that normalizes pixels itself gets them unchanged`() throws {
@@ -79,14 +79,14 @@ import Testing
     var file = try Onnx_ModelProto(serializedBytes: model)
     file.metadataProps = []
     try file.serializedData().write(to: directory.appending(path: "scaled.onnx"))
-    #expect(try study("model: {onnx: scaled.onnx}").experiments[0].inputNormalization == .pixelValues)
+    #expect(try study("model: {onnx: scaled.onnx}").experiments[0].arms[0].inputNormalization == .pixelValues)
   }
 
   @Test func `configuration of timm states the normalization`() throws {
     try write()
     let configuration = #"{"pretrained_cfg": {"mean": [0.25], "std": [0.125], "num_classes": 5}}"#
     try Data(configuration.utf8).write(to: directory.appending(path: "config.json"))
-    #expect(try study("weights: weights.safetensors").experiments[0].inputNormalization == gray)
+    #expect(try study("weights: weights.safetensors").experiments[0].arms[0].inputNormalization == gray)
   }
 
   @Test func `weights without a stated normalization cause a warning`() throws {
@@ -99,7 +99,7 @@ import Testing
   /// So that they can be the `weights` of another study.
   @Test func `trained weights state their normalization`() throws {
     var trial = TrainingSamples.trial()
-    trial.experiment.inputNormalization = gray
+    trial.arm.inputNormalization = gray
     let trained = try TrialDirectory()
     try trained.train(trial)
     #expect(InputNormalization(metadata: try Safetensors(data: trained.weights(), name: "weights").metadata) == gray)
@@ -110,12 +110,9 @@ import Testing
     #expect(try plain.weights() != trained.weights())
   }
 
-  @Test func `a resumed study has the normalization of its trials`() throws {
+  @Test func `stored study has the normalization that its weights state`() throws {
     try write(metadata: gray.metadata)
-    let study = try study("weights: weights.safetensors")
-    let text = "weights: weights.safetensors\n\(StudySamples.valid)"
-    let parsed = try StudyFile.parse(text: text, name: "study.yaml")
-    #expect(parsed.experiments[0].inputNormalization == nil)
-    #expect(parsed.resolvingFiles(from: study.trials()) == study)
+    let stored = try JSONEncoder().encode(study("weights: weights.safetensors"))
+    #expect(try JSONDecoder().decode(Study.self, from: stored).trials().allSatisfy { $0.arm.inputNormalization == gray })
   }
 }

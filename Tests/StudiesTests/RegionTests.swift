@@ -216,7 +216,7 @@ import Training
     #expect(failure?.contains(message) == true, "\(failure ?? "no error")")
   }
 
-  @Test func `recommended depends on the network, and a study that was begun keeps its own`() throws {
+  @Test func `recommended depends on the network`() throws {
     func study(_ settings: String) throws -> Study {
       let text = StudySamples.valid(replacing: "{type: energy, weight: 0.5}", by: "recommended")
       return try StudyFile.parse(text: settings + text, name: "study.yaml")
@@ -229,12 +229,6 @@ import Training
     let frozen = try study("model: resnet18\nweights: timm/resnet18.a1_in1k\ntrainable_layers: head\n")
     #expect(type(in: frozen) == .regionEnsemble)
     #expect(try type(in: study("")) == .backgroundExchange)
-    var begun = frozen
-    begun.experiments[0].arms[1].mitigations = [MitigationSettings(.backgroundExchange)]
-    #expect(frozen.resolvingFiles(from: begun.trials()) == begun)
-    #expect(frozen.keepingRecommendations(of: begun) == begun)
-    // A user who changes a named mitigation to `recommended` wants another one.
-    begun.experiments[0].arms[1].recommendedIndex = nil
-    #expect(frozen.keepingRecommendations(of: begun) == frozen)
+    #expect(frozen.experiments[0].arms.map(\.recommendation) == [nil, .regionEnsemble])
   }
 }

@@ -83,11 +83,11 @@ struct ResultLimitTests {
     }
   }
 
-  @Test func `text instead of a code is rejected, but results of earlier versions can be read`() throws {
+  @Test func `text instead of a code is rejected`() throws {
     let json = String(decoding: try JSONEncoder().encode(Self.result), as: UTF8.self)
     let changed = Data(json.replacingOccurrences(of: "fewMasks", with: "only 3 images have a mask").utf8)
-    #expect(try JSONDecoder().decode(TrialResult.self, from: changed).robustness?.unreliability == .other)
-    #expect(rejectionReason(changed) == "robustness.unreliability: unknown code")
+    #expect(changed != Data(json.utf8))
+    #expect(throws: DecodingError.self) { try JSONDecoder().decode(TrialResult.self, from: changed) }
   }
 
   @Test func `measured robust accuracy is limited`() throws {
@@ -141,7 +141,7 @@ final class TrialFileLimitTests {
 
   @Test func `weights must have the names and shapes of the network, and be finite`() throws {
     #expect(try rejectionReason { _ in } == nil)
-    let name = trial.experiment.network.parameterDeclarations[0].name
+    let name = trial.backbone.parameterDeclarations[0].name
     #expect(try rejectionReason { $0[name].buffer.pointer[0] = .nan }?.contains("not finite") == true)
     #expect(
       try rejectionReason { parameters in

@@ -122,10 +122,8 @@ struct VerifiedTrialsTests {
     func `study keeps its models if the field is edited`(old: String, new: String) throws {
       let begun = try study(old)
       let edited = try study(new)
-      for kept in [edited.keepingRecommendations(of: begun), edited.resolvingFiles(from: begun.trials())] {
-        #expect(kept.trials().map(\.identity) == begun.trials().map(\.identity))
-      }
-      #expect(try study("\(new)\ninstruction_set: avx512").keepingRecommendations(of: begun).instructionSet == .avx512)
+      #expect(edited.keepingArithmetic(of: begun).trials().map(\.identity) == begun.trials().map(\.identity))
+      #expect(try study("\(new)\ninstruction_set: avx512").keepingArithmetic(of: begun).instructionSet == .avx512)
     }
   #endif
 

@@ -143,9 +143,8 @@ import Training
     trial.arm.batchSize = 8
     trial.learningRate = 1.5e-3
     trial.arm.learningRateSchedule = LearningRateSchedule(warmupRatio: 0.1, decay: .linear)
-    trial.experiment.arms = [trial.arm]
     let directory = try TrialDirectory()
-    let network = trial.experiment.network
+    let network = trial.backbone
     _ = try TrialTrainer(trial: trial, images: TrialImages(sets), directory: directory.url).run()
     let parameters = try network.parameters(contentsOf: directory.url.appending(path: TrialResult.weightsFileName))
     return Model(

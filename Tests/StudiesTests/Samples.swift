@@ -69,7 +69,7 @@ enum RecordSamples {
   static func experiment(arm: Arm = heatmapArm) -> Experiment {
     Experiment(
       name: "size", source: .synthetic(.size, shortcutStrength: nil),
-      images: ImageCounts(training: 16, validation: 8, test: 8), model: .compact, trialsPerArm: 4,
+      images: ImageCounts(training: 16, validation: 8, test: 8), trialsPerArm: 4,
       minValidationAccuracy: 0.95, arms: [arm])
   }
 
@@ -152,10 +152,14 @@ enum TrainingSamples {
   static func trials(
     _ arms: [Arm], setting: SyntheticDataset = .size, weights: WeightsFile? = nil, trials: Int = 1
   ) -> [Trial] {
+    var arms = arms
+    for index in arms.indices {
+      arms[index].weights = weights
+    }
     let experiments = ["one", "two"].map { name in
       Experiment(
         name: name, source: .synthetic(setting, shortcutStrength: nil),
-        images: ImageCounts(training: 32, validation: 16, test: 8), model: .compact, weights: weights,
+        images: ImageCounts(training: 32, validation: 16, test: 8),
         trialsPerArm: trials, minValidationAccuracy: 0, arms: arms)
     }
     return Study(name: "sample", seed: 11, experiments: experiments).trials()

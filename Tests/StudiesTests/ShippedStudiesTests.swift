@@ -22,7 +22,11 @@ import Testing
     #expect(study.experiments.allSatisfy { $0.minValidationAccuracy == 0.95 })
     let arms = study.experiments[1].arms
     #expect(arms.map(\.name) == ["cce", "mse", "heatmap", "contrastive"])
-    #expect([0, 2].allSatisfy { study.experiments[$0].arms == arms.filter { $0.name != "mse" } })
+    #expect(study.experiments[2].arms == arms.filter { $0.name != "mse" })
+    for (var arm, other) in zip(study.experiments[0].arms, study.experiments[2].arms) {
+      arm.targetLayers = []
+      #expect(arm == other)
+    }
     #expect(
       arms[2].mitigation == MitigationSettings(type: .paper, method: .hirescam, targetClass: .trueClass, weight: 1))
     // The arms of a pair differ only in the heatmap loss.
@@ -64,8 +68,8 @@ import Testing
     #expect(study.name == name)
     #expect(study.experiments.map(\.source.syntheticDataset) == [.size, .marker])
     for experiment in study.experiments {
-      #expect(experiment.model == .vgg16)
-      #expect(experiment.weights?.path == "timm/vgg16.tv_in1k")
+      #expect(experiment.arms[0].model == .vgg16)
+      #expect(experiment.arms[0].weights?.path == "timm/vgg16.tv_in1k")
       #expect(experiment.images == ImageCounts(training: 10_000, validation: 3000, test: 300))
       #expect(experiment.minValidationAccuracy == 0.95)
       #expect(experiment.arms.allSatisfy { $0.optimizer == .adam })
@@ -77,8 +81,7 @@ import Testing
     let study = try parse("paper")
     #expect(study.experiments.map(\.trialsPerArm) == [34, 29])
     for experiment in study.experiments {
-      #expect(
-        experiment.arms == [
+      var expected = [
           Arm(
             name: "cce", classificationLoss: .sigmoidCrossEntropy, trainableLayers: .head,
             optimizer: .adam,
@@ -88,7 +91,12 @@ import Testing
             mitigations: [MitigationSettings(type: .paper, method: .hirescam, targetClass: .predictedClass, weight: 1)],
             trainableLayers: .all, optimizer: .adam, learningRate: .bayesian(low: 5e-7, high: 5e-5), epochs: 2,
             batchSize: 1),
-        ])
+        ]
+      for index in expected.indices {
+        expected[index].model = .vgg16
+        expected[index].weights = experiment.arms[0].weights
+      }
+      #expect(experiment.arms == expected)
     }
   }
 
@@ -104,7 +112,7 @@ import Testing
         arm.name = "cce"
         arm.classificationLoss = .crossEntropy
         arm.mitigation = nil
-        arm.recommendedIndex = nil
+        arm.recommendation = nil
         #expect(arm == experiment.arms[0])
         #expect(arm.trainableLayers == .all)
       }
@@ -115,14 +123,14 @@ import Testing
     let study = try load("evidence")
     #expect(study.question?.hasSuffix("?") == true)
     for experiment in study.experiments {
-      #expect(experiment.trialsPerArm == 12 && experiment.model == .compact)
+      #expect(experiment.trialsPerArm == 12 && experiment.arms[0].model == .compact)
       // Arms differ only in the loss.
       for var arm in experiment.arms {
         #expect(experiment.areMatched(arm, experiment.arms[0]))
         arm.name = "mse"
         arm.classificationLoss = .meanSquaredError
         arm.mitigation = nil
-        arm.recommendedIndex = nil
+        arm.recommendation = nil
         #expect(arm == experiment.arms[0])
       }
     }

@@ -36,10 +36,10 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     (
       "- name: b", "- name: b\n        trials_per_arm: 2",
       """
-      14: experiments[0].arms[1].trials_per_arm: unknown field; known are name, classification_loss, class_weights, \
-      label_smoothing, mitigation, trainable_layers, head, last_layer_init, batch_norm, optimizer, weight_decay, \
-      learning_rate, lr_multipliers, lr_schedule, max_grad_norm, ema, epochs, patience, keep, batch_size, refit, \
-      model, attention_window, target_layers, weights, preprocessing, augmentation
+      14: experiments[0].arms[1].trials_per_arm: unknown field; known are name, model, attention_window, \
+      target_layers, weights, preprocessing, augmentation, classification_loss, class_weights, label_smoothing, \
+      mitigation, trainable_layers, head, last_layer_init, batch_norm, optimizer, weight_decay, learning_rate, \
+      lr_multipliers, lr_schedule, max_grad_norm, ema, epochs, patience, keep, batch_size, refit
       """
     ),
     ("seed: 7", "[1]: 7", "2: expected a field name, found a list"),

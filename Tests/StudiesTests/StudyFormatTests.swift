@@ -16,7 +16,7 @@ import Testing
     guided.lastLayerInit = .uniform
     let one = Experiment(
       name: "one", source: .synthetic(.size, shortcutStrength: nil),
-      images: ImageCounts(training: 16, validation: 8, test: 4), model: .compact, trialsPerArm: 3,
+      images: ImageCounts(training: 16, validation: 8, test: 4), trialsPerArm: 3,
       minValidationAccuracy: 0, arms: [plain, guided])
     var two = one
     two.name = "two"
@@ -71,23 +71,25 @@ import Testing
         """, name: "study.yaml")
     #expect(study.seed == .max)
     let inherits = study.experiments[0]
-    #expect(inherits.model == .vgg16)
+    #expect(inherits.arms[0].model == .vgg16)
     #expect(inherits.source.syntheticDataset == .corner)
-    #expect(inherits.weights == WeightsFile(path: "first.safetensors", digest: ""))
+    #expect(inherits.arms[0].weights == WeightsFile(path: "first.safetensors", digest: ""))
     #expect(inherits.minValidationAccuracy == 0)
     var shared = Arm(
       name: "shared", classificationLoss: .meanSquaredError,
       mitigations: [MitigationSettings(type: .paper, method: .gradcam, targetClass: .predictedClass, weight: 2)],
       trainableLayers: .head, optimizer: .sgd, learningRate: .grid([0.1, 1e-3]),
       learningRateSchedule: LearningRateSchedule(warmupRatio: 0, decay: .cosine), epochs: 1, batchSize: 4)
+    shared.model = .vgg16
+    shared.weights = WeightsFile(path: "first.safetensors", digest: "")
     shared.head = .additive
     shared.classWeights = .balanced
     #expect(inherits.arms == [shared])
     let overrides = study.experiments[1]
-    #expect(overrides.model == .compact)
+    #expect(overrides.arms[0].model == .compact)
     #expect(overrides.images == ImageCounts(training: 8, validation: 4, test: 4))
     #expect(overrides.trialsPerArm == 1)
-    #expect(overrides.weights == nil)
+    #expect(overrides.arms[0].weights == nil)
     #expect(overrides.minValidationAccuracy == 1)
     #expect(
       overrides.arms == [

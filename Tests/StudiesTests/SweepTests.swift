@@ -1,5 +1,6 @@
 import Foundation
 import Studies
+import StudyTestKit
 import Testing
 
 /// Lists of values and ranges in study files.
@@ -20,7 +21,7 @@ struct SweepTests {
   }
 
   private func values(of field: String, in trials: [Trial]) throws -> [Double] {
-    let setting = try #require(TrialSetting(field: field))
+    let setting = try #require(SettingColumn(field: field))
     return trials.compactMap { setting.value($0).flatMap { Double($0.description) } }
   }
 
@@ -51,7 +52,7 @@ struct SweepTests {
     let trials = swept.trials()
     #expect(Set(trials.map(\.identity)).count == trials.count)
     #expect(trials.allSatisfy { $0.rejectionReason == nil })
-    #expect(expected.count == 1 || !TrialSetting.varying(among: trials).isEmpty)
+    #expect(expected.count == 1 || !SettingColumn.varying(among: trials).isEmpty)
   }
 
   @Test(arguments: [("batch_size", "4", "16"), ("model", "compact", "resnet18"), ("learning_rate", "0.1", "0.01")])
@@ -67,8 +68,8 @@ struct SweepTests {
     let arms = "[{name: small, target_layers: conv4}, {name: large, model: resnet18, preprocessing: imagenet}]"
     let trials = try study("trials_per_arm: 1", arms: arms).trials()
     #expect(trials.map(\.network.name) == ["compact", "resnet18"])
-    #expect(trials.map(\.experiment.targetLayers) == [["conv4"], nil])
-    #expect(trials.map(\.experiment.inputNormalization) == [nil, .imagenet])
+    #expect(trials.map(\.arm.targetLayers) == [["conv4"], []])
+    #expect(trials.map(\.arm.inputNormalization) == [nil, .imagenet])
     #expect(trials[0].seed == trials[1].seed)
   }
 
@@ -96,14 +97,14 @@ struct SweepTests {
     let experiment = sampled.experiments[0]
     #expect(experiment.areMatched(experiment.arms[0], experiment.arms[1]))
     // A stored study gives the same trials.
-    #expect(sampled.resolvingFiles(from: trials).trials().map(\.identity) == trials.map(\.identity))
+    #expect(try JSONDecoder().decode(Study.self, from: JSONEncoder().encode(sampled)).trials() == trials)
   }
 
   @Test func `arms with different ranges of a setting are not matched`() throws {
     let arms = "[{name: a, ema: {low: 0.5, high: 0.9}}, {name: b, ema: {low: 0.6, high: 0.9}}]"
     let experiment = try study("", arms: arms).experiments[0]
     #expect(!experiment.areMatched(experiment.arms[0], experiment.arms[1]))
-    #expect(experiment.arms[0].differences(from: experiment.arms[1]) == [.averageDecay])
+    #expect(experiment.arms[0].differingSettings(from: experiment.arms[1]) == ["ema"])
   }
 
   @Test func `ranges within fields are sampled, on a linear scale if they begin at 0`() throws {
@@ -120,7 +121,7 @@ struct SweepTests {
   @Test func `adam in a list of optimizers gets no weight decay`() throws {
     let swept = try study("optimizer: [adam, sgd]\nweight_decay: [0.1, 0.2]")
     #expect(names(swept) == ["a-adam", "a-sgd-weight_decay_0.1", "a-sgd-weight_decay_0.2"])
-    #expect(swept.experiments[0].arms.map(\.weightDecay) == [nil, 0.1, 0.2])
+    #expect(swept.experiments[0].arms.map(\.weightDecay) == [0, 0.1, 0.2])
   }
 
   @Test func `combinations are compared with those of the reference that have the same values`() throws {

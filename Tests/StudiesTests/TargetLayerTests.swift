@@ -62,8 +62,8 @@ import Training
   @Test func `last layer starts on the scale that suits the loss, with the same random numbers`() throws {
     func kernels(_ fields: String) throws -> [[Float]] {
       let experiment = try experiment("trials_per_arm: 1\n\(fields)", mitigation: "{type: contrastive}")
-      let differences = experiment.arms[1].differences(from: experiment.arms[0])
-      #expect(differences == (fields.isEmpty ? [.mitigation, .lastLayerInit] : [.mitigation]))
+      let differences = experiment.arms[1].differingSettings(from: experiment.arms[0])
+      #expect(differences == (fields.isEmpty ? ["mitigation", "last_layer_init"] : ["mitigation"]))
       return Study(name: "layers", seed: 1, experiments: [experiment]).trials().map {
         TrainingState(of: $0).parameters["dense2/kernel"].array
       }

@@ -39,16 +39,16 @@ struct TrialValidationTests {
     (
       "target_layers",
       {
-        $0.experiment.model = .vgg16
+        $0.arm.model = .vgg16
         $0.arm.mitigation?.targetLayers = ["conv5"]
       }
     ),
     ("trainable_layers", { $0.arm.trainableLayers = .from("layer4") }),
     ("lr_multipliers", { $0.arm.learningRateMultipliers = [.init(layers: .from(""), factor: 1)] }),
     ("lr_multipliers", { $0.arm.learningRateMultipliers = [.init(layers: .all, factor: .infinity)] }),
-    ("preprocessing", { $0.experiment.inputNormalization = .imagenet }),
-    ("preprocessing", { $0.experiment.inputNormalization = .init(mean: [], standardDeviation: [1]) }),
-    ("preprocessing", { $0.experiment.inputNormalization = .init(mean: [0], standardDeviation: [0]) }),
+    ("preprocessing", { $0.arm.inputNormalization = .imagenet }),
+    ("preprocessing", { $0.arm.inputNormalization = .init(mean: [], standardDeviation: [1]) }),
+    ("preprocessing", { $0.arm.inputNormalization = .init(mean: [0], standardDeviation: [0]) }),
     ("ema", { $0.arm.averageDecay = .nan }),
     ("max_grad_norm", { $0.arm.maxGradientNorm = -1 }),
     (
@@ -68,7 +68,7 @@ struct TrialValidationTests {
     (
       "mitigation",
       {
-        $0.experiment.model = .named("efficientnet_b0")
+        $0.arm.model = .named("efficientnet_b0")
         $0.arm.mitigation?.type = .cdep
       }
     ), ("weight", { $0.arm.mitigation?.weight = -.infinity }), ("number", { $0.number = -1 }),

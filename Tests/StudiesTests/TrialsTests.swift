@@ -18,7 +18,7 @@ import Testing
       ])
     #expect(trials.map(\.replicate) == [0, 1, 2, 0, 1, 2, 0, 1, 2])
     for trial in trials {
-      #expect(trial.experiment.arms == [trial.arm])
+      #expect(trial.experiment.arms.isEmpty)
     }
     #expect(trials[4].arm.name == "b")
     #expect(trials[6].experiment.name == "two")

@@ -60,15 +60,15 @@ import Training
     let expected = WeightsFile(path: file.path, digest: try digest())
     let roundabout = "../\(directory.lastPathComponent)/trained.safetensors"
     for path in ["trained.safetensors", "./trained.safetensors", roundabout, file.path] {
-      #expect(try load(path).experiments.map(\.weights) == [expected, expected])
+      #expect(try load(path).experiments.map(\.arms[0].weights) == [expected, expected])
     }
-    #expect(try trial().experiment.weights == expected)
-    #expect(try load("none").experiments.map(\.weights) == [nil, nil])
+    #expect(try trial().arm.weights == expected)
+    #expect(try load("none").experiments.map(\.arms[0].weights) == [nil, nil])
   }
 
   @Test func `no file is read without a directory`() throws {
     let study = try StudyFile.parse(text: text("nowhere.safetensors"), name: "study.yaml")
-    #expect(study.experiments[0].weights == WeightsFile(path: "nowhere.safetensors", digest: ""))
+    #expect(study.experiments[0].arms[0].weights == WeightsFile(path: "nowhere.safetensors", digest: ""))
   }
 
   @Test func `missing file is named`() {
@@ -101,7 +101,7 @@ import Training
     let trials = try StudyFile.parse(text: study, name: "study.yaml", directory: directory).trials()
 
     func weights(_ arm: String) -> WeightsFile? {
-      trials.first { $0.experiment.name == "two" && $0.arm.name == arm }?.weights
+      trials.first { $0.experiment.name == "two" && $0.arm.name == arm }?.arm.weights
     }
 
     #expect(weights("a") == nil && weights("b") == file)
@@ -115,7 +115,7 @@ import Training
     try normalizedFile.write(to: directory.appending(path: "model.safetensors"))
     let normalized = try StudyFile.parse(text: study, name: "study.yaml", directory: directory)
     let normalizations = normalized.trials().filter { $0.experiment.name == "two" }.map(
-      \.experiment.inputNormalization?.mean)
+      \.arm.inputNormalization?.mean)
     #expect(normalizations == [nil, nil, nil, nil, nil, nil, [0.25], [0.25], [0.25]])
     #expect(normalized.modelWarnings.contains { $0.hasPrefix("trained.safetensors does not state the preprocessing") })
     #expect(!normalized.modelWarnings.contains { $0.hasPrefix(directory.lastPathComponent) })
@@ -128,9 +128,6 @@ import Training
     #expect(
       other.trials().filter { $0.experiment.name == "two" }.map(\.identity)
         == normalized.trials().filter { $0.experiment.name == "two" }.map(\.identity))
-    // A study that is read without its files takes them from the trials.
-    let unresolved = try StudyFile.parse(text: study, name: "study.yaml")
-    #expect(unresolved.resolvingFiles(from: normalized.trials()).trials() == normalized.trials())
   }
 
   @Test func `weights that do not fit the model are rejected`() throws {
@@ -149,7 +146,7 @@ import Training
   @Test func `convolutions are pretrained and the head is random`() throws {
     let trial = try trial()
     var drawn = trial
-    drawn.experiment.weights = nil
+    drawn.arm.weights = nil
     let state = TrainingState(of: trial, pretrained: try WeightsCache().weights(for: trial))
     let other = TrainingState(of: drawn, pretrained: try WeightsCache().weights(for: drawn))
     for name in state.parameters.names {
@@ -185,7 +182,7 @@ import Training
     try checkpoint.save(TrainingState(of: trial, pretrained: try WeightsCache().weights(for: trial)), of: trial)
     _ = try checkpoint.load(trial)
     var other = trial
-    other.experiment.weights?.digest = String(repeating: "0", count: 64)
+    other.arm.weights?.digest = String(repeating: "0", count: 64)
     #expect(throws: WeightsError.self) { try checkpoint.load(other) }
   }
 

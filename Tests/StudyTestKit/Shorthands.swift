@@ -70,6 +70,11 @@ extension Metric {
 }
 
 extension Arm {
+  /// Returns the names of the settings in which two arms differ.
+  package func differingSettings(from other: Arm) -> [String] {
+    ArmSetting.all.filter { !hasSame($0, as: other) }.map(\.name)
+  }
+
   /// The mitigation of an arm that has at most one.
   package var mitigation: MitigationSettings? {
     get {

@@ -2,6 +2,7 @@ import Cluster
 import Coordination
 import Foundation
 import Images
+import SQLite
 import Studies
 import TestKit
 import Testing
@@ -162,12 +163,12 @@ extension EndToEndTests {
       let sandbox = try FinishedStudy.reference.get().sandbox()
       try replaceResults(of: sandbox) { $0 == "size-heatmap-01" ? Data("garbage".utf8) : nil }
       let line =
-        "warning: 1 trial excluded because this version of heatsweep cannot read the stored results: size-heatmap-01."
+        "warning: 1 trial excluded because the stored results cannot be read: size-heatmap-01."
       let report = try sandbox.start(["report", "output"])
       #expect(try report.waitForExit() == 0)
       #expect(report.errors == line + "\n")
       let page = try String(contentsOf: sandbox.file("report.html"), encoding: .utf8)
-      #expect(page.contains("cannot read the stored results: size-heatmap-01"))
+      #expect(page.contains("the stored results cannot be read: size-heatmap-01"))
       let results = try sandbox.results()
       #expect(results.count == 8 && results.values.count { $0["included"] == "true" } == 7)
       #expect(results["size-heatmap-01"]?["state"] == "unreadable")
@@ -177,37 +178,17 @@ extension EndToEndTests {
       #expect(try sandbox.start(["status", "output"]).waitForExit() == 0)
     }
 
-    @Test func `results of an incompatible version are rejected`() throws {
+    @Test(arguments: [
+      ["report", "output"], ["status", "output"], ["run", "output"], ["run", "output", "--retry", "0"],
+      ["run", "tiny.yaml", "--output", "output"], ["export", "output", "--trial", "0", "--output", "model.onnx"],
+    ])
+    func `directory of another format version is refused`(arguments: [String]) throws {
       let sandbox = try FinishedStudy.reference.get().sandbox()
-      try replaceResults(of: sandbox) { _ in Data("{}".utf8) }
-      for command in [["report", "output"], ["run", "output"], ["run", "tiny.yaml", "--output", "output"]] {
-        try expectSingleLineError(
-          try sandbox.start(command),
-          ["output: heatsweep ", " cannot read the results of another version"])
-      }
-    }
-
-    @Test func `results with the heatmaps of an earlier version are reported, but not continued`() throws {
-      let sandbox = try FinishedStudy.reference.get().sandbox()
-      let sweep = try StoredStudy(directory: sandbox.output).sweep
-      let trials = try sweep.trials.map { stored in
-        var trial = try JSONDecoder().decode(Trial.self, from: stored.payload)
-        trial.experiment.version = nil
-        return PlannedTrial(id: trial.id, payload: try JSONEncoder().encode(trial), identity: trial.identity)
-      }
-      let outdated = try Sweep(
-        name: sweep.name, studyText: sweep.studyText, analysisPlan: sweep.analysisPlan, trials: trials)
-      try replaceResults(of: sandbox, in: outdated) { _ in nil }
-      let commands = [
-        ["run", "output"], ["run", "output", "--retry", "0"], ["run", "tiny.yaml", "--output", "output"],
-      ]
-      for command in commands {
-        try expectSingleLineError(try sandbox.start(command), ["cannot be mixed with new ones", "--output"])
-      }
-      _ = try sandbox.run("report", "output")
-      let page = try String(contentsOf: sandbox.file("report.html"), encoding: .utf8)
-      #expect(page.contains("These results are from a version of heatsweep that stretched heatmaps"))
-      #expect(try sandbox.results().count == 8)
+      try Database(path: sandbox.file(StudyStore.fileName).path).execute("PRAGMA user_version = 2")
+      try expectSingleLineError(
+        try sandbox.start(arguments),
+        ["output/study.sqlite: the study has format version 2", "reads only version \(StudyStore.formatVersion)"])
+      try expectResultsUntouched(sandbox)
     }
 
     @Test func `target layer after the last attention of a transformer is refused`() throws {
@@ -230,15 +211,13 @@ extension EndToEndTests {
     }
 
     /// Recreates the database with other results.
-    /// - Parameters:
-    ///   - sweep: the new trials; `nil` to keep them.
-    ///   - payload: returns the new result of a trial, or `nil` to keep it.
-    private func replaceResults(of sandbox: StudySandbox, in sweep: Sweep? = nil, _ payload: (String) -> Data?) throws {
+    /// - Parameter payload: returns the new result of a trial, or `nil` to keep it.
+    private func replaceResults(of sandbox: StudySandbox, _ payload: (String) -> Data?) throws {
       let stored = try StoredStudy(directory: sandbox.output)
       for suffix in ["", "-wal", "-shm"] {
         try? FileManager.default.removeItem(at: sandbox.file(StudyStore.fileName + suffix))
       }
-      let store = try StudyStore(directory: sandbox.output, sweep: sweep ?? stored.sweep)
+      let store = try StudyStore(directory: sandbox.output, sweep: stored.sweep)
       for record in stored.trials {
         let work = TrialAttempt(trialNumber: record.number, number: 1)
         let bytes = try #require(payload(record.id) ?? record.result)

@@ -57,7 +57,7 @@ extension EndToEndTests {
         let told = trials.compactMap { $0.value["robust_accuracy"].flatMap(Double.init) }
         #expect(
           trials.allSatisfy {
-            $0.value["robust_accuracy", default: ""] + $0.value["robustness_doubt", default: ""] != ""
+            $0.value["robust_accuracy", default: ""] + $0.value["robustness_unreliability", default: ""] != ""
           })
         #expect(
           told.isEmpty || abs(mean(told) - truth) <= 0.05 + 2 * Self.samplingError,

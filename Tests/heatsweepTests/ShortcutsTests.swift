@@ -14,7 +14,10 @@ let hasPatchWeights: Bool = {
 extension EndToEndTests {
   /// `heatsweep masks` and `heatsweep counterexamples`, from images to studies with a mitigation. Masks need the
   /// weights of a pretrained network.
-  @Suite(.enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed")) struct ShortcutsTests {
+  @Suite(
+    .integration(if: Chromium.path != nil, "no Chromium (Debian: chromium) is installed"),
+    .enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
+  struct ShortcutsTests {
     private let sandbox: StudySandbox
 
     init() throws {
@@ -51,27 +54,24 @@ extension EndToEndTests {
 
     @Test func `masks are made, and corrected by clicks`() throws {
       try writePhotos(count: 36)
-      let hasBrowser = Chromium.path != nil
-      let run = try sandbox.start(["masks", "photos.yaml", "--size", "112"] + (hasBrowser ? ["--web", "0"] : []))
-      if hasBrowser {
-        let page = try open(run, "correct the masks: ")
-        try page.waitUntil("document.querySelectorAll('main path').length === 24")
-        let outline = "document.querySelector('main path').getAttribute('d')"
-        let before = try page.evaluate(outline, as: String.self)
-        #expect(
-          try page.evaluate(
-            """
-            (() => {
-              const shape = document.querySelector("main svg"), area = shape.getBoundingClientRect();
-              shape.dispatchEvent(new MouseEvent("click", { clientX: area.left + area.width / 4, clientY: area.top + \
-            area.height / 4 }));
-              return true;
-            })()
-            """))
-        try page.waitUntil("document.getElementById('next').textContent === '1 click.'")
-        #expect(try page.evaluate(outline, as: String.self) != before)
-        #expect(try page.evaluate("(document.getElementById('finish').click(), true)"))
-      }
+      let run = try sandbox.start(["masks", "photos.yaml", "--size", "112", "--web", "0"])
+      let page = try open(run, "correct the masks: ")
+      try page.waitUntil("document.querySelectorAll('main path').length === 24")
+      let outline = "document.querySelector('main path').getAttribute('d')"
+      let before = try page.evaluate(outline, as: String.self)
+      #expect(
+        try page.evaluate(
+          """
+          (() => {
+            const shape = document.querySelector("main svg"), area = shape.getBoundingClientRect();
+            shape.dispatchEvent(new MouseEvent("click", { clientX: area.left + area.width / 4, clientY: area.top + \
+          area.height / 4 }));
+            return true;
+          })()
+          """))
+      try page.waitUntil("document.getElementById('next').textContent === '1 click.'")
+      #expect(try page.evaluate(outline, as: String.self) != before)
+      #expect(try page.evaluate("(document.getElementById('finish').click(), true)"))
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(run.output.contains("run: heatsweep run photos-masked.yaml"), "\(run.output)")
       let masks = sandbox.root.appending(path: "heatsweep-masks-photos/masks/ill")
@@ -79,7 +79,7 @@ extension EndToEndTests {
     }
 
     /// In the test images, the box is in the other class.
-    @Test(.enabled(if: Chromium.path != nil)) func `images that models get wrong become counterexamples`() throws {
+    @Test func `images that models get wrong become counterexamples`() throws {
       try writePhotos()
       let rows = (0..<80).map { number in
         let folder = number.isMultiple(of: 2) ? "ill" : "healthy"

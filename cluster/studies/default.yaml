@@ -1,4 +1,4 @@
-# The paper's two experiments and a strong shortcut, with the paper's heatmap loss and the contrastive loss. 140 models,
+# The paper's two experiments and a strong shortcut, with the paper's heatmap loss and the contrastive loss. 100 models,
 # each trained from scratch.
 name: default
 question: Do models use a shortcut, and does a loss on their heatmaps make them use the heart instead?
@@ -13,8 +13,10 @@ batch_size: 4
 optimizer: adam
 learning_rate: {sampler: random, low: 7e-4, high: 1.4e-3}
 lr_schedule: {warmup_ratio: 0.1, decay: linear}
-trials_per_arm: 14
+trials_per_arm: 10
 min_validation_accuracy: 0.95
+# Only what the comparisons below need. Grad-CAM and the tests with exchanged regions would take a third longer.
+evaluation: {methods: [hirescam], robustness: false}
 
 # Equal replicates have the same random numbers for initial weights, images, order of images and learning rate in
 # every arm.

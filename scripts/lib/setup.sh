@@ -200,13 +200,30 @@ require_pytorch() {
   "$python" -c "import torch" 2>/dev/null || fail "'$python' cannot import PyTorch"
 }
 
-# Builds products of the package, and sets `products` to their directory. Shows the progress in one line on terminals. The output of the
-# compiler is saved in `build_log`, and printed if the build fails.
+# Builds products of the package in .build/, and sets `products` to their directory. Only the modules that compute are optimized (see Package.swift),
+# and there is no debug information; backtraces still name functions.
 build() {
-  local build=(swift build --package-path "$root" --configuration release) product
-  [[ -z ${HEATSWEEP_NO_DEBUG_INFO:-} ]] || build+=(-debug-info-format none)
-  build_log=$root/.build/build.log
-  mkdir -p "$root/.build"
+  scratch=$root/.build
+  # Without optimization, the compiler would check each module twice, to write its interface early. SwiftPM does not use that.
+  build_with "-Xswiftc -Onone -Xswiftc -no-emit-module-separately-wmo -debug-info-format none" "$@"
+}
+
+# Builds products with all modules optimized, for packages, installations and benchmarks. They have a folder of their own, since other flags would
+# make each kind of build compile everything again.
+build_optimized() {
+  scratch=$root/.build-optimized
+  build_with "" "$@"
+}
+
+# Builds products in `scratch` with some flags, and sets `products` to their directory. Shows the progress in one line on terminals. The output of the
+# compiler is saved in `build_log`, and printed if the build fails.
+build_with() {
+  local build product
+  read -r -a build <<<"$1"
+  shift
+  build=(swift build --package-path "$root" --scratch-path "$scratch" --configuration release "${build[@]}")
+  build_log=$scratch/build.log
+  mkdir -p "$scratch"
   for product in "$@"; do "${build[@]}" --product "$product" 2>&1 || exit 1; done | tee "$build_log" | show_progress >&2 || {
     cat "$build_log" >&2
     fail "the build failed; see the errors above"
@@ -219,7 +236,7 @@ build() {
 show_progress() {
   local -A sizes=()
   local line module count total=0 compiled=0 current= begin=$SECONDS isFirst='' status shown
-  [[ -e $root/.build/release/heatsweep ]] || isFirst=yes
+  [[ -e $scratch/release/heatsweep ]] || isFirst=yes
   [[ -t 2 ]] || echo "Building heatsweep${isFirst:+; the first build takes several minutes}"
   while true; do
     status=0
@@ -256,7 +273,7 @@ show_progress() {
 # Prints the size of the source code in bytes and the name of every module of the program: a folder per module, in a folder per group.
 source_sizes() {
   local folder
-  for folder in "$root"/Sources/*/*/ "$root"/Sources/heatsweep/ "$root"/.build/checkouts/*/Sources/*/; do
+  for folder in "$root"/Sources/*/*/ "$root"/Sources/heatsweep/ "${scratch:-$root/.build}"/checkouts/*/Sources/*/; do
     # Folders within a program's module, and the sources that two modules link to.
     case $folder in "$root"/Sources/heatsweep*/?*/ | */MicrokernelSources/ | *Test*/ | *'*'*) continue ;; esac
     echo "$(find -L "$folder" -name '*.swift' -exec cat {} + | wc -c) $(basename "$folder")"

@@ -60,15 +60,8 @@ extension StudyDirectory {
     return pipeline
   }
 
-  /// - Throws: `WeightsError` if the model's file is damaged, `HeatsweepError` if an earlier version has written it.
+  /// - Throws: `WeightsError` if the model's file is damaged.
   package func model(of record: TrialRecord) throws -> TrainedModel {
-    guard !record.trial.experiment.isOutdated else {
-      throw HeatsweepError(
-        """
-        \(url.path): an earlier version of heatsweep has trained these models, without a calibration and a threshold; \
-        use that version, or run the study file with another --output
-        """)
-    }
-    return try record.trial.model(contentsOf: weightsFile(of: record.trial))
+    try record.trial.model(contentsOf: weightsFile(of: record.trial))
   }
 }

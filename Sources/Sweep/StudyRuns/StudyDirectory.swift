@@ -17,67 +17,47 @@ package struct StudyDirectory: Sendable {
   let stored: StoredStudy
   let analysisPlan: AnalysisPlan
 
-  /// - Throws: `HeatsweepError` if the directory contains no study or a damaged one, `DocumentError` if this version
-  ///   cannot read its study.
+  /// - Throws: `HeatsweepError` if the directory contains no study, a damaged one, or one of another format version.
   package init(_ url: URL) throws {
-    let stored = try StoredStudy(directory: url)
-    let name = url.appending(path: StudyStore.fileName).path
-    let storedTrials = stored.sweep.trials.compactMap { try? Trial(payload: $0.payload) }
-    var written = try StudyFile(text: stored.sweep.studyText, name: name).unresolved
-    if written.hasSweptArms, !storedTrials.isEmpty, storedTrials.allSatisfy({ $0.arm.sweep == nil }) {
-      // The study is from a version whose trials took `values` in turn, even if there were too few trials.
-      let text = stored.sweep.studyText + "\ntrials_per_arm: \(Experiment.defaultTrialsPerArm)\n"
-      written = try StudyFile(text: text, name: name).unresolved
-    }
-    study = FileRelocation(near: url).relocated(written.resolvingFiles(from: storedTrials))
-    let trials = study.trials()
-    guard trials.count == stored.trials.count else {
-      throw HeatsweepError(
-        "\(url.path): contains \(stored.trials.count) trials, but its study file describes \(trials.count)")
-    }
     self.url = url
-    self.stored = stored
-    // Without the plan, a report would present comparisons that were added later as planned.
-    guard let plan = try? JSONDecoder().decode(AnalysisPlan.self, from: stored.sweep.analysisPlan) else {
-      throw HeatsweepError("\(name): the analysis plan is damaged; restore a backup, or choose another directory")
+    stored = try StoredStudy(directory: url)
+    study = FileRelocation(near: url).relocated(try Self.decode(Study.self, from: stored.sweep.resolvedStudy, in: url))
+    analysisPlan = try Self.decode(AnalysisPlan.self, from: stored.sweep.analysisPlan, in: url)
+    let trials = study.trials()
+    let storedTrials = stored.trials
+    guard trials.count == storedTrials.count else {
+      throw HeatsweepError("\(url.path): contains \(storedTrials.count) trials, but its study has \(trials.count)")
     }
-    analysisPlan = plan
     // Decoding the results takes seconds if there are thousands.
     let threads = trials.count < 100 ? 1 : AvailableCores.count
-    records = concurrentMap(trials.count, threads: threads) { TrialRecord(trials[$0], stored.trials[$0]) }
-    guard records.contains(where: { $0.state != .unreadable }) else { throw Self.incompatibleVersion("results", url) }
+    records = concurrentMap(trials.count, threads: threads) { TrialRecord(trials[$0], storedTrials[$0]) }
   }
 
   package static func containsStudy(_ url: URL) -> Bool {
     FileManager.default.fileExists(atPath: url.appending(path: StudyStore.fileName).path)
   }
 
-  /// The progress of a study, even if this version cannot read its results.
+  /// Returns the progress of a study, without reading its results.
   package static func status(of url: URL) throws -> StudyStatus {
-    try StudyStatus(directory: url) { parse($0)?.subset?.description }
+    try StudyStatus(directory: url) { sweep in
+      // The progress is also shown of a study that only a program with extensions can decode.
+      (try? decode(Study.self, from: sweep.resolvedStudy, in: url))?.subset?.description
+    }
   }
 
-  /// The study of a stored study file, without what other files contain; `nil` if this version cannot read it.
-  static func parse(_ text: String) -> Study? {
-    try? StudyFile(text: text, name: StudyStore.fileName).unresolved
-  }
-
-  /// - Parameter part: what cannot be read, in the plural.
-  static func incompatibleVersion(_ part: String, _ directory: URL) -> HeatsweepError {
-    HeatsweepError(
-      """
-      \(directory.path): heatsweep \(CurrentExecutable.version) cannot read the \(part) of another version; use the \
-      version that the study was started with
-      """)
-  }
-
-  /// Throws `HeatsweepError` if another version started the study, so that results of different versions are not mixed.
-  static func checkVersion(of stored: StoredStudy, _ directory: URL) throws {
-    // All results are from the version that started the study, so a few of them are enough.
-    let results = stored.trials.lazy.compactMap(\.result).prefix(20)
-    guard !results.isEmpty, results.allSatisfy({ (try? JSONDecoder().decode(TrialResult.self, from: $0)) == nil })
-    else { return }
-    throw incompatibleVersion("results", directory)
+  /// Decodes a value that the database of an output directory contains.
+  /// - Throws: `HeatsweepError`. Since the database has checksums and a format version, the usual reason is a name that
+  ///   only another program's extension defines.
+  static func decode<Value: Decodable>(_: Value.Type, from data: Data, in directory: URL) throws -> Value {
+    do {
+      return try JSONDecoder().decode(Value.self, from: data)
+    } catch let error as DecodingError {
+      throw HeatsweepError(
+        """
+        \(directory.appending(path: StudyStore.fileName).path): cannot read the study (\(error.reason)); use the \
+        program that began it
+        """)
+    }
   }
 
   /// Throws `HeatsweepError` if the directory contains unrelated files but no study.
@@ -212,8 +192,8 @@ package struct StudyDirectory: Sendable {
 }
 
 extension TrialRecord {
-  /// A trial that runs again has the state of its earlier result. A result that is damaged or of another version gives
-  /// the state `unreadable`.
+  /// A trial that runs again has the state of its earlier result. A result that cannot be decoded gives the state
+  /// `unreadable`.
   package init(_ trial: Trial, _ stored: StoredTrial) {
     let result = stored.result.flatMap { try? JSONDecoder().decode(TrialResult.self, from: $0) }
     let state: State =
@@ -233,6 +213,13 @@ extension TrialRecord {
   }
 }
 
-extension Study {
-  fileprivate var hasSweptArms: Bool { experiments.flatMap(\.arms).contains { $0.sweep != nil } }
+extension DecodingError {
+  fileprivate var reason: String {
+    switch self {
+    case .dataCorrupted(let context), .typeMismatch(_, let context), .valueNotFound(_, let context):
+      context.debugDescription
+    case .keyNotFound(let key, _): "no key \(key.stringValue)"
+    @unknown default: "\(self)"
+    }
+  }
 }

@@ -15,23 +15,19 @@ extension StudyRun {
   package func adaptDirectory() throws -> String? {
     // The coordinator reports errors when it opens the directory.
     guard let stored = try? StoredStudy(directory: directory) else { return nil }
-    try StudyDirectory.checkVersion(of: stored, directory)
-    guard stored.sweep.fingerprint != sweep.fingerprint || stored.sweep.studyText != sweep.studyText else { return nil }
-    try checkImages(of: stored.sweep)
-    do {
-      let edit = try StudyEdit(of: stored, to: self)
-      try edit.apply()
-      return hasMovedFiles ? "the files of the study were moved, and are unchanged" : edit.summary
-    } catch is DecodingError {
-      throw StudyDirectory.incompatibleVersion("trials", directory)
-    }
+    let old = stored.sweep
+    guard old.fingerprint != sweep.fingerprint || old.studyText != sweep.studyText || old.resolvedStudy != sweep.resolvedStudy
+    else { return nil }
+    try checkImages(of: try StudyDirectory.decode(Study.self, from: old.resolvedStudy, in: directory))
+    let edit = try StudyEdit(of: stored, to: self)
+    try edit.apply()
+    return hasMovedFiles ? "the files of the study were moved, and are unchanged" : edit.summary
   }
 
   /// Throws if the output directory contains results with another value of `--images`, since such results are not
   /// comparable.
-  private func checkImages(of stored: Sweep) throws {
-    guard let storedStudy = StudyDirectory.parse(stored.studyText), storedStudy.name == study.name,
-      storedStudy.subset?.imagesPerSplit != study.subset?.imagesPerSplit
+  private func checkImages(of storedStudy: Study) throws {
+    guard storedStudy.name == study.name, storedStudy.subset?.imagesPerSplit != study.subset?.imagesPerSplit
     else { return }
     let found = storedStudy.subset.map { "a subset (\($0.description))" } ?? "the full study"
     let expected = study.subset?.description ?? "the full study"
@@ -59,13 +55,6 @@ package struct StudyEdit {
     package let changes: [String]
 
     package let message: String
-
-    static let outdatedVersion = Conflict(
-      changes: ["the version of heatsweep"],
-      message: """
-        the study was started by a version of heatsweep whose models are evaluated differently, and its results cannot \
-        be mixed with new ones; run the study file with another --output, or finish it with that version
-        """)
   }
 
   private struct Evaluation {
@@ -101,8 +90,6 @@ package struct StudyEdit {
       // Diverged and stopped trials have no model.
       return result.test == nil ? nil : Evaluation(trial: trial, storedNumber: number, result: result)
     }
-    let finished = stored.allTrials.first { $0.result != nil }
-    if let finished, try Trial(payload: finished.plan.payload).experiment.isOutdated { throw Conflict.outdatedVersion }
     if let conflict = try Self.conflict(matching.conflicts) { throw conflict }
   }
 
@@ -153,7 +140,7 @@ package struct StudyEdit {
     if !checkpoints.isEmpty { try store.retry(Array(checkpoints.keys), checkpoints: checkpoints) }
     let plan = try JSONEncoder.stable.encode(updatedPlan())
     let sweep = try Sweep(
-      name: edited.study.name, studyText: edited.sweep.studyText, analysisPlan: plan, trials: edited.sweep.trials)
+      name: edited.study.name, studyText: edited.sweep.studyText, resolvedStudy: edited.sweep.resolvedStudy, analysisPlan: plan, trials: edited.sweep.trials)
     try store.update(to: sweep, matching)
   }
 

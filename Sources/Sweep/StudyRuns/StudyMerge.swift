@@ -111,10 +111,10 @@ package struct StudyMerge {
           return nil
         }
         test.metrics.merge(other.metrics) { own, _ in own }
-        test.modelDigests?.merge(other.modelDigests ?? [:]) { own, _ in own }
-        test.regionOverlaps?.merge(other.regionOverlaps ?? [:]) { own, _ in own }
-        test.regionExamples?.merge(other.regionExamples ?? [:]) { own, _ in own }
-        test.predictions?.merge(other.predictions ?? [:]) { own, others in
+        test.modelDigests.merge(other.modelDigests) { own, _ in own }
+        test.regionOverlaps.merge(other.regionOverlaps) { own, _ in own }
+        test.regionExamples.merge(other.regionExamples) { own, _ in own }
+        test.predictions.merge(other.predictions) { own, others in
           var all = own
           // Probabilities are stored in the order of the images.
           guard own.images == others.images else { return all }

@@ -39,45 +39,34 @@ package struct StudyRun: Sendable {
     _ study: Study, text: String, directory: URL, shard: Shard? = nil, datasets: DatasetStore = DatasetStore()
   ) throws {
     let earlier = (try? StudyDirectory(directory))?.study
-    let study = earlier.map(study.keepingRecommendations) ?? study
+    let study = earlier.map(study.keepingArithmetic) ?? study
     self.datasets = datasets
     self.study = study
     self.directory = directory
     trials = study.trials()
     otherShards = try shard?.otherTrials(among: trials) ?? []
     sweep = try Sweep(
-      name: study.name, studyText: text, analysisPlan: try JSONEncoder.stable.encode(AnalysisPlan(study)),
+      name: study.name, studyText: text, resolvedStudy: try JSONEncoder.stable.encode(study), analysisPlan: try JSONEncoder.stable.encode(AnalysisPlan(study)),
       trials: trials.map { PlannedTrial(id: $0.id, payload: try JSONEncoder.stable.encode($0), identity: $0.identity) })
   }
 
   /// The study of an output directory, to be resumed.
   /// - Parameter movedFiles: the new location of the study's images and weights; `nil` to look beside the directory if
   ///   they are missing.
-  /// - Throws: `HeatsweepError` if the directory contains no study, or one of another version; `WeightsError` if
+  /// - Throws: `HeatsweepError` if the directory contains no study, or one of another format version; `WeightsError` if
   ///   pretrained weights are missing or have changed.
   package init(resuming directory: URL, movedFiles: URL? = nil, datasets: DatasetStore = DatasetStore()) throws {
     self.datasets = datasets
     let results = try StudyDirectory(directory)
-    var study = results.study
-    guard !study.experiments.contains(where: \.isOutdated) else {
-      throw HeatsweepError("\(directory.path): \(StudyEdit.Conflict.outdatedVersion.message)")
-    }
-    // These paths are relative to the study file, whose location is unknown.
-    study.external = []
     let relocation = FileRelocation(near: directory, namedFolder: movedFiles)
-    self.study = relocation.relocated(study)
+    study = relocation.relocated(results.study)
     self.directory = directory
     otherShards = nil
     let stored = results.stored.sweep
-    let storedTrials: [Trial]
-    do {
-      storedTrials = try stored.trials.map { try Trial(payload: $0.payload) }
-    } catch is DecodingError {
-      throw StudyDirectory.incompatibleVersion("trials", directory)
-    }
+    let storedTrials = try stored.trials.map { try Trial(payload: $0.payload) }
     trials = storedTrials.map(relocation.relocated)
     hasMovedFiles = trials != storedTrials
-    sweep = hasMovedFiles ? try stored.replacingPayloads(by: trials) : stored
+    sweep = hasMovedFiles ? try stored.moved(to: study, trials: trials) : stored
     try checkImages(movedFrom: storedTrials)
     // Loads the weights only to check them.
     let cache = WeightsCache()
@@ -156,7 +145,7 @@ package struct StudyRun: Sendable {
     guard let results = try? StudyDirectory(directory), results.storedTrials.contains(where: { $0.state != .done })
     else { return nil }
     let current = MachineInfo.shortened(build: build)
-    let others = results.records.compactMap(\.result).map { $0.machine?.build ?? "unknown" }.filter { $0 != current }
+    let others = results.records.compactMap(\.result?.machine?.build).filter { $0 != current }
     guard !others.isEmpty else { return nil }
     return """
       another build of heatsweep (\(others.uniqued().joined(separator: ", "))) has trained \
@@ -170,7 +159,7 @@ package struct StudyRun: Sendable {
   private var loadData: @Sendable (String) throws -> (bytes: Data, path: String?)? {
     let sources = trials.map { ImageSets.Source(of: $0) }
     let images = Dictionary(sources.map { ($0.name, $0) }) { first, _ in first }
-    let weights = Dictionary(trials.compactMap(\.weights).map { ($0.name, $0) }) { first, _ in first }
+    let weights = Dictionary(trials.compactMap(\.arm.weights).map { ($0.name, $0) }) { first, _ in first }
     return { name in
       if let source = images[name] {
         do {
@@ -297,12 +286,12 @@ extension WeightsFile {
 }
 
 extension Sweep {
-  /// The same sweep with trials that differ only in the paths of their files.
-  fileprivate func replacingPayloads(by moved: [Trial]) throws -> Sweep {
+  /// Returns the sweep with a study and trials that differ only in the paths of their files.
+  fileprivate func moved(to study: Study, trials moved: [Trial]) throws -> Sweep {
     let planned = try zip(trials, moved).map {
       PlannedTrial(id: $0.id, payload: try JSONEncoder.stable.encode($1), identity: $0.identity)
     }
-    return try Sweep(name: name, studyText: studyText, analysisPlan: analysisPlan, trials: planned)
+    return try Sweep(name: name, studyText: studyText, resolvedStudy: try JSONEncoder.stable.encode(study), analysisPlan: analysisPlan, trials: planned)
   }
 }
 

@@ -26,10 +26,10 @@ struct ModelTable {
 
   private let source: ImageSource
 
-  /// Returns `nil` for demo datasets without an external test set, and for the models of earlier versions.
+  /// Returns `nil` for demo datasets without an external test set.
   init?(_ verdict: Verdict) {
     let experiment = verdict.experiment
-    guard let advice = verdict.advice, !experiment.settings.isOutdated else { return nil }
+    guard let advice = verdict.advice else { return nil }
     let members = advice.members
     let testSets = advice.arm.testSets
     let quantities: [Metric.Quantity] =

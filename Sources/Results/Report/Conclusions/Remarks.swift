@@ -45,12 +45,12 @@ extension StudyReport {
     let lists: [[Remark]] = [
       list(
         .caveat,
-        [stampCaveat, maskCaveat, adviceCaveat, omissionCaveat, harmCaveat, untestedModelCaveat, missingRecordCaveat]),
+        [stampCaveat, maskCaveat, adviceCaveat, omissionCaveat, harmCaveat, untestedModelCaveat]),
       list(.caveat, [hostCaveat, exploratoryCaveat, neglectedClassCaveat, externalLossCaveat, unknownPatientCaveat]),
       dataWarnings.flatMap(remarks),
       list(verdict?.experiment.settings.evaluation.skipsRobustness == true ? .note : .caveat, [shortcutCaveat]),
       list(verdict?.metric.method == nil ? .note : .caveat, [emptyMapCaveat]),
-      list(.caveat, [outdatedCaveat, deviceCaveat]),
+      list(.caveat, [deviceCaveat]),
       list(.note, [subsetNote, pendingNote, sharedPatientNote, sliceNote]),
       list(.warning, [unreadableWarning] + cancellationWarnings + study.untrainedValueWarnings),
       analysis.experiments.compactMap(exclusionRemark), list(.note, [addedComparisons, removedComparisons]),
@@ -92,8 +92,8 @@ extension StudyReport {
 
   /// The images of external test sets that were left out or are no evidence.
   private var omissionCaveat: String? {
-    let texts = testSets.external.filter { $0.omissions?.isEmpty == false }.map { test in
-      "External test set “\(test.name)”: \((test.omissions ?? []).joined(separator: " "))"
+    let texts = testSets.external.filter { !$0.omissions.isEmpty }.map { test in
+      "External test set “\(test.name)”: \(test.omissions.joined(separator: " "))"
     }
     return texts.isEmpty ? nil : texts.joined(separator: " ")
   }
@@ -159,14 +159,6 @@ extension StudyReport {
         """
     }
     return nil
-  }
-
-  /// Earlier versions did not store the checks of the images with the results.
-  private var missingRecordCaveat: String? {
-    guard let experiment = verdict?.experiment, experiment.source.customDataset != nil, experiment.isTestedByImage,
-      !testSets.datasets.contains(where: { $0.experiment == experiment.name })
-    else { return nil }
-    return "The checks of the images, such as for duplicates, are missing. `heatsweep run DIRECTORY` adds them."
   }
 
   private var neglectedClassCaveat: String? {
@@ -247,20 +239,6 @@ extension StudyReport {
     }
   }
 
-  private var outdatedCaveat: String? {
-    guard study.experiments.contains(where: \.isOutdated) else { return nil }
-    guard study.experiments.contains(where: \.hasStretchedHeatmaps) else {
-      return """
-        These results are from an earlier version of heatsweep, whose models this one cannot use. For new results, run \
-        the study file with another --output.
-        """
-    }
-    return """
-      These results are from a version of heatsweep that stretched heatmaps over the image, so that they could be \
-      misaligned with it. Heatmaps are not shown. For new results, run the study file with another --output.
-      """
-  }
-
   private var hostCaveat: String? {
     let differences = analysis.records.compactMap { record in record.difference.map { "\(record.trial.id): \($0)" } }
     guard let first = differences.first else { return nil }
@@ -310,7 +288,7 @@ extension StudyReport {
     guard !trials.isEmpty else { return nil }
     let names = trials.prefix(maxListed) + (trials.count > maxListed ? ["…"] : [])
     return
-      "\(trials.count.counted("trial")) excluded because this version of heatsweep cannot read the stored results: "
+      "\(trials.count.counted("trial")) excluded because the stored results cannot be read: "
       + "\(names.joined(separator: ", "))."
   }
 

@@ -28,7 +28,7 @@ extension ExperimentAnalysis {
       }
 
       let own = row("test images") { $0.result?.regionOverlap }
-      let external = tests.map { test in row(test.name) { test.regionOverlaps?[$0.trial.id] } }
+      let external = tests.map { test in row(test.name) { test.regionOverlaps[$0.trial.id] } }
       return ([own] + external).compactMap(\.self)
     }
     guard !rows.isEmpty else { return nil }

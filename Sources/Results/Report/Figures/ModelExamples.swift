@@ -16,7 +16,7 @@ package struct ModelExamples: Sendable {
 
   /// - Parameter models: the directory with a folder for each trained trial.
   package init(records: [TrialRecord], study: Study, models: URL, externalTests: [ExternalTest] = []) {
-    // Earlier versions have saved no examples.
+    // A directory may have been copied without its models.
     let saved = records.filter { FileManager.default.fileExists(atPath: $0.examplesFile(in: models).path) }
     for experiment in study.experiments {
       let arms = experiment.arms.map { saved.included(experiment: experiment.name, arm: $0.name) }
@@ -90,7 +90,7 @@ extension TrialRecord {
   }
 
   fileprivate func regionExamples(on test: ExternalTest) throws -> [RegionExample] {
-    guard let data = test.regionExamples?[trial.id] else { return [] }
+    guard let data = test.regionExamples[trial.id] else { return [] }
     let saved = try TrialExamples(
       encoded: data, name: "the results on \(test.name)", format: trial.experiment.source.format, imageCount: .max)
     return RegionExample.all(in: saved, of: trial, testSet: test.name)

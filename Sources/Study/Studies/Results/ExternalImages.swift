@@ -55,7 +55,7 @@ package struct ExternalImages {
   package var withoutPredictions: ExternalTest.Predictions {
     var stored = ExternalTest.Predictions(images: TestImages(images), trueClasses: images.classIndices)
     stored.patientProbabilities = [:]
-    stored.excludedImages = excluded.isEmpty ? nil : excluded.sorted()
+    stored.excludedImages = excluded.sorted()
     stored.fingerprints = fingerprints
     return stored
   }

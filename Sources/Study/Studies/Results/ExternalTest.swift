@@ -7,31 +7,30 @@ import Statistics
 package struct ExternalTest: Codable, Sendable, Equatable {
   package var name: String
 
-  /// The location of the images, on which later models are tested too; `nil` in the files of earlier versions.
-  package var dataset: ExternalDataset?
+  /// The location of the images, on which later models are tested too.
+  package var dataset: ExternalDataset
 
   /// The number of images that count as evidence, by class.
-  package var imageCounts: [String: Int]
+  package var imageCounts: [String: Int] = [:]
 
   /// The metrics on the images that count as evidence, by trial ID.
-  package var metrics: [String: PredictionMetrics]
+  package var metrics: [String: PredictionMetrics] = [:]
 
-  /// The predictions by experiment, since these may have different classes; `nil` in the files of earlier versions.
-  package var predictions: [String: Predictions]?
+  /// The predictions by experiment, since these may have different classes.
+  package var predictions: [String: Predictions] = [:]
 
   /// The overlap of predicted regions and masks by trial ID, for the models that predict regions.
-  package var regionOverlaps: [String: RegionOverlap]?
+  package var regionOverlaps: [String: RegionOverlap] = [:]
 
   /// The encoded examples of predicted regions by trial ID, for one model of each arm that predicts regions; see
   /// `TrialExamples.encoded(format:)`.
-  package var regionExamples: [String: Data]?
+  package var regionExamples: [String: Data] = [:]
 
-  /// The `TrialResult.modelDigest` of each model that was tested, by trial ID; `nil` in the files of earlier versions.
-  package var modelDigests: [String: String]?
+  /// The `TrialResult.modelDigest` of each model that was tested, by trial ID.
+  package var modelDigests: [String: String] = [:]
 
-  /// A sentence for each reason for which images were left out or are no evidence; `nil` in the files of earlier
-  /// versions.
-  package var omissions: [String]?
+  /// A sentence for each reason for which images were left out or are no evidence.
+  package var omissions: [String] = []
 
   /// The predictions of an experiment's models.
   package struct Predictions: Codable, Sendable, Equatable {
@@ -45,33 +44,28 @@ package struct ExternalTest: Codable, Sendable, Equatable {
     package var patientProbabilities: [String: ClassProbabilities]?
 
     /// The indices of the images that are no evidence, since the models may have learned from them or since they are
-    /// listed twice; `nil` if there are none.
-    package var excludedImages: [Int]?
+    /// listed twice.
+    package var excludedImages: [Int] = []
 
-    /// The `ImageDataset.fingerprint(of:)` of each image, or 0 if it is blank; `nil` in the files of earlier versions.
-    package var fingerprints: [UInt64]?
+    /// The `ImageDataset.fingerprint(of:)` of each image, or 0 if it is blank.
+    package var fingerprints: [UInt64]
 
     package init(images: TestImages, trueClasses: [Int]) {
       self.images = images
       self.trueClasses = trueClasses
+      fingerprints = Array(repeating: 0, count: trueClasses.count)
     }
 
     /// The indices of the images that count as evidence.
     var evidence: [Int] {
-      let excluded = Set(excludedImages ?? [])
+      let excluded = Set(excludedImages)
       return trueClasses.indices.filter { !excluded.contains($0) }
     }
   }
 
-  package init(name: String) {
+  package init(name: String, dataset: ExternalDataset) {
     self.name = name
-    imageCounts = [:]
-    metrics = [:]
-    predictions = [:]
-    regionOverlaps = [:]
-    regionExamples = [:]
-    modelDigests = [:]
-    omissions = []
+    self.dataset = dataset
   }
 
   /// Adds the results of an experiment's models.
@@ -81,7 +75,7 @@ package struct ExternalTest: Codable, Sendable, Equatable {
     let evidence = stored.evidence
     for record in records {
       guard let probabilities = stored.probabilities[record.trial.id] else { continue }
-      modelDigests?[record.trial.id] = record.result?.modelDigest
+      modelDigests[record.trial.id] = record.result?.modelDigest
       let all = probabilities.predictions(trueClasses: stored.trueClasses, record.result?.operatingPoint)
       metrics[record.trial.id] = all?.subset(evidence).flatMap { counted in
         PredictionMetrics(
@@ -89,32 +83,31 @@ package struct ExternalTest: Codable, Sendable, Equatable {
           probabilities: counted.probabilities, classes: classes, groups: [])
       }
     }
-    predictions?[experiment.name] = stored
+    predictions[experiment.name] = stored
     let countsByClass = Dictionary(grouping: evidence) { classes[stored.trueClasses[$0]] }.mapValues(\.count)
     imageCounts.merge(countsByClass, uniquingKeysWith: max)
   }
 
   /// Returns whether the model of a trial was tested.
   package func hasResults(of trial: Trial) -> Bool {
-    metrics[trial.id] != nil || predictions?[trial.experiment.name]?.probabilities[trial.id] != nil
+    metrics[trial.id] != nil || predictions[trial.experiment.name]?.probabilities[trial.id] != nil
   }
 
   /// Returns whether any image counts as evidence about the models of an experiment.
   package func isEvidence(about experiment: String) -> Bool {
-    guard let predictions else { return true }
-    return predictions[experiment].map { ($0.excludedImages?.count ?? 0) < $0.trueClasses.count } ?? false
+    predictions[experiment].map { $0.excludedImages.count < $0.trueClasses.count } ?? false
   }
 
   /// Removes the results of models that have been replaced since they were tested.
   package mutating func removeOutdatedResults(_ records: [TrialRecord]) {
-    for record in records where modelDigests?[record.trial.id] != record.result?.modelDigest {
+    for record in records where modelDigests[record.trial.id] != record.result?.modelDigest {
       let id = record.trial.id
       metrics[id] = nil
-      regionOverlaps?[id] = nil
-      regionExamples?[id] = nil
-      modelDigests?[id] = nil
-      predictions?[record.trial.experiment.name]?.probabilities[id] = nil
-      predictions?[record.trial.experiment.name]?.patientProbabilities?[id] = nil
+      regionOverlaps[id] = nil
+      regionExamples[id] = nil
+      modelDigests[id] = nil
+      predictions[record.trial.experiment.name]?.probabilities[id] = nil
+      predictions[record.trial.experiment.name]?.patientProbabilities?[id] = nil
     }
   }
 }

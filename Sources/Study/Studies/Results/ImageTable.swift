@@ -40,7 +40,7 @@ package struct ImageTable: Sendable {
     hasPatients =
       sorted.contains { $0.result?.patientProbabilities != nil }
       || testSets.external.contains {
-        $0.predictions?.values.contains { $0.patientProbabilities?.isEmpty == false } == true
+        $0.predictions.values.contains { $0.patientProbabilities?.isEmpty == false }
       }
     header =
       imageColumns + probabilities + (hasPatients ? ["patient_predicted", "patient_probability"] : []) + mapColumns

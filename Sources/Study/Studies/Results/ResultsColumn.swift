@@ -70,7 +70,7 @@ extension ResultsColumn {
     let own = ResultsColumn("region_dice", number: { $0.result?.regionOverlap?.dice })
     let external = ResultsColumn(
       "external_region_dice",
-      number: { record in try? mean(tests.compactMap { $0.regionOverlaps?[record.trial.id]?.dice }) })
+      number: { record in try? mean(tests.compactMap { $0.regionOverlaps[record.trial.id]?.dice }) })
     return tests.isEmpty ? [own] : [own, external]
   }
 
@@ -120,7 +120,7 @@ extension ResultsColumn {
     + Metric.all.filter { !$0.quantity.needsMap && $0.quantity != .testAccuracy }.map { metric in
       ResultsColumn(metric.name, number: { metric.value(of: $0) })
     }
-    + [ResultsColumn("robustness_doubt") { $0.result?.robustness?.unreliability?.text }]
+    + [ResultsColumn("robustness_unreliability") { $0.result?.robustness?.unreliability?.text }]
     + intervals
 
   private static let intervals = Metric.Quantity.predictionQuantities.flatMap { quantity in

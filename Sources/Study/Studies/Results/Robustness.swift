@@ -1,7 +1,7 @@
 import Images
 
 /// Accuracies on the test images after their irrelevant regions were changed, and accuracies by subgroup.
-package struct Robustness: Sendable, Equatable {
+package struct Robustness: Codable, Sendable, Equatable {
   /// The reason why the accuracies after changes to masked regions are unreliable, and are therefore not reported.
   ///
   /// It is a code instead of a text, since what a worker sends must not become the wording of the study's finding.
@@ -14,17 +14,6 @@ package struct Robustness: Sendable, Equatable {
     /// The study skips the test; see `EvaluationPlan.skipsRobustness`.
     case notTested
 
-    /// A case that only results of earlier versions have. It is like `relatedObjects`, but misleading surroundings
-    /// change many predictions.
-    case decisiveSurroundings
-
-    /// Results of earlier versions contain a text.
-    case other
-
-    package init(from decoder: any Decoder) throws {
-      self = Unreliability(rawValue: try decoder.singleValueContainer().decode(String.self)) ?? .other
-    }
-
     /// The reason as a clause for reports.
     package var text: String {
       switch self {
@@ -35,8 +24,6 @@ package struct Robustness: Sendable, Equatable {
       case .hiddenObjects: "the artefacts hide parts of the objects, so that the measured accuracy would be too low"
       case .missedShortcut:
         "slightly larger regions mislead the model far more: the masks seem to miss a part of the shortcut"
-      case .decisiveSurroundings:
-        "misleading surroundings change many predictions, and exchanging them removes only a part of the shortcut"
       case .relatedObjects:
         "objects may also differ with their surroundings, such as in light, sharpness or size, so that exchanging the "
           + "surroundings would remove only a part of the shortcut"
@@ -44,13 +31,12 @@ package struct Robustness: Sendable, Equatable {
         "fewer than \(Robustness.minMasksPerClass) images of a class have a mask, too few to check that objects do not "
           + "depend on their surroundings"
       case .notTested: "the study sets `robustness: false`"
-      case .other: "the masks do not allow a reliable estimate"
       }
     }
   }
 
   /// What is known of the accuracy after each image got the irrelevant region of an image of another class.
-  package enum MisledAccuracy: Sendable, Equatable {
+  package enum MisledAccuracy: Codable, Sendable, Equatable {
     /// The images have no irrelevant regions.
     case undefined
 
@@ -117,39 +103,6 @@ package struct Robustness: Sendable, Equatable {
   package var accuracies: [Double] {
     [robustAccuracy, maxRobustAccuracy, accuracyRegionRemoved, accuracyRegionAdded].compactMap(\.self)
       + accuracyByGroup.values
-  }
-}
-
-extension Robustness: Codable {
-  private struct Stored: Codable {
-    var robustAccuracy: Double?
-    var maxRobustAccuracy: Double?
-    var doubt: Unreliability?
-    var accuracyRegionRemoved: Double?
-    var accuracyRegionAdded: Double?
-    var outcomes: [Metric.Quantity: ImageOutcomes]?
-    var accuracyByGroup: [String: Double]
-  }
-
-  package init(from decoder: any Decoder) throws {
-    let stored = try Stored(from: decoder)
-    if let reason = stored.doubt {
-      misledAccuracy = stored.maxRobustAccuracy.map { .atMost($0, because: reason) } ?? .unreliable(reason)
-    } else {
-      misledAccuracy = stored.robustAccuracy.map(MisledAccuracy.measured) ?? .undefined
-    }
-    accuracyRegionRemoved = stored.accuracyRegionRemoved
-    accuracyRegionAdded = stored.accuracyRegionAdded
-    outcomes = stored.outcomes
-    accuracyByGroup = stored.accuracyByGroup
-  }
-
-  package func encode(to encoder: any Encoder) throws {
-    let stored = Stored(
-      robustAccuracy: robustAccuracy, maxRobustAccuracy: maxRobustAccuracy, doubt: unreliability,
-      accuracyRegionRemoved: accuracyRegionRemoved, accuracyRegionAdded: accuracyRegionAdded, outcomes: outcomes,
-      accuracyByGroup: accuracyByGroup)
-    try stored.encode(to: encoder)
   }
 }
 

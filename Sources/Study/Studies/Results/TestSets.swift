@@ -12,12 +12,12 @@ package struct TestSets: Sendable {
   package init(datasets: [DatasetRecord] = [], external: [ExternalTest] = []) {
     self.datasets = datasets
     self.external = external
-    let experiments = Set(external.flatMap { $0.predictions?.keys.map(\.self) ?? [] })
+    let experiments = Set(external.flatMap { $0.predictions.keys })
     externalPatients = Dictionary(
       uniqueKeysWithValues: experiments.map { experiment in
         var numbering = PatientNumbering()
         let numbers = external.compactMap { test in
-          test.predictions?[experiment].map { (test.name, numbering.numbers(of: $0)) }
+          test.predictions[experiment].map { (test.name, numbering.numbers(of: $0)) }
         }
         return (experiment, Dictionary(numbers) { first, _ in first })
       })
@@ -81,7 +81,7 @@ package struct TestSets: Sendable {
     let experiment = records[0].trial.experiment.name
     var sets = scope.contains(.external) ? [] : [ownSet(of: records[0])].compactMap(\.self)
     for test in scope.contains(.external) ? externalTests(of: experiment) : [] {
-      guard let evidence = test.predictions?[experiment]?.evidence,
+      guard let evidence = test.predictions[experiment]?.evidence,
         let set = allImages(of: test, meanOf: records)?.subset(evidence)
       else { return [] }
       sets.append(set)
@@ -117,7 +117,7 @@ package struct TestSets: Sendable {
   /// models were tested.
   func allImages(of test: ExternalTest, meanOf records: [TrialRecord]) -> Tested? {
     let experiment = records[0].trial.experiment.name
-    guard let stored = test.predictions?[experiment], let patients = externalPatients[experiment]?[test.name] else {
+    guard let stored = test.predictions[experiment], let patients = externalPatients[experiment]?[test.name] else {
       return nil
     }
 
@@ -313,7 +313,7 @@ private struct PatientNumbering {
     var added: [Key: Int] = [:]
     var used: Set<Int> = []
     for (_, members) in Dictionary(grouping: images, by: { own[$0] }).sorted(by: { $0.key < $1.key }) {
-      var keys = members.compactMap { set.fingerprints?[$0] }.filter { $0 != 0 }.map(Key.image)
+      var keys = members.map { set.fingerprints[$0] }.filter { $0 != 0 }.map(Key.image)
       if !set.images.patientNames.isEmpty, !set.images.patientNames[members[0]].isEmpty {
         keys.append(.name(set.images.patientNames[members[0]], trueClass: set.trueClasses[members[0]]))
       }

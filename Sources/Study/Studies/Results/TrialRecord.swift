@@ -13,7 +13,7 @@ package struct TrialRecord: Codable, Sendable, Equatable {
 
     case pending
 
-    /// The trial finished with a stored result that this version cannot decode.
+    /// The trial finished with a stored result that cannot be decoded.
     case unreadable
   }
 
@@ -71,7 +71,7 @@ package struct TrialRecord: Codable, Sendable, Equatable {
     case .diverged: return result?.divergence ?? "diverged"
     case .failed: return failure ?? "failed repeatedly"
     case .cancelled: return failure ?? "cancelled"
-    case .unreadable: return "this version of heatsweep cannot read the stored result"
+    case .unreadable: return "the stored result cannot be read"
     case .done: return accuracyShortfall
     }
   }

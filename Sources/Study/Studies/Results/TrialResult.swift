@@ -39,8 +39,7 @@ package struct TrialResult: Codable, Sendable, Equatable {
   /// The probabilities for the patient of each test image; `nil` unless patients have names and several images.
   package var patientProbabilities: ClassProbabilities?
 
-  /// The rule that turns `probabilities` into predictions; `nil` in the results of version 0.4, which predicted the
-  /// most probable class.
+  /// The rule that turns `probabilities` into predictions; `nil` if the training diverged.
   package var operatingPoint: OperatingPoint?
 
   /// The operating point for `patientProbabilities`.
@@ -79,15 +78,6 @@ package struct TrialResult: Codable, Sendable, Equatable {
   package var imageSeconds: Double?
 
   package var machine: MachineInfo?
-
-  private enum CodingKeys: String, CodingKey {
-    case divergence, epochs, hyperparameters, testedEpoch, test, testByClass
-    case iouThresholds, imageMetrics, trueClasses, predictions, predictionMetrics, probabilities
-    case patientProbabilities, operatingPoint, patientOperatingPoint, hasPatientClassifier, modelDigest, regionOverlap
-    case robustness, imageDigest, trainingSeconds, evaluationSeconds, slowMethodSeconds, featureSeconds
-    case imageSeconds, machine
-    case variantResults = "markerInterventions"
-  }
 
   package init(
     divergence: String? = nil, hyperparameters: TrialHyperparameters? = nil, epochs: [EpochResult] = [],
@@ -140,13 +130,14 @@ package struct MachineInfo: Codable, Sendable, Equatable {
   /// The name of the GPU; `nil` if the trial was trained on the CPU.
   package var gpu: String?
 
-  /// The first digits of the program's digest, as `heatsweep --version` prints them; `nil` in older results.
-  package var build: String?
+  /// The first digits of the program's digest, as `heatsweep --version` prints them.
+  package var build: String
 
-  package init(cpu: String, instructionSet: String, threads: Int) {
+  package init(cpu: String, instructionSet: String, threads: Int, build: String = "") {
     self.cpu = cpu
     self.instructionSet = instructionSet
     self.threads = threads
+    self.build = build
   }
 
   package static var current: MachineInfo {

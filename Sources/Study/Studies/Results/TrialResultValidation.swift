@@ -17,10 +17,7 @@ extension TrialResult {
       return "testedEpoch: expected \(expectedEpoch ?? 0), found \(testedEpoch ?? 0)"
     }
     let expectedFiles = isComplete ? TrialResult.fileNames : []
-    // A result that an earlier version has left in a trial's directory has no examples.
-    guard files == expectedFiles || files == Array(expectedFiles.prefix(1)) else {
-      return "files: expected \(expectedFiles), found \(files)"
-    }
+    guard files == expectedFiles else { return "files: expected \(expectedFiles), found \(files)" }
     let seconds =
       [trainingSeconds, evaluationSeconds] + [slowMethodSeconds, featureSeconds, imageSeconds].compactMap(\.self)
     guard seconds.allSatisfy({ $0 >= 0 }) else { return "negative duration" }
@@ -33,7 +30,6 @@ extension TrialResult {
     guard texts.allSatisfy(Limits.allows) else {
       return "expected texts of at most \(Limits.textLength) bytes without control characters"
     }
-    guard robustness?.unreliability != .other else { return "robustness.unreliability: unknown code" }
     guard isComplete || hasNoTestResults else {
       return "expected no results of a test, since the training is incomplete"
     }

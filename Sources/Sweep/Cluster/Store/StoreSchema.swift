@@ -5,16 +5,13 @@ import SQLite
 
 /// SQLite does not detect changed bits within values, so the rows that matter contain a checksum.
 enum StoreSchema {
-  /// The `user_version` of the file. Increment it when the tables change.
-  static let version = 2
-
   /// Trials from number `study.trials` on were left out of the edited study. Outdated results are shown until replaced.
   static let tables = """
-    PRAGMA user_version = \(version);
+    PRAGMA user_version = \(StudyStore.formatVersion);
     CREATE TABLE study (
       id INTEGER PRIMARY KEY CHECK (id = 1), name TEXT NOT NULL, fingerprint TEXT NOT NULL, text TEXT NOT NULL,
-      plan BLOB NOT NULL, trials INTEGER NOT NULL, generation INTEGER NOT NULL, secret TEXT NOT NULL, checksum TEXT) \
-    STRICT;
+      resolved BLOB NOT NULL, plan BLOB NOT NULL, trials INTEGER NOT NULL, generation INTEGER NOT NULL,
+      secret TEXT NOT NULL, checksum TEXT) STRICT;
     CREATE TABLE trial (
       number INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE, identity TEXT NOT NULL, payload BLOB NOT NULL,
       state TEXT NOT NULL,
@@ -37,16 +34,12 @@ enum StoreSchema {
     CREATE TABLE incident (
       time REAL NOT NULL, kind TEXT NOT NULL, trial INTEGER REFERENCES trial (number), attempt INTEGER, worker TEXT,
       reason TEXT, UNIQUE (kind, trial, attempt, worker)) STRICT;
+    CREATE TABLE shared_file (key TEXT PRIMARY KEY, json TEXT NOT NULL) STRICT;
     CREATE TABLE renamed_directory (source TEXT NOT NULL, target TEXT NOT NULL) STRICT;
     CREATE TABLE status (id INTEGER PRIMARY KEY CHECK (id = 1), json BLOB NOT NULL) STRICT;
     """
 
-  /// The table of shared files. It is not part of `tables`, so that studies from before it existed can be resumed.
-  /// Workers check the digests of files.
-  static let sharedFileTable =
-    "CREATE TABLE IF NOT EXISTS shared_file (key TEXT PRIMARY KEY, json TEXT NOT NULL) STRICT"
-
-  /// The other tables contain only statistics and the current status.
+  /// The other tables contain statistics, the current status, and shared files, whose digests workers check.
   private static let checksummedTables = ["study", "trial", "result", "result_mismatch", "compared_result", "file"]
 
   /// The schema in the form in which SQLite returns it, to be compared with the schema of a file.
@@ -60,15 +53,15 @@ enum StoreSchema {
     try database.rows("SELECT type, name, tbl_name, sql FROM sqlite_schema").map(\.values)
   }
 
-  /// Throws `Database.Failure` for a damaged file, `HeatsweepError` for a file of another version.
+  /// Throws `Database.Failure` for a damaged file, `HeatsweepError` for a file of another format version.
   static func check(_ database: Database, path: String) throws {
     guard try database.value("PRAGMA integrity_check") == "ok" else { throw Database.Failure.corrupted }
     let found: Int = try database.value("PRAGMA user_version") ?? 0
-    guard found == version else {
+    guard found == StudyStore.formatVersion else {
       throw HeatsweepError(
         """
-        \(path): was created by \(found < version ? "an older" : "a newer") version of heatsweep; use that version, or \
-        choose another directory with --output
+        \(path): the study has format version \(found), and this heatsweep reads only version \
+        \(StudyStore.formatVersion); use the heatsweep that began it, or choose another directory with --output
         """)
     }
     let schema = try description(of: database)

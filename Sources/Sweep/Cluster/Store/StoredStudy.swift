@@ -51,7 +51,7 @@ package struct StoredStudy: Sendable {
     allTrials = try database.trials(where: "TRUE")
     trials = try Array(allTrials.prefix(study["trials"]))
     sweep = try Sweep(
-      name: study["name"], studyText: study["text"], analysisPlan: study["plan"], trials: trials.map(\.plan))
+      name: study["name"], studyText: study["text"], resolvedStudy: study["resolved"], analysisPlan: study["plan"], trials: trials.map(\.plan))
     generation = try study["generation"]
     incidents = try database.incidents()
     lastStatus = try database.value("SELECT json FROM status")
@@ -147,11 +147,11 @@ package final class StudyReader {
 }
 
 extension StudyStatus {
-  /// `subset` returns the description of the subset from the text of a study file. Throws `HeatsweepError`.
-  package init(directory: URL, subset: (String) -> String?) throws {
+  /// `subset` returns the description of the subset that a study is limited to. Throws `HeatsweepError`.
+  package init(directory: URL, subset: (Sweep) -> String?) throws {
     let study = try StoredStudy(directory: directory)
     self.init(
-      study: study.sweep.name, subset: subset(study.sweep.studyText), generation: study.generation,
+      study: study.sweep.name, subset: subset(study.sweep), generation: study.generation,
       trials: study.trials, incidents: study.incidents, time: Date().timeIntervalSince1970)
     let last = study.lastStatus.flatMap { try? StudyStatus(json: $0) }
     resumeCommand = last?.resumeCommand

@@ -9,6 +9,12 @@ import SQLite
 package final class StudyStore {
   package static let fileName = "study.sqlite"
 
+  /// The format version of a study's output directory. Directories with any other version are refused.
+  ///
+  /// Raise it if the tables, a stored type or the format of model files change, or if a study would get other results.
+  /// `FormatVersionTests` notices most such changes.
+  package static let formatVersion = 3
+
   let database: Database
   let path: String
 
@@ -25,7 +31,6 @@ package final class StudyStore {
       let database = try Database(path: path)
       // With these settings, a commit is durable once it returns.
       try database.execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL")
-      try database.execute(StoreSchema.sharedFileTable)
       if let maxPages { try database.execute("PRAGMA max_page_count = \(maxPages)") }
       return database
     }
@@ -47,9 +52,10 @@ package final class StudyStore {
         try database.writeRows(
           of: "study",
           """
-          INSERT INTO study (id, name, fingerprint, text, plan, trials, generation, secret)
-          VALUES (1, ?, ?, ?, ?, ?, 0, lower(hex(randomblob(32))))
-          """, [sweep.name, sweep.fingerprint, sweep.studyText, sweep.analysisPlan, sweep.trials.count])
+          INSERT INTO study (id, name, fingerprint, text, resolved, plan, trials, generation, secret)
+          VALUES (1, ?, ?, ?, ?, ?, ?, 0, lower(hex(randomblob(32))))
+          """,
+          [sweep.name, sweep.fingerprint, sweep.studyText, sweep.resolvedStudy, sweep.analysisPlan, sweep.trials.count])
         for trial in sweep.trials {
           try database.insert(trial)
         }

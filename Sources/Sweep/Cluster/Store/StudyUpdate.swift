@@ -82,8 +82,8 @@ extension StudyStore {
         try removeSummaries()
       }
       try database.writeRows(
-        of: "study", "UPDATE study SET name = ?, fingerprint = ?, text = ?, plan = ?, trials = ?",
-        [sweep.name, sweep.fingerprint, sweep.studyText, sweep.analysisPlan, sweep.trials.count])
+        of: "study", "UPDATE study SET name = ?, fingerprint = ?, text = ?, resolved = ?, plan = ?, trials = ?",
+        [sweep.name, sweep.fingerprint, sweep.studyText, sweep.resolvedStudy, sweep.analysisPlan, sweep.trials.count])
     }
     try finishRenamingDirectories()
   }

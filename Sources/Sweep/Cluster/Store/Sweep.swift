@@ -7,6 +7,9 @@ package struct Sweep: Sendable {
   package let name: String
   package let studyText: String
 
+  /// The study with all defaults resolved against its images and weights, so that it can be read without them.
+  package let resolvedStudy: Data
+
   /// The comparisons that were planned before results were known.
   package let analysisPlan: Data
 
@@ -16,7 +19,7 @@ package struct Sweep: Sendable {
   package let fingerprint: String
 
   /// Numbers the trials. Throws `HeatsweepError` for duplicate and invalid IDs.
-  package init(name: String, studyText: String, analysisPlan: Data = Data(), trials: [PlannedTrial]) throws {
+  package init(name: String, studyText: String, resolvedStudy: Data = Data(), analysisPlan: Data = Data(), trials: [PlannedTrial]) throws {
     var ids = Set<String>()
     var hash = SHA256()
     for trial in trials {
@@ -29,6 +32,7 @@ package struct Sweep: Sendable {
     }
     self.name = name
     self.studyText = studyText
+    self.resolvedStudy = resolvedStudy
     self.analysisPlan = analysisPlan
     fingerprint = hash.hexDigest
     self.trials = trials.enumerated().map { number, trial in

@@ -37,7 +37,7 @@ extension StudyDirectory {
   package var dueExternalTests: [ExternalDataset] {
     let trials = records.filter(\.isIncluded).map(\.trial)
     let incomplete = externalTests.filter { test in trials.contains { !test.hasResults(of: $0) } }
-    let others = incomplete.compactMap(\.dataset).filter { !study.external.contains(where: $0.hasSameImages) }
+    let others = incomplete.map(\.dataset).filter { !study.external.contains(where: $0.hasSameImages) }
     return study.external + others
   }
 
@@ -59,13 +59,12 @@ extension StudyDirectory {
       return ExternalWork(experiment, external: images, models: models, records: included)
     }
     guard !works.isEmpty else { throw HeatsweepError("\(url.path): no trained model is included in the comparisons") }
-    var test = ExternalTest(name: "")
-    test.dataset = dataset.withAbsolutePath
+    var test = ExternalTest(name: "", dataset: dataset.withAbsolutePath)
     let predictions = try classifier?(works) ?? works.map { try $0.predictions(report: datasets.report) }
     for (work, chunks) in zip(works, predictions) {
       try test.add(chunks, of: work)
     }
-    for omission in test.omissions ?? [] {
+    for omission in test.omissions {
       warn("\(dataset.path): \(omission)")
     }
     try store(test, warn: warn)
@@ -81,7 +80,7 @@ extension StudyDirectory {
       }
       let others = externalTests
       var test = test
-      test.name = test.dataset.map { Self.name(of: $0, among: others) } ?? ""
+      test.name = Self.name(of: test.dataset, among: others)
       let tests = others.filter { $0.name != test.name } + [test]
       try DurableFile.write(try JSONEncoder.stable.encode(tests), to: externalFile.path)
     }
@@ -90,10 +89,10 @@ extension StudyDirectory {
   /// Returns the name that a test set has had before, or else the last components of its path: as few as distinguish it
   /// from other test sets that still exist. The pattern that selects its files follows them.
   private static func name(of dataset: ExternalDataset, among tests: [ExternalTest]) -> String {
-    if let earlier = tests.first(where: { $0.dataset?.hasSameImages(as: dataset) == true }) { return earlier.name }
+    if let earlier = tests.first(where: { $0.dataset.hasSameImages(as: dataset) }) { return earlier.name }
     let location = URL(fileURLWithPath: dataset.path)
     let selection = dataset.patterns.map { " \($0.images.text)" } ?? ""
-    let others = tests.filter { test in test.dataset.map { FileManager.default.fileExists(atPath: $0.path) } ?? false }
+    let others = tests.filter { FileManager.default.fileExists(atPath: $0.dataset.path) }
     // Tables of different datasets often have the same name, so the name of their folder is added.
     let counts = (location.hasDirectoryPath ? 1 : 2)..<max(location.pathComponents.count, 2)
     let names = counts.map { location.pathComponents.suffix($0).joined(separator: "/") + selection }
@@ -115,17 +114,17 @@ extension ExternalTest {
       stored.probabilities[trial.id] = predictions.probabilities
       stored.patientProbabilities?[trial.id] = predictions.patientProbabilities
       guard let overlap = predictions.regionOverlap else { continue }
-      regionOverlaps?[trial.id] = overlap
+      regionOverlaps[trial.id] = overlap
       guard shownArms.insert(trial.arm.name).inserted else { continue }
       let examples = try TrialExamples(regionsIn: images) { chosen in
         let batch = shownImages ?? ImageBatch(images, chosen)
         shownImages = batch
         return try work.models[index].regions(in: batch)
       }
-      regionExamples?[trial.id] = try examples.encoded(format: images.format)
+      regionExamples[trial.id] = try examples.encoded(format: images.format)
     }
     add(stored, of: work.experiment, records: work.records)
     let sentences = work.external.omissions + [work.models.viewWarning(for: images)].compactMap(\.self)
-    omissions = ((omissions ?? []) + sentences).uniqued()
+    omissions = (omissions + sentences).uniqued()
   }
 }

@@ -44,7 +44,7 @@ package final class TensorTable: Sendable {
       contents.keys.compactMap { key in contents.values[key].map { (key, $0) } }
     }
     return Safetensors(
-      tensors: values.map { ($0, Tensor($1.shape, $1.buffer)) }, metadata: [descriptionKey: description])
+      tensors: values.map { ($0, Tensor($1.shape, $1.buffer)) }, metadata: [descriptionKey: description, ModelFormat.key: ModelFormat.version])
   }
 
   /// Reads the result of `file(of:omitting:)`.
@@ -54,15 +54,16 @@ package final class TensorTable: Sendable {
     _: Model.Type, in file: Safetensors, name: String, pretrained: PretrainedWeights?
   ) throws -> Model {
     guard let description = file.metadata[descriptionKey] else {
-      throw WeightsError("\(name): not a model of this version of heatsweep")
+      throw WeightsError("\(name): not a model that heatsweep has trained")
     }
+    try ModelFormat.check(file.metadata, of: name)
     let values = Dictionary(file.tensors.map { ($0.name, $0.tensor.value) }) { first, _ in first }
     let decoder = JSONDecoder()
     decoder.userInfo[userInfoKey] = TensorTable(values, pretrained: pretrained)
     do {
       return try decoder.decode(Model.self, from: Data(description.utf8))
     } catch is DecodingError {
-      throw WeightsError("\(name): the description of the model is damaged, or from another version of heatsweep")
+      throw WeightsError("\(name): the description of the model is damaged")
     } catch {
       throw WeightsError("\(name): \(error)")
     }

@@ -31,6 +31,7 @@ extension Pipeline {
     }
 
     var metadata = metadata
+    metadata[ModelFormat.key] = ModelFormat.version
     metadata["threshold"] = operatingPoint.threshold.map { "\($0)" }
     metadata[Key.preprocessing] = try json(preprocessing.withoutPaths)
     metadata[Key.operatingPoint] = try json(operatingPoint)
@@ -54,11 +55,13 @@ extension Pipeline {
     func decoded<Value: Decodable>(_ key: String) throws -> Value? {
       guard let text = properties[key] else { return nil }
       guard let value = try? JSONDecoder().decode(Value.self, from: Data(text.utf8)) else {
-        throw NetworkError("\(name): invalid `\(key)`; export the model again with this version")
+        throw NetworkError("\(name): invalid `\(key)`; export the model again")
       }
       return value
     }
 
+    // The networks of other programs have none of heatsweep's metadata.
+    if properties[Key.preprocessing] != nil { try ModelFormat.check(properties, of: name) }
     let preprocessing: Preprocessing? = try decoded(Key.preprocessing)
     let known = try Self.statedClasses(in: properties) ?? classes()
     let imported = try ImportedNetwork(

@@ -32,6 +32,8 @@ package struct Pipeline: Codable, Sendable {
   package init(contentsOf url: URL) throws {
     let name = url.relativePath
     let file = try Safetensors(contentsOf: url)
+    // Another version may compute the digest differently.
+    if file.metadata[Self.digestKey] != nil { try ModelFormat.check(file.metadata, of: name) }
     guard file.metadata[Self.digestKey] == file.digest(withoutKey: Self.digestKey) else {
       throw WeightsError("\(name): the file is damaged or is not an exported model; export it again")
     }

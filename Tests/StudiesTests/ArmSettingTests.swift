@@ -1,0 +1,71 @@
+import Foundation
+import Studies
+import StudyTestKit
+import Testing
+
+/// The table of settings, from which the identity of trials and the columns of tables are made.
+@Suite struct ArmSettingTests {
+  /// For each setting, fields with which it has its default, and another value of it.
+  private static let examples: [String: (context: String, value: String)] = [
+    "model": ("", "resnet18"), "attention_window": ("model: dinov2_small", "4"), "target_layers": ("", "conv4"),
+    "weights": ("epochs: 2\nbatch_size: 8\nlearning_rate: 0.1", "w.safetensors"), "preprocessing": ("", "unit"),
+    "augmentation": ("", "{shift: 0.1}"), "classification_loss": ("", "mse"), "class_weights": ("", "balanced"),
+    "label_smoothing": ("", "0.1"), "mitigation": ("", "paper"), "trainable_layers": ("", "head"),
+    "head": ("class_weights: none", "additive"), "last_layer_init": ("", "uniform"), "batch_norm": ("", "frozen"),
+    "optimizer": ("weight_decay: 0", "sgd"), "weight_decay": ("", "0.5"),
+    "learning_rate": ("optimizer: adamw\nlr_schedule: constant", "0.5"), "lr_multipliers": ("", "{head: 2}"),
+    "lr_schedule": ("", "constant"), "max_grad_norm": ("", "1"), "ema": ("", "0.9"), "epochs": ("", "7"),
+    "patience": ("", "2"), "keep": ("", "best"), "batch_size": ("", "3"),
+  ]
+
+  private static func trials(_ fields: String) throws -> [Trial] {
+    let text = """
+      name: s
+      images: {training: 32, validation: 8, test: 8}
+      experiments: [{name: e, scenario: size, arms: [{name: a}]}]
+      \(fields)
+      """
+    return try StudyFile.parse(text: text, name: "s.yaml").trials()
+  }
+
+  /// A property without a setting would not be a part of the identity, so that an edited study would keep old results.
+  @Test func `each property of an arm is a setting, except those that describe its origin`() throws {
+    let properties = Mirror(reflecting: try Self.trials("")[0].arm).children.compactMap(\.label)
+    let settings = Set(properties).subtracting(["name", "sweep", "ranges", "recommendation"])
+    // `model` holds the settings `model` and `attention_window`.
+    #expect(Set(ArmSetting.all.map { $0.property as PartialKeyPath<Arm> }).count == settings.count + 1)
+  }
+
+  @Test(arguments: ArmSetting.all.map(\.name))
+  func `changed setting changes the identity and a column, and is named`(name: String) throws {
+    let before: Trial
+    var after: Trial
+    if name == "refit" {
+      // A study file can only set it for a cross-validation.
+      before = try Self.trials("")[0]
+      after = before
+      after.arm.refit = true
+    } else {
+      let example = try #require(Self.examples[name])
+      before = try Self.trials(example.context)[0]
+      after = try Self.trials("\(example.context)\n\(name): \(example.value)")[0]
+    }
+    #expect(after.arm.differingSettings(from: before.arm) == [name])
+    #expect(after.identity != before.identity)
+    let changes = after.trainingChanges(since: before)
+    #expect(!changes.isEmpty && changes.allSatisfy { $0.hasPrefix(name) }, "\(changes)")
+    #expect(SettingColumn.varying(among: [before, after]).contains { $0.field.hasPrefix(name) })
+  }
+
+  @Test(arguments: NumericSetting.all.map(\.name))
+  func `number is sampled from a Sobol sequence, and shown in its column`(field: String) throws {
+    let path = field.split(separator: ".")
+    let isInteger = ["epochs", "patience", "batch_size", "start_epoch"].contains(path[path.count - 1])
+    let range = isInteger ? "{sampler: sobol, low: 1, high: 9}" : "{sampler: sobol, low: 0.1, high: 0.4}"
+    let siblings = ["mitigation": "type: energy, ", "lr_schedule": "decay: linear, "][String(path[0]), default: ""]
+    let value = path.count == 1 ? range : "{\(siblings)\(path[1]): \(range)}"
+    let trials = try Self.trials("trials_per_arm: 4\n\(path[0]): \(value)")
+    #expect(SettingColumn.varying(among: trials).map(\.field) == [field])
+    #expect(trials.allSatisfy { $0.rejectionReason == nil })
+  }
+}

@@ -1,0 +1,155 @@
+import Cluster
+import Documents
+import Foundation
+import Mitigations
+import Networks
+import TestKit
+import Testing
+
+extension EndToEndTests {
+  /// Notices changes that need a new `StudyStore.formatVersion` or `ModelFormat.version`.
+  ///
+  /// The names of the stored files contain the versions. After a version is raised, its files are missing: these tests
+  /// then write them, and fail once. Commit them, and delete those of the old version.
+  @Suite struct FormatVersionTests {
+    private static let golden = repositoryRoot.appending(path: "Tests/heatsweepTests/Golden/formats")
+    private static let layers = [
+      "conv 3x3x8", "pool", "conv 3x3x8", "pool", "conv 3x3x16", "pool", "global average", "dense 2",
+    ]
+
+    /// Few steps, so that training does not amplify the differences in rounding between CPUs.
+    private static let study = """
+      name: formats
+      trials_per_arm: 1
+      experiments:
+        - name: hearts
+          scenario: marker
+          images: {training: 16, validation: 8, test: 8}
+          epochs: 1
+          batch_size: 8
+          arms:
+            - name: plain
+            - {name: paper, classification_loss: mse, mitigation: paper}
+            - {name: contrastive, mitigation: contrastive}
+            - {name: reasons, mitigation: right_reasons}
+            - {name: exchange, mitigation: background_exchange}
+            - name: sampled
+              optimizer: sgd
+              last_layer_init: uniform
+              learning_rate: {sampler: sobol, low: 0.001, high: 0.01}
+              batch_size: {sampler: sobol, low: 4, high: 16}
+              augmentation: {flip: horizontal, rotation: 10}
+        - name: scans
+          data: {table: scans/images.csv, split: {folds: 4}}
+          model: {layers: [\(layers.joined(separator: ", "))]}
+          weights: start.safetensors
+          trainable_layers: head
+          arms: [{name: solved}, {name: recommended, mitigation: recommended}]
+
+      """
+
+    private let sandbox: StudySandbox
+
+    init() throws {
+      sandbox = try StudySandbox()
+      try GeneratedScans(hasViews: true).write(100..<104, to: sandbox.root.appending(path: "new"))
+    }
+
+    private func runStudy() throws {
+      try GeneratedScans(hasViews: true).write(0..<24, to: sandbox.root.appending(path: "scans"))
+      let side = GeneratedScans.side
+      try Network.sequential("layers", inputShape: [side, side, 1], layers: Self.layers).initialParameters(seed: 3)
+        .safetensors().write(to: sandbox.root.appending(path: "start.safetensors"))
+      try sandbox.write(Self.study, to: "formats.yaml")
+      try sandbox.succeed("run", "formats.yaml", "--output", "output")
+    }
+
+    @Test func `study gives the results and stores the keys of its format version`() throws {
+      try runStudy()
+      let advice = "raise StudyStore.formatVersion, if this change is intended"
+      // Unlike accuracies, these numbers change only a little with the rounding.
+      let columns = ["learning_rate", "validation_loss", "test_loss", "hirescam_inside", "region_dice"]
+      let results = try numbers(in: "output/results.csv", key: "trial_id", columns: columns)
+      try expect(results, near: "study-\(StudyStore.formatVersion).json", tolerance: 0.01, advice)
+
+      let stored = try StoredStudy(directory: sandbox.output)
+      let values = [stored.sweep.resolvedStudy, stored.sweep.analysisPlan, stored.trials[0].plan.payload]
+      let keys = try (values + [#require(stored.trials[0].result)]).flatMap { data in
+        Self.keys(in: try JSONSerialization.jsonObject(with: data))
+      }
+      let sortedKeys = Set(keys).sorted()
+      let expectedKeys = try storedValue("study-\(StudyStore.formatVersion)-keys.json", orWriting: sortedKeys)
+      #expect(Set(keys).symmetricDifference(expectedKeys) == [], "\(advice)")
+    }
+
+    @Test func `stored model gives the predictions of its format version`() throws {
+      let model = Self.golden.appending(path: "model-\(ModelFormat.version).heatsweep")
+      if !FileManager.default.fileExists(atPath: model.path) {
+        try runStudy()
+        try sandbox.succeed("export", "output", "--experiment", "scans", "--arm", "recommended", "--output", model.path)
+      }
+      try sandbox.succeed("predict", model.path, "new/images.csv", "--output", "predictions.csv")
+      let columns = ["probability", "patient_probability", "region_area"]
+      let predictions = try numbers(in: "predictions.csv", key: "file", columns: columns)
+      #expect(predictions.count == 8 * columns.count)
+      try expect(
+        predictions, near: "model-\(ModelFormat.version).json", tolerance: 0.001,
+        "raise ModelFormat.version and StudyStore.formatVersion, if this change is intended")
+    }
+
+    @Test(arguments: ["heatsweep", "onnx"])
+    func `model of another format version is refused`(fileExtension: String) throws {
+      let sandbox = try FinishedStudy.reference.get().sandbox()
+      let name = "model.\(fileExtension)"
+      try sandbox.succeed("export", "output", "--trial", "0", "--output", name)
+      let file = sandbox.root.appending(path: name)
+      // In both kinds of file, the version is the first text after its key.
+      var bytes = try Data(contentsOf: file)
+      let key = try #require(bytes.firstRange(of: Data(ModelFormat.key.utf8)))
+      let version = try #require(bytes[key.upperBound...].firstRange(of: Data(ModelFormat.version.utf8)))
+      bytes.replaceSubrange(version, with: String(repeating: "0", count: version.count).utf8)
+      try bytes.write(to: file)
+      try expectSingleLineError(
+        try sandbox.start(["predict", name, self.sandbox.root.appending(path: "new").path]),
+        ["\(name): the model has format version 0, and this heatsweep reads only version \(ModelFormat.version)"])
+    }
+
+    /// Returns the numbers in some columns of a table, by the key of their row and their column.
+    private func numbers(in table: String, key: String, columns: [String]) throws -> [String: Double] {
+      var numbers: [String: Double] = [:]
+      for row in try sandbox.rows(table) {
+        for column in columns {
+          numbers["\(row[key, default: ""]) \(column)"] = row[column].flatMap(Double.init)
+        }
+      }
+      return numbers
+    }
+
+    /// - Parameter tolerance: the largest difference, relative to the stored number or to 0.1.
+    private func expect(_ numbers: [String: Double], near file: String, tolerance: Double, _ advice: String) throws {
+      let stored = try storedValue(file, orWriting: numbers)
+      #expect(Set(numbers.keys) == Set(stored.keys), "\(advice)")
+      for (name, expected) in stored {
+        let found = numbers[name] ?? .nan
+        #expect(abs(found - expected) <= tolerance * max(abs(expected), 0.1), "\(name): \(advice)")
+      }
+    }
+
+    /// Returns the value in a stored file. If the file is missing, writes it and records an issue.
+    private func storedValue<Value: Codable>(_ name: String, orWriting value: Value) throws -> Value {
+      let file = Self.golden.appending(path: name)
+      if !FileManager.default.fileExists(atPath: file.path) {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
+        try encoder.encode(value).write(to: file)
+        Issue.record("wrote \(file.path); commit it")
+      }
+      return try JSONDecoder().decode(Value.self, from: Data(contentsOf: file))
+    }
+
+    private static func keys(in json: Any) -> [String] {
+      if let object = json as? [String: Any] { return object.flatMap { [$0.key] + keys(in: $0.value) } }
+      return (json as? [Any])?.flatMap(keys(in:)) ?? []
+    }
+  }
+}
