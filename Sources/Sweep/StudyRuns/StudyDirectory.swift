@@ -21,7 +21,7 @@ package struct StudyDirectory: Sendable {
   package init(_ url: URL) throws {
     self.url = url
     stored = try StoredStudy(directory: url)
-    study = FileRelocation(near: url).relocated(try Self.decode(Study.self, from: stored.sweep.resolvedStudy, in: url))
+    study = FileRelocation(near: url).relocated(try Self.study(of: stored.sweep, in: url))
     analysisPlan = try Self.decode(AnalysisPlan.self, from: stored.sweep.analysisPlan, in: url)
     let trials = study.trials()
     let storedTrials = stored.trials
@@ -45,19 +45,28 @@ package struct StudyDirectory: Sendable {
     }
   }
 
-  /// Decodes a value that the database of an output directory contains.
-  /// - Throws: `HeatsweepError`. Since the database has checksums and a format version, the usual reason is a name that
-  ///   only another program's extension defines.
-  static func decode<Value: Decodable>(_: Value.Type, from data: Data, in directory: URL) throws -> Value {
+  /// Returns the study as it was stored.
+  /// - Throws: `HeatsweepError` if it names a mitigation, metric or model that only another program's extension defines.
+  static func study(of sweep: Sweep, in directory: URL) throws -> Study {
+    let study = try decode(Study.self, from: sweep.resolvedStudy, in: directory)
+    if let model = study.experiments.flatMap(\.arms).map(\.model).first(where: \.isUnknown) {
+      throw unreadableStudy(in: directory, reason: "unknown model \(model.name)")
+    }
+    return study
+  }
+
+  private static func decode<Value: Decodable>(_: Value.Type, from data: Data, in directory: URL) throws -> Value {
     do {
       return try JSONDecoder().decode(Value.self, from: data)
     } catch let error as DecodingError {
-      throw HeatsweepError(
-        """
-        \(directory.appending(path: StudyStore.fileName).path): cannot read the study (\(error.reason)); use the \
-        program that began it
-        """)
+      throw unreadableStudy(in: directory, reason: error.reason)
     }
+  }
+
+  /// The database has checksums and a format version, so that the study is neither damaged nor of another version.
+  private static func unreadableStudy(in directory: URL, reason: String) -> HeatsweepError {
+    let path = directory.appending(path: StudyStore.fileName).path
+    return HeatsweepError("\(path): cannot read the study (\(reason)); use the program that began it")
   }
 
   /// Throws `HeatsweepError` if the directory contains unrelated files but no study.

@@ -18,7 +18,7 @@ extension StudyRun {
     let old = stored.sweep
     guard old.fingerprint != sweep.fingerprint || old.studyText != sweep.studyText || old.resolvedStudy != sweep.resolvedStudy
     else { return nil }
-    try checkImages(of: try StudyDirectory.decode(Study.self, from: old.resolvedStudy, in: directory))
+    try checkImages(of: try StudyDirectory.study(of: old, in: directory))
     let edit = try StudyEdit(of: stored, to: self)
     try edit.apply()
     return hasMovedFiles ? "the files of the study were moved, and are unchanged" : edit.summary

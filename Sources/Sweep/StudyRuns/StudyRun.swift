@@ -59,10 +59,11 @@ package struct StudyRun: Sendable {
     self.datasets = datasets
     let results = try StudyDirectory(directory)
     let relocation = FileRelocation(near: directory, namedFolder: movedFiles)
-    study = relocation.relocated(results.study)
     self.directory = directory
     otherShards = nil
     let stored = results.stored.sweep
+    // The paths in `results.study` are guesses already, which `movedFiles` must be able to correct.
+    study = relocation.relocated(try StudyDirectory.study(of: stored, in: directory))
     let storedTrials = try stored.trials.map { try Trial(payload: $0.payload) }
     trials = storedTrials.map(relocation.relocated)
     hasMovedFiles = trials != storedTrials

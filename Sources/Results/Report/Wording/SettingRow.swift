@@ -31,15 +31,15 @@ struct SettingRow: Sendable {
   /// Creates a row for a part of `mitigation`, with a text for each mitigation to which it applies.
   /// - Parameter number: the field of this part that may be sampled from a range.
   private init(_ title: String, number: String? = nil, text: @escaping @Sendable (MitigationSettings) -> String?) {
-    let field = number.map { "mitigation.\($0)" }
     let rowText: @Sendable (Arm) -> String? = { arm in
       let texts = arm.mitigations.compactMap(text)
-      return field.flatMap(arm.rangeText) ?? (texts.isEmpty ? nil : texts.joined(separator: " + "))
+      return texts.isEmpty ? nil : texts.joined(separator: " + ")
     }
+    let ranges: @Sendable (Arm) -> [SettingRange] = { arm in number.map { arm.ranges(within: "mitigation.\($0)") } ?? [] }
     self.title = title
     requiresMitigation = true
-    self.text = rowText
-    areEqual = { rowText($0) == rowText($1) }
+    self.text = { arm in rowText(arm).map { text in ranges(arm).first.map { "\(text); sampled: \($0.title)" } ?? text } }
+    areEqual = { rowText($0) == rowText($1) && ranges($0) == ranges($1) }
   }
 
   private init(title: String, text: @escaping @Sendable (Arm) -> String?) {
@@ -65,9 +65,11 @@ struct SettingRow: Sendable {
 }
 
 extension Arm {
-  /// Returns the rows in which two arms differ. If they have different numbers of mitigations, the parts of these are
-  /// not listed.
+  /// Returns the rows in which two arms differ, except for differences that follow from another one: the parts of a
+  /// mitigation that only one arm has, and the preprocessing that belongs to other weights.
   func differences(from other: Arm) -> [SettingRow] {
+    var other = other
+    if weights != other.weights { other.inputNormalization = inputNormalization }
     let hasOtherCount = mitigations.count != other.mitigations.count
     return SettingRow.all.filter { !$0.areEqual(self, other) && !(hasOtherCount && $0.requiresMitigation) }
   }
@@ -86,6 +88,7 @@ extension Arm {
     case \Arm.inputNormalization: return preprocessingTitle
     case \Arm.augmentation: return augmentation.changesImages ? augmentation.title : nil
     case \Arm.classificationLoss: return classificationLoss.title
+    case \Arm.classWeights: return classWeights.title
     case \Arm.trainableLayers: return trainableLayers.title
     case \Arm.lastLayerInit: return lastLayerInit == .uniform ? "uniform" : "near zero"
     case \Arm.batchNorm: return batchNorm == .frozen ? "frozen" : nil
@@ -106,6 +109,16 @@ extension Arm {
     let weights = weights.map { " with weights \($0.title)" } ?? ""
     return [model.title + weights, preprocessingTitle, augmentation.changesImages ? augmentation.title : nil]
       .compactMap(\.self)
+  }
+}
+
+extension ClassWeights {
+  fileprivate var title: String? {
+    switch self {
+    case .equal: nil
+    case .balanced: "balanced"
+    case .values(let values): values.map(NumberText.significant).joined(separator: ", ")
+    }
   }
 }
 

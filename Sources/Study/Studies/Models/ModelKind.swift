@@ -50,6 +50,14 @@ package enum ModelKind: Codable, Sendable, Equatable {
 
   private var windowText: String { attentionWindow.map { " with windows of \($0) x \($0) patches" } ?? "" }
 
+  /// Whether this is the name of an architecture that the program does not have.
+  package var isUnknown: Bool {
+    switch self {
+    case .named, .windowed: architecture == nil
+    case .described, .file: false
+    }
+  }
+
   /// The built-in architecture; `nil` for networks from files, and for unknown names.
   var architecture: Architecture? {
     switch self {

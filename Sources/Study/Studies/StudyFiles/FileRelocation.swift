@@ -1,3 +1,4 @@
+import Datasets
 import Files
 import Foundation
 
@@ -29,7 +30,13 @@ package struct FileRelocation: Sendable {
   package func relocated(_ study: Study) -> Study {
     var study = study
     study.experiments = study.experiments.map(relocated)
+    study.external = study.external.map(relocated)
     return study
+  }
+
+  /// A folder that the user names is the new location of the study's own images, and never that of a test set.
+  package func relocated(_ dataset: ExternalDataset) -> ExternalDataset {
+    namedFolder == nil ? replacingPaths(in: dataset) : dataset
   }
 
   private func relocated(_ experiment: Experiment) -> Experiment {

@@ -17,6 +17,7 @@ extension StudyDirectory {
   package var externalTests: [ExternalTest] {
     ((try? storedExternalTests()) ?? []).map { stored in
       var test = stored
+      test.dataset = FileRelocation(near: url).relocated(test.dataset)
       test.removeOutdatedResults(records)
       return test
     }

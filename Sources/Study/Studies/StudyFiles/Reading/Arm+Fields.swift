@@ -97,7 +97,9 @@ extension Arm {
   private func solvesForHead(_ fields: StudyFields, in experiment: Experiment, backbone: Network) throws -> Bool {
     // Studies set `last_layer_init` for all their arms, of which only some are trained in steps.
     let stepSettings = ArmSetting.all.filter { $0.requiresSteps && $0.property != \Arm.lastLayerInit }
-    let asksForSteps = fields["optimizer"] != nil || stepSettings.contains { fields[$0.name] != nil }
+    // In a sweep over the strength of an augmentation, the arm with 0 is trained like the others.
+    let hasAugmentation = fields["augmentation"]?.node.fields != nil
+    let asksForSteps = fields["optimizer"] != nil || hasAugmentation || stepSettings.contains { fields[$0.name] != nil }
     guard isSolved || !asksForSteps else { return false }
     if let obstacle = obstacleToSolving(backbone: backbone, format: experiment.source.format) {
       if isSolved { throw fields.mapping.error("`optimizer: lbfgs` \(obstacle); set `optimizer: adamw`") }
