@@ -320,7 +320,8 @@ let tests: [Target] = [
     name: "heatsweepTests",
     dependencies: [
       "Cluster", "Coordination", "Dashboard", "Documents", "Images", "Kernels", "Mitigations", "ModelExchange",
-      "Networks", "Processes", "PyTorch", "Randomness", "Report", "SQLite", "Statistics", "Studies", "StudyRuns", "StudyTestKit",
+      "Networks", "Processes", "PyTorch", "Randomness", "Report", "SQLite", "Statistics", "Studies", "StudyRuns",
+      "StudyTestKit",
       "TensorBoard", "TestKit", "Training", "ZeroMQ", logging,
       // The programs that the tests run.
       "heatsweep", "heatsweep-dicom", "heatsweep-example", "library-fixture",

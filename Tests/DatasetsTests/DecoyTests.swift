@@ -7,15 +7,17 @@ import Testing
 
 /// Decoy benchmarks on a small dataset in MNIST's format.
 @Suite struct DecoyTests {
-  /// Writes IDX files of 28 x 28 pixels: image i has class i mod 10 and gray level 2 i.
-  private static func write(_ count: Int, _ images: String, _ labels: String, to folder: URL) throws {
+  /// Writes IDX files of 28 x 28 pixels: image i has gray level 2 i, and by default class i mod 10.
+  private static func write(
+    _ count: Int, _ images: String, _ labels: String, to folder: URL, label: (Int) -> Int = { $0 % 10 }
+  ) throws {
     func header(_ sizes: [Int]) -> Data {
       Data([0, 0, 8, UInt8(sizes.count)] + sizes.flatMap { [0, 0, UInt8($0 >> 8), UInt8($0 & 255)] })
     }
 
     let pixels = (0..<count).flatMap { image in (0..<784).map { UInt8($0 < 392 ? 0 : 2 * image) } }
     try (header([count, 28, 28]) + Data(pixels)).write(to: folder.appending(path: images))
-    let classes = (0..<count).map { UInt8($0 % 10) }
+    let classes = (0..<count).map { UInt8(label($0)) }
     try (header([count]) + Data(classes)).write(to: folder.appending(path: labels))
   }
 
@@ -39,6 +41,14 @@ import Testing
     let pixels = marked.indices.filter { marked[$0] }
     #expect(pixels.count == 16)
     return (Set(pixels.map { bytes[$0] }), [pixels[0] / 28, pixels[0] % 28])
+  }
+
+  @Test func `validation images have all classes, although these differ in size`() throws {
+    try withDataset { folder in
+      try Self.write(120, "train-images-idx3-ubyte", "train-labels-idx1-ubyte", to: folder) { $0 < 100 ? $0 % 10 : 1 }
+      let sets = try decoys(folder).generate(training: 60, validation: 20, test: 40, seed: 3)
+      #expect(sets.validation.classIndices.sorted() == (0..<20).map { $0 / 2 })
+    }
   }
 
   @Test func `decoys encode the class in the training set and are random in the test set`() throws {

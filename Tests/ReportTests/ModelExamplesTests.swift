@@ -1,5 +1,5 @@
-import Demos
 import Datasets
+import Demos
 import Foundation
 import Images
 import Report

@@ -75,14 +75,14 @@ import Testing
   }
 
   @Test func `characters that XML forbids are replaced`() {
-    #expect(Markup.escape("a\u{0}b\u{1B}c\u{FFFF}\n\td\r") == "a\u{FFFD}b\u{FFFD}c\u{FFFD}\n\td\u{FFFD}")
+    #expect(Markup.escape("a\u{0}b\u{1B}c\u{FFFF}\n\td\r") == "a\u{FFFD}b\u{FFFD}c\u{FFFD}\n\td")
     // Swift treats CR LF as one character, XML as two.
-    #expect(Markup.escape("a\r\nb") == "a\u{FFFD}\nb")
+    #expect(Markup.escape("a\r\nb") == "a\nb")
   }
 
   @Test func `void elements are self-closing, empty containers are not`() {
     #expect(element("br").source == "<br/>")
-    #expect(element("td").source == "<td></td>")
+    #expect(element("td").source == "<td></td>" && element("ul").source == "<ul></ul>")
   }
 
   @Test func `loops, conditions and lists are concatenated`() {

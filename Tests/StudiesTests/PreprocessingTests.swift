@@ -113,6 +113,7 @@ import Testing
   @Test func `stored study has the normalization that its weights state`() throws {
     try write(metadata: gray.metadata)
     let stored = try JSONEncoder().encode(study("weights: weights.safetensors"))
-    #expect(try JSONDecoder().decode(Study.self, from: stored).trials().allSatisfy { $0.arm.inputNormalization == gray })
+    #expect(
+      try JSONDecoder().decode(Study.self, from: stored).trials().allSatisfy { $0.arm.inputNormalization == gray })
   }
 }

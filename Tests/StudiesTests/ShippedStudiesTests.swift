@@ -82,16 +82,16 @@ import Testing
     #expect(study.experiments.map(\.trialsPerArm) == [34, 29])
     for experiment in study.experiments {
       var expected = [
-          Arm(
-            name: "cce", classificationLoss: .sigmoidCrossEntropy, trainableLayers: .head,
-            optimizer: .adam,
-            learningRate: .bayesian(low: 5e-6, high: 1e-3), epochs: 6, batchSize: 1),
-          Arm(
-            name: "heatmap", classificationLoss: .meanSquaredError,
-            mitigations: [MitigationSettings(type: .paper, method: .hirescam, targetClass: .predictedClass, weight: 1)],
-            trainableLayers: .all, optimizer: .adam, learningRate: .bayesian(low: 5e-7, high: 5e-5), epochs: 2,
-            batchSize: 1),
-        ]
+        Arm(
+          name: "cce", classificationLoss: .sigmoidCrossEntropy, trainableLayers: .head,
+          optimizer: .adam,
+          learningRate: .bayesian(low: 5e-6, high: 1e-3), epochs: 6, batchSize: 1),
+        Arm(
+          name: "heatmap", classificationLoss: .meanSquaredError,
+          mitigations: [MitigationSettings(type: .paper, method: .hirescam, targetClass: .predictedClass, weight: 1)],
+          trainableLayers: .all, optimizer: .adam, learningRate: .bayesian(low: 5e-7, high: 5e-5), epochs: 2,
+          batchSize: 1),
+      ]
       for index in expected.indices {
         expected[index].model = .vgg16
         expected[index].weights = experiment.arms[0].weights

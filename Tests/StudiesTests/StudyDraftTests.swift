@@ -103,7 +103,9 @@ import Testing
       let draft = try StudyDraft(folder: folder, directory: directory)
       #expect(draft.text.hasPrefix("# Written by `heatsweep run photos` for 12 images of 2 classes."))
       let experiment = try StudyFile.parse(text: draft.text, name: "photos.yaml").experiments[0]
-      #expect(experiment.arms[0].model == .named("dinov2_small") && experiment.arms[0].weights?.path == "facebook/dinov2-small")
+      #expect(
+        experiment.arms[0].model == .named("dinov2_small")
+          && experiment.arms[0].weights?.path == "facebook/dinov2-small")
       #expect(experiment.arms[0].trainableLayers == .head)
 
       let other = StudyDraft.Options(model: "resnet18", epochs: 30)

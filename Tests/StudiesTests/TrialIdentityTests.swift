@@ -78,7 +78,8 @@ import Testing
     ("seed: 7", "seed: 8", ["seed"]), ("epochs: 2", "epochs: 2\nkeep: best", ["keep (last, now best)"]),
     ("epochs: 2", "epochs: 2\npatience: 1", ["patience"]),
     ("epochs: 2", "epochs: 2\nlr_schedule: {decay: linear}", ["lr_schedule.decay (none, now linear)"]),
-    ("training: 16", "training: 32", ["images.training (16, now 32)"]), ("scenario: size", "scenario: corner", ["scenario"]),
+    ("training: 16", "training: 32", ["images.training (16, now 32)"]),
+    ("scenario: size", "scenario: corner", ["scenario"]),
     ("epochs: 2", "epochs: 2\ninstruction_set: avx2", ["instruction_set"]),
     ("high: 1e-2", "high: 2e-2", ["learning_rate"]), ("epochs: 2", "epochs: 2\nmodel: resnet18", ["model"]),
   ])

@@ -6,7 +6,7 @@ seed: 1
 
 # Settings for all experiments and arms, which may override them.
 model: compact
-images: {training: 1200, validation: 100, test: 300}
+images: {training: 1200, validation: 100, test: 200}
 # One epoch with small batches suffices with a high learning rate that decays to zero.
 epochs: 1
 batch_size: 4
@@ -15,7 +15,7 @@ learning_rate: {sampler: random, low: 7e-4, high: 1.4e-3}
 lr_schedule: {warmup_ratio: 0.1, decay: linear}
 trials_per_arm: 10
 min_validation_accuracy: 0.95
-# Only what the comparisons below need. Grad-CAM and the tests with exchanged regions would take a third longer.
+# Only what the comparisons below need. Remove this line for Grad-CAM and the tests with exchanged regions.
 evaluation: {methods: [hirescam], robustness: false}
 
 # Equal replicates have the same random numbers for initial weights, images, order of images and learning rate in

@@ -73,7 +73,7 @@ struct FolderLayout {
     let listed = Set(layout.images.map(\.path))
     let masks = layout.scans.values.flatMap { scan in
       (listed.contains(scan.path) ? [] : [scan.name]) + scan.segmentations.map(\.path)
-    }.uniqued.sorted()
+    }.uniqued().sorted()
     if let example = masks.first {
       manifest.notes.append(.omission("Left out \(masks.count.counted("mask")), such as \(quoted(example))."))
     }

@@ -19,8 +19,8 @@ package protocol DatasetGenerator: Codable, Sendable, Equatable {
   var withoutPath: Self { get }
 
   /// Returns a name that identifies the generated images.
-  /// - Parameter numbers: the sizes of the splits, and the seed.
-  func name(numbers: String) -> String
+  /// - Parameter countsAndSeed: the sizes of the splits and the seed, as text.
+  func identifier(countsAndSeed: String) -> String
 
   /// Throws `DatasetError` if the files that the generator starts from are missing or have changed.
   func generate(training: Int, validation: Int, test: Int, seed: UInt64) throws -> ImageSets

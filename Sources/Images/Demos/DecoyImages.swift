@@ -81,8 +81,8 @@ package struct DecoyImages: DatasetGenerator {
     return copy
   }
 
-  package func name(numbers: String) -> String {
-    "\(hasDecoys ? "decoys" : "clean") \(numbers) strength \(shortcutStrength) \(digest)"
+  package func identifier(countsAndSeed: String) -> String {
+    "\(hasDecoys ? "decoys" : "clean") \(countsAndSeed) strength \(shortcutStrength) \(digest)"
   }
 
   /// Classes alternate. Training images are from the beginning of the training file, validation images from its end.
@@ -96,7 +96,7 @@ package struct DecoyImages: DatasetGenerator {
     return ImageSets(
       training: generate(files.training, files.training.order.prefix(training), seed, "training", shortcutStrength),
       validation: generate(
-        files.training, files.training.order.reversed().prefix(validation), seed, "validation", shortcutStrength),
+        files.training, files.training.lastImages(validation, after: training), seed, "validation", shortcutStrength),
       test: generate(files.test, files.test.order.prefix(test), seed, "test", 0))
   }
 
@@ -162,14 +162,15 @@ private struct LabeledImages: Sendable {
 
     let pixels = try array(imageFile)
     let labels = try array(labelFile)
-    guard pixels.shape.count == 3, Array(pixels.shape[1...]) == [28, 28], labels.shape == [pixels.shape[0]],
-      labels.bytes.allSatisfy({ $0 < 10 })
-    else {
+    guard pixels.shape.count == 3, Array(pixels.shape[1...]) == [28, 28], labels.shape == [pixels.shape[0]] else {
       let pixelShape = ImageArray.description(of: pixels.shape)
       let labelShape = ImageArray.description(of: labels.shape)
       throw DatasetError(
-        folder.path, expected: "images of 28 x 28 pixels and a label from 0 to 9 for each",
+        folder.path, expected: "images of 28 x 28 pixels and a label for each",
         found: "arrays of the shapes \(pixelShape) and \(labelShape)")
+    }
+    if let label = labels.bytes.first(where: { $0 > 9 }) {
+      throw DatasetError(folder.path, expected: "labels from 0 to 9", found: "\(label)")
     }
     self.pixels = Array(pixels.bytes)
     self.labels = Array(labels.bytes)
@@ -178,6 +179,13 @@ private struct LabeledImages: Sendable {
       byClass[Int(label)].append(index)
     }
     order = ImageOrder.interleaved(byClass)
+  }
+
+  /// Returns the last images of each class in turn. The end of `order` itself has only the largest classes.
+  /// - Parameter usedCount: the number of images at the beginning of `order` that are not taken.
+  func lastImages(_ count: Int, after usedCount: Int) -> ArraySlice<Int> {
+    let byClass = Dictionary(grouping: order.dropFirst(usedCount).reversed()) { labels[$0] }
+    return ImageOrder.interleaved(byClass.sorted { $0.key > $1.key }.map(\.value)).prefix(count)
   }
 }
 

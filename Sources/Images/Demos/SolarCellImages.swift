@@ -82,8 +82,8 @@ package struct SolarCellImages: DatasetGenerator {
     return copy
   }
 
-  package func name(numbers: String) -> String {
-    "\(timestampPosition?.rawValue ?? "clean") \(numbers) strength \(shortcutStrength) \(digest)"
+  package func identifier(countsAndSeed: String) -> String {
+    "\(timestampPosition?.rawValue ?? "clean") \(countsAndSeed) strength \(shortcutStrength) \(digest)"
   }
 
   /// Generates the three sets. Classes alternate.

@@ -91,7 +91,8 @@ struct CompareCommand: ParsableCommand {
     printTable(header, results.map { cells(of: $0) })
   }
 
-  private func cells(of result: ComparisonResult) -> [String] {
+  // Foundation has a type of the same name.
+  private func cells(of result: Report.ComparisonResult) -> [String] {
     let names = [result.experiment, result.reference, result.arm]
     let shift = result.difference
     let numbers: [Double?] = [

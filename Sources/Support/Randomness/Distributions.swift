@@ -7,7 +7,7 @@ extension RandomGenerator {
     Double(next() >> 11) * 0x1p-53
   }
 
-  /// The range must be finite and not empty.
+  /// Returns a uniform random number in a range, which must be finite and not empty.
   package mutating func uniform(in range: Range<Double>) -> Double {
     let number = range.lowerBound + (range.upperBound - range.lowerBound) * uniform()
     // The sum can round up to the bound that the range excludes.

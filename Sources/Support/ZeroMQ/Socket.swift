@@ -142,7 +142,7 @@ package final class Socket {
     guard zmq_bind(handle, endpoint) == 0 else { throw ZeroMQError.last(endpoint) }
   }
 
-  /// The peer may start to listen later.
+  /// Connects to a peer, which may start to listen later.
   package func connect(_ endpoint: String) throws {
     guard zmq_connect(handle, endpoint) == 0 else { throw ZeroMQError.last(endpoint) }
   }

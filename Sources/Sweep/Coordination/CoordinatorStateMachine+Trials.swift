@@ -394,7 +394,7 @@ extension CoordinatorStateMachine {
     if let lease { remove(lease) }
     let failures = trial.stored.failures + 1
     // Otherwise, all of these hosts may be at fault. If others can connect, a healthy one may join during the backoff.
-    let isTrialAtFault = reattachmentTimeout == .zero || domains.contains(where: workers.isProven)
+    let isTrialAtFault = !acceptsRemoteWorkers || domains.contains(where: workers.isProven)
     let isFinal = failures >= (isTrialAtFault ? timing.maxFailures : 3 * timing.maxFailures)
     if isFinal { cancelLeases(of: trial.number) }
     let hasFailedElsewhere = domains.contains { $0 != worker.domain && workers.isProven($0) }

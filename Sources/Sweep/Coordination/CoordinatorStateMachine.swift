@@ -33,7 +33,7 @@ package struct CoordinatorStateMachine: Sendable {
     /// The temporary file of an upload contains `offset` bytes from an interrupted upload.
     case uploadOpened(Upload, from: PeerIdentity, offset: Int)
 
-    /// A damaged file is not stored, and the worker offers it again.
+    /// An upload has ended. A damaged file is not stored, and the worker offers it again.
     case uploadFinished(Upload, from: PeerIdentity, isIntact: Bool)
 
     /// `crash` describes a crash caused by the trial; `nil` if the process was killed or exited by itself.
@@ -57,7 +57,8 @@ package struct CoordinatorStateMachine: Sendable {
     package var welcome: Welcome
     package var build: String
 
-    /// Computes the `TrialAttempt.token` for workers with this key. The same after a restart.
+    /// Computes the `TrialAttempt.token` for workers with this key, with the same result after a restart. The default
+    /// suits only simulations; a `Coordinator` sets a function that depends on the study's secret.
     package var token: @Sendable (_ trialNumber: Int, _ attempt: Int, _ keyName: String) -> String = { _, _, _ in "" }
 
     package var verification: ResultVerification?
@@ -127,7 +128,10 @@ package struct CoordinatorStateMachine: Sendable {
   var now: Duration = .zero
   var actions = CoordinatorActions()
 
-  /// `reattachmentTimeout` is zero if only workers of this machine can connect.
+  /// Whether workers of other machines can connect, which may still be running when a coordinator starts.
+  var acceptsRemoteWorkers: Bool { reattachmentTimeout > .zero }
+
+  /// - Parameter reattachmentTimeout: zero if only workers of this machine can connect.
   package init(
     trials: [StoredTrial], sharedFiles: [SharedFile] = [], configuration: Configuration, timing: Timing,
     reattachmentTimeout: Duration
@@ -215,7 +219,7 @@ package struct CoordinatorStateMachine: Sendable {
       case .backoff: trials[entry.number].state = .pending
       case .leased, .running:
         trials[entry.number].state = .leased
-        if reattachmentTimeout > .zero {
+        if acceptsRemoteWorkers {
           trials[entry.number].requeueTime = now + reattachmentTimeout
         } else {
           requeue(entry.stored.latestAttempt, reason: "the coordinator was restarted")
@@ -261,7 +265,7 @@ package struct CoordinatorStateMachine: Sendable {
     return attempt.token == configuration.token(attempt.trialNumber, attempt.number, domain.keyName)
   }
 
-  /// Leases an attempt to a worker. Only this method and `remove` change `ScheduledTrial.leases`.
+  /// Leases an attempt to a worker. Only this method adds a lease, and only `remove` removes one.
   @discardableResult mutating func lease(_ attempt: TrialAttempt, to worker: WorkerEntry) -> Lease {
     let lease = Lease(
       attempt: attempt, owner: worker.identity, requestNumber: worker.requestNumber, startTime: now, lastSent: now)
@@ -274,7 +278,7 @@ package struct CoordinatorStateMachine: Sendable {
     return lease
   }
 
-  /// The worker may still be training, so the attempt's token stays valid.
+  /// Takes a lease from its worker. The worker may still be training, so the attempt's token stays valid.
   mutating func remove(_ lease: Lease) {
     let number = lease.attempt.trialNumber
     trials[number].leases.removeAll { $0.attempt == lease.attempt }

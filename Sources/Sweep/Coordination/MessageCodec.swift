@@ -131,7 +131,7 @@ struct Envelope {
   }
 }
 
-/// Maximum sizes of valid messages in bytes.
+/// The limits of valid messages. Sizes and lengths are in bytes.
 package enum MessageLimits {
   package static let headerSize = 64
   package static let jsonSize = 64 * 1024

@@ -181,7 +181,7 @@ package struct WorkerStateMachine: Sendable {
     }
   }
 
-  /// The coordinator may have been restarted, or may run another study.
+  /// Handles the welcome of a coordinator, which may have been restarted, or may run another study.
   private mutating func join(_ new: Welcome, at now: Duration) -> [WorkerAction] {
     let isOtherStudy = welcome.map { $0.fingerprint != new.fingerprint } ?? false
     let isFirstWelcome = welcome == nil || isOtherStudy

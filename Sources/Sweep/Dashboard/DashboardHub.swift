@@ -169,8 +169,8 @@ final class DashboardHub {
     return .plainText(200, try page.change(AccessRules.pathAndQuery(of: target).query))
   }
 
-  /// A page that may contain only its own styles and scripts. The report, which the dashboard opens as a `blob:` URL,
-  /// inherits this policy.
+  /// Returns a page that may contain only its own styles and scripts. The report, which the dashboard opens as a
+  /// `blob:` URL, inherits this policy.
   private static func document(_ html: String, scripts: [String], styles: [String]) -> HTTPResponse {
     func digests(_ texts: [String]) -> String {
       texts.map { text in

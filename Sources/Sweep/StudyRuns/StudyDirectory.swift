@@ -46,7 +46,7 @@ package struct StudyDirectory: Sendable {
   }
 
   /// Returns the study as it was stored.
-  /// - Throws: `HeatsweepError` if it names a mitigation, metric or model that only another program's extension defines.
+  /// - Throws: `HeatsweepError` if it names a mitigation, metric or model that only another program defines.
   static func study(of sweep: Sweep, in directory: URL) throws -> Study {
     let study = try decode(Study.self, from: sweep.resolvedStudy, in: directory)
     if let model = study.experiments.flatMap(\.arms).map(\.model).first(where: \.isUnknown) {

@@ -16,7 +16,9 @@ extension StudyRun {
     // The coordinator reports errors when it opens the directory.
     guard let stored = try? StoredStudy(directory: directory) else { return nil }
     let old = stored.sweep
-    guard old.fingerprint != sweep.fingerprint || old.studyText != sweep.studyText || old.resolvedStudy != sweep.resolvedStudy
+    guard
+      old.fingerprint != sweep.fingerprint || old.studyText != sweep.studyText
+        || old.resolvedStudy != sweep.resolvedStudy
     else { return nil }
     try checkImages(of: try StudyDirectory.study(of: old, in: directory))
     let edit = try StudyEdit(of: stored, to: self)
@@ -140,7 +142,8 @@ package struct StudyEdit {
     if !checkpoints.isEmpty { try store.retry(Array(checkpoints.keys), checkpoints: checkpoints) }
     let plan = try JSONEncoder.stable.encode(updatedPlan())
     let sweep = try Sweep(
-      name: edited.study.name, studyText: edited.sweep.studyText, resolvedStudy: edited.sweep.resolvedStudy, analysisPlan: plan, trials: edited.sweep.trials)
+      name: edited.study.name, studyText: edited.sweep.studyText, resolvedStudy: edited.sweep.resolvedStudy,
+      analysisPlan: plan, trials: edited.sweep.trials)
     try store.update(to: sweep, matching)
   }
 

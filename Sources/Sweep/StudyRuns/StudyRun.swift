@@ -46,7 +46,8 @@ package struct StudyRun: Sendable {
     trials = study.trials()
     otherShards = try shard?.otherTrials(among: trials) ?? []
     sweep = try Sweep(
-      name: study.name, studyText: text, resolvedStudy: try JSONEncoder.stable.encode(study), analysisPlan: try JSONEncoder.stable.encode(AnalysisPlan(study)),
+      name: study.name, studyText: text, resolvedStudy: try JSONEncoder.stable.encode(study),
+      analysisPlan: try JSONEncoder.stable.encode(AnalysisPlan(study)),
       trials: trials.map { PlannedTrial(id: $0.id, payload: try JSONEncoder.stable.encode($0), identity: $0.identity) })
   }
 
@@ -292,7 +293,9 @@ extension Sweep {
     let planned = try zip(trials, moved).map {
       PlannedTrial(id: $0.id, payload: try JSONEncoder.stable.encode($1), identity: $0.identity)
     }
-    return try Sweep(name: name, studyText: studyText, resolvedStudy: try JSONEncoder.stable.encode(study), analysisPlan: analysisPlan, trials: planned)
+    return try Sweep(
+      name: name, studyText: studyText, resolvedStudy: try JSONEncoder.stable.encode(study), analysisPlan: analysisPlan,
+      trials: planned)
   }
 }
 

@@ -42,7 +42,9 @@ package struct DurationEstimate {
     if trial.featurePlan != .recomputed {
       passes *= Self.trainedFraction(of: network)
       let key = [trial.experiment.name, trial.arm.weights?.digest, trial.arm.trainableLayers.rawValue]
-      if !trial.arm.isPretrained || storedFeatures.insert(key).inserted { passes += Double(counts.training) + evaluated }
+      if !trial.arm.isPretrained || storedFeatures.insert(key).inserted {
+        passes += Double(counts.training) + evaluated
+      }
     }
     if !trial.experiment.source.format.segments.isEmpty { passes += evaluated * Cost.robustness }
     return passes * forwardSeconds(of: network)

@@ -85,6 +85,13 @@ import Testing
     }
   }
 
+  @Test func `constant map has the rank accuracy of chance`() throws {
+    let upsampling = BilinearUpsampling(rows: 4, columns: 5, height: 4, width: 5)
+    let map = try #require(UpsampledMap(Array(repeating: 1, count: 20), upsampling: upsampling))
+    let heatmap = MaskedHeatmap(map, ImageMasks(inside: (0..<20).map { $0 < 5 }))
+    #expect(abs(try #require(Quantity.rankAccuracy.value?(heatmap)) - 0.25) < 1e-8)
+  }
+
   @Test(arguments: [0, 7, 20, 47]) func `upsampled cell covers its own pixels`(cell: Int) throws {
     let upsampling = BilinearUpsampling(rows: 6, columns: 8, height: 105, width: 135)
     var values = [Float](repeating: -1, count: 48)

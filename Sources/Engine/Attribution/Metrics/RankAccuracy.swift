@@ -10,7 +10,8 @@ extension Quantity {
   ) { heatmap in
     guard let inside = heatmap.masks.inside, inside.contains(true) else { return nil }
     let maskSize = inside.count { $0 }
-    // Values are compared with this resolution, since counting is much faster than sorting.
+    // Values are compared with this resolution, since counting is much faster than sorting. The pixels of an
+    // `UpsampledMap` range from 0 to 1.
     let levelCount = 65_536
     let levels = (heatmap.map?.pixels ?? []).map { Int($0 * Float(levelCount)) }
     var counts = [Int](repeating: 0, count: levelCount + 1)
@@ -24,7 +25,15 @@ extension Quantity {
       threshold -= 1
       highestCount += counts[threshold]
     }
-    let insideCount = zip(levels, inside).count { level, isInside in level >= threshold && isInside }
-    return Double(insideCount) / Double(maskSize)
+    var higherCount = 0
+    var tiedCount = 0
+    for (level, isInside) in zip(levels, inside) where isInside {
+      if level > threshold { higherCount += 1 }
+      if level == threshold { tiedCount += 1 }
+    }
+    // Pixels at the threshold share the remaining ranks equally. Otherwise, a constant map would score 1.
+    let surplus = max(highestCount - maskSize, 0)
+    let share = 1 - Double(surplus) / Double(max(counts[threshold], 1))
+    return (Double(higherCount) + share * Double(tiedCount)) / Double(maskSize)
   }
 }

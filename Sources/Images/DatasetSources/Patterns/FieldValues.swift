@@ -43,7 +43,7 @@ struct FieldValues {
   var description: String {
     let counts = counts.map { (value: $0.value.isEmpty ? "empty" : DocumentField.truncated($0.value), count: $0.count) }
     guard counts.count > Self.maxListed else { return counts.map { "\($0) (\($1))" }.joined(separator: ", ") }
-    let sizes = [counts.map(\.count).min(), counts.map(\.count).max()].compactMap(\.self).uniqued
+    let sizes = [counts.map(\.count).min(), counts.map(\.count).max()].compactMap(\.self).uniqued()
     return """
       \(counts.count) values from \(counts[0].value) to \(counts[counts.count - 1].value) \
       (\(sizes.map(String.init).joined(separator: " to ")) each)
@@ -59,7 +59,7 @@ extension PatternLayout {
     let counts = [(records.count - volumeCount, "image"), (volumeCount, "volume")].filter { $0.0 > 0 }
     let files = counts.map { $0.counted($1) }.joined(separator: " and ")
     let maskedCount = records.count { !$0.masks.isEmpty }
-    let fields = (source.recordFields + PatternSource.roles).uniqued.compactMap { field -> [String]? in
+    let fields = (source.recordFields + PatternSource.roles).uniqued().compactMap { field -> [String]? in
       let values = values(of: field)
       return values.counts.isEmpty ? nil : ["  {\(field)}", values.description]
     }

@@ -79,10 +79,10 @@ struct PatternLayout {
 
   /// The images and masks, in the order of their paths.
   private mutating func matches() throws -> [Match] {
-    let folders = [source.images.folder, source.masks?.folder].compactMap(\.self).uniqued
+    let folders = [source.images.folder, source.masks?.folder].compactMap(\.self).uniqued()
     let paths = try folders.flatMap { folder in
       try FileTree(below: URL(fileURLWithPath: "\(source.root)/\(folder)")).visibleFiles.map { folder + $0 }
-    }.uniqued
+    }.uniqued()
     let maskValues = source.masks?.values(in: paths) ?? paths.map { _ in nil }
     var matches: [Match] = []
     var unmatched: [String] = []
@@ -148,7 +148,7 @@ struct PatternLayout {
     note(
       "Ignored masks that have no row in their table",
       masks.filter { table.rows(for: $0.values).isEmpty }.map(\.scan.name), areImages: false)
-    return (joined, (fields + table.columns.keys.sorted()).uniqued)
+    return (joined, (fields + table.columns.keys.sorted()).uniqued())
   }
 
   /// Gives each image the masks that agree with it in the fields that both have.

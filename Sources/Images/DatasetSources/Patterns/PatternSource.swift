@@ -70,7 +70,7 @@ package struct PatternSource: Codable, Sendable, Equatable {
   ]
 
   private func columns(in field: DocumentField?) throws -> [String: String] {
-    let names = (pathFields + Self.roles).uniqued
+    let names = (pathFields + Self.roles).uniqued()
     let known = try field?.fields(known: names)
     var columns: [String: String] = [:]
     for name in names {
@@ -97,7 +97,7 @@ package struct PatternSource: Codable, Sendable, Equatable {
   package var namesLabel: Bool { pathFields.contains("label") || columns["label"] != nil }
 
   /// The fields of both patterns.
-  var pathFields: [String] { (images.fields + (masks?.fields ?? [])).uniqued }
+  var pathFields: [String] { (images.fields + (masks?.fields ?? [])).uniqued() }
 
   /// The fields of the paths that describe an image. Those of masks with a table only find their rows.
   var recordFields: [String] { maskTable == nil ? pathFields : images.fields }

@@ -4,7 +4,8 @@ import Foundation
 /// A path with named fields, such as `{label}/{patient}_*.png`, as in Snakemake.
 ///
 /// A field matches a part of a name, or what the regular expression in `{name,REGEX}` matches. If it occurs twice, it
-/// has the same value. `*` matches anything, and `.*` at the end any extension. `{{` and `}}` stand for braces.
+/// has the same value. `*` matches anything, and a final `.*` ignores the extension of an image file.
+/// `{{` and `}}` stand for braces.
 package struct WildcardPattern: Sendable, Equatable {
   enum Part: Equatable {
     case literal(String)
@@ -72,7 +73,7 @@ package struct WildcardPattern: Sendable, Equatable {
 
   /// The names of the fields, in the order of their first occurrence.
   var fields: [String] {
-    parts.compactMap { if case .field(let name, _) = $0 { name } else { nil } }.uniqued
+    parts.compactMap { if case .field(let name, _) = $0 { name } else { nil } }.uniqued()
   }
 
   /// The folders before the first wildcard, each with its slash.
@@ -114,7 +115,7 @@ package struct WildcardPattern: Sendable, Equatable {
     }
   }
 
-  /// Returns the same for as many of the last folders of each path as the pattern has.
+  /// Like `values(in:)`, but matches only the last components of each path, as many as the pattern has.
   package func values(atEndOf paths: [String]) -> [[String: String]?] {
     let count = parts.reduce(1) { count, part in
       if case .literal(let text) = part { count + text.count { $0 == "/" } } else { count }
@@ -164,13 +165,5 @@ extension WildcardPattern: Codable {
 
   package func encode(to encoder: any Encoder) throws {
     try text.encode(to: encoder)
-  }
-}
-
-extension Sequence where Element: Hashable {
-  /// The first occurrence of each element.
-  var uniqued: [Element] {
-    var seen: Set<Element> = []
-    return filter { seen.insert($0).inserted }
   }
 }

@@ -29,8 +29,8 @@ package struct CardiacImages: DatasetGenerator {
 
   package var withoutPath: CardiacImages { self }
 
-  package func name(numbers: String) -> String {
-    "\(dataset.rawValue) \(numbers)" + (shortcutStrength.map { " shortcut \($0)" } ?? "")
+  package func identifier(countsAndSeed: String) -> String {
+    "\(dataset.rawValue) \(countsAndSeed)" + (shortcutStrength.map { " shortcut \($0)" } ?? "")
   }
 
   package func generate(training: Int, validation: Int, test: Int, seed: UInt64) -> ImageSets {

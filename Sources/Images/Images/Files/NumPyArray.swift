@@ -31,7 +31,7 @@ package struct NumPyArray: ImageFileFormat {
   private let header: NumPyHeader
   private let bytes: FileBytes
 
-  /// The file must not change while the array is in use.
+  /// Opens a `.npy` file, which must not change while the array is in use.
   package init(contentsOf url: URL) throws(ImageFileError) {
     try self.init(FileBytes(contentsOf: url))
   }
@@ -155,7 +155,7 @@ package struct NumPyArchive: Sendable {
   private let entries: [String: ZipEntry]
   private let bytes: FileBytes
 
-  /// The file must not change while the archive or its arrays are in use.
+  /// Opens a `.npz` file, which must not change while the archive or its arrays are in use.
   package init(contentsOf url: URL) throws(ImageFileError) {
     try self.init(FileBytes(contentsOf: url))
   }

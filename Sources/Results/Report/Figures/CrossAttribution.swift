@@ -34,7 +34,7 @@ extension ExperimentAnalysis {
           "shift_lower", "shift_upper",
         ],
         rows: rows.joined().map { cell in
-          let names = [cell.arm.settings.text(of: .attributionMethod), reference(for: cell.arm)?.name]
+          let names = [cell.arm.settings.optimizedMethodTitle, reference(for: cell.arm)?.name]
           return [cell.arm.name] + names.map { $0 ?? "" } + [cell.metric.name] + DataTable.numbers(cell.mean)
             + DataTable.numbers(cell.difference)
         }))
@@ -63,7 +63,7 @@ extension ExperimentAnalysis {
       }
       for (index, row) in rows.enumerated() {
         let y = plot.top + height * Double(index)
-        let method = row[0].arm.settings.text(of: .attributionMethod) ?? "no heatmap"
+        let method = row[0].arm.settings.optimizedMethodTitle ?? "no heatmap"
         plot.rowLabel(row[0].arm, y: y + height / 2 - 7)
         Plot.text("optimizes \(method)", x: 18, y: y + height / 2 + 12, anchor: "start", style: "tick small")
         for (column, cell) in row.enumerated() {

@@ -25,7 +25,9 @@ extension StudyReport {
     // The experiment's descriptions name a model that all arms have.
     let omitsModel = experiment.settings.hasCommonModel
     let shared = SettingRow.all.compactMap { row -> String? in
-      guard !differing.contains(where: { $0.title == row.title }), !(omitsModel && row.describesModel) else { return nil }
+      guard !differing.contains(where: { $0.title == row.title }), !(omitsModel && row.describesModel) else {
+        return nil
+      }
       return row.text(firstWithMitigation.settings).map { "\(row.title) \($0)" }
     }
     let texts = (experiment.settings.descriptions + shared).joined(separator: "; ")

@@ -68,7 +68,8 @@ extension StudyReport {
     }
     let schedule = arm.rangeText(within: "lr_schedule") ?? arm.learningRateSchedule.title
     let rate = "learning rate \(arm.learningRate.title) (schedule: \(schedule))"
-    let epochs = (arm.rangeText(within: "epochs").map { "\($0) epochs" } ?? arm.epochs.counted("epoch")) + arm.epochSelection
+    let epochs =
+      (arm.rangeText(within: "epochs").map { "\($0) epochs" } ?? arm.epochs.counted("epoch")) + arm.epochSelection
     let batchSize = "batch size \(arm.rangeText(within: "batch_size") ?? "\(arm.batchSize)")"
     return ([arm.optimizer.description, rate, epochs, batchSize] + ownModel + details.compactMap(\.self))
       .joined(separator: ", ")

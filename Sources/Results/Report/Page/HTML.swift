@@ -31,6 +31,8 @@ package struct Markup: Sendable, Equatable {
       case "\"": escaped.append(contentsOf: "&quot;".unicodeScalars)
       case "'": escaped.append(contentsOf: "&#39;".unicodeScalars)
       case "\n", "\t": escaped.append(scalar)
+      // Files from Windows end their lines with CR LF.
+      case "\r": break
       case "\u{0}"..."\u{1F}", "\u{7F}"..."\u{9F}", "\u{FFFE}", "\u{FFFF}": escaped.append("\u{FFFD}")
       default: escaped.append(scalar)
       }
@@ -56,8 +58,8 @@ func element(
     opening += " " + name + "=\"" + Markup.escape(value) + "\""
   }
   let inner = content().source
-  // HTML requires an end tag for these elements, even if they are empty. SVG and void elements use the short form.
-  if inner.isEmpty && !["a", "div", "span", "td", "th", "p", "li", "pre", "style"].contains(name) {
+  // HTML reads `<ul/>` as a start tag, so that only void elements and SVG shapes may have the short form.
+  if inner.isEmpty && ["br", "meta", "circle", "image", "line", "path", "polygon", "rect"].contains(name) {
     return Markup(source: "\(opening)/>")
   }
   return Markup(source: opening + ">" + inner + "</" + name + ">")

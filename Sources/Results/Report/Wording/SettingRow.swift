@@ -35,10 +35,12 @@ struct SettingRow: Sendable {
       let texts = arm.mitigations.compactMap(text)
       return texts.isEmpty ? nil : texts.joined(separator: " + ")
     }
-    let ranges: @Sendable (Arm) -> [SettingRange] = { arm in number.map { arm.ranges(within: "mitigation.\($0)") } ?? [] }
+    let ranges: @Sendable (Arm) -> [SettingRange] = { arm in number.map { arm.ranges(within: "mitigation.\($0)") } ?? []
+    }
     self.title = title
     requiresMitigation = true
-    self.text = { arm in rowText(arm).map { text in ranges(arm).first.map { "\(text); sampled: \($0.title)" } ?? text } }
+    self.text = { arm in rowText(arm).map { text in ranges(arm).first.map { "\(text); sampled: \($0.title)" } ?? text }
+    }
     areEqual = { rowText($0) == rowText($1) && ranges($0) == ranges($1) }
   }
 
@@ -102,6 +104,12 @@ extension Arm {
       let values = setting.columns.compactMap { $0.valueInArm(self) }.filter { $0 != .number(0) && $0 != .text("none") }
       return values.isEmpty ? nil : values.map(\.description).joined(separator: ", ")
     }
+  }
+
+  /// The attribution methods whose maps the losses change; `nil` if there are none.
+  var optimizedMethodTitle: String? {
+    let titles = mitigations.compactMap(\.optimizedMethod?.title)
+    return titles.isEmpty ? nil : titles.joined(separator: " + ")
   }
 
   /// The network, its initial weights and its input as phrases.

@@ -13,8 +13,8 @@ package struct Arm: Codable, Sendable, Equatable {
   /// The combination of listed values that the arm was made from; `nil` if its settings have no lists of values.
   package var sweep: ArmSweep?
 
-  /// The settings that are sampled for each trial. Their properties hold the upper bounds, except in `Trial.arm`, which
-  /// has the sampled values.
+  /// The ranges from which settings are sampled for each trial. A sampled setting holds the upper bound of its range
+  /// or, in `Trial.arm`, the sampled value.
   package var ranges: [SettingRange] = []
 
   /// The mitigation that `recommended` stands for; `nil` if the study file does not ask for it.
@@ -67,8 +67,8 @@ package struct Arm: Codable, Sendable, Equatable {
   /// The norm to which larger gradients are scaled down; 0 for no limit.
   package var maxGradientNorm = 0.0
 
-  /// The decay of the exponential moving average of the weights, 0...1, which is evaluated and saved. With 0, these
-  /// are the weights of the last step.
+  /// The decay of an exponential moving average of the weights, 0...1. The averaged weights are evaluated and saved;
+  /// 0 switches the averaging off.
   package var averageDecay = 0.0
 
   /// The number of epochs, unless `patience` ends the training earlier.
@@ -104,8 +104,8 @@ package struct Arm: Codable, Sendable, Equatable {
 extension Arm {
   package var isPretrained: Bool { weights != nil }
 
-  /// Whether the head is a logistic regression that is solved to convergence, instead of being trained in steps. Seeds,
-  /// learning rates and epochs then have no effect.
+  /// Whether the head is a logistic regression that is solved to convergence, instead of being trained in steps.
+  /// Learning rates and epochs then have no effect; for seeds, see `isDeterministic`.
   package var isSolved: Bool { optimizer == .lbfgs }
 
   /// Whether all models that learn from the same images are identical.

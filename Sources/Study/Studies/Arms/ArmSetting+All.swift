@@ -70,7 +70,8 @@ extension ArmSetting {
   ]
 
   private static let lossSettings: [ArmSetting] = [
-    .choice("classification_loss", \.classificationLoss, "`cross_entropy` (default), `sigmoid_cross_entropy` or `mse`."),
+    .choice(
+      "classification_loss", \.classificationLoss, "`cross_entropy` (default), `sigmoid_cross_entropy` or `mse`."),
     ArmSetting(
       "class_weights", \.classWeights,
       """
@@ -172,7 +173,9 @@ extension ArmSetting {
         .text("lr_schedule.decay") { $0.learningRateSchedule.decay.rawValue },
       ],
       numbers: [
-        NumericSetting("lr_schedule.warmup_ratio", in: StudyLimits.fraction) { $0.learningRateSchedule.warmupRatio = $1 }
+        NumericSetting("lr_schedule.warmup_ratio", in: StudyLimits.fraction) {
+          $0.learningRateSchedule.warmupRatio = $1
+        }
       ], parsedBy: { try LearningRateSchedule($0) }
     ).titled("learning rate schedule").requiringSteps(),
     .number(

@@ -7,7 +7,7 @@ import Documents
 package struct ArmSetting: Sendable {
   typealias Property<Value> = KeyPath<Arm, Value> & Sendable
   typealias WritableProperty<Value> = WritableKeyPath<Arm, Value> & Sendable
-  typealias Value = Encodable & Equatable & Sendable
+  typealias SettingValue = Encodable & Equatable & Sendable
 
   package let definition: FieldDefinition
   package let property: any PartialKeyPath<Arm> & Sendable
@@ -34,7 +34,7 @@ package struct ArmSetting: Sendable {
   private(set) var rangeError: @Sendable (Arm) -> String? = { _ in nil }
 
   /// Returns the part of the value that determines the trained model.
-  private(set) var identity: @Sendable (Arm) -> any Value
+  private(set) var identity: @Sendable (Arm) -> any SettingValue
 
   /// Returns whether two arms have the same value.
   fileprivate let areEqual: @Sendable (Arm, Arm) -> Bool
@@ -45,7 +45,7 @@ package struct ArmSetting: Sendable {
   /// Creates a setting whose value depends on other fields or on files, so that `Arm.init` resolves it.
   /// - Parameter text: the description in the manual.
   init(
-    _ name: String, _ property: Property<some Value>, _ text: String, columns: [SettingColumn],
+    _ name: String, _ property: Property<some SettingValue>, _ text: String, columns: [SettingColumn],
     numbers: [NumericSetting] = [], checkedBy check: @escaping @Sendable (StudyField) throws -> Any?
   ) {
     definition = FieldDefinition(name, text)
@@ -59,7 +59,7 @@ package struct ArmSetting: Sendable {
   }
 
   /// Creates a setting whose value is read from its field alone.
-  init<Parsed: Value>(
+  init<Parsed: SettingValue>(
     _ name: String, _ property: WritableProperty<Parsed>, _ text: String, columns: [SettingColumn],
     numbers: [NumericSetting] = [], parsedBy parse: @escaping @Sendable (StudyField) throws -> Parsed
   ) {
@@ -76,7 +76,8 @@ extension ArmSetting {
   ) -> ArmSetting {
     var setting = ArmSetting(
       name, property, text, columns: [.number(name) { $0[keyPath: property] }],
-      numbers: [NumericSetting(name, in: limits) { $0[keyPath: property] = $1 }], parsedBy: { try $0.number(in: limits) })
+      numbers: [NumericSetting(name, in: limits) { $0[keyPath: property] = $1 }],
+      parsedBy: { try $0.number(in: limits) })
     setting.rangeError = { limits.error(for: $0[keyPath: property], of: name) }
     return setting
   }
@@ -92,7 +93,7 @@ extension ArmSetting {
     return setting
   }
 
-  static func choice<Choice: Value & RawRepresentable<String> & CaseIterable>(
+  static func choice<Choice: SettingValue & RawRepresentable<String> & CaseIterable>(
     _ name: String, _ property: WritableProperty<Choice>, _ text: String
   ) -> ArmSetting {
     ArmSetting(
@@ -119,7 +120,7 @@ extension ArmSetting {
   }
 
   /// Returns the setting with only a part of its value in the identity of trials.
-  func identified(by identity: @escaping @Sendable (Arm) -> any Value) -> ArmSetting {
+  func identified(by identity: @escaping @Sendable (Arm) -> any SettingValue) -> ArmSetting {
     var setting = self
     setting.identity = identity
     return setting

@@ -21,7 +21,7 @@ extension ImageSets {
     package var name: String {
       let numbers = "\(counts.training) \(counts.validation) \(counts.test)"
       return switch imageSource {
-      case .generated(let generator): generator.name(numbers: "\(numbers) \(seed)")
+      case .generated(let generator): generator.identifier(countsAndSeed: "\(numbers) \(seed)")
       case .custom(let dataset): "files \(numbers) \(dataset.digest)"
       }
     }

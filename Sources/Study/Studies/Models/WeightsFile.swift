@@ -101,7 +101,8 @@ package struct WeightsFile: Codable, Sendable, Hashable {
         onnx: data, name: path, inputShape: network.inputShape, classCount: network.classCount)
       let shapes = Dictionary(uniqueKeysWithValues: network.parameterDeclarations.map { ($0.name, $0.shape) })
       guard Set(shapes.keys) == Set(model.network.parameterDeclarations.map(\.name)) else {
-        throw WeightsError("\(path): its layers are not those of \(network.name); set `model: {onnx: FILE}` to use them")
+        throw WeightsError(
+          "\(path): its layers are not those of \(network.name); set `model: {onnx: FILE}` to use them")
       }
       // Omits the weights of the classifier if the number of classes differs. They are initialized randomly then.
       return PretrainedWeights(model.weights.filter { shapes[$0.key] == $0.value.shape })

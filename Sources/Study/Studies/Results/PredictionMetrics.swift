@@ -61,7 +61,7 @@ extension ClassifierPredictions {
   func linearized(_ quantity: Metric.Quantity) -> LinearizedMetric? {
     func accuracy(ofClass onlyClass: Int? = nil, strata: [Int]? = nil) -> LinearizedMetric? {
       let outcomes = zip(trueClasses, predictedClasses).map { trueClass, predicted -> Double? in
-        guard trueClass == onlyClass ?? trueClass else { return nil }
+        if let onlyClass, trueClass != onlyClass { return nil }
         return trueClass == predicted ? 1 : 0
       }
       return LinearizedMetric(meanOf: outcomes, strata: strata)

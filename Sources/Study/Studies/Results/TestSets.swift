@@ -75,7 +75,8 @@ package struct TestSets: Sendable {
     tested(meanOf: [record], scope: scope)
   }
 
-  /// Returns the same for the mean of several models, as `heatsweep predict` applies it.
+  /// Returns the test sets of a scope with the predictions of the mean of several models, as
+  /// `heatsweep predict` applies it.
   /// - Parameter records: at least one trial, and only one unless the scope is external.
   package func tested(meanOf records: [TrialRecord], scope: Metric.Scope) -> [Tested] {
     let experiment = records[0].trial.experiment.name

@@ -44,7 +44,9 @@ extension Trial {
       (0...ImageCounts.maxCount).error(for: evaluation.slowMethodImages, of: "slow_method_images"),
       evaluation.sensitivity.flatMap { StudyLimits.fraction.error(for: $0, of: "sensitivity") },
     ]
-    errors += arm.learningRateMultipliers.map { LearningRateMultiplier.range.error(for: $0.factor, of: "lr_multipliers") }
+    errors += arm.learningRateMultipliers.map {
+      LearningRateMultiplier.range.error(for: $0.factor, of: "lr_multipliers")
+    }
     errors += arm.mitigations.map(\.rangeError)
     if case .values(let weights) = arm.classWeights,
       weights.count != classCount || !weights.allSatisfy(ClassWeights.range.contains)

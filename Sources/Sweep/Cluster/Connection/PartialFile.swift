@@ -86,7 +86,7 @@ package final class PartialFile {
 }
 
 package enum ChunkReader {
-  /// The contents must extend beyond the requested position.
+  /// Returns the requested chunk of some contents, which must extend beyond the requested position.
   package static func read(_ request: ChunkRequest, from contents: Data) -> FileChunk {
     let bytes = contents.dropFirst(request.offset).prefix(request.size)
     return FileChunk(digest: request.digest, offset: request.offset, payload: Data(bytes))

@@ -51,7 +51,8 @@ package struct StoredStudy: Sendable {
     allTrials = try database.trials(where: "TRUE")
     trials = try Array(allTrials.prefix(study["trials"]))
     sweep = try Sweep(
-      name: study["name"], studyText: study["text"], resolvedStudy: study["resolved"], analysisPlan: study["plan"], trials: trials.map(\.plan))
+      name: study["name"], studyText: study["text"], resolvedStudy: study["resolved"], analysisPlan: study["plan"],
+      trials: trials.map(\.plan))
     generation = try study["generation"]
     incidents = try database.incidents()
     lastStatus = try database.value("SELECT json FROM status")

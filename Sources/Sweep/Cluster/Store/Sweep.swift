@@ -19,7 +19,9 @@ package struct Sweep: Sendable {
   package let fingerprint: String
 
   /// Numbers the trials. Throws `HeatsweepError` for duplicate and invalid IDs.
-  package init(name: String, studyText: String, resolvedStudy: Data = Data(), analysisPlan: Data = Data(), trials: [PlannedTrial]) throws {
+  package init(
+    name: String, studyText: String, resolvedStudy: Data = Data(), analysisPlan: Data = Data(), trials: [PlannedTrial]
+  ) throws {
     var ids = Set<String>()
     var hash = SHA256()
     for trial in trials {

@@ -108,7 +108,8 @@ package final class TrialSession: Sendable {
   /// The exchange of files with other hosts; `nil` if this host computes all files for itself.
   package var fileExchange: (any FileExchange)? { assignment.sharesFiles ? self : nil }
 
-  /// The file must not change afterwards. The last two must be kept, because other machines may resume from them.
+  /// Offers a checkpoint to the coordinator. The caller must not change the file afterwards, and must keep the two
+  /// latest checkpoints, from which other machines may resume.
   package func didSaveCheckpoint(_ name: String) throws {
     state.withLock { _ = $0.checkpoints.insert(name) }
     let offer = offer(try file(name, in: directory), .checkpoint)
@@ -197,6 +198,7 @@ package final class TrialSession: Sendable {
       stateMachineCalls.post(finalCall)
     }
     thread.name = "trainer"
+    // The default size follows `ulimit -s`, which differs between machines and batch systems.
     thread.stackSize = 64 << 20
     thread.start()
   }
@@ -231,7 +233,8 @@ package final class TrialSession: Sendable {
 
   /// The pending result of an earlier process or, after training, a new one. Durable on return.
   private func loadOrComputeResult(with runner: any TrialRunner) throws -> PendingResultFile {
-    // An earlier attempt that another worker is still running in this directory fails, which does not matter.
+    // If an earlier attempt is still running in this directory, it loses its temporary files and fails. That is
+    // harmless, since this attempt replaces it.
     DurableFile.removeTemporaryFiles(in: directory.path)
     do {
       try artifactDirectory.makeDirectory()
@@ -343,7 +346,7 @@ package struct PendingResultFile: Codable, Equatable {
   let artifacts: [TrialFile]
   private let payload: Data
 
-  /// Detects damaged files, and files of other studies and trials.
+  /// The digest by which a damaged payload is detected, and a file of another study or trial.
   private let checksum: String
 
   package init(fingerprint: String, trialID: String, outcome: TrialOutcome, artifacts: [TrialFile] = []) {

@@ -313,7 +313,7 @@ package final class FeatureSet: Sendable {
     Tensor(Shape([indices.count] + shape.sizes), try buffer(indices))
   }
 
-  /// Returns the same in main memory, whereas a tensor may be on a device.
+  /// Returns the features of some images in main memory, whereas a tensor may be on a device.
   private func buffer(_ indices: some Collection<Int>) throws -> Buffer {
     let size = shape.count
     let target = Buffer(uninitialized: indices.count * size)

@@ -72,7 +72,7 @@ extension ImageDataset {
 
 extension MitigationMasks {
   /// Creates the masks of the training images.
-  package init(_ kind: MaskKind, of images: TrialImages, fraction: Double? = nil, seed: UInt64) {
+  package init(_ kind: MaskKind, of images: TrialImages, fraction: Double = 1, seed: UInt64) {
     self.init(kind, of: images.training, fraction: fraction, seed: seed, cache: images.maskCache)
   }
 }

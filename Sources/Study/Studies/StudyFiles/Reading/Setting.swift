@@ -1,12 +1,12 @@
 import Documents
 
-/// A field of a study file, and how it is read into a value.
-struct Setting<Value>: Sendable {
+/// A field of a study file, and how it is read into a property of `Root`.
+struct Setting<Root>: Sendable {
   let definition: FieldDefinition
-  let read: @Sendable (inout Value, StudyField) throws -> Void
+  let read: @Sendable (inout Root, StudyField) throws -> Void
 
   /// - Parameter text: see `FieldDefinition.text`.
-  init(_ name: String, _ text: String, read: @escaping @Sendable (inout Value, StudyField) throws -> Void) {
+  init(_ name: String, _ text: String, read: @escaping @Sendable (inout Root, StudyField) throws -> Void) {
     definition = FieldDefinition(name, text)
     self.read = read
   }
@@ -16,7 +16,7 @@ struct Setting<Value>: Sendable {
 
 extension StudyFields {
   /// Reads the fields that are set.
-  func read<Value>(_ settings: [Setting<Value>], into value: inout Value) throws {
+  func read<Root>(_ settings: [Setting<Root>], into value: inout Root) throws {
     for setting in settings {
       if let field = self[setting.name] { try setting.read(&value, field) }
     }
