@@ -182,12 +182,12 @@ import Training
   @Test func `larger mask fraction includes the masks of a smaller one`() {
     let all = (0..<12).map { $0 }
 
-    func imagesWithMask(_ fraction: Double?) -> Set<Int> {
+    func imagesWithMask(_ fraction: Double) -> Set<Int> {
       let hasMask = MitigationMasks(.inside, of: Self.drawn, fraction: fraction, seed: 1).masks(of: all).hasMask
       return Set(all.filter { hasMask?[$0] ?? true })
     }
 
-    #expect(imagesWithMask(nil).count == 12 && imagesWithMask(1).count == 12 && imagesWithMask(0).isEmpty)
+    #expect(imagesWithMask(1).count == 12 && imagesWithMask(0).isEmpty)
     #expect(imagesWithMask(0.25).count == 3 && imagesWithMask(0.5).count == 6)
     #expect(imagesWithMask(0.25).isSubset(of: imagesWithMask(0.5)))
   }

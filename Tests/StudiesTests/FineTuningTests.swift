@@ -159,7 +159,7 @@ import Training
 
   /// The first step of gradient descent is proportional to the learning rate. Biases are 0 before it.
   @Test func `learning rates are multiplied by layer`() throws {
-    func biases(_ multipliers: [LearningRateMultiplier]?) throws -> [String: [Float]] {
+    func biases(_ multipliers: [LearningRateMultiplier]) throws -> [String: [Float]] {
       var arm = TrainingSamples.arm(optimizer: .sgd, epochs: 1, batch: 32)
       arm.learningRateMultipliers = multipliers
       let directory = try TrialDirectory()
@@ -168,7 +168,7 @@ import Training
       return Dictionary(uniqueKeysWithValues: trained.tensors.map { ($0.name, $0.tensor.array) })
     }
 
-    let plain = try biases(nil)
+    let plain = try biases([])
     let multiplied = try biases([
       LearningRateMultiplier(layers: .head, factor: 3), LearningRateMultiplier(layers: .from("conv3"), factor: 100),
     ])

@@ -144,6 +144,7 @@ import Training
     let counts = ImageCounts(training: 2, validation: 2, test: 2)
     var arm = TrainingSamples.arm(hasHeatmap: true, epochs: 1, batch: 2)
     arm.mitigation?.type = .energy
+    arm.augmentation = Augmentation(shift: 0.3)
     let experiment = Experiment(
       name: "corners",
       source: .custom(
@@ -151,7 +152,7 @@ import Training
           settings: DatasetSettings(source: .table(path: "", format: TableFormat())), seed: 1, format: training.format,
           counts: counts,
           digest: "")),
-      images: counts, augmentation: Augmentation(shift: 0.3), trialsPerArm: 12,
+      images: counts, trialsPerArm: 12,
       minValidationAccuracy: 0, arms: [arm])
     let sets = ImageSets(training: training, validation: others, test: others)
     let norms = try Study(name: "s", seed: 1, experiments: [experiment]).trials().map { trial in

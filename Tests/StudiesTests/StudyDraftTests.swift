@@ -115,7 +115,7 @@ import Testing
       // The sides are multiples of 32 pixels, in the shape of the images.
       #expect(text.contains("size: [192, 256] "), "\(text)")
       let resnet = try StudyFile.parse(text: text, name: "photos.yaml").experiments[0]
-      #expect(resnet.weights?.path == "timm/resnet18.a1_in1k" && resnet.arms[0].epochs == 30)
+      #expect(resnet.arms[0].weights?.path == "timm/resnet18.a1_in1k" && resnet.arms[0].epochs == 30)
     }
   }
 

@@ -153,10 +153,11 @@ extension EndToEndTests {
       let sandbox = try FinishedStudy.reference.get().sandbox()
       let sweep = try StoredStudy(directory: sandbox.output).sweep
       let damaged = try Sweep(
-        name: sweep.name, studyText: sweep.studyText, analysisPlan: Data("{".utf8), trials: sweep.trials)
+        name: sweep.name, studyText: sweep.studyText, resolvedStudy: sweep.resolvedStudy, analysisPlan: Data("{".utf8),
+        trials: sweep.trials)
       try replaceResults(of: sandbox, in: damaged) { _ in nil }
       try expectSingleLineError(
-        try sandbox.start(["report", "output"]), ["study.sqlite: the analysis plan is damaged"])
+        try sandbox.start(["report", "output"]), ["study.sqlite: cannot read the study"])
     }
 
     @Test func `result that cannot be decoded is omitted with a warning`() throws {
@@ -212,12 +213,14 @@ extension EndToEndTests {
 
     /// Recreates the database with other results.
     /// - Parameter payload: returns the new result of a trial, or `nil` to keep it.
-    private func replaceResults(of sandbox: StudySandbox, _ payload: (String) -> Data?) throws {
+    private func replaceResults(
+      of sandbox: StudySandbox, in sweep: Sweep? = nil, _ payload: (String) -> Data?
+    ) throws {
       let stored = try StoredStudy(directory: sandbox.output)
       for suffix in ["", "-wal", "-shm"] {
         try? FileManager.default.removeItem(at: sandbox.file(StudyStore.fileName + suffix))
       }
-      let store = try StudyStore(directory: sandbox.output, sweep: stored.sweep)
+      let store = try StudyStore(directory: sandbox.output, sweep: sweep ?? stored.sweep)
       for record in stored.trials {
         let work = TrialAttempt(trialNumber: record.number, number: 1)
         let bytes = try #require(payload(record.id) ?? record.result)

@@ -44,7 +44,8 @@ package final class TensorTable: Sendable {
       contents.keys.compactMap { key in contents.values[key].map { (key, $0) } }
     }
     return Safetensors(
-      tensors: values.map { ($0, Tensor($1.shape, $1.buffer)) }, metadata: [descriptionKey: description, ModelFormat.key: ModelFormat.version])
+      tensors: values.map { ($0, Tensor($1.shape, $1.buffer)) },
+      metadata: [descriptionKey: description, ModelFormat.key: ModelFormat.version])
   }
 
   /// Reads the result of `file(of:omitting:)`.
