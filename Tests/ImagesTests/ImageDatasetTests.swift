@@ -75,8 +75,8 @@ private func sample(channels: Int = 1, bits: Int = 8, count: Int = 3) -> ImageDa
 
   /// Expected digests are from Python's hashlib and struct.
   @Test(arguments: [
-    (1, 8, "6755c6e601d908c91e1b7be91ab6366ec099f8cdc9b18f5ee3311e948be36410"),
-    (3, 16, "595002e925469fc50edba86b5e7170754d2490d413136d46d05c35cb9f8f4e9b"),
+    (1, 8, "58d898521659b91f2d758166ff749bb9a99ac54609cb10adad8db2755ec1f088"),
+    (3, 16, "4f230bb0823692e2ef32b56068bc5ace1b1fec3198a96e5652060637e6ebe3df"),
   ])
   func `digest is the SHA-256 of format and data`(channels: Int, bits: Int, digest: String) {
     #expect(sample(channels: channels, bits: bits).digest == digest)

@@ -74,9 +74,9 @@ import Training
   @Test func `result with another tested epoch is rejected`() throws {
     let trial = TrainingSamples.trial(arm(keep: .best))
     var result = try TrialDirectory().train(trial)
-    #expect(result.rejectionReason(for: trial, files: [TrialResult.weightsFileName]) == nil)
+    #expect(result.rejectionReason(for: trial, files: TrialResult.fileNames) == nil)
     result.testedEpoch = result.testedEpoch == 1 ? 2 : 1
-    #expect(result.rejectionReason(for: trial, files: [TrialResult.weightsFileName])?.hasPrefix("testedEpoch") == true)
+    #expect(result.rejectionReason(for: trial, files: TrialResult.fileNames)?.hasPrefix("testedEpoch") == true)
   }
 }
 

@@ -51,7 +51,7 @@ struct ResultLimitTests {
 
   private func rejectionReason(_ json: Data) -> String? {
     guard let result = try? JSONDecoder().decode(TrialResult.self, from: json) else { return "it cannot be decoded" }
-    return result.rejectionReason(for: RecordSamples.trial(number: 0), files: ["weights.safetensors"])
+    return result.rejectionReason(for: RecordSamples.trial(number: 0), files: TrialResult.fileNames)
   }
 
   /// Copies of a JSON value, each with one extreme number, text, list or key, and the path of the change.
@@ -99,7 +99,7 @@ struct ResultLimitTests {
   @Test func `names of classes and groups are limited`() {
     var result = Self.result
     result.robustness?.accuracyByGroup["NOR elsewhere"] = 0.5
-    let reason = result.rejectionReason(for: RecordSamples.trial(number: 0), files: ["weights.safetensors"])
+    let reason = result.rejectionReason(for: RecordSamples.trial(number: 0), files: TrialResult.fileNames)
     #expect(reason == "robustness: unknown class or group")
   }
 

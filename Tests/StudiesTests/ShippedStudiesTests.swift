@@ -1,6 +1,7 @@
 import Attribution
 import Foundation
 import Mitigations
+import Networks
 import Studies
 import StudyTestKit
 import TestKit
@@ -95,6 +96,7 @@ import Testing
       for index in expected.indices {
         expected[index].model = .vgg16
         expected[index].weights = experiment.arms[0].weights
+        expected[index].inputNormalization = InputNormalization(mean: [0.5], standardDeviation: [0.5])
       }
       #expect(experiment.arms == expected)
     }

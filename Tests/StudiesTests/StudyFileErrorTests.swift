@@ -217,9 +217,9 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     (
       "- name: a\n      - name: b", "- a\n      - name: b",
       """
-      12: experiments[0].arms[0]: expected a mapping with the fields name, classification_loss, class_weights, \
-      label_smoothing, mitigation, trainable_layers, head, last_layer_init, batch_norm, optimizer, weight_decay, \
-      learning_rate, lr_multipliers, lr_schedule, max_grad_norm, ..., found `a`; write `{name: a}`
+      12: experiments[0].arms[0]: expected a mapping with the fields name, model, attention_window, target_layers, \
+      weights, preprocessing, augmentation, classification_loss, class_weights, label_smoothing, mitigation, \
+      trainable_layers, head, last_layer_init, batch_norm, ..., found `a`; write `{name: a}`
       """
     ),
     (

@@ -20,7 +20,7 @@ struct TrialResultTests {
     return result
   }()
 
-  private func rejectionReason(_ change: (inout TrialResult) -> Void, files: [String] = ["weights.safetensors"])
+  private func rejectionReason(_ change: (inout TrialResult) -> Void, files: [String] = TrialResult.fileNames)
     -> String?
   {
     var result = Self.sound

@@ -76,7 +76,8 @@ extension EndToEndTests {
       #expect(results["marker-squared-00"]?["hirescam_inside"] != results["marker-baseline-00"]?["hirescam_inside"])
       #expect(try text(of: sandbox.file("report.html")).contains("squared contrastive loss: the fraction of the"))
       // heatsweep itself does not know the loss.
-      try expectSingleLineError(sandbox.run("report", "output"), ["found `squared`"])
+      try expectSingleLineError(
+        sandbox.run("report", "output"), ["unknown mitigation squared", "use the program that began it"])
     }
 
     @Test func `page of the library has the example`() throws {

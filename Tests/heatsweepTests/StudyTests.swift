@@ -1,5 +1,6 @@
 import Foundation
 import Kernels
+import Studies
 import TestKit
 import Testing
 
@@ -109,15 +110,15 @@ extension EndToEndTests {
       let results = try sandbox.results()
       #expect(results.count == 6)
       for (trial, row) in results {
-        #expect(row["learning_rate"].flatMap(Double.init) == after[trial]?["learningRate"])
-        #expect(row["mitigation_weight"].flatMap(Double.init) == after[trial]?["mitigationWeight"])
+        #expect(row["learning_rate"].flatMap(Double.init) == after[trial]?.learningRate)
+        #expect(row["mitigation_weight"].flatMap(Double.init) == after[trial]?.mitigationWeight)
         #expect(row["state"] == "done")
       }
     }
 
-    private func hyperparameters(_ sandbox: StudySandbox) throws -> [String: [String: Double]] {
+    private func hyperparameters(_ sandbox: StudySandbox) throws -> [String: TrialHyperparameters] {
       struct SearchState: Decodable {
-        let hyperparameters: [String: [String: Double]]
+        let hyperparameters: [String: TrialHyperparameters]
       }
 
       return try JSONDecoder().decode(SearchState.self, from: Data(contentsOf: sandbox.file("search.json")))

@@ -7,8 +7,9 @@ import Testing
 /// Downloads the weights of the pretrained network, unless they are there.
 let hasPatchWeights: Bool = {
   if HubWeights(repository: "facebook/dinov2-small")?.isDownloaded == true { return true }
-  let fetch = try? StudySandbox().start(["fetch", "facebook/dinov2-small"])
-  return (try? fetch?.waitForExit()) == 0
+  guard let sandbox = try? StudySandbox() else { return false }
+  // A sandbox ends its processes when it is released.
+  return withExtendedLifetime(sandbox) { (try? sandbox.start(["fetch", "facebook/dinov2-small"]).waitForExit()) == 0 }
 }()
 
 extension EndToEndTests {
@@ -17,7 +18,7 @@ extension EndToEndTests {
   @Suite(
     .integration(if: Chromium.path != nil, "no Chromium (Debian: chromium) is installed"),
     .enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
-  struct ShortcutsTests {
+  struct MaskCommandTests {
     private let sandbox: StudySandbox
 
     init() throws {
