@@ -25,8 +25,8 @@ extension TrialResult {
     guard (0...Limits.threads).contains(machine?.threads ?? 0) else {
       return "machine.threads: expected at most \(Limits.threads)"
     }
-    let texts = [divergence, imageDigest, modelDigest, machine?.cpu, machine?.instructionSet, machine?.gpu].compactMap(
-      \.self)
+    let machineTexts = [machine?.cpu, machine?.instructionSet, machine?.gpu, machine?.build]
+    let texts = ([divergence, imageDigest, modelDigest] + machineTexts).compactMap(\.self)
     guard texts.allSatisfy(Limits.allows) else {
       return "expected texts of at most \(Limits.textLength) bytes without control characters"
     }
