@@ -33,7 +33,7 @@ import Testing
     ("images: '{id}.png'\nlabel_from_mask: value", "it needs a pattern in `masks`"),
     ("images: '{label}/{id}.png'\nmasks: '{id}.png'\nlabel_from_mask: value", "`label` already defines the classes"),
     ("images: '{id}.jpg'\nmasks: '{id}.png'\nlabel_from_mask: value\ncounterexamples: .", "only masks define classes"),
-    ("folder: .\npatients: 'p[0-9]+'", "to name the patients, use `{patient}` in `images`"),
+    ("folder: .\npatients: 'p[0-9]+'", "expected `none`, or a pattern with `{patient}`"),
     ("images: '{id}.png'\ntable: acdc.json\ncolumns: {patent: Id}", "did you mean"),
   ])
   func `invalid fields are rejected`(yaml: String, problem: String) {
@@ -118,8 +118,8 @@ import Testing
         #expect(Set(images.viewNames) == ["rest"])
       }
       let pattern = try WildcardPattern("{patient}.png")
-      let error = message { _ = try ImageList(paths: [path + "/a.jpg"], pattern: pattern, for: preprocessing) }
-      #expect(error?.hasPrefix("--pattern: `{patient}.png` does not match") == true)
+      let error = message { _ = try ImageList(paths: [path + "/a.jpg"], patients: .patterns([pattern]), for: preprocessing) }
+      #expect(error?.contains("the pattern `{patient}.png` does not match") == true)
     }
   }
 
@@ -188,9 +188,8 @@ import Testing
 
 /// What `heatsweep check FOLDER` proposes.
 @Suite struct PatternProposalTests {
-  private func source(_ set: LesionFolder) throws -> PatternSource? {
-    guard case .patterns(let source) = try DatasetSurvey(folder: set.url.path).settings.source else { return nil }
-    return source
+  private func source(_ set: LesionFolder) throws -> DatasetLayout? {
+    try DatasetSurvey(folder: set.url.path).settings.source.layout
   }
 
   /// The lines that the error offers for a study file.
@@ -206,9 +205,9 @@ import Testing
       }
       try set.writeTable(header: "Id,Category,Sex", row: "N,C,D", to: "patients.csv")
       let source = try #require(try source(set))
-      #expect(source.images.text == "Train/{patient}/{patient}_{view}.png")
+      #expect(source.images[0].text == "Train/{patient}/{patient}_{view}.png")
       #expect(source.masks?.text == "Train/{patient}/{patient}_{view}_seg.png")
-      #expect(source.columns == ["patient": "Id", "label": "Category"])
+      #expect(source.table?.columns == ["patient": "Id", "label": "Category"])
     }
   }
 
@@ -222,7 +221,7 @@ import Testing
       #expect(set.folder.message("folder: .")?.contains("seem to be patients or series, not classes") == true)
       try set.writeTable(header: "Patient,grade,age", row: "AB_N,D,N", to: "data.csv")
       #expect(choices(set) == ["columns: {patient: Patient, label: grade}"])
-      #expect(try source(set)?.images.text == "{patient}_{id}/{patient}_{id}_{slice}.png")
+      #expect(try source(set)?.images[0].text == "{patient}_{id}/{patient}_{id}_{slice}.png")
     }
   }
 
@@ -231,7 +230,7 @@ import Testing
       for view in ["ct", "mr"] {
         try set.write(images: "STS_N/\(view)/scan.png", masks: "STS_N/\(view)/scan_mask.png")
       }
-      #expect(try source(set)?.images.text == "{patient}/{view}/scan.png")
+      #expect(try source(set)?.images[0].text == "{patient}/{view}/scan.png")
       #expect(try DatasetSurvey(folder: set.url.path).classes == [])
     }
   }
@@ -333,7 +332,7 @@ import Testing
       try set.writeImage(0, to: "repository/tools/icons/open.png")
       try set.writeImage(1, to: "repository/tools/logo.png")
       #expect(try DatasetSurvey(folder: set.url.path).classes == [])
-      #expect(try source(set)?.images.text == "repository/boards/{field1}/{patient}_{view}.png")
+      #expect(try source(set)?.images[0].text == "repository/boards/{field1}/{patient}_{view}.png")
       #expect(choices(set).last == #"images: "repository/boards/{field1}/{patient}_{label}.png""#)
     }
   }
@@ -410,7 +409,7 @@ import Testing
         try set.write(images: "\(name)/N.png", masks: "\(name)/N_mask.png")
       }
       try set.writeTable(header: "number,class", row: "N,C", to: "labels of set 2.csv")
-      #expect(try source(set)?.images.text == "set 2/{id}.png")
+      #expect(try source(set)?.images[0].text == "set 2/{id}.png")
       let both = "images: '*/{id,\\d+}.png'\ntable: labels of set 2.csv\ncolumns: {id: number, label: class}"
       #expect(try set.folder.prepare(both).hasWarning("Rows of the table that apply to several files: 12"))
     }

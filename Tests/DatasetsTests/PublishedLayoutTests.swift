@@ -308,8 +308,8 @@ private func expectLesions(
       let preprocessing = try preprocessing(set)
       try set.write(images: "cxr/b_N_D.png", masks: "masks/b_N_D.png")
       var dataset = ExternalDataset(path: set.url.path)
-      dataset.patterns = PatternSource(
-        root: set.url.path, images: try WildcardPattern("cxr/b_{id}_{label}.png"),
+      dataset.layout = DatasetLayout(
+        root: set.url.path, images: [try WildcardPattern("cxr/b_{id}_{label}.png")],
         masks: try WildcardPattern("masks/b_{id}_*.png"))
       let images = try preprocessing.labeledImages(of: dataset)
       #expect(images.names == LesionFolder.numbers.map { LesionFolder.path("cxr/b_N_D.png", $0) })

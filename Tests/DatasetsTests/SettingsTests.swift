@@ -23,7 +23,7 @@ import Testing
       split: {training: 0.6, validation: 0.2, test: 0.2}
       balance: oversample
       """)
-    var expected = DatasetSettings(source: .acdc(directory: try Golden.url("acdc").standardizedFileURL.path))
+    var expected = DatasetSettings(source: .files(.acdc(try Golden.url("acdc").standardizedFileURL.path)))
     expected.slices = .all
     expected.phases = [.endSystole]
     expected.classes = ["NOR", "DCM"]
@@ -47,7 +47,7 @@ import Testing
   @Test func `missing fields have defaults`() throws {
     let table = try settings("table: table/images.csv")
     let path = try Golden.url("table/images.csv").standardizedFileURL.path
-    #expect(table == DatasetSettings(source: .table(path: path, format: TableFormat())))
+    #expect(table == DatasetSettings(source: .files(.table(path))))
     #expect(try settings("acdc: acdc").maskValues.relevant == [1, 2, 3])
     #expect(try settings("table: table/images.csv\nintensities: full").intensities == .full)
     #expect(
@@ -99,8 +99,8 @@ import Testing
     (
       "TABLE\ncolumns: {picture: a}",
       """
-      study.yaml:3: data.columns.picture: unknown field; known are image, label, mask, box, split, patient, slice, \
-      group, view, site
+      study.yaml:3: data.columns.picture: unknown field; known are image, mask, box, label, patient, view, slice, \
+      split, site, group
       """
     ),
     (
@@ -177,6 +177,6 @@ import Testing
 
   @Test func `without a directory, files are not checked`() throws {
     let document = try DocumentField(document: "table: none.csv", file: "study.yaml", expected: "a study")
-    #expect(try DatasetSettings(document, directory: nil).source == .table(path: "none.csv", format: TableFormat()))
+    #expect(try DatasetSettings(document, directory: nil).source == .files(.table("none.csv")))
   }
 }

@@ -16,7 +16,7 @@ import Testing
     let names = (1...classes).map { "class \($0)" }
     let format = ImageFormat(height: 128, width: 128, classes: names, segments: [], groups: ["old", "new"])
     let dataset = CustomDataset(
-      settings: DatasetSettings(source: .folder(path: "photos")), seed: 1, format: format,
+      settings: DatasetSettings(source: .files(.folder("photos"))), seed: 1, format: format,
       counts: study.study.experiments[0].images, digest: "")
     study.study.experiments[0].source = .custom(dataset)
     for index in study.records.indices where study.records[index].result?.test != nil {

@@ -131,7 +131,7 @@ import Training
     let counts = ImageCounts(training: 16, validation: 8, test: 8)
     trial.experiment.images = counts
     var dataset = CustomDataset(
-      settings: DatasetSettings(source: .folder(path: "images")), seed: 1, format: sets.training.format,
+      settings: DatasetSettings(source: .files(.folder("images"))), seed: 1, format: sets.training.format,
       counts: counts, digest: "")
     dataset.foldCounts = [counts, counts]
 

@@ -149,7 +149,7 @@ import Training
       name: "corners",
       source: .custom(
         CustomDataset(
-          settings: DatasetSettings(source: .table(path: "", format: TableFormat())), seed: 1, format: training.format,
+          settings: DatasetSettings(source: .files(.table(""))), seed: 1, format: training.format,
           counts: counts,
           digest: "")),
       images: counts, trialsPerArm: 12,

@@ -46,7 +46,7 @@ import Training
     trial.experiment.images = ImageCounts(training: 48, validation: 24, test: 24)
     trial.experiment.source = .custom(
       CustomDataset(
-        settings: DatasetSettings(source: .folder(path: "images")), seed: 1, format: Self.sets.training.format,
+        settings: DatasetSettings(source: .files(.folder("images"))), seed: 1, format: Self.sets.training.format,
         counts: trial.experiment.images, digest: ""))
     let directory = try TrialDirectory()
     return try TrialTrainer(trial: trial, images: TrialImages(Self.sets), directory: directory.url).run()

@@ -154,7 +154,7 @@ import Testing
     let format = ImageFormat(height: 32, width: 32, classes: classes, segments: [])
     record.trial.experiment.source = .custom(
       CustomDataset(
-        settings: DatasetSettings(source: .table(path: "t.csv", format: TableFormat())), seed: 1, format: format,
+        settings: DatasetSettings(source: .files(.table("t.csv"))), seed: 1, format: format,
         counts: record.trial.experiment.images, digest: ""))
     record.result?.testByClass = [
       classes[0]: RecordSamples.evaluation(accuracy: 0.25), classes[1]: RecordSamples.evaluation(accuracy: 0.5),

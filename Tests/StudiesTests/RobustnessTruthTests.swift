@@ -132,7 +132,7 @@ import Training
     let counts = ImageCounts(training: sets.training.count, validation: sets.validation.count, test: sets.test.count)
     trial.experiment.source = .custom(
       CustomDataset(
-        settings: DatasetSettings(source: .table(path: "painted.csv", format: TableFormat())), seed: 1,
+        settings: DatasetSettings(source: .files(.table("painted.csv"))), seed: 1,
         format: sets.training.format, counts: counts, digest: sets.digest))
     trial.experiment.images = counts
     trial.experiment.evaluation = EvaluationPlan(methods: [], slowMethodImages: 0)

@@ -6,7 +6,7 @@ struct DatasetFolder {
   let url: URL
   private let resolvedPath: String
 
-  /// Whether links may lead out of the folder: if the user has named it in the study file, and so trusts it.
+  /// Whether links and paths may lead out of the folder: if the user has named it in the study file, and so trusts it.
   let followsLinks: Bool
 
   /// The end of errors about files outside the folder.
@@ -29,7 +29,7 @@ struct DatasetFolder {
   }
 
   func missingFileError(_ path: String, location: String) -> DatasetError {
-    let link = Self.brokenLinkProblem(url.appendingPathComponent(relativePath(path)))
+    let link = Self.brokenLinkProblem(url(of: path))
     return DatasetError(location, link ?? "file not found: \(quoted(path))")
   }
 
@@ -43,12 +43,13 @@ struct DatasetFolder {
   /// Returns a file as `file` does, or `nil` if it does not exist.
   func existingFile(_ path: String, location: String) throws -> URL? {
     let relativePath = relativePath(path)
-    let components = relativePath.split(separator: "/", omittingEmptySubsequences: false)
-    guard !relativePath.isEmpty, !relativePath.hasPrefix("/"), !path.utf8.contains(0), !components.contains("..") else {
+    let isAbsolute = relativePath.hasPrefix("/")
+    let isInside = !isAbsolute && !relativePath.split(separator: "/").contains("..")
+    guard !relativePath.isEmpty, !path.utf8.contains(0), isInside || followsLinks else {
       throw DatasetError(
         location, "expected a relative path inside the dataset's folder, without `..`, found \(quoted(path))\(advice)")
     }
-    let file = url.appendingPathComponent(relativePath).standardizedFileURL
+    let file = self.url(of: path).standardizedFileURL
     guard let realPath = Self.resolve(file.path) else { return nil }
     guard followsLinks || Self.prefix(realPath).hasPrefix(Self.prefix(resolvedPath)) else {
       throw DatasetError(location, "the link \(quoted(path)) leads outside the dataset's folder\(advice)")
@@ -64,7 +65,7 @@ struct DatasetFolder {
   /// Returns the pixels of a DICOM file; `nil` for other files, and for folders.
   private func slice(_ path: String, location: String) throws -> PixelSource? {
     var isFolder: ObjCBool = false
-    _ = FileManager.default.fileExists(atPath: url.appending(path: relativePath(path)).path, isDirectory: &isFolder)
+    _ = FileManager.default.fileExists(atPath: url(of: path).path, isDirectory: &isFolder)
     guard !isFolder.boolValue else { return nil }
     let found = try file(path, location: location)
     guard FileManager.default.isReadableFile(atPath: found.path) else {
@@ -77,7 +78,7 @@ struct DatasetFolder {
   /// Returns the volume in a folder of DICOM files; `nil` if the path is not a folder with a series.
   func series(_ path: String, location: String) throws -> PixelSource? {
     guard ImageFileName(path).fileExtension == nil,
-      let names = try? FileManager.default.contentsOfDirectory(atPath: url.appending(path: relativePath(path)).path)
+      let names = try? FileManager.default.contentsOfDirectory(atPath: url(of: path).path)
     else { return nil }
     var files: [Scans.File] = []
     var errors: [any Error] = []
@@ -101,6 +102,11 @@ struct DatasetFolder {
     return volumes[0].pixels
   }
 
+  private func url(of path: String) -> URL {
+    let path = relativePath(path)
+    return path.hasPrefix("/") ? URL(fileURLWithPath: path) : url.appendingPathComponent(path)
+  }
+
   /// The path relative to the folder. Absolute paths outside the folder are returned unchanged.
   func relativePath(_ path: String) -> String {
     guard path.hasPrefix("/") else { return path }
@@ -117,15 +123,5 @@ struct DatasetFolder {
     guard let pointer = realpath(path, nil) else { return nil }
     defer { free(pointer) }
     return String(cString: pointer)
-  }
-}
-
-extension PixelSource {
-  /// Creates a source for the volume in a folder of DICOM files; `nil` if the path is not a folder with a series.
-  package init?(seriesIn path: String) throws {
-    let url = URL(fileURLWithPath: path)
-    let parent = DatasetFolder(url.deletingLastPathComponent(), followsLinks: true)
-    guard let series = try parent.series(url.lastPathComponent, location: path) else { return nil }
-    self = series
   }
 }

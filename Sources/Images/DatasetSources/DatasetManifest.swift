@@ -69,6 +69,9 @@ package struct ManifestEntry {
 
   package var name: String
 
+  /// The path of the file, or of the first file of a series, from the root of the dataset.
+  package var path: String
+
   package init(
     pixels: PixelSource, mask: MaskSource?, slice: Int? = nil, label: String, patient: Patient, split: DatasetSplit?,
     group: String? = nil, view: String? = nil, location: String, name: String
@@ -83,6 +86,7 @@ package struct ManifestEntry {
     self.view = view
     self.location = location
     self.name = name
+    path = name
   }
 }
 
@@ -148,8 +152,8 @@ package enum PixelSource: Hashable {
 package enum Patient: Hashable {
   case named(String)
 
-  /// A patient or a series that was recognized by the names of its files or by its images (see `RelatedImages`).
-  case recognized(String)
+  /// A group of copies, or of DICOM files with one identifier of a patient (see `RelatedImages`).
+  case related(String)
 
   /// The unknown patient of a file, or of an entry of an array. All slices of a file belong to one patient.
   case unknown(file: String)
@@ -165,14 +169,14 @@ package enum Patient: Hashable {
   /// The name of the patient; `nil` for an unknown patient.
   package var name: String? {
     switch self {
-    case .named(let name), .recognized(let name): name
+    case .named(let name), .related(let name): name
     case .unknown: nil
     }
   }
 
   package var description: String {
     switch self {
-    case .named(let name), .recognized(let name): "patient \(quoted(name))"
+    case .named(let name), .related(let name): "patient \(quoted(name))"
     case .unknown(let file): "file \(quoted(file))"
     }
   }

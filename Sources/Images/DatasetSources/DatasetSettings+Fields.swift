@@ -101,8 +101,9 @@ extension DatasetSettings {
     FieldDefinition(
       "patients",
       """
-      `none` if each file is a patient. By default, [images of the same patient](testing.md#what-is-checked) are \
-      recognized unless the dataset names them, by `{patient}` or a column.
+      A [pattern](datasets.md#patients) that finds `{patient}` at the end of each image's path, such as \
+      `"{patient}_*"`, or a list of patterns, unless `images` or a column names the patients. `none` if each file is \
+      another patient.
       """),
     FieldDefinition(
       "split",

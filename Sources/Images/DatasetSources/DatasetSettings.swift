@@ -10,7 +10,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// The cardiac phases to read from the ACDC layout: the field `frames`.
   package var phases = CardiacPhase.allCases
 
-  /// The classes to use, in this order; `nil` for all, in the order of `ACDCInfo.diagnoses` or sorted.
+  /// The classes to use, in this order; `nil` for all, in the order of `ACDC.diagnoses` or sorted.
   package var classes: [String]?
 
   /// The class of two to which sensitivity and AUROC refer; `nil` to choose it by the names of the classes.
@@ -61,9 +61,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// The folds of a cross-validation, in which each model is tested on another one; `nil` for one test set.
   package var folds: Folds?
 
-  /// Whether the names and contents of files identify patients that the dataset does not name: `false` with
-  /// `patients: none`.
-  package var recognizesPatients = true
+  package var patients = PatientRule.unstated
 
   package var balance = ClassBalance.none
 
@@ -101,10 +99,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
     stampedClass = try fields["stamp"]?.text(expected: "the name of a class") { !$0.isEmpty }
     intensities = try fields["intensities"].map(IntensityScaling.init)
     color = try fields["color"]?.choice(ColorMode.self)
-    if let patients = fields["patients"], patients.node.text != "none" {
-      throw patients.error(expected: "`none` (to name the patients, use `{patient}` in `images`)")
-    }
-    recognizesPatients = fields["patients"] == nil
+    patients = try PatientRule(fields["patients"])
     try readSplit(fields["split"])
     balance = try fields["balance"]?.choice(ClassBalance.self) ?? .none
     if folds != nil, balance != .none {
@@ -150,25 +145,25 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   }
 
   private func rejectInapplicableFields(_ fields: DocumentFields) throws {
-    switch source {
-    case .acdc:
+    guard let layout = source.layout else {
+      for name in ["slices", "spacing", "frames"] {
+        try fields[name]?.reject("arrays have no volumes")
+      }
+      if fields["patients"]?.isPattern == true { try fields["patients"]?.reject("arrays have no paths") }
+      if fields["annotations"] != nil { try fields["masks"]?.reject("`annotations` already defines the masks") }
+      return
+    }
+    guard !layout.isACDC else {
       for name in ["masks", "annotations"] {
         try fields[name]?.reject("the dataset's layout defines the masks")
       }
       try fields["counterexamples"]?.reject("the dataset's layout defines all images")
-    // Annotations can define the classes, and files the masks.
-    case .folder: break
-    default:
-      if fields["annotations"] != nil { try fields["masks"]?.reject("`annotations` already defines the masks") }
+      return
     }
-    switch source {
-    case .archive, .arrays:
-      for name in ["slices", "spacing"] {
-        try fields[name]?.reject("arrays have no volumes")
-      }
-    case .folder, .table, .patterns, .acdc: break
+    // Beside patterns, annotations can define the classes, and files the masks.
+    if layout.images.isEmpty, fields["annotations"] != nil {
+      try fields["masks"]?.reject("`annotations` already defines the masks")
     }
-    if case .acdc = source { return }
     try fields["frames"]?.reject("only `acdc` has frames")
   }
 
@@ -236,6 +231,12 @@ package enum ClassName {
   package static func isValid(_ name: String) -> Bool {
     (1...60).contains(name.unicodeScalars.count)
       && name.unicodeScalars.allSatisfy { $0.properties.generalCategory != .control }
+  }
+
+  /// Returns the only class whose name differs from a label at most in case; `nil` if there is none.
+  package static func matching(_ label: String, among classes: [String]) -> String? {
+    let matches = classes.filter { $0.lowercased() == label.lowercased() }
+    return matches.count == 1 ? matches[0] : matches.first { $0 == label }
   }
 
   /// Returns the labels sorted numerically if all are integers, else as text.

@@ -5,23 +5,21 @@ import Images
 
 /// The location and layout of a custom dataset.
 package enum DatasetSource: Codable, Sendable, Equatable {
-  /// A folder per class, or folders `train`, `val` and `test` that contain such folders.
-  case folder(path: String)
-
-  case table(path: String, format: TableFormat)
-  case patterns(PatternSource)
+  case files(DatasetLayout)
 
   /// A NumPy archive, and the names of its arrays if they differ from the default names.
   case archive(path: String, names: ArrayNames)
 
   case arrays(ArrayNames)
-  case acdc(directory: String)
+
+  /// The layout of the files; `nil` for arrays.
+  package var layout: DatasetLayout? { if case .files(let layout) = self { layout } else { nil } }
 
   /// The path in the study file, for errors.
   package var path: String {
     switch self {
-    case .folder(let path), .table(let path, _), .archive(let path, _), .acdc(let path): path
-    case .patterns(let source): source.root
+    case .files(let layout): layout.path
+    case .archive(let path, _): path
     case .arrays(let names): names.images ?? "images"
     }
   }
@@ -29,10 +27,7 @@ package enum DatasetSource: Codable, Sendable, Equatable {
   /// The last path component, without the extension of a file.
   package var name: String {
     let url = URL(fileURLWithPath: path)
-    switch self {
-    case .folder, .patterns: return url.lastPathComponent
-    case .table, .archive, .arrays, .acdc: return url.deletingPathExtension().lastPathComponent
-    }
+    return path == layout?.root ? url.lastPathComponent : url.deletingPathExtension().lastPathComponent
   }
 
   /// Exactly one of these fields is required. A table can also add to `images`.
@@ -40,8 +35,8 @@ package enum DatasetSource: Codable, Sendable, Equatable {
     FieldDefinition(
       "images",
       """
-      A [pattern](datasets.md#patterns) of the paths of the images, such as `"scans/{label}/{patient}_*.png"`. Set one \
-      of `images`, `folder`, `table`, `npz`, `npy` and `acdc`.
+      A [pattern](datasets.md#patterns) of the paths of the images, such as `"scans/{label}/{patient}_*.png"`, or a \
+      list of patterns. Set one of `images`, `folder`, `table`, `npz`, `npy` and `acdc`.
       """),
     FieldDefinition("folder", "A [folder](datasets.md#folders) with a folder per class."),
     FieldDefinition(
@@ -68,7 +63,7 @@ package enum DatasetSource: Codable, Sendable, Equatable {
 
   static let fields =
     sourceFields + [FieldDefinition("arrays", "Other names of the arrays in `npz`: `{images: x, labels: y}`.")]
-    + TableFormat.fields + PatternSource.maskFields
+    + DatasetLayout.tableFields + DatasetLayout.maskFields
 
   package init(_ fields: DocumentFields, directory: URL?) throws {
     let sources = Self.sourceFields.names.filter { fields[$0] != nil && ($0 != "table" || fields["images"] == nil) }
@@ -82,20 +77,17 @@ package enum DatasetSource: Codable, Sendable, Equatable {
     if name != "images", let masks = fields["masks"], masks.isPattern {
       try masks.reject("a pattern of masks needs one in `images`, with which it shares fields")
     }
-    for maskField in PatternSource.maskFields.names where name != "images" {
+    for maskField in DatasetLayout.maskFields.names where name != "images" {
       try fields[maskField]?.reject("it needs patterns in `images` and `masks`")
     }
     if name != "table", name != "images" {
-      for tableField in TableFormat.fields.names {
+      for tableField in DatasetLayout.tableFields.names {
         try fields[tableField]?.reject("it describes a `table`")
       }
     }
     switch name {
-    case "images": self = .patterns(try PatternSource(fields, directory: directory))
-    case "folder": self = .folder(path: try field.path(directory, expected: "a directory", kind: .directory))
-    case "table":
-      self = .table(
-        path: try field.path(directory, expected: "a CSV file"), format: try TableFormat(fields, directory: directory))
+    case "images", "table": self = .files(try DatasetLayout(fields, directory: directory))
+    case "folder": self = .files(.folder(try field.path(directory, expected: "a directory", kind: .directory)))
     case "npz":
       let path = try field.path(directory, expected: "a NumPy archive (.npz)")
       var names = ArrayNames()
@@ -108,27 +100,62 @@ package enum DatasetSource: Codable, Sendable, Equatable {
       guard names.images != nil else { throw field.error("missing field `images`") }
       guard names.labels != nil else { throw field.error("missing field `labels`") }
       self = .arrays(names)
-    default: self = .acdc(directory: try field.path(directory, expected: "a directory", kind: .directory))
+    default: self = .files(.acdc(try field.path(directory, expected: "a directory", kind: .directory)))
     }
   }
 }
 
 extension DatasetSettings {
+  /// Lists the images of a study, with their classes and the splits that the dataset defines.
   package func manifest() throws -> DatasetManifest {
-    var manifest: DatasetManifest
-    switch source {
-    case .folder(let path): manifest = try FolderLayout.manifest(path: path, self)
-    case .table(let path, let format): manifest = try TableLayout.manifest(path: path, format: format)
-    case .patterns(let source): manifest = try PatternLayout(source, classes: classes ?? []).manifest()
-    case .archive(let path, let names): manifest = try NumPyLayout.manifest(archive: path, names: names)
-    case .arrays(let names): manifest = try NumPyLayout.manifest(files: names)
-    case .acdc(let directory): return try ACDCLayout.manifest(directory: directory, phases: phases)
-    }
-    if source.maskClass == nil { removeUnlabeledImages(from: &manifest) }
+    var manifest = try labeledImages(patients: patients.patterns)
+    try checkPatientPatterns(&manifest)
     if folds == .sites { manifest.removeSplits() }
+    manifest.removeImagesOutsideSplits()
     manifest.assignMissingSplits()
     if let counterexampleFolder { try addCounterexamples(in: counterexampleFolder, to: &manifest) }
     return manifest
+  }
+
+  /// Lists the images that have a label, or all if masks define the classes.
+  /// - Parameter patients: the patterns for images whose patient the layout does not name.
+  package func labeledImages(patients: [WildcardPattern]) throws -> DatasetManifest {
+    var manifest =
+      switch source {
+      case .files(let layout): try labeledImages(of: layout, patients: patients)
+      case .archive(let path, let names): try NumPyLayout.manifest(archive: path, names: names)
+      case .arrays(let names): try NumPyLayout.manifest(files: names)
+      }
+    if source.maskClass == nil { removeUnlabeledImages(from: &manifest) }
+    return manifest
+  }
+
+  private func labeledImages(of layout: DatasetLayout, patients: [WildcardPattern]) throws -> DatasetManifest {
+    let lister = try ImageLister(layout, patients: patients, classes: classes ?? [], needsLabels: true)
+    var manifest = try lister.manifest()
+    try layout.labelRule.requireLabel(in: manifest.entries, location: layout.path)
+    if layout.isACDC { manifest.entries.removeAll { entry in !phases.contains { $0.rawValue == entry.view } } }
+    if layout.hasClassFolders, let note = Self.note(onClassFoldersOf: manifest.entries) { manifest.notes.append(note) }
+    guard !lister.hasClasses else {
+      guard annotations != nil, maskFolder != nil else { return manifest }
+      throw DatasetError(
+        layout.path, "`label` defines the classes, and `masks` the masks. Remove `annotations`, which have no effect")
+    }
+    guard let annotations, lister.classCandidates.isEmpty, try addClasses(ofAnnotations: annotations, to: &manifest)
+    else { throw lister.missingClassError }
+    return manifest
+  }
+
+  /// Rejects patterns in `patients` that match no image, and counts the images that they do not match.
+  private func checkPatientPatterns(_ manifest: inout DatasetManifest) throws {
+    let others = manifest.entries.filter { !$0.patient.isNamed }
+    guard let pattern = patients.patterns.first, let first = others.first else { return }
+    guard others.count < manifest.entries.count else {
+      throw DatasetError(
+        source.path, "`patients`: \(quoted(pattern.text)) does not match the end of \(quoted(first.path)), or of any path")
+    }
+    manifest.notes.append(
+      "Images that `patients` does not match each count as a patient: \(others.count), such as \(quoted(first.name)).")
   }
 
   private func addCounterexamples(in folder: String, to manifest: inout DatasetManifest) throws {
@@ -136,7 +163,7 @@ extension DatasetSettings {
       throw DatasetError(source.path, "the dataset has groups of its own; remove them, or `counterexamples`")
     }
     let names = Set(classes ?? manifest.entries.map(\.label))
-    let added = try FolderLayout.manifest(path: folder, DatasetSettings(source: .folder(path: folder))).entries
+    let added = try ImageLister(.folder(folder)).manifest().entries
       .filter { classes == nil || names.contains($0.label) }
     let counts = Dictionary(grouping: added, by: \.label).mapValues(\.count)
     // Each fold of a cross-validation tests some of them.

@@ -41,6 +41,14 @@ extension DatasetManifest {
     }
   }
 
+  /// Leaves out the images without a split if others have one, such as those in a folder beside `train` and `test`.
+  mutating func removeImagesOutsideSplits() {
+    let outside = entries.filter { $0.split == nil }
+    guard outside.count < entries.count, let first = outside.first else { return }
+    entries.removeAll { $0.split == nil }
+    notes.append(.omission("Left out images outside the splits: \(outside.count), such as \(quoted(first.name))."))
+  }
+
   /// Randomly assigns images to the splits that the files do not define. Missing test images are taken from the
   /// validation images, on which models are not trained. If several splits are missing, all images are reassigned.
   mutating func assignMissingSplits() {

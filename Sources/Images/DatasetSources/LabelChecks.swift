@@ -12,6 +12,7 @@ extension DatasetSettings {
 
   /// - Throws: `DatasetError` for labels that list several classes, for misspelled labels, and for measurements.
   package func check(_ labels: Set<String>, _ manifest: DatasetManifest) throws {
+    try checkClassFolders(manifest)
     try rejectLists(labels, manifest)
     try rejectSpellings(labels)
     let numbers = labels.compactMap(decimalNumber)
@@ -29,7 +30,7 @@ extension DatasetSettings {
   /// Leaves out images whose label stands for a missing value, unless the study file lists it as a class.
   func removeUnlabeledImages(from manifest: inout DatasetManifest) {
     // Every folder has a name, even `NA`.
-    if case .folder = source { return }
+    if source.layout?.hasClassFolders == true { return }
     let labels = Set(manifest.entries.map(\.label))
     let numbers = Set(labels.compactMap(decimalNumber))
     let missing = labels.subtracting(classes ?? []).filter { label in

@@ -60,7 +60,7 @@ package struct MaskValues: Codable, Sendable, Equatable {
 
   package static func defaults(for source: DatasetSource) -> MaskValues {
     var values = MaskValues()
-    if case .acdc = source { values.relevant = ACDCLayout.segmentNames.keys.sorted() }
+    if source.layout?.isACDC == true { values.relevant = ACDC.segmentNames.keys.sorted() }
     return values
   }
 

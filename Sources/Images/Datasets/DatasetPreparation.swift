@@ -44,8 +44,7 @@ extension DatasetSettings {
     try checkMasks(images, entries)
     try checkRange(images)
     let pixels = StoredPixels(file: try draft.data(), format: images.format)
-    var related = RelatedImages(
-      images.samples, classes: classes, recognizesPatients: recognizesPatients, pixels: pixels)
+    var related = RelatedImages(images.samples, usesHeaders: patients == .unstated, pixels: pixels)
     related.group(&images.samples, splitCount: selected.randomSplits.count, classes: classes)
     let seed = RandomGenerator.derive(seed, "dataset")
     do {
@@ -100,15 +99,12 @@ extension DatasetSettings {
   /// The file of each image by its name, if masks can be written for them: each image must be a whole file, with a path
   /// that is unique without the extension, since masks are found by it. `nil` for other datasets.
   package func imageFiles() throws -> [String: URL]? {
-    switch source {
-    case .folder, .table: break
-    case .patterns(var source):
+    guard let layout = source.layout, !layout.isACDC else { return nil }
+    if layout.masks != nil {
       // New masks replace the old ones, whose paths may define the classes.
       var unmasked = self
-      source.masks = nil
-      unmasked.source = .patterns(source)
+      unmasked.source = .files(layout.withoutMasks)
       guard (try? unmasked.manifest().entries.map(\.name)) == (try manifest().entries.map(\.name)) else { return nil }
-    case .archive, .arrays, .acdc: return nil
     }
     guard crop == nil else { return nil }
     var files: [String: URL] = [:]

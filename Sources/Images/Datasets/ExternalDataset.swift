@@ -4,23 +4,22 @@ import Foundation
 
 /// The location of an external test set: an item of the field `external`.
 package struct ExternalDataset: Codable, Sendable, Equatable {
-  /// A folder with a folder per class or a table, or a table.
+  /// A folder or a table.
   package var path: String
 
-  /// The columns of the table; `nil` to guess the columns of a table.
-  package var tableFormat: TableFormat?
+  /// The layout that the user states; `nil` for that of the training images, or else a proposed one.
+  package var layout: DatasetLayout?
 
-  /// The folder of the masks; `nil` for the masks that the table lists, or that are recognized beside the images.
+  /// The folder of the masks; `nil` for the masks that the layout has, or that are recognized beside the images.
   package var maskFolder: String?
 
-  /// The patterns of the paths; `nil` to recognize the layout. Their root is `path`.
-  package var patterns: PatternSource?
+  package var patients = PatientRule.unstated
 
   package init(path: String) {
     self.path = path
   }
 
-  /// Reads a path, or the fields of `data` that say where images, classes and masks are.
+  /// Reads a path, or the fields of `data` that say where images, classes, patients and masks are.
   /// - Parameter directory: the base of relative paths; `nil` to keep paths as written, without looking for files.
   package init(_ field: DocumentField, directory: URL?) throws {
     guard field.node.fields != nil else {
@@ -28,14 +27,14 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
       return
     }
     let sources = ["images", "folder", "table"]
-    let fields = try field.fields(known: sources + ["masks"] + TableFormat.fields.names)
+    let fields = try field.fields(known: sources + ["masks", "patients"] + DatasetLayout.tableFields.names)
     guard sources.contains(where: { fields[$0] != nil }) else {
       throw field.error("missing field `images`, `folder` or `table`")
     }
     let source = try DatasetSource(fields, directory: directory)
     self.init(path: source.path)
-    if case .table(_, let format) = source, format != TableFormat() { tableFormat = format }
-    if case .patterns(let source) = source { patterns = source }
+    if source.layout != .table(path) { layout = source.layout }
+    patients = try PatientRule(fields["patients"])
     if let masks = fields["masks"], !masks.isPattern, masks.node.text != MaskSearch.automatic.rawValue {
       maskFolder = try masks.path(directory, expected: "a folder of masks", kind: .directory)
     }
@@ -45,18 +44,69 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
   package var withAbsolutePath: ExternalDataset {
     var dataset = self
     dataset.path = URL(fileURLWithPath: path).standardizedFileURL.path
-    dataset.patterns?.root = dataset.path
+    if layout?.root == path { dataset.layout?.root = dataset.path }
     return dataset
   }
 
+  /// The patterns that select the images; empty if all of the folder or table are taken.
+  package var selection: [WildcardPattern] { layout.flatMap { $0.isFolder ? nil : $0.images } ?? [] }
+
   /// The classes that the dataset defines itself, for a network that names none.
   package func classes() throws -> [String] {
-    let settings = try patterns.map { DatasetSettings(source: .patterns($0)) } ?? DatasetSurvey(folder: path).settings
+    let stated = layout ?? (TableSuggestion.isTable(path) ? TableSuggestion.layout(ofTable: path) : nil)
+    let settings = try stated.map { DatasetSettings(source: .files($0)) } ?? DatasetSurvey(folder: path).settings
     return try settings.classNames(settings.manifest())
   }
 
   /// Whether both select the same files of the same folder or table, however they find classes and masks.
   package func hasSameImages(as other: ExternalDataset) -> Bool {
-    path == other.path && patterns?.images == other.patterns?.images
+    path == other.path && selection == other.selection
+  }
+
+  /// Lists the images in the first layout that has the classes of a model: the stated one, that of the training images,
+  /// which a person has checked, a proposed one, or a folder per class.
+  func manifest(for model: Preprocessing) throws -> DatasetManifest {
+    var isFolder: ObjCBool = false
+    guard FileManager.default.fileExists(atPath: path, isDirectory: &isFolder) else {
+      throw DatasetError(path, "no such folder")
+    }
+    if let layout { return try manifest(layout, for: model) }
+    guard isFolder.boolValue else { return try manifest(model.layout(ofTable: path), for: model) }
+    if let trained = model.settings.source.layout, !trained.isFolder {
+      for layout in [trained, trained.withoutMasks].map({ $0.moved(to: path) }) {
+        if let manifest = try? manifest(layout, for: model) { return manifest }
+      }
+    }
+    let proposed = Result {
+      guard var layout = try LayoutProposal(folder: path).settings.source.layout else { throw missingClassesError(model) }
+      if let table = layout.table?.path, layout.images.isEmpty { layout = model.layout(ofTable: table) }
+      return try manifest(layout, for: model)
+    }
+    // Images of a single class have a layout that is never proposed.
+    let classFolders = [try? DatasetLayout(proposingClassFoldersIn: path), .folder(path)].compactMap(\.self)
+    return try (try? proposed.get()) ?? classFolders.lazy.compactMap { try? manifest($0, for: model) }.first ?? proposed.get()
+  }
+
+  private func manifest(_ stated: DatasetLayout, for model: Preprocessing) throws -> DatasetManifest {
+    var layout = stated
+    let training = model.settings
+    if layout.masks != nil, !layout.namesLabel { layout.maskClass = training.source.maskClass }
+    layout.recognizesMasks = layout.recognizesMasks || (layout.masks == nil && maskFolder == nil)
+    var settings = DatasetSettings(source: .files(layout))
+    settings.classes = model.format.classes
+    settings.phases = training.phases
+    settings.maskFolder = maskFolder
+    if layout.maskClass != nil { settings.maskValues = training.maskValues }
+    var manifest = try settings.addingMaskClasses(to: settings.labeledImages(patients: model.patientPatterns(patients)))
+    let labels = Set(manifest.entries.map(\.label))
+    guard labels.contains(where: { ClassName.matching($0, among: model.format.classes) != nil }) else {
+      throw missingClassesError(model)
+    }
+    if maskFolder != nil { try settings.applyAnnotations(to: &manifest) }
+    return manifest
+  }
+
+  private func missingClassesError(_ model: Preprocessing) -> DatasetError {
+    DatasetError(path, "no images of the classes \(model.format.classes.prefix(20).map(quoted).joined(separator: ", "))")
   }
 }

@@ -31,6 +31,8 @@ package struct ImageFormat: Codable, Sendable, Equatable {
   /// Whether the images are slices of volumes, all of which are tested.
   package var hasVolumes = false
 
+  package var patients = PatientFormat()
+
   /// Half of the maximum weight.
   package static let minSoftMaskValue: UInt8 = 128
 

@@ -14,13 +14,31 @@ struct PatternOptions: ParsableArguments {
     transform: WildcardPattern.init)
   var masks: WildcardPattern?
 
+  @OptionGroup var patients: PatientOption
+
   func validate() throws {
     if images == nil, masks != nil { throw ValidationError("--masks needs --images") }
   }
 
   func dataset(at path: String) -> ExternalDataset {
     var dataset = ExternalDataset(path: path)
-    dataset.patterns = images.map { PatternSource(root: path, images: $0, masks: masks) }
+    dataset.layout = images.map { DatasetLayout(root: path, images: [$0], masks: masks) }
+    dataset.patients = patients.rule
     return dataset
   }
+}
+
+/// The option that says who the patients of new images are.
+struct PatientOption: ParsableArguments {
+  @Option(
+    help: .value(
+      "pattern",
+      """
+      Pattern that reads {patient} and {view} from the end of each path, or 'none' if each file is another patient \
+      (default: as for the training images).
+      """),
+    transform: { try PatientRule($0) })
+  private var pattern: PatientRule?
+
+  var rule: PatientRule { pattern ?? .unstated }
 }

@@ -26,7 +26,8 @@ struct PredictCommand: ParsableCommand {
       if they are like the study's. The predicted class is the one above its threshold, which for a rare class is far \
       below 0.5. 'disagreement' is the standard deviation of the probability among the models.
       The slices of a volume are classified together, and so are the images of a patient who is known from a table's \
-      column `patient` or from --pattern. Give the table a column `view` or `phase` if the training table had one. \
+      column `patient`, from paths like those of the training images, or from --pattern. If the model needs patients \
+      or views and cannot get them, that is an error. \
       Models that look for a region also print its area, and --heatmaps draws it.
       Examples: heatsweep predict photos new/ --output predictions.csv
                 heatsweep predict results a.png --mask a-mask.png --heatmaps maps --method gradcam
@@ -68,11 +69,7 @@ struct PredictCommand: ParsableCommand {
     completion: .file())
   var mask: [String] = []
 
-  @Option(
-    help: .value(
-      "pattern", "Pattern that reads {patient} and {view} from the end of each path (default: the study's `images`)."),
-    transform: WildcardPattern.init)
-  var pattern: WildcardPattern?
+  @OptionGroup var patients: PatientOption
 
   @Option(help: .value("fraction", "For two classes: use the threshold for this sensitivity, such as 0.95."))
   var sensitivity: Double?
@@ -169,9 +166,9 @@ struct PredictCommand: ParsableCommand {
   /// Classifies all files that can be read, and throws `ExitCode.failure` at the end if some cannot.
   private func classifyFiles(with predictor: Predictor) throws {
     let preprocessing = predictor.pipeline.preprocessing
-    var list = try ImageList(paths: images, masks: mask, pattern: pattern, for: preprocessing)
+    var list = try ImageList(paths: images, masks: mask, patients: patients.rule, for: preprocessing)
     guard list.count > 0 else { throw HeatsweepError("\(images.joined(separator: ", ")): contains no images") }
-    if let pattern = list.pattern { Logger.console.info("patients and views by the pattern \(pattern.text)") }
+    if list.patientCount > 0 { Logger.console.info("\(list.count.counted("file")) of \(list.patientCount.counted("patient"))") }
     if !usesMasks(predictor.pipeline) { list.removeMasks() }
     var rows: [PredictionTable.Row] = []
     var warnings: [String] = []
@@ -199,9 +196,8 @@ struct PredictCommand: ParsableCommand {
       Logger.console.warning("\(first)\(others)")
     }
     try write(PredictionTable(rows, classes: predictor.pipeline.classes))
-    guard !errors.isEmpty else { return }
-    Logger.console.info("\(errors.count.counted("file")) of \(list.count) could not be read")
-    throw ExitCode.failure
+    if !errors.isEmpty { Logger.console.info("\(errors.count.counted("file")) of \(list.count) could not be read") }
+    if !errors.isEmpty || list.lacksImages { throw ExitCode.failure }
   }
 
   private func write(_ table: PredictionTable) throws {

@@ -19,6 +19,14 @@ package struct CSVTable: Equatable, Sendable {
 
   package var encoding: TextEncoding
 
+  /// Creates a table in memory, whose rows count as the lines after a header.
+  package init(file: String, columns: [String], rows: [[String]]) {
+    self.file = file
+    self.columns = columns
+    self.rows = rows.enumerated().map { Row(line: $0 + 2, cells: $1) }
+    encoding = .utf8
+  }
+
   /// - Throws: `DocumentError` if the file cannot be read; `CSVError` if it is not a table.
   package init(path: String) throws {
     try self.init(parsing: DocumentFile.data(path: path, expected: "a CSV file", maxBytes: .max), file: path)

@@ -10,7 +10,7 @@ extension DatasetSettings {
     if maskFolder != nil || annotations != nil {
       let field = maskFolder != nil ? "masks" : "annotations"
       let count = manifest.entries.count { $0.mask != nil }
-      if count > 0 {
+      if count > 0, source.layout?.recognizesMasks != true {
         manifest.notes.append("`\(field)` replaces the masks that the dataset lists for \(count.counted("image")).")
       }
       for index in manifest.entries.indices {
@@ -42,7 +42,7 @@ extension DatasetSettings {
         manifest.entries[index].mask = nil
       }
     case .automatic:
-      guard try !addRecognizedMasks(to: &manifest), manifest.entries.allSatisfy({ $0.mask == nil }) else { return }
+      guard manifest.entries.allSatisfy({ $0.mask == nil }) else { return }
       throw DatasetError(
         source.path,
         "`masks: auto`: no file looks like a mask and has the name of an image. Set `masks` to their folder")

@@ -7,8 +7,7 @@ struct FieldNames {
   private static let minPatients = 5
 
   private static let maxViews = 8
-  private static let sliceWords = ["slice", "slc", "frame", "z"]
-  static let patientWords = Set(ImageNameParts.words.prefix(4).joined())
+  static let sliceWords = ["slice", "slc", "frame", "z"]
   static let siteWords = ["site", "center", "centre", "hospital", "institution", "clinic"]
 
   private let fields: [PathTemplate.Field]
@@ -98,12 +97,13 @@ struct FieldNames {
     let pathCount = fields[index].values.count
     // Numbers that restart in each class, site or split belong to different patients.
     guard values.count >= Self.minPatients, (0..<index).allSatisfy({ determines(index, $0) }) else { return false }
-    if Self.patientWords.contains(word(before: index)) { return true }
+    // A name that only one file has says nothing about patients, and may recur in another folder of new files.
+    guard fields[index].isInFolder || values.count < pathCount else { return false }
+    if PatientWords.people.contains(word(before: index)) { return true }
     guard values.allSatisfy({ $0.contains(where: \.isNumber) }) else { return hasVolumes && values.count == pathCount }
     guard fields[index].isInFolder else {
       let later = fields.indices[(index + 1)...]
       return later.contains { Self.sliceWords.contains(word(before: $0)) || isView($0, of: index) }
-        || (hasVolumes && values.count == pathCount)
     }
     // Classes can have numbers, too, as in ImageNet. But they have many images, and rarely masks.
     let hasSeveralNumbers = values.allSatisfy { $0.split { !$0.isNumber }.count > 1 }

@@ -31,26 +31,29 @@ struct FoundMasks {
     masksByImage[image] ?? []
   }
 
+  /// Says which files are the masks of images; `nil` if none are.
+  var note: ManifestNote? {
+    let paired = masksByImage.values.joined().map(\.path)
+    let examples = Dictionary(grouping: paired) { seriesByPath[$0] ?? 0 }.sorted { $0.key < $1.key }
+    guard !examples.isEmpty else { return nil }
+    let names = examples.prefix(3).map { quoted($0.value.min() ?? "") }.list("and")
+    let unitedCount = masksByImage.values.count { $0.count > 1 }
+    let united = unitedCount > 0 ? " Several masks of an image are united, in \(unitedCount.counted("case"))." : ""
+    return "Files such as \(names) are read as masks.\(united)"
+  }
+
   /// Gives their masks to the images that have none yet, and notes which files these are.
   /// - Returns: whether any image got a mask.
   @discardableResult
   func add(to manifest: inout DatasetManifest) -> Bool {
-    var examples: [Int: String] = [:]
-    var unitedCount = 0
-    for index in manifest.entries.indices where manifest.entries[index].mask == nil {
-      let masks = masks(of: manifest.entries[index].pixels)
-      guard !masks.isEmpty else { continue }
-      manifest.entries[index].mask = MaskSource(masks.map(\.source))
-      if masks.count > 1 { unitedCount += 1 }
-      for mask in masks {
-        guard let series = seriesByPath[mask.path], examples[series] == nil else { continue }
-        examples[series] = mask.path
-      }
+    let indices = manifest.entries.indices.filter { index in
+      manifest.entries[index].mask == nil && !masks(of: manifest.entries[index].pixels).isEmpty
     }
-    guard !examples.isEmpty else { return false }
-    let names = examples.sorted { $0.key < $1.key }.prefix(3).map { quoted($0.value) }.list("and")
-    let united = unitedCount > 0 ? " Several masks of an image are united, in \(unitedCount.counted("case"))." : ""
-    manifest.notes.append("Files such as \(names) are read as masks.\(united)")
+    for index in indices {
+      manifest.entries[index].mask = MaskSource(masks(of: manifest.entries[index].pixels).map(\.source))
+    }
+    guard !indices.isEmpty, let note else { return false }
+    manifest.notes.append(note)
     return true
   }
 }

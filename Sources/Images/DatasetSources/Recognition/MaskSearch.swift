@@ -28,23 +28,3 @@ extension DatasetManifest {
     return MaskFinder.masks(among: images + others)
   }
 }
-
-extension DatasetSettings {
-  /// Gives the images of a table the masks that are recognized in its folder. Returns whether there are any.
-  /// `FolderLayout` does the same for folders, since it must tell masks from images anyway.
-  package func addRecognizedMasks(to manifest: inout DatasetManifest) throws -> Bool {
-    guard let folder = source.tableFolder else { return false }
-    return try manifest.findMasks(in: folder).add(to: &manifest)
-  }
-}
-
-extension DatasetSource {
-  /// The folder in which the paths of a table, or patterns without masks, begin; `nil` for other sources.
-  fileprivate var tableFolder: String? {
-    switch self {
-    case .table(let path, let format): format.root ?? URL(fileURLWithPath: path).deletingLastPathComponent().path
-    case .patterns(let source): source.masks == nil ? source.root : nil
-    case .folder, .archive, .arrays, .acdc: nil
-    }
-  }
-}

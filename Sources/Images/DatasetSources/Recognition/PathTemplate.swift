@@ -144,7 +144,7 @@ struct PathTemplate {
     let words = texts.map { $0.prefix { !separators.contains($0) } }
     if tokens.allSatisfy({ $0 == tokens[0] }) {
       // The name of a patient is `case07`, since another dataset may have `patient07`.
-      return (FieldNames.patientWords.contains(tokens[0].lowercased()) ? words : tokens, nil)
+      return (PatientWords.people.contains(tokens[0].lowercased()) ? words : tokens, nil)
     }
     guard !words.contains(where: \.isEmpty) else { return (texts, nil) }
     // The field may be the letters before a number, as in `cat01` and `dog01`.

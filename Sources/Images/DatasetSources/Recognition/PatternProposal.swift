@@ -18,7 +18,7 @@ package struct PatternProposal {
   /// Folders with less than one in this many images, at another depth than the rest, are no classes.
   package static let minImagesPerStray = 50
 
-  package private(set) var source: PatternSource
+  package private(set) var layout: DatasetLayout
 
   /// Whether a field or a column is clearly the class.
   package private(set) var hasClass = false
@@ -39,7 +39,7 @@ package struct PatternProposal {
     let known = key.map { [PathTemplate.Field(values: $0.values.compactMap(\.self))] } ?? []
     let images = PathTemplate(chosen.map { Self.path(of: scans[$0]) }, known: known)
     let pairs = chosen.enumerated().flatMap { position, index in allMasks[index].map { (mask: $0, image: position) } }
-    source = PatternSource(root: folder, images: images.pattern(names: [:]))
+    layout = DatasetLayout(root: folder, images: [images.pattern(names: [:])])
     let hasVolumes = 2 * chosen.count { scans[$0].pixels.isVolume } > chosen.count
     let pathKey = images.parts.contains(.field(0)) ? key : nil
     // A table of masks has precedence over words that their names share with those of images, perhaps by chance.
@@ -47,7 +47,7 @@ package struct PatternProposal {
       var listed = self
       listed.nameFields(of: images, pairs: [], key: pathKey, hasVolumes: hasVolumes)
       listed.addMaskTable(for: unpairedMasks, key: pathKey, tables: tables)
-      guard listed.source.maskTable == nil else {
+      guard listed.layout.maskTable == nil else {
         self = listed
         return
       }
@@ -55,23 +55,23 @@ package struct PatternProposal {
     nameFields(of: images, pairs: pairs, key: pathKey, hasVolumes: hasVolumes)
     // Segmentations among the images are found by their references.
     let areSegmentations = chosen.allSatisfy { allMasks[$0].count == scans[$0].segmentations.count }
-    if areSegmentations, !source.images.values(in: pairs.map(\.mask)).contains(nil) { source.masks = nil }
+    if areSegmentations, !layout.images.firstValues(in: pairs.map(\.mask)).contains(nil) { layout.masks = nil }
   }
 
   /// Pairs the masks in a folder with the images by a table that names both.
   private mutating func addMaskTable(for masks: [String], key: TableKey, tables: [String]) {
     let folders = Set(masks.map { NSString(string: $0).deletingLastPathComponent })
     guard folders.count == 1, let folder = folders.first, !folder.isEmpty,
-      let field = source.images.fields.first(where: { source.columns[$0] == key.table.columns[key.column] }),
-      let table = MaskTable(among: tables, field: field, values: key.values.compactMap(\.self), masks: masks)
+      let field = layout.imageFields.first(where: { layout.table?.columns[$0] == key.table.columns[key.column] }),
+      let table = TableSource(ofMasksAmong: tables, field: field, values: key.values.compactMap(\.self), masks: masks)
     else { return }
-    source.masks = WildcardPattern(
+    layout.masks = WildcardPattern(
       parts: [.literal(folder + "/"), .field("mask", constraint: nil), .literal("."), .anything])
-    source.maskTable = table
+    layout.maskTable = table
   }
 
   private mutating func nameFields(of images: PathTemplate, pairs allPairs: [Pair], key: TableKey?, hasVolumes: Bool) {
-    let keyName = key.map { Self.name(of: $0, hasVolumes: hasVolumes) }
+    let keyName = key.map { Self.name(of: $0, isInFolder: images.fields[0].isInFolder, hasVolumes: hasVolumes) }
     let meanings = FieldNames(
       images.fields, known: keyName.map { [0: $0] } ?? [:], hasVolumes: hasVolumes, hasMasks: !allPairs.isEmpty)
     var names = meanings.names
@@ -94,15 +94,14 @@ package struct PatternProposal {
     let classFolder = hasMaskFolders ? nil : meanings.classFolder
     if let key, let keyName {
       join(key, as: keyName, pathFields: Set(names.values))
-      if let column = key.classColumn { source.columns["label"] = column }
+      if let column = key.classColumn { layout.table?.columns["label"] = column }
     }
     // Without a clear column, the table may be about anything, such as the ages of the patients.
-    if source.columns["label"] == nil, let classFolder {
+    if layout.table?.columns["label"] == nil, let classFolder {
       names[classFolder] = "label"
-      source.table = nil
-      source.columns = [:]
+      layout.table = nil
     }
-    hasClass = source.columns["label"] != nil || names.values.contains("label")
+    hasClass = layout.table?.columns["label"] != nil || names.values.contains("label")
     let folders = images.fields.indices.filter { images.fields[$0].isInFolder && names[$0] != "split" }
     doubtsFolders =
       hasMaskFolders || meanings.classCandidates.count(where: folders.contains) > 1
@@ -115,27 +114,29 @@ package struct PatternProposal {
         names[index] = options.first { [names] in !names.values.contains($0) }
       }
     }
-    source.images = images.pattern(names: names)
-    source.masks = masks?.pattern(names: names)
+    layout.images = [images.pattern(names: names)]
+    layout.masks = masks?.pattern(names: names)
   }
 
-  private static func name(of key: TableKey, hasVolumes: Bool) -> String {
+  private static func name(of key: TableKey, isInFolder: Bool, hasVolumes: Bool) -> String {
     let values = key.values.compactMap(\.self)
-    let isPatient = TableColumns.isCommon(key.table.columns[key.column], for: .patient)
+    // The whole name of a file is never proposed as its patient.
+    guard isInFolder || Set(values).count < values.count else { return "id" }
+    let isPatient = TableColumns.isCommon(key.table.columns[key.column], for: "patient")
     return isPatient || hasVolumes || 2 * values.count > 3 * Set(values).count ? "patient" : "id"
   }
 
   /// Adds a table, with its columns for the patient and the site unless the paths have these fields.
   private mutating func join(_ key: TableKey, as name: String, pathFields: Set<String>) {
     let columns = key.table.columns
-    source.table = key.table.file
-    source.columns[name] = columns[key.column]
+    layout.table = TableSource(.csv(key.table.file))
+    layout.table?.columns[name] = columns[key.column]
     let others = [
-      "patient": TableColumns.suggestion(for: .patient, among: columns),
+      "patient": TableColumns.suggestion(for: "patient", among: columns),
       "site": columns.firstIndex { FieldNames.siteWords.contains($0.lowercased()) },
     ]
     for (field, index) in others where !pathFields.contains(field) && index != key.column {
-      source.columns[field] = index.map { columns[$0] }
+      layout.table?.columns[field] = index.map { columns[$0] }
     }
   }
 

@@ -42,7 +42,7 @@ struct TableKey {
     }.map { (values: $0.value, keys: Set($0.value.compactMap { $0.map(FieldTable.key) })) }
     let best = Self.best(among: ordered, paths: paths, tables: tables.compactMap { try? FieldTable.read($0) })
     // If the first row names an image as well, the table has no header.
-    guard let best, let table = try? FieldTable.read(best.table.file, hasHeader: false),
+    guard let best, let table = try? FieldTable.read(best.table.file, isHeader: { _ in false }),
       let other = Self.best(among: ordered, paths: paths, tables: [table]), other.matchCount > best.matchCount
     else { return best }
     return other
@@ -104,7 +104,7 @@ struct TableKey {
     let rows = table.rows.filter { keys.contains(FieldTable.key(trimmed($0.cells[column]))) }
     let patients = rows.map { Optional($0.cells[column]) }
     return table.columns.indices.filter { other in
-      let isCommon = TableColumns.isCommon(table.columns[other], for: .label)
+      let isCommon = TableColumns.isCommon(table.columns[other], for: "label")
       return other != column && !table.columns[other].isEmpty
         && FieldValues(values: rows.map { trimmed($0.cells[other]) }).canBeClass(
           patients: patients, allowsManyNumbers: isCommon)
@@ -114,7 +114,7 @@ struct TableKey {
   /// The column that is clearly the class: the only other one, or the only candidate with a common name for it.
   var classColumn: String? {
     let candidates = classColumns
-    let named = table.columns.count == 2 ? candidates : candidates.filter { TableColumns.isCommon($0, for: .label) }
+    let named = table.columns.count == 2 ? candidates : candidates.filter { TableColumns.isCommon($0, for: "label") }
     return named.count == 1 ? named[0] : nil
   }
 }

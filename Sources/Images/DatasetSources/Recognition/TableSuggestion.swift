@@ -1,7 +1,7 @@
 import Documents
 import Foundation
 
-/// Finds the columns of a table that name files, by their cells.
+/// Proposes the columns of a table that names files, by their names and by their cells.
 package struct TableSuggestion {
   /// The number of rows that are sampled. It is large, since only a few of the listed images may have been downloaded.
   private static let sampleSize = 200
@@ -15,9 +15,7 @@ package struct TableSuggestion {
 
   /// Fails if the file is no table.
   package init?(path: String) {
-    guard let data = try? DocumentFile.data(path: path, expected: "a CSV file", maxBytes: TableLayout.maxBytes),
-      let table = try? CSVTable(parsing: data, file: path, isHeader: { _ in false })
-    else { return nil }
+    guard let table = try? FieldTable.read(path, isHeader: { _ in false }), !table.rows.isEmpty else { return nil }
     self.path = path
     self.table = table
     files = TableFileFinder(DatasetFolder(URL(fileURLWithPath: path).deletingLastPathComponent()))
@@ -29,38 +27,63 @@ package struct TableSuggestion {
     return !name.lastPathComponent.hasPrefix(".") && ["csv", "tab", "tsv"].contains(name.pathExtension.lowercased())
   }
 
+  /// The columns of a table with common names for images and labels, wherever its images are; `nil` for other tables.
+  package static func commonColumns(in path: String) -> [String: String]? {
+    guard var table = try? FieldTable.read(path) else { return nil }
+    table.joinBoxColumns(stated: [:])
+    table.joinClassColumns(stated: [:])
+    let names = table.columns
+    guard let image = TableColumns.suggestion(for: "image", among: names),
+      names.count == 2 || TableColumns.suggestion(for: "label", among: names) != nil
+    else { return nil }
+    return TableColumns.suggestions(for: names, image: image)
+  }
+
+  /// The layout of a table with common column names; `nil` if its first row names no existing image.
+  package static func layout(withCommonNamesIn path: String) -> DatasetLayout? {
+    guard var suggestion = TableSuggestion(path: path), let columns = suggestion.columnsByName() else { return nil }
+    return .table(path, columns: columns)
+  }
+
+  /// The likely layout of any table that names files.
+  package static func layout(ofTable path: String) -> DatasetLayout {
+    var suggestion = TableSuggestion(path: path)
+    return .table(path, columns: suggestion?.columns() ?? [:])
+  }
+
   /// The cells of the first row.
   package var header: [String] { table.rows[0].cells.map(trimmed) }
 
-  /// Returns the format with the column that names most images; `nil` if none names any. The label may be missing.
-  package mutating func format() -> TableFormat? {
+  /// Returns the columns with common names, or else with the one that names most images; `nil` if none names any. The
+  /// label may be missing.
+  package mutating func columns() -> [String: String]? {
+    if let columns = columnsByName() { return columns }
     let counts = header.indices.map { fileCount(inColumn: $0, role: .image) }
-    guard let maxCount = counts.max(), maxCount > 1, let image = counts.firstIndex(of: maxCount) else { return nil }
-    let firstCell = header[image]
-    let hasHeader = !TableLayout.isFirstRowData(header) && !namesFile(firstCell, role: .image)
-    var format = TableFormat()
-    guard hasHeader else {
-      format.columns[.image] = "\(image + 1)"
-      if header.count == 2 { format.columns[.label] = "\(2 - image)" }
-      return format
+    guard let maxCount = counts.max(), maxCount > 0, let image = counts.firstIndex(of: maxCount) else { return nil }
+    guard FieldTable.isData(header) || namesFile(header[image], role: .image) else {
+      return addingMaskColumn(to: TableColumns.suggestions(for: header, image: image))
     }
-    format.columns = TableColumns.suggestions(for: header, image: image)
-    return addingMaskColumn(to: format)
+    return header.count == 2 ? ["image": "\(image + 1)", "label": "\(2 - image)"] : ["image": "\(image + 1)"]
   }
 
-  /// Adds a column such as `mask_filename` to a format without masks, if all its sampled cells name files.
-  mutating func addingMaskColumn(to format: TableFormat) -> TableFormat {
+  private mutating func columnsByName() -> [String: String]? {
+    guard let columns = Self.commonColumns(in: path), table.rows.count > 1,
+      let image = TableColumns.index(of: columns["image"] ?? "image", among: header),
+      (try? files.scan(trimmed(table.rows[1].cells[image]), role: .image, location: path)) != nil
+    else { return nil }
+    return addingMaskColumn(to: columns)
+  }
+
+  /// Adds a column such as `mask_filename` if the table has no other masks, and all its sampled cells name files.
+  private mutating func addingMaskColumn(to columns: [String: String]) -> [String: String] {
     let names = header
-    guard !names.contains(where: { ["mask", "box"].contains($0.lowercased()) }) else { return format }
-    var format = format
-    for (index, name) in names.enumerated() where name.lowercased().contains("mask") {
+    guard !names.contains(where: { ["mask", "box"].contains($0.lowercased()) }) else { return columns }
+    for (index, name) in names.enumerated() where name.lowercased().contains("mask") && !columns.values.contains(name) {
       let cellCount = sample(ofColumn: index).count
-      guard !format.columns.values.contains(name), cellCount > 1, fileCount(inColumn: index, role: .mask) == cellCount
-      else { continue }
-      format.columns[.mask] = name
-      break
+      guard cellCount > 1, fileCount(inColumn: index, role: .mask) == cellCount else { continue }
+      return columns.merging(["mask": name]) { $1 }
     }
-    return format
+    return columns
   }
 
   /// Returns a sample of the distinct cells of a column, without the first row and without empty cells.
@@ -79,9 +102,36 @@ package struct TableSuggestion {
 
   /// Whether a cell names an image file. Masks are no images, even if the cell has their exact path.
   private mutating func namesFile(_ cell: String, role: TableFileFinder.Role) -> Bool {
-    guard let file = try? files.file(cell, role: role, location: path), PixelSource(file: file.url) != nil else {
-      return false
+    guard let scan = try? files.scan(cell, role: role, location: path) else { return false }
+    return role == .mask || (try? files.isMask(scan.name)) == false
+  }
+}
+
+extension TableSource {
+  /// Finds the table with a column for most images, and one for most masks, which becomes the field `mask`.
+  /// - Parameters:
+  ///   - field: the field that identifies an image.
+  ///   - values: the images' values of that field.
+  ///   - masks: the paths of the masks.
+  init?(ofMasksAmong tables: [String], field: String, values: [String], masks: [String]) {
+    for table in tables.compactMap({ try? FieldTable.read($0) }) {
+      guard let mask = table.column(withMostOf: masks), let image = table.column(withMostOf: values), image != mask
+      else { continue }
+      self.init(.csv(table.file), columns: [field: table.columns[image], "mask": table.columns[mask]])
+      return
     }
-    return role == .mask || (try? files.isMask(file.path)) == false
+    return nil
+  }
+}
+
+extension CSVTable {
+  /// The column that has more than half of some names or paths; of several, the one that spells most of them exactly.
+  fileprivate func column(withMostOf values: [String]) -> Int? {
+    let keys = values.map(FieldTable.key)
+    return columns.indices.compactMap { column -> (index: Int, exactCount: Int)? in
+      let cells = Set(rows.map { trimmed($0.cells[column]) })
+      let cellKeys = Set(cells.map(FieldTable.key))
+      return 2 * keys.count(where: cellKeys.contains) > keys.count ? (column, values.count(where: cells.contains)) : nil
+    }.max { $0.exactCount < $1.exactCount }?.index
   }
 }

@@ -32,7 +32,7 @@ final class DatasetChecks {
   func run() -> [DatasetWarning] {
     let checks = [
       checkClassSizes, checkDuplicates, checkMaskCoverage, checkMissingMasks, checkVolumes, checkIntensities, checkCrop,
-      checkPatients, checkProperties, checkMaskValues, checkMaskChanges, checkMaskEncoding, checkIgnoredBoxes,
+      checkPatients, checkPatientFields, checkProperties, checkMaskValues, checkMaskChanges, checkMaskEncoding, checkIgnoredBoxes,
       checkLabels, checkFoldCount, checkSites, checkConventions,
     ]
     for check in checks {

@@ -34,7 +34,7 @@ extension DatasetChecks {
     warn(
       """
       There are \(count) folds instead of \(requested), since the class \(className(minCount, in: patientCounts)) \
-      has only \(minCount) independent images or patients. To leave it out, list the others in `classes`.
+      has only \(minCount) patients or distinct images. To leave it out, list the others in `classes`.
       """)
   }
 
@@ -91,6 +91,28 @@ extension DatasetChecks {
       isSerious: true,
       "The \(test.count) test images show only \(patients): accuracy on other patients may be far lower or higher.",
       testSetBias: "the test images show only \(patients)")
+  }
+
+  /// Warns if a field of the paths seems to be the patient, the study file does not say so, and splits divide it.
+  func checkPatientFields() {
+    let entries = manifest.entries.filter { $0.group != CounterexampleGroup.counterexamples.name }
+    guard settings.patients == .unstated, settings.source.layout != nil, !entries.contains(where: \.patient.isNamed),
+      let finder = PatientFinder(entries)
+    else { return }
+    let byFile = Dictionary(samples.map { ($0.fileName, $0) }) { first, _ in first }
+    // Files that were left out are in no split.
+    let parts = entries.map { entry in byFile[entry.name].map { $0.fold ?? $0.split?.index ?? 0 } }
+    let count = finder.dividedCount(parts)
+    guard count > 0 else { return }
+    let line = [YAMLEntry.field("patients", YAMLValue(finder.patterns))].yaml.dropLast()
+    let areSplitsGiven = entries.contains { $0.split != nil }
+    warn(
+      isSerious: true,
+      """
+      A part of the paths seems to be the patient: it has \(finder.description). \(count) of them are in several splits, \
+      so that accuracy on new patients may be far lower. If it is the patient, set `\(line)` in `data`\
+      \(areSplitsGiven ? ", and describe the images without their splits" : ""); otherwise, set `patients: none`.
+      """, testSetBias: "test images seem to show patients that models were trained on")
   }
 
   /// Returns the number of patients of each class.

@@ -15,13 +15,6 @@ package struct Preprocessing: Codable, Sendable {
 
   package var width: Int { format.width }
 
-  /// The name of a column in the table of the training images, or its default name.
-  func name(of column: TableFormat.Column) -> String {
-    if case .patterns(let source) = settings.source { return source.columns[column.rawValue] ?? column.rawValue }
-    guard case .table(_, let table) = settings.source else { return column.rawValue }
-    return table.columns[column] ?? column.rawValue
-  }
-
   /// The same preprocessing without the location of the training images, for files that leave this machine.
   package var withoutPaths: Preprocessing {
     var preprocessing = self
@@ -34,7 +27,7 @@ package struct Preprocessing: Codable, Sendable {
 
   /// - Parameter settings: the settings of the training images; `nil` if these were from a built-in dataset.
   package init(_ settings: DatasetSettings?, format: ImageFormat) {
-    var fileSettings = settings ?? DatasetSettings(source: .folder(path: ""))
+    var fileSettings = settings ?? DatasetSettings(source: .files(.folder("")))
     // As in built-in datasets, the file type determines which values are shown as black and as white.
     if settings == nil { fileSettings.intensities = .full }
     fileSettings.size = PixelSize(rows: format.height, columns: format.width)
@@ -152,27 +145,21 @@ package struct NewImages {
 }
 
 extension DatasetSource {
-  /// The source with only what new images need: the names of columns and arrays, and the pattern of patients and views.
+  /// The source with only what new images need: patterns, and the names of tables, columns and arrays.
   fileprivate var withoutPaths: DatasetSource {
     switch self {
-    case .folder, .arrays, .acdc: return .folder(path: "")
+    case .arrays: return .files(.folder(""))
     case .archive(_, let names): return .archive(path: "", names: names)
-    case .table(_, var format):
-      format.root = nil
-      return .table(path: "", format: format)
-    case .patterns(let source):
-      var portable = PatternSource(root: "", images: source.images.withoutFolder)
-      portable.columns = source.columns
-      return .patterns(portable)
+    case .files(let layout):
+      var portable = layout.withoutMasks.moved(to: "")
+      portable.images = layout.images.map(\.withoutFolder)
+      return .files(portable)
     }
   }
 
   fileprivate var possibleBitDepths: [PixelStack.BitDepth] {
-    switch self {
-    case .folder, .table, .patterns: [.uint8, .uint16, .unknown]
-    case .archive, .arrays: [.uint8, .unknown]
-    case .acdc: [.unknown]
-    }
+    guard let layout else { return [.uint8, .unknown] }
+    return layout.isACDC ? [.unknown] : [.uint8, .uint16, .unknown]
   }
 }
 

@@ -6,13 +6,13 @@ import Images
 
 /// The files that a trained model is asked to classify, before their pixels are read.
 package struct ImageList {
-  private(set) var entries: [ManifestEntry]
+  private(set) var entries: [ManifestEntry] = []
 
   /// A sentence for each reason for which images were not listed, with their number.
   package private(set) var omissions: [String] = []
 
-  /// The pattern that has found patients or views in the paths; `nil` if none has.
-  package private(set) var pattern: WildcardPattern?
+  /// Whether a table names images that are absent.
+  package private(set) var lacksImages = false
 
   /// Whether the entries have their true classes.
   let hasLabels: Bool
@@ -20,20 +20,22 @@ package struct ImageList {
   /// The number of files, of rows of tables, and of images in arrays.
   package var count: Int { entries.count }
 
+  /// The number of patients whom a pattern or a table names.
+  package var patientCount: Int { Set(entries.compactMap(\.patient.name)).count }
+
   /// Lists the images of an external test set that have one of the model's classes.
   /// - Parameter warn: receives a line for each class whose name is spelled differently.
+  /// - Throws: `DatasetError` if there are none, or if the model needs their patients or views and cannot get them.
   package init(_ dataset: ExternalDataset, for preprocessing: Preprocessing, warn: (String) -> Void = { _ in }) throws {
     let classes = preprocessing.format.classes
-    let manifest = try ExternalLayout(dataset: dataset, classes: classes, training: preprocessing.settings).manifest()
-    entries = manifest.entries
-    omissions = manifest.omissionNotes
     hasLabels = true
+    add(try dataset.manifest(for: preprocessing))
     let unknown = Dictionary(grouping: entries.indices.filter { !classes.contains(entries[$0].label) }) {
       entries[$0].label
     }
     for (label, indices) in unknown.sorted(by: { $0.key < $1.key }) {
       let images = "\(indices.count.counted("image")) of the class \(quoted(label))"
-      guard let name = ExternalLayout.className(spelled: label, among: classes) else {
+      guard let name = ClassName.matching(label, among: classes) else {
         let nearest = SpellingSuggestion.nearest(to: label, among: classes).map { " (it knows \(quoted($0)))" }
         omissions.append("Left out \(images), which the model does not know\(nearest ?? "").")
         continue
@@ -44,50 +46,44 @@ package struct ImageList {
       }
     }
     entries.removeAll { !classes.contains($0.label) }
-    if preprocessing.settings.recognizesPatients { recognizePatients() }
+    try requirePatients(dataset.patients, preprocessing.format.patients, location: dataset.path)
   }
 
   /// Lists images without labels. Their names are their paths as given.
   /// - Parameters:
   ///   - paths: files of any format that a dataset can have, folders, and tables.
   ///   - masks: a file per image, or none. They replace the masks that tables list and folders contain.
-  ///   - pattern: finds patients and views at the ends of the paths; `nil` to use the pattern of the training images,
-  ///     if it fits all paths below the given folders.
+  ///   - patients: finds patients and views at the ends of the paths, in place of the patterns of the model.
+  /// - Throws: `DatasetError` if the model needs patients or views and cannot get them.
   package init(
-    paths: [String], masks: [String] = [], pattern: WildcardPattern? = nil, for preprocessing: Preprocessing
+    paths: [String], masks: [String] = [], patients: PatientRule = .unstated, for preprocessing: Preprocessing
   ) throws {
-    entries = []
     hasLabels = false
-    for path in paths {
-      var isFolder: ObjCBool = false
-      if FileManager.default.fileExists(atPath: path, isDirectory: &isFolder), isFolder.boolValue {
-        try addFolder(path)
-      } else if TableSuggestion.isTable(path) {
-        try addTable(path, preprocessing)
+    let patterns = preprocessing.patientPatterns(patients)
+    var rest = paths[...]
+    while let path = rest.first {
+      // Neighboring files are listed together, since they may be the slices of a volume.
+      let files = Array(rest.prefix { !Self.isFolder($0) && !TableSuggestion.isTable($0) })
+      rest = rest.dropFirst(max(files.count, 1))
+      if !files.isEmpty {
+        add(try ImageLister(DatasetLayout(root: "", images: []), files: files, patients: patterns).manifest())
+      } else if Self.isFolder(path) {
+        add(try Self.manifest(ofFolder: path, patterns, preprocessing), in: path)
       } else {
-        entries.append(Self.entry(path))
+        var layout = preprocessing.layout(ofTable: path)
+        layout.followsLinks = true
+        add(try ImageLister(layout.withoutLabels, patients: patterns).manifest(), in: layout.root)
       }
     }
     guard masks.isEmpty || masks.count == entries.count else {
       throw HeatsweepError("--mask: expected one per image, found \(masks.count) for \(entries.count)")
     }
-    for (index, mask) in masks.enumerated() {
-      entries[index].mask = .pixels(Self.source(mask))
+    for (index, mask) in masks.map({ URL(filePath: $0) }).enumerated() {
+      entries[index].mask = .pixels(PixelSource(file: mask) ?? .image(mask))
     }
     let arrayNames = preprocessing.settings.source.arrayNames
     entries = try entries.flatMap { try Self.images(in: $0, arrayNames) }
-    if let pattern {
-      if let path = assignFields(by: pattern, paths: entries.map(Self.path)) {
-        throw HeatsweepError("--pattern: \(quoted(pattern.text)) does not match the end of \(quoted(path))")
-      }
-    } else if case .patterns(let source) = preprocessing.settings.source, !entries.contains(where: \.patient.isNamed) {
-      let folders = paths.map { $0.hasSuffix("/") ? $0 : $0 + "/" }
-      let relative = entries.map(Self.path).map { path in
-        folders.first(where: path.hasPrefix).map { String(path.dropFirst($0.count)) } ?? path
-      }
-      _ = assignFields(by: source.images.withoutFolder, paths: relative)
-    }
-    if preprocessing.settings.recognizesPatients { recognizePatients() }
+    try requirePatients(patients, preprocessing.format.patients, location: paths.prefix(3).joined(separator: ", "))
   }
 
   private init(_ entries: [ManifestEntry], hasLabels: Bool) {
@@ -117,67 +113,48 @@ package struct ImageList {
     }
   }
 
-  private mutating func addFolder(_ path: String) throws {
-    let folder = path.hasSuffix("/") ? path : path + "/"
-    let manifest = try DatasetManifest(unlabeledImagesIn: path)
+  private static func isFolder(_ path: String) -> Bool {
+    var isFolder: ObjCBool = false
+    return FileManager.default.fileExists(atPath: path, isDirectory: &isFolder) && isFolder.boolValue
+  }
+
+  /// Lists all images below a folder or, if only a table has the patients that the model needs, those of that table.
+  private static func manifest(
+    ofFolder path: String, _ patterns: [WildcardPattern], _ preprocessing: Preprocessing
+  ) throws -> DatasetManifest {
+    let all = try ImageLister(.allImages(in: path), patients: patterns).manifest()
+    guard preprocessing.format.patients.problem(with: all.entries) != nil,
+      let layout = preprocessing.settings.source.layout, layout.table != nil
+    else { return all }
+    // Without such a table, the error says how to name the patients.
+    let moved = layout.moved(to: path).withoutMasks.withoutLabels
+    return (try? ImageLister(moved, patients: patterns).manifest()) ?? all
+  }
+
+  /// - Parameter folder: the folder in which the names of the images begin, if they are to include it.
+  private mutating func add(_ manifest: DatasetManifest, in folder: String = "") {
+    let prefix = folder.isEmpty || folder.hasSuffix("/") ? folder : folder + "/"
     omissions += manifest.omissionNotes
+    lacksImages = lacksImages || manifest.absenceNote != nil
     entries += manifest.entries.map { listed in
       var entry = listed
-      entry.name = folder + listed.name
-      entry.patient = .unknown(file: entry.name)
+      if !listed.name.hasPrefix("/") { entry.name = prefix + listed.name }
+      if !listed.patient.isNamed { entry.patient = .unknown(file: entry.name) }
       return entry
     }
   }
 
-  /// The table needs no labels. Its columns have their default names, or those in the table of the training images.
-  private mutating func addTable(_ path: String, _ preprocessing: Preprocessing) throws {
-    let table = try CSVTable(path: path)
-
-    func index(of column: TableFormat.Column) -> Int? {
-      table.columns.firstIndex(of: preprocessing.name(of: column)) ?? table.columns.firstIndex(of: column.rawValue)
+  /// Checks that the images have the patients and views that the model needs, and leaves out strays without a patient.
+  private mutating func requirePatients(_ rule: PatientRule, _ needs: PatientFormat, location: String) throws {
+    guard rule != .eachFile, let first = entries.first else { return }
+    if let pattern = rule.patterns.first, !entries.contains(where: { $0.patient.isNamed || $0.view != nil }) {
+      throw DatasetError(location, "the pattern \(quoted(pattern.text)) does not match the end of \(quoted(first.path))")
     }
-
-    let imageColumn = try index(of: .image) ?? table.index(ofColumn: "image")
-    let maskColumn = index(of: .mask)
-    let sliceColumn = index(of: .slice)
-    let patientColumn = index(of: .patient)
-    let viewColumn = index(of: .view) ?? table.columns.firstIndex(of: "phase")
-    let folder = path.lastIndex(of: "/").map { String(path[...$0]) } ?? ""
-
-    func located(_ file: String) -> String {
-      file.hasPrefix("/") ? file : folder + file
-    }
-
-    for row in table.rows where !row.cells.allSatisfy(\.isEmpty) {
-      func cell(_ column: Int?) -> String? {
-        let text = column.map { row.cells[$0].trimmingCharacters(in: .whitespaces) }
-        return text == "" ? nil : text
-      }
-
-      var entry = Self.entry(located(cell(imageColumn) ?? ""))
-      entry.pixels = try PixelSource(seriesIn: entry.name) ?? entry.pixels
-      entry.mask = cell(maskColumn).map { .pixels(Self.source(located($0))) }
-      entry.patient = cell(patientColumn).map(Patient.named) ?? entry.patient
-      entry.view = cell(viewColumn)
-      if let text = cell(sliceColumn) {
-        guard let slice = Int(text), slice >= 0 else {
-          throw DatasetError("\(path) line \(row.line)", expected: "a slice number from 0", found: quoted(text))
-        }
-        entry.slice = slice
-      }
-      entries.append(entry)
-    }
-  }
-
-  private static func entry(_ path: String) -> ManifestEntry {
-    ManifestEntry(
-      pixels: source(path), mask: nil, label: "", patient: .unknown(file: path), split: nil, location: path, name: path)
-  }
-
-  /// A file of an unknown type is left to the decoder of images, which names the problem when it is read.
-  private static func source(_ path: String) -> PixelSource {
-    let file = URL(filePath: path)
-    return file.pathExtension.lowercased() == "npz" ? .array(file) : PixelSource(file: file) ?? .image(file)
+    if let problem = needs.problem(with: entries) { throw DatasetError(location, problem) }
+    let strays = entries.filter { !$0.patient.isNamed }
+    guard needs.isRequired || rule != .unstated, strays.count < entries.count, let stray = strays.first else { return }
+    entries.removeAll { !$0.patient.isNamed }
+    omissions.append("Left out \(strays.count.counted("file")) without a patient, such as \(quoted(stray.name)).")
   }
 
   /// Returns the entry, or one for each image if it is an array of images.
@@ -204,45 +181,16 @@ package struct ImageList {
 
   /// Returns the array of images in a file, which has a name in archives; `nil` if the file has a single image.
   private static func stack(_ source: PixelSource, name: String, allowsColor: Bool) throws -> ImageArray? {
-    guard case .array(let file) = source else { return nil }
-    guard file.pathExtension.lowercased() != "npz" else {
+    if let file = source.files.first, file.pathExtension.lowercased() == "npz" {
       let array = try withErrorLocation(file.path) { try NumPyArchive(contentsOf: file).array(name) }
       return try ImageArray(array, location: file.path, allowsColor: allowsColor)
     }
     // The reader reports a damaged file, and continues with the others.
-    guard let array = try? NumPyArray(contentsOf: file), array.shape.count >= 3 else { return nil }
+    guard case .array(let file) = source, let array = try? NumPyArray(contentsOf: file), array.shape.count >= 3 else {
+      return nil
+    }
     let hasChannels = array.shape.count == 3 && allowsColor && [1, 3].contains(array.shape[2])
     return hasChannels ? nil : try ImageArray(array, location: file.path, allowsColor: allowsColor)
-  }
-
-  /// The path of an entry's file, or of the first file of its series.
-  private static func path(of entry: ManifestEntry) -> String {
-    guard case .series(let files) = entry.pixels, !entry.name.hasSuffix(files[0].lastPathComponent) else {
-      return entry.name
-    }
-    return "\(entry.name)/\(files[0].lastPathComponent)"
-  }
-
-  /// Sets patients and views, unless a path does not match. Returns that path.
-  private mutating func assignFields(by pattern: WildcardPattern, paths: [String]) -> String? {
-    let all = pattern.values(atEndOf: paths)
-    if let index = all.firstIndex(of: nil) { return paths[index] }
-    for (index, values) in all.enumerated() {
-      if let patient = values?["patient"] { entries[index].patient = .named(patient) }
-      entries[index].view = values?["view"] ?? entries[index].view
-      if values?["patient"] ?? values?["view"] != nil { self.pattern = pattern }
-    }
-    return nil
-  }
-
-  /// Finds the patients of files by names such as `patient07` in their paths, unless some are named already.
-  private mutating func recognizePatients() {
-    guard !entries.contains(where: \.patient.isNamed) else { return }
-    for (index, entry) in entries.enumerated() {
-      let parts = ImageNameParts(path: entry.name, className: entry.label)
-      let key = ImageNameParts.words.lazy.compactMap { word in parts.number(after: word).map { word[0] + $0 } }.first
-      if let key { entries[index].patient = .recognized(key) }
-    }
   }
 }
 

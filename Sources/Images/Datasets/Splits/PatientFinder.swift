@@ -1,147 +1,176 @@
 import DatasetSources
+import Documents
 import Foundation
 import Images
+import Parallelism
+import Processes
 import Randomness
 
-/// Finds images of the same patient or series, by names in paths and files or by their looks, if the dataset does not
-/// name patients. They must not be divided between splits, since a model recognizes patients that it was trained on.
-struct PatientFinder {
-  /// Groups of images that paths or files name.
-  struct Naming {
-    /// The key of each sample's group; `nil` for a group of its own.
-    var keys: [String?]
+/// Splits the paths of images into fields, and tests each field with repeated values for being the patient.
+///
+/// The result is only proposed for the study file, or named in a warning. It never changes a dataset.
+package struct PatientFinder: Sendable {
+  /// The reason for which a field seems to be the patient, from the weakest to the strongest.
+  package enum Evidence: Comparable, Sendable {
+    /// Its images look alike, but its values are words of any length, which may also be breeds or places.
+    case similarKinds
 
-    /// The noun for the things that the keys identify: `patient`, `video` or, if unknown, `series`.
-    var noun: String
-
-    var plural: String { noun == "series" ? noun : "\(noun)s" }
-
-    /// The source of the keys, such as `file names`.
-    var source: String
-
-    /// Whether the keys identify people, so that they must not be displayed.
-    var isPrivate = false
+    case counter
+    case similarity
+    case word
   }
 
-  /// The fraction of images that must share their group with another one.
+  /// The patterns for the field `patients`. There are several if paths have several forms.
+  package private(set) var patterns: [WildcardPattern] = []
+
+  /// The weakest evidence for one of the patterns.
+  package private(set) var evidence = Evidence.word
+
+  /// The patient of each image; `nil` if no pattern matches.
+  private(set) var patients: [String?]
+
+  /// The fraction of images that must share their patient with another image of their class.
   private static let minSharedFraction = 0.2
 
-  /// The names of fewer groups, such as `part1`, usually mean something else.
-  private static let minGroups = 5
+  /// Fewer values, such as `part1` and `part2`, usually mean something else.
+  private static let minPatients = 5
 
-  let samples: [Sample]
-  let classes: [String]
-  let descriptors: ImageDescriptors
+  /// The numbers of patients, and of images of each, that are read to test a field.
+  private static let sampleSize = (patients: 24, images: 6)
 
-  /// Pairs of images that are equal or similar.
-  let similarPairs: [(Int, Int)]
+  /// The number of standard deviations by which images of a patient must be more alike than random ones.
+  private static let minScore = 5.0
 
-  /// The groups that the images' paths or DICOM files name; `nil` if they name none.
-  func naming() -> Naming? {
-    // Anonymized files can have the same patient, or none.
-    for identifier in [\FileOrigin.patient, \.study] {
-      let keys = samples.map { $0.file.stack.origin[keyPath: identifier] }.map { $0.isEmpty ? nil : $0 }
-      if isGrouping(keys) { return Naming(keys: keys, noun: "patient", source: "DICOM files", isPrivate: true) }
-    }
-    let names = samples.map { ImageNameParts(path: $0.path, className: classes[$0.classIndex]) }
-    for word in ImageNameParts.words {
-      let keys = names.map { $0.number(after: word).map { "\(word[0])\($0)" } }
-      if isGrouping(keys) { return Naming(keys: keys, noun: word[0], source: "names of files and folders") }
-    }
-    return numbering(names)
-  }
-
-  /// Whether some images share a key with others of their class, and others do not.
-  private func isGrouping(_ keys: [String?], minGroups: Int = 2) -> Bool {
-    var counts: [GroupInClass: Int] = [:]
-    for (sample, key) in zip(samples, keys) {
-      if let key { counts[GroupInClass(classIndex: sample.classIndex, key: key), default: 0] += 1 }
-    }
-    let total = counts.values.reduce(0, +)
-    let shared = counts.values.filter { $0 > 1 }.reduce(0, +)
-    return Set(counts.keys.map(\.key)).count >= minGroups && Double(shared) >= Self.minSharedFraction * Double(total)
-  }
-
-  private struct GroupInClass: Hashable {
-    var classIndex: Int
-    var key: String
-  }
-
-  /// Groups by numbers such as the first one of `00003490_013.png`. Since these can mean anything, images of a group
-  /// must look more alike than others of their class.
-  private func numbering(_ names: [ImageNameParts]) -> Naming? {
-    var keys = [String?](repeating: nil, count: samples.count)
-    let indicesByForm = Dictionary(grouping: names.indices, by: { names[$0].form })
-    for (_, indices) in indicesByForm.sorted(by: { $0.key < $1.key }) where indices.count >= 2 * Self.minGroups {
-      for count in 1..<max(names[indices[0]].numbers.count, 1) {
-        var candidate = [String?](repeating: nil, count: samples.count)
-        for index in indices {
-          candidate[index] = names[index].numbers.prefix(count).joined(separator: "-")
-        }
-        guard isGrouping(candidate, minGroups: Self.minGroups) else { continue }
-        if isSupportedByPixels(candidate) {
-          for index in indices {
-            keys[index] = candidate[index]
-          }
-        }
-        break
+  /// Fails if no field seems to be the patient.
+  package init?(_ entries: [ManifestEntry]) {
+    patients = entries.map { _ in nil }
+    while patterns.count < 3 {
+      let indices = entries.indices.filter { patients[$0] == nil }
+      guard let (field, evidence) = Self.bestField(in: indices.map { entries[$0] }) else { break }
+      patterns.append(field.pattern)
+      self.evidence = min(self.evidence, evidence)
+      for (index, value) in zip(indices, field.values) {
+        patients[index] = value
       }
     }
-    guard keys.contains(where: { $0 != nil }) else { return nil }
-    return Naming(keys: keys, noun: "series", source: "names of files and folders")
+    if patterns.isEmpty { return nil }
   }
 
-  /// Whether images with the same key look more alike than random groups, and most similar images have the same key.
-  private func isSupportedByPixels(_ keys: [String?]) -> Bool {
-    let pairs = similarPairs.filter { keys[$0.0] != nil && keys[$0.1] != nil }
-    let agreeingCount = pairs.count { keys[$0.0] == keys[$0.1] }
-    guard 2 * agreeingCount >= pairs.count else { return false }
-    let indices = keys.indices.filter { keys[$0] != nil }
-    var means = [ImageDescriptors.Descriptor](repeating: .zero, count: classes.count)
-    var counts = [Float](repeating: 0, count: classes.count)
-    for index in indices {
-      means[samples[index].classIndex] += descriptors.whole[index]
-      counts[samples[index].classIndex] += 1
-    }
-    let centered = indices.map { index in
-      let classIndex = samples[index].classIndex
-      return descriptors.whole[index] - means[classIndex] / counts[classIndex]
-    }
-
-    // The similarity within groups if the image at each position of `indices` is replaced by that at `order`.
-    func similarity(_ order: [Int]) -> Double {
-      var sums: [GroupInClass: ImageDescriptors.Descriptor] = [:]
-      for (position, index) in indices.enumerated() {
-        let group = GroupInClass(classIndex: samples[index].classIndex, key: keys[index] ?? "")
-        sums[group, default: .zero] += centered[order[position]]
+  /// What was found, such as ``38 values such as `ALWI`, whose images look alike``.
+  package var description: String {
+    let names = Set(patients.compactMap(\.self))
+    let reason =
+      switch evidence {
+      case .similarKinds, .similarity: "whose images look alike"
+      case .counter: "whose images are numbered from the start"
+      case .word: "which the paths call patients or series"
       }
-      return sums.values.reduce(0) { $0 + Double(($1 * $1).sum()) }
+    return "\(names.count) values such as \(quoted(names.min() ?? "")), \(reason)"
+  }
+
+  /// Returns the number of patients whose images are in several splits.
+  /// - Parameter splits: a number for the split or fold of each image; `nil` to ignore the image.
+  func dividedCount(_ splits: [Int?]) -> Int {
+    let byPatient = Dictionary(grouping: zip(patients, splits), by: \.0).filter { $0.key != nil }
+    return byPatient.values.count { Set($0.compactMap(\.1)).count > 1 }
+  }
+
+  /// Returns the first field that a word announces, or else the first one that passes the tests.
+  private static func bestField(in entries: [ManifestEntry]) -> (PathField, Evidence)? {
+    let fields = PathField.all(in: entries.map(\.path)).filter { isRepeated($0, in: entries) }
+    if let field = fields.first(where: \.isAnnounced) { return (field, .word) }
+    for field in fields where field.distinctValues.count >= minPatients && !field.hasOtherMeaning {
+      let groups = Dictionary(grouping: zip(field.values, entries).filter { $0.0 != nil }, by: \.0)
+        .sorted { $0.key ?? "" < $1.key ?? "" }.map { $0.value.map(\.1) }
+      // A value that a third of the images have is a prefix such as `IMG`.
+      guard groups.allSatisfy({ 3 * $0.count < field.values.count { $0 != nil } }) else { continue }
+      if lookAlike(groups) { return (field, field.hasIdentifiers ? .similarity : .similarKinds) }
+      if field.hasIdentifiers, areCounted(groups) { return (field, .counter) }
+    }
+    return nil
+  }
+
+  /// Whether values recur within the classes, and say more than the class, split, site, view or group does.
+  private static func isRepeated(_ field: PathField, in entries: [ManifestEntry]) -> Bool {
+    // A volume may have an entry per slice.
+    var files: Set<String> = []
+    let matched = zip(field.values, entries).filter { $0 != nil && files.insert($1.path).inserted }
+    let sizes = Dictionary(grouping: matched) { [$0, $1.label] }.values.map(\.count)
+    let sharedCount = sizes.filter { $0 > 1 }.reduce(0, +)
+    guard sharedCount > 0, Double(sharedCount) >= minSharedFraction * Double(matched.count) else { return false }
+    let known = Dictionary(grouping: matched) { [$1.label, $1.split?.rawValue, $1.site, $1.view, $1.group] }
+    return known.values.contains { Set($0.map(\.0)).count > 1 }
+  }
+
+  /// Whether the last numbers in the names of nearly every group count from 0 or 1.
+  private static func areCounted(_ groups: [[ManifestEntry]]) -> Bool {
+    let several = groups.filter { $0.count > 1 }
+    let countedCount = several.count { group in
+      let numbers = group.compactMap { ImageFileName($0.path).stem.split { !$0.isNumber }.last.flatMap { Int($0) } }
+      return Set(numbers).count == group.count && numbers.allSatisfy { $0 <= group.count }
+    }
+    return several.count >= 2 * minPatients && 10 * countedCount >= 9 * several.count
+  }
+
+  /// Whether the images of a group look more alike than others of their class, by a permutation test.
+  private static func lookAlike(_ groups: [[ManifestEntry]]) -> Bool {
+    let sampled = groups.filter { $0.count > 1 }.evenSample(of: sampleSize.patients)
+    let all = sampled.enumerated().flatMap { group, entries in
+      entries.evenSample(of: sampleSize.images).map { (group: group, entry: $0) }
+    }
+    let entries = all.map(\.entry)
+    let descriptors = concurrentMap(entries.count, threads: AvailableCores.count) { descriptor(of: entries[$0]) }
+    let images = zip(all, descriptors).compactMap { image, descriptor in
+      descriptor.map { (group: image.group, label: image.entry.label, descriptor: $0) }
+    }
+    let classes = Dictionary(grouping: images, by: \.label).sorted { $0.key < $1.key }.map { _, images in
+      let mean = images.map(\.descriptor).reduce(.zero, +) / Float(images.count)
+      return (groups: images.map(\.group), descriptors: images.map { normalized($0.descriptor - mean) })
     }
 
-    let byClass = Dictionary(grouping: indices.indices) { samples[indices[$0]].classIndex }
+    // The sum of the correlations within the groups of each class, if its images are rearranged.
+    func similarity(order: (Int) -> [Int]) -> Double {
+      classes.reduce(0) { total, images in
+        var sums = [SIMD64<Float>](repeating: .zero, count: sampled.count)
+        for (group, index) in zip(images.groups, order(images.groups.count)) {
+          sums[group] += images.descriptors[index]
+        }
+        return sums.reduce(total) { $0 + Double(($1 * $1).sum()) }
+      }
+    }
+
     var random = RandomGenerator(seed: 1)
-    let randomSimilarities = (0..<20).map { _ in
-      var order = Array(indices.indices)
-      for (_, positions) in byClass.sorted(by: { $0.key < $1.key }) {
-        for (position, source) in zip(positions, random.permutation(of: positions.count)) {
-          order[position] = positions[source]
-        }
-      }
-      return similarity(order)
-    }
-    let mean = randomSimilarities.reduce(0, +) / 20
-    let deviation = (randomSimilarities.reduce(0) { $0 + ($1 - mean) * ($1 - mean) } / 19).squareRoot()
-    return similarity(Array(indices.indices)) > mean + 5 * deviation
+    let chance = (0..<50).map { _ in similarity { random.permutation(of: $0) } }
+    let mean = chance.reduce(0, +) / Double(chance.count)
+    let deviation = (chance.reduce(0) { $0 + ($1 - mean) * ($1 - mean) } / Double(chance.count - 1)).squareRoot()
+    // Without the lower limit, rounding would decide if the order makes no difference.
+    return similarity { Array(0..<$0) } > mean + minScore * max(deviation, 0.1)
   }
-}
 
-extension Sample {
-  /// The path of the image's file in the dataset; empty for images of named patients.
-  var path: String {
-    if case .unknown(let file) = patient {
-      file
-    } else {
-      ""
+  /// Returns the brightness of 8 x 8 parts of an image or of a middle slice, with mean 0 and length 1; `nil` if the file
+  /// cannot be read, which the study reports.
+  private static func descriptor(of entry: ManifestEntry) -> SIMD64<Float>? {
+    var entry = entry
+    entry.mask = nil
+    if case .series(let files) = entry.pixels { entry.pixels = .image(files[files.count / 2]) }
+    guard let stack = try? StackReader.read(entry, reducingTo: PixelSize(rows: 32, columns: 32)), !stack.slices.isEmpty
+    else { return nil }
+    let slice = stack.slices[stack.slices.count / 2]
+    let rowLength = stack.size.columns * stack.channels
+    var sums = SIMD64<Float>.zero
+    var counts = SIMD64<Float>.zero
+    for row in 0..<stack.size.rows {
+      for column in 0..<8 {
+        let values = slice[(row * rowLength + column * rowLength / 8)..<(row * rowLength + (column + 1) * rowLength / 8)]
+        sums[8 * row / stack.size.rows * 8 + column] += values.reduce(0, +)
+        counts[8 * row / stack.size.rows * 8 + column] += Float(values.count)
+      }
     }
+    let means = sums / pointwiseMax(counts, .one)
+    return normalized(means - means.sum() / 64)
+  }
+
+  private static func normalized(_ vector: SIMD64<Float>) -> SIMD64<Float> {
+    vector / max((vector * vector).sum().squareRoot(), 1e-6)
   }
 }

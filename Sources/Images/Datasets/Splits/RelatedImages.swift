@@ -2,12 +2,14 @@ import DatasetSources
 import Foundation
 import Images
 
-/// Images of a dataset that are not independent: copies, neighboring frames, and images of the same patient.
+/// Images of a dataset that are not independent: copies, neighboring frames, and DICOM files of one patient.
 struct RelatedImages {
   /// The index of the first sample that each sample duplicates; `nil` if there is none.
   let originals: [Int?]
 
-  private let naming: PatientFinder.Naming?
+  /// The identifier of the patient in each sample's DICOM file; empty if the files do not group the samples. Identifiers
+  /// must not be displayed.
+  private let identifiers: [String?]
 
   /// The index of the first sample to which each sample is related, directly or through others.
   private let groups: [Int]
@@ -19,7 +21,8 @@ struct RelatedImages {
   /// A warning if groups are in several splits.
   private(set) var warnings: [DatasetWarning] = []
 
-  init(_ samples: [Sample], classes: [String], recognizesPatients: Bool, pixels: StoredPixels) {
+  /// - Parameter usesHeaders: whether the headers of DICOM files relate images that have no patient.
+  init(_ samples: [Sample], usesHeaders: Bool, pixels: StoredPixels) {
     let descriptors = ImageDescriptors(pixels, samples)
     let allPairs = SimilarImageFinder(pixels: pixels, samples: samples, descriptors: descriptors).pairs()
     let similarPairs = Self.distinctive(allPairs, samples)
@@ -28,12 +31,10 @@ struct RelatedImages {
       originals[second] = first
     }
     self.originals = originals
-    let finder = PatientFinder(
-      samples: samples, classes: classes, descriptors: descriptors, similarPairs: similarPairs)
-    naming = recognizesPatients && !samples.contains(where: \.patient.isNamed) ? finder.naming() : nil
+    identifiers = usesHeaders && !samples.contains(where: \.patient.isNamed) ? Self.identifiers(of: samples) : []
     var sets = DisjointSets(count: samples.count)
     sets.unite(by: samples.map { Optional($0.patient) })
-    sets.unite(by: naming?.keys ?? [])
+    sets.unite(by: identifiers)
     for (index, original) in originals.enumerated() {
       sets.unite(index, original ?? index)
     }
@@ -41,6 +42,17 @@ struct RelatedImages {
       sets.unite(first, second)
     }
     groups = samples.indices.map { sets.representative(of: $0) }
+  }
+
+  /// The patients or else the studies that DICOM files state, if they have several images. Anonymized files can all have
+  /// the same patient, or none.
+  private static func identifiers(of samples: [Sample]) -> [String?] {
+    for identifier in [\FileOrigin.patient, \.study] {
+      let keys = samples.map { $0.file.stack.origin[keyPath: identifier] }.map { $0.isEmpty ? nil : $0 }
+      let count = Set(keys.compactMap(\.self)).count
+      if count > 1, count < keys.count(where: { $0 != nil }) { return keys }
+    }
+    return []
   }
 
   /// The pairs of similar images, unless they connect most images of a class: then similarity tells nothing.
@@ -66,22 +78,18 @@ struct RelatedImages {
     guard !samples.contains(where: \.patient.isNamed) else { return }
     let sizes = Dictionary(grouping: groups, by: \.self).mapValues(\.count)
     let patients = zip(samples, groups).map { sample, group -> Patient in
-      guard let key = naming?.keys[group] else {
-        return sizes[group] == 1 ? sample.patient : .recognized(samples[group].name)
-      }
-      return .recognized(key)
+      sizes[group] == 1 && identifiers.isEmpty ? sample.patient : .related(samples[group].name)
     }
     for (classIndex, name) in classes.enumerated() {
       let unassigned = samples.indices.filter { samples[$0].split == nil && samples[$0].classIndex == classIndex }
       let count = Set(unassigned.map { patients[$0] }).count
       guard !unassigned.isEmpty, count < splitCount else { continue }
       // Without names, copies in several splits are reported as such.
-      guard let naming else { return }
+      guard !identifiers.isEmpty else { return }
       warn(
-        naming,
         """
-        By the \(naming.source), the images of \(name) show only \(count) \(naming.plural), too few to keep each in \
-        one split. Models are tested on \(naming.plural) that they were trained on: accuracy on new ones is unknown.
+        By the DICOM files, the images of \(name) show only \(count.counted("patient")), too few to keep each in one \
+        split. Models are tested on patients that they were trained on: accuracy on new ones is unknown.
         """)
       return
     }
@@ -92,7 +100,7 @@ struct RelatedImages {
 
   /// Describes how images were grouped, after all of them were assigned to splits, at random if `isRandom` is set.
   mutating func describe(_ samples: [Sample], isRandom: Bool) {
-    guard let naming, samples.contains(where: \.patient.isNamed) else {
+    guard !identifiers.isEmpty, samples.contains(where: \.patient.isNamed) else {
       let copyCount = zip(samples, originals).count { sample, original in
         original.map { !sample.isNeighbor(of: samples[$0]) } ?? false
       }
@@ -107,37 +115,32 @@ struct RelatedImages {
       return
     }
     var splits: [String: Set<DatasetSplit>] = [:]
-    for (sample, key) in zip(samples, naming.keys) {
+    for (sample, key) in zip(samples, identifiers) {
       if let key, let split = sample.split { splits[key, default: []].insert(split) }
-    }
-    var source = naming.source
-    if !naming.isPrivate, let (sample, key) = zip(samples, naming.keys).first(where: { $1 != nil }) {
-      source += ", such as \(quoted(key ?? "")) in \(sample.name)"
     }
     let dividedCount = splits.values.count { $0.count > 1 }
     if dividedCount > 0 {
       warn(
-        naming,
-        "\(dividedCount) of \(splits.count) \(naming.plural) are in several splits, by the \(source): models are "
-          + "tested on \(naming.plural) that they were trained on, and accuracy on new ones may be far lower.")
+        """
+        \(dividedCount) of \(splits.count) patients are in several splits, by the DICOM files: models are tested on \
+        patients that they were trained on, and accuracy on new ones may be far lower.
+        """)
     } else if isRandom {
-      grouping =
-        "All images of a \(naming.noun) are in the same split: \(splits.count) \(naming.plural), by the \(source). "
-        + Self.remedy
+      grouping = "All images of a patient are in the same split: \(splits.count) patients, by the DICOM files. \(Self.remedy)"
     }
   }
 
-  private mutating func warn(_ naming: PatientFinder.Naming, _ text: String) {
+  private mutating func warn(_ text: String) {
     warnings.append(
       DatasetWarning(
         "\(text) \(Self.remedy)", canOverturnConclusion: true,
-        testSetBias: "test images show \(naming.plural) that models were trained on"))
+        testSetBias: "test images show patients that models were trained on"))
   }
 
   private static let minCopies = 0.01
 
   private static let remedy =
-    "To change this, set `patients` in `data` to `none`, or name the patient in a pattern of `images`: `{patient}`."
+    "To change this, set `patients` in `data` to `none`, or to a pattern with `{patient}`."
 }
 
 extension Sample {

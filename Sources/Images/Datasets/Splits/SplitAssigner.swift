@@ -62,7 +62,7 @@ struct SplitAssigner {
     var splits: [Patient: DatasetSplit?] = [:]
     for sample in samples {
       // Files that only seem to be of the same patient cause a warning instead.
-      if case .recognized = sample.patient { continue }
+      if case .related = sample.patient { continue }
       guard let split = splits[sample.patient] else {
         splits[sample.patient] = .some(sample.split)
         continue

@@ -31,6 +31,7 @@ struct DatasetBuilder {
       height: stored.size.rows, width: stored.size.columns, channels: stored.channels, bits: stored.bits,
       classes: classes, segments: segments, groups: try groups())
     format.hasSoftMasks = images.maskEncoding == .weights
+    format.patients = PatientFormat(manifest.entries, settings)
     format.ctWindow = settings.ctWindow
     format.hasVolumes = settings.slices != .middle && images.files.contains(where: \.stack.isVolume)
     // All images without a mask share a mask of zeros.
@@ -40,7 +41,7 @@ struct DatasetBuilder {
     let splits = splits(seed: seed)
     let firstByPatient = Dictionary(
       images.samples.enumerated().map { ($1.patient, $0) }, uniquingKeysWith: { first, _ in first })
-    // Other patients are only recognized, possibly by identifiers in DICOM files, which must not be displayed.
+    // Other images are only related, possibly by identifiers in DICOM files, which must not be displayed.
     let namesPatients = manifest.entries.contains(where: \.patient.isNamed)
     // The slices of a volume are classified together, even if nothing names their patient.
     let volumeNames = format.hasVolumes ? images.samples.patientNames : [:]
@@ -201,7 +202,7 @@ extension DatasetSource {
   /// The name of a mask value that the study file does not name.
   fileprivate func segmentName(_ value: UInt8) -> String {
     if value == 0 { return "background" }
-    if case .acdc = self, let name = ACDCLayout.segmentNames[value] { return name }
+    if layout?.isACDC == true, let name = ACDC.segmentNames[value] { return name }
     return "value \(value)"
   }
 }

@@ -59,12 +59,12 @@ extension [ArmComparison] {
 extension ArmAnalysis {
   var quotedName: String { "“\(name)”" }
 
-  /// Returns the noun for the independent units in the test set of a metric: "patient", "image", or "group of related
-  /// images".
+  /// Returns the noun for the independent units in the test set of a metric: "patient", "image", or "case" if
+  /// related images count as one.
   func testedNoun(_ metric: Metric) -> String {
     let images = included.prefix(1).flatMap { testSets.tested($0, scope: metric.scope) }.map(\.images)
     if images.contains(where: { !$0.patientNames.isEmpty }) { return "patient" }
-    return images.contains { !$0.patients.isEmpty } ? "independent case" : "image"
+    return images.contains { !$0.patients.isEmpty } ? "case" : "image"
   }
 }
 

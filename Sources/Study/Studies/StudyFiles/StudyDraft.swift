@@ -239,34 +239,20 @@ extension StudyDraft {
   }
 
   private var source: [YAMLEntry] {
-    switch survey.settings.source {
-    case .table(let table, let format):
-      let columns = format.columns.sorted { $0.key.rawValue < $1.key.rawValue }
-        .map { (name: $0.key.rawValue, value: YAMLValue.text($0.value)) }
-      let guess = YAMLEntry.field("columns", .mapping(columns), comment: "guessed from the column names")
-      return [.field("table", path(table))] + (columns.isEmpty ? [] : [guess])
-    case .folder(let folder): return [.field("folder", path(folder))]
-    case .patterns(let source):
-      func columns(_ name: String, _ columns: [String: String]) -> YAMLEntry? {
-        let entries = PatternSource.sorted(columns).map { (name: $0.field, value: YAMLValue.text($0.column)) }
-        return entries.isEmpty ? nil : .field(name, .mapping(entries))
-      }
-
-      let fields: [YAMLEntry?] = [
-        .comment(
-          "A guess. Fields other than {label}, {patient}, {view}, {slice}, {split} and {site} only pair files."),
-        .field("root", path(source.root)),
-        .field("images", .text(source.images.text)),
-        source.masks.map { .field("masks", .text($0.text)) },
-        source.table.map { .field("table", path($0)) },
-        columns("columns", source.columns),
-        source.maskTable.map { .field("mask_table", path($0.path)) },
-        source.maskTable.flatMap { columns("mask_columns", $0.columns) },
-      ]
-      return fields.compactMap(\.self)
-    // A survey has no other sources.
-    default: return []
+    // A survey always has a layout.
+    guard let layout = survey.settings.source.layout else { return [] }
+    var fields = layout.fields { Self.path($0, from: directory) }
+    if !layout.isFolder, !layout.images.isEmpty {
+      let roles = "{label}, {patient}, {view}, {slice}, {split} and {site}"
+      fields.insert(.comment("A guess. Fields other than \(roles) only pair files."), at: 0)
+    } else if layout.table?.columns.isEmpty == false {
+      fields.insert(.comment("The columns are guessed from their names."), at: 0)
     }
+    guard let patients = survey.patients else { return fields }
+    return fields + [
+      .comment("A guess: \(patients.description). If each file is another patient, set `none`."),
+      .field("patients", YAMLValue(patients.patterns)),
+    ]
   }
 
   /// The fields that name the masks, or comments that explain how to add masks.

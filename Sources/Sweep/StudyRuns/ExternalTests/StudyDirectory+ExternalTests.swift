@@ -92,7 +92,7 @@ extension StudyDirectory {
   private static func name(of dataset: ExternalDataset, among tests: [ExternalTest]) -> String {
     if let earlier = tests.first(where: { $0.dataset.hasSameImages(as: dataset) }) { return earlier.name }
     let location = URL(fileURLWithPath: dataset.path)
-    let selection = dataset.patterns.map { " \($0.images.text)" } ?? ""
+    let selection = dataset.selection.map { " \($0.text)" }.joined()
     let others = tests.filter { FileManager.default.fileExists(atPath: $0.dataset.path) }
     // Tables of different datasets often have the same name, so the name of their folder is added.
     let counts = (location.hasDirectoryPath ? 1 : 2)..<max(location.pathComponents.count, 2)

@@ -23,16 +23,11 @@ struct PatientClassifier: Codable, Sendable {
   /// The mean input of the training patients, which stands in for the views that a patient lacks.
   private let mean: PackedFloats
 
-  /// A column with more values does not name views.
-  static let maxViewCount = 8
-
-  private static let minPatientCount = 10
-
   /// Whether the patients have several images, and are enough to learn from.
   static func isNeeded(for images: ImageDataset) -> Bool {
     let count = images.imagesByPatient.count
     // With a second image of only a few patients, the classifier of images would just be trained again.
-    return images.hasPatientClasses && count >= minPatientCount && 2 * images.count >= 3 * count
+    return images.hasPatientClasses && count >= PatientFormat.minPatientCount && 2 * images.count >= 3 * count
   }
 
   /// Trains a classifier of patients. Returns `nil` if its input would be the logits of a single view, since the mean
@@ -43,7 +38,7 @@ struct PatientClassifier: Codable, Sendable {
     classWeights: ClassWeights
   ) {
     let names = Set(images.viewNames).subtracting([""]).sorted()
-    let views = (2...Self.maxViewCount).contains(names.count) ? names : [""]
+    let views = (2...PatientFormat.maxViewCount).contains(names.count) ? names : [""]
     let takesLogits = takesLogits || observations[0].outputs[branch].headInput.isEmpty
     guard views.count > 1 || !takesLogits else { return nil }
     let patients = images.imagesByPatient

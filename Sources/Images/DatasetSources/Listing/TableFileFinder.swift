@@ -18,6 +18,12 @@ struct TableFileFinder {
     let filesByNumber: [UInt?: [String]]
 
     let masks: FoundMasks
+
+    init(_ paths: [String], masks: FoundMasks) {
+      filesByName = Dictionary(grouping: paths) { name(of: $0).stem }
+      filesByNumber = Dictionary(grouping: paths) { UInt(name(of: $0).stem) }
+      self.masks = masks
+    }
   }
 
   let folder: DatasetFolder
@@ -29,12 +35,32 @@ struct TableFileFinder {
     self.folder = folder
   }
 
+  /// Restricts the search by name to some files, which patterns have selected.
+  mutating func restrict(toImages paths: [String]) {
+    cachedIndex = Index(paths, masks: FoundMasks())
+  }
+
+  /// Finds the file, or the folder of the DICOM series, that a cell names; `nil` if it is absent.
+  mutating func scan(_ path: String, role: Role, location: String) throws -> Scans.Scan? {
+    guard !path.isEmpty else { throw DatasetError(location, expected: "a path", found: "an empty cell") }
+    if let series = try folder.series(path, location: location) {
+      let name = folder.relativePath(path)
+      return Scans.Scan(pixels: series, paths: series.files.map { "\(name)/\($0.lastPathComponent)" }, name: name)
+    }
+    guard let file = try file(path, role: role, location: location) else { return nil }
+    guard let pixels = PixelSource(file: file.url) else {
+      if let problem = ImageFileName.unsupportedFormatProblem(file.path) { throw DatasetError(location, problem) }
+      throw DatasetError(location, expected: "a \(ImageFileName.formats) file", found: quoted(path))
+    }
+    return Scans.Scan(pixels: pixels, paths: [file.path], name: file.path)
+  }
+
   /// Finds a file, and its path relative to the folder; `nil` if it is absent.
-  mutating func file(_ path: String, role: Role, location: String) throws -> (url: URL, path: String)? {
+  private mutating func file(_ path: String, role: Role, location: String) throws -> (url: URL, path: String)? {
     let relativePath = folder.relativePath(path)
-    // Below `root`, a path such as `../scans/1.png` is found by its last folders, like one from another computer.
+    // Below `root`, a path such as `../scans/1.png` may also be found by its last folders, like one from another computer.
     let leadsUp = folder.followsLinks && relativePath.hasPrefix("../")
-    let isForeign = leadsUp || (relativePath.hasPrefix("/") && DatasetFolder.resolve(path) == nil)
+    let isForeign = !leadsUp && relativePath.hasPrefix("/") && DatasetFolder.resolve(path) == nil
     if !isForeign, !isFolderOfCase(relativePath), let url = try folder.existingFile(path, location: location) {
       return (url, relativePath)
     }
@@ -46,7 +72,7 @@ struct TableFileFinder {
       let rest = components[start...].joined(separator: "/")
       if let url = try folder.existingFile(rest, location: location) { return (url, rest) }
     }
-    let isAbsolute = isForeign || components.first?.wholeMatch(of: /[A-Za-z]:/) != nil
+    let isAbsolute = isForeign || leadsUp || components.first?.wholeMatch(of: /[A-Za-z]:/) != nil
     let namesakes = try matches(components, isAbsolute: isAbsolute)
     let matches = try select(namesakes, role: role)
     guard let match = matches.first else { return nil }
@@ -92,10 +118,7 @@ struct TableFileFinder {
   private mutating func index() throws -> Index {
     if let cachedIndex { return cachedIndex }
     let paths = try FileTree(below: folder.url, skipsUnreadable: true).files.filter(ImageFileName.isVisibleImage)
-    let index = Index(
-      filesByName: Dictionary(grouping: paths) { Self.name(of: $0).stem },
-      filesByNumber: Dictionary(grouping: paths) { UInt(Self.name(of: $0).stem) },
-      masks: MaskFinder.masks(among: MaskFinder.files(paths, in: folder.url)))
+    let index = Index(paths, masks: MaskFinder.masks(among: MaskFinder.files(paths, in: folder.url)))
     cachedIndex = index
     return index
   }

@@ -52,51 +52,61 @@ struct FieldValues {
 }
 
 /// Describes a dataset by the values of its fields.
-extension PatternLayout {
+extension ImageLister {
   /// The patterns, and the values of each field with their numbers of files.
   var description: [String] {
     let volumeCount = records.count(where: \.scan.pixels.isVolume)
     let counts = [(records.count - volumeCount, "image"), (volumeCount, "volume")].filter { $0.0 > 0 }
     let files = counts.map { $0.counted($1) }.joined(separator: " and ")
     let maskedCount = records.count { !$0.masks.isEmpty }
-    let fields = (source.recordFields + PatternSource.roles).uniqued().compactMap { field -> [String]? in
+    let fields = (layout.recordFields + DatasetLayout.roles).uniqued().compactMap { field -> [String]? in
       let values = values(of: field)
       return values.counts.isEmpty ? nil : ["  {\(field)}", values.description]
     }
-    return source.lines + ["\(files), \(maskedCount) with a mask:"] + TextTable(fields, textColumns: 2).lines
+    return layout.lines + ["\(files), \(maskedCount) with a mask:"] + TextTable(fields, textColumns: 2).lines
   }
 
   private func values(of field: String) -> FieldValues {
     FieldValues(values: records.map { $0.values[field] })
   }
 
-  /// Lists every field and column that can be the class, each with the lines that make it the class.
-  var missingClassError: DatasetError {
+  /// Whether a field or the masks define the classes.
+  var hasClasses: Bool {
+    records.contains { layout.maskClass == nil ? $0.values["label"] != nil : !$0.masks.isEmpty }
+  }
+
+  /// Every field and column that can be the class, each with the layout in which it is.
+  var classCandidates: [(name: String, values: FieldValues, layout: DatasetLayout)] {
     let patients = records.map { $0.values["patient"] }
-    var candidates: [(name: String, values: FieldValues, source: PatternSource)] = []
+    var candidates: [(name: String, values: FieldValues, layout: DatasetLayout)] = []
     // What looks like two views of a patient can be two classes, such as before and after a treatment.
-    let fields = source.pathFields.filter { !PatternSource.roles.contains($0) || $0 == "view" }
+    let fields = layout.pathFields.filter { !DatasetLayout.roles.contains($0) || $0 == "view" }
     for field in fields {
       let values = values(of: field)
       guard values.canBeClass(patients: patients, allowsManyNumbers: isFolder(field), allowsStrays: true) else {
         continue
       }
-      candidates.append(("{\(field)}", values, source(withLabel: field)))
+      candidates.append(("{\(field)}", values, layout(withLabel: field)))
     }
     for column in table?.unusedColumns ?? [] {
       let name = table?.table.columns[column] ?? ""
       let values = FieldValues(values: records.map { $0.rows.first.map { trimmed($0.cells[column]) } })
-      guard values.canBeClass(patients: patients, allowsManyNumbers: TableColumns.isCommon(name, for: .label)) else {
+      guard values.canBeClass(patients: patients, allowsManyNumbers: TableColumns.isCommon(name, for: "label")) else {
         continue
       }
-      var labeled = source
-      labeled.columns["label"] = name
+      var labeled = layout
+      labeled.table?.columns["label"] = name
       candidates.append(("column \(quoted(name))", values, labeled))
     }
-    let choices = candidates.flatMap { name, values, labeled in
-      ["  \(name): \(values.description)"] + labeled.lines.filter { !source.lines.contains($0) }.map { "      \($0)" }
+    return candidates
+  }
+
+  /// Lists the candidates for the class, each with the lines that choose it.
+  var missingClassError: DatasetError {
+    let choices = classCandidates.flatMap { name, values, labeled in
+      ["  \(name): \(values.description)"] + labeled.lines.filter { !layout.lines.contains($0) }.map { "      \($0)" }
     }
-    let key = source.pathFields.first { $0 != "split" } ?? "id"
+    let key = layout.pathFields.first { $0 != "split" } ?? "id"
     let advice =
       choices.isEmpty
       ? """
@@ -104,12 +114,12 @@ extension PatternLayout {
       with `table: FILE` and `columns: {\(key): COLUMN, label: COLUMN}`.
       """
       : "Each of these could be the class. To choose one, put its lines into `data` of the study file:"
-    return DatasetError(source.root, "the class is not clear: no field is `label`")
-      .adding(details: description + [advice] + choices + maskAdvice + workbookAdvice)
+    return DatasetError(layout.root, "the class is not clear: no field is `label`")
+      .adding(details: description + [advice] + choices + maskAdvice + workbookAdvice).lackingClasses
   }
 
   private var maskAdvice: [String] {
-    guard source.masks != nil else { return [] }
+    guard layout.masks != nil else { return [] }
     return [
       """
       If the class is whether a mask marks anything, set `label_from_mask: presence`; if it is the value of the mask, \
@@ -119,24 +129,25 @@ extension PatternLayout {
   }
 
   private var workbookAdvice: [String] {
-    let files = table == nil ? (try? FileTree(below: URL(fileURLWithPath: source.root)).visibleFiles) ?? [] : []
+    let files = table == nil ? (try? FileTree(below: URL(fileURLWithPath: layout.root)).visibleFiles) ?? [] : []
     let workbook = files.first { ["ods", "xls", "xlsx"].contains(NSString(string: $0).pathExtension.lowercased()) }
     return workbook.map { ["If the workbook \(quoted($0)) has the classes, save it as CSV in the same folder."] } ?? []
   }
 
   private func isFolder(_ field: String) -> Bool {
-    [source.images, source.masks].contains { $0?.text.contains("{\(field)}/") == true }
+    (layout.images + [layout.masks].compactMap(\.self)).contains { $0.text.contains("{\(field)}/") }
   }
 
-  /// The source in which a field is the class. The masks keep their pattern if the other fields pair them.
-  private func source(withLabel field: String) -> PatternSource {
-    var labeled = source
-    labeled.images = source.images.renaming(field, to: "label")
-    labeled.columns["label"] = labeled.columns.removeValue(forKey: field)
-    let others = source.images.fields.filter { $0 != field && source.masks?.fields.contains($0) == true }
+  /// The layout in which a field is the class. The masks keep their pattern if the other fields pair them.
+  private func layout(withLabel field: String) -> DatasetLayout {
+    var labeled = layout
+    labeled.images = layout.images.map { $0.renaming(field, to: "label") }
+    labeled.table?.columns["label"] = layout.table?.columns[field]
+    labeled.table?.columns[field] = nil
+    let others = layout.imageFields.filter { $0 != field && layout.masks?.fields.contains($0) == true }
     let keys = Set(records.map { record in others.map { record.values[$0].map(FieldTable.key) } })
-    if keys.count < records.count || labeled.images == source.images {
-      labeled.masks = source.masks?.renaming(field, to: "label")
+    if keys.count < records.count || labeled.images == layout.images {
+      labeled.masks = layout.masks?.renaming(field, to: "label")
     }
     return labeled
   }

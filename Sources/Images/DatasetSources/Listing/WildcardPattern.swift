@@ -9,8 +9,11 @@ import Foundation
 package struct WildcardPattern: Sendable, Equatable {
   enum Part: Equatable {
     case literal(String)
-    case field(String, constraint: String?)
+    case field(String, constraint: String? = nil)
     case anything
+
+    /// The name of a field; `nil` for other parts.
+    var name: String? { if case .field(let name, _) = self { name } else { nil } }
   }
 
   /// A reason why a text is no pattern.
@@ -72,8 +75,28 @@ package struct WildcardPattern: Sendable, Equatable {
   }
 
   /// The names of the fields, in the order of their first occurrence.
-  var fields: [String] {
-    parts.compactMap { if case .field(let name, _) = $0 { name } else { nil } }.uniqued()
+  var fields: [String] { parts.compactMap(\.name).uniqued() }
+
+  /// The parts of each folder, and those of the name.
+  var components: [[Part]] {
+    var components: [[Part]] = [[]]
+    for part in parts {
+      guard case .literal(let text) = part else {
+        components[components.count - 1].append(part)
+        continue
+      }
+      for (index, piece) in text.split(separator: "/", omittingEmptySubsequences: false).enumerated() {
+        if index > 0 { components.append([]) }
+        if !piece.isEmpty { components[components.count - 1].append(.literal(String(piece))) }
+      }
+    }
+    return components
+  }
+
+  /// The pattern with `.*` in place of the extension of an image file.
+  var withAnyExtension: WildcardPattern {
+    guard case .literal(let text)? = parts.last, ImageFileName(text).fileExtension != nil else { return self }
+    return WildcardPattern(parts: parts.dropLast() + [.literal(ImageFileName(text).stem + "."), .anything])
   }
 
   /// The folders before the first wildcard, each with its slash.
@@ -155,6 +178,31 @@ package struct WildcardPattern: Sendable, Equatable {
   /// Returns the text with accents composed with their letters, since macOS stores accents as separate characters.
   private static func composed(_ text: String) -> String {
     text.utf8.allSatisfy { $0 < 128 } ? text : text.precomposedStringWithCanonicalMapping
+  }
+}
+
+extension [WildcardPattern] {
+  /// Returns the values of the first pattern that matches each path; `nil` for paths that match none.
+  func firstValues(in paths: [String]) -> [[String: String]?] {
+    firstValues(of: paths) { $0.values(in: $1) }
+  }
+
+  /// Like `firstValues(in:)`, but matches only the last components of each path.
+  func firstValues(atEndOf paths: [String]) -> [[String: String]?] {
+    firstValues(of: paths) { $0.values(atEndOf: $1) }
+  }
+
+  private func firstValues(
+    of paths: [String], match: (WildcardPattern, [String]) -> [[String: String]?]
+  ) -> [[String: String]?] {
+    var all = [[String: String]?](repeating: nil, count: paths.count)
+    for pattern in self {
+      let indices = all.indices.filter { all[$0] == nil }
+      for (index, values) in zip(indices, match(pattern, indices.map { paths[$0] })) {
+        all[index] = values
+      }
+    }
+    return all
   }
 }
 

@@ -27,8 +27,5 @@ package enum MaskClass: String, Codable, Sendable, CaseIterable {
 
 extension DatasetSource {
   /// The way in which masks define the classes; `nil` if the manifest has the classes.
-  package var maskClass: MaskClass? {
-    guard case .patterns(let source) = self else { return nil }
-    return source.maskClass
-  }
+  package var maskClass: MaskClass? { layout?.maskClass }
 }

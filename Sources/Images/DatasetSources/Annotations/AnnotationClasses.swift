@@ -1,0 +1,42 @@
+import Documents
+
+extension DatasetSettings {
+  /// Gives each image the category of its annotated objects as its class, as in datasets for object detection. Images
+  /// without objects, or with several categories, are left out.
+  /// - Returns: `false` if the annotations do not define at least two classes. The manifest is then unchanged.
+  func addClasses(ofAnnotations annotations: String, to manifest: inout DatasetManifest) throws -> Bool {
+    let files = try AnnotationFiles(path: annotations)
+    // Categories such as `ruler`, which models should ignore, are no classes.
+    let otherRegions = maskValues.valuesOfOtherRegions
+    let otherCategories = maskValues.labels.filter { otherRegions.contains($0.value) }.map(\.name)
+    let entries = manifest.entries
+    var categories = [Set<String>](repeating: [], count: entries.count)
+    let matcher = ImageMatcher(entries)
+    let indices = try matcher.imageIndices(for: files.images.map(\.imagePaths), location: annotations)
+    for (annotated, index) in zip(files.images, indices) {
+      guard let index else { continue }
+      let found = annotated.objects.map(\.category).filter { classes?.contains($0) ?? !otherCategories.contains($0) }
+      for entry in matcher.images[index].entryIndices {
+        categories[entry].formUnion(found)
+      }
+    }
+    guard Set(categories.filter { $0.count == 1 }.joined()).count > 1 else { return false }
+    let omissions = [
+      ("without annotated objects", zip(entries, categories).filter { $1.isEmpty }),
+      ("with objects of several categories, since an image has one class", zip(entries, categories).filter { $1.count > 1 }),
+    ]
+    for (reason, omitted) in omissions where !omitted.isEmpty {
+      manifest.notes.append(.omission("Ignored images \(reason): \(omitted.count), such as \(quoted(omitted[0].0.name))."))
+    }
+    manifest.entries = try zip(entries, categories).compactMap { entry, categories in
+      guard categories.count == 1, let category = categories.first else { return nil }
+      guard ClassName.isValid(category) else {
+        throw DatasetError(annotations, expected: "a category with \(ClassName.requirement)", found: quoted(category))
+      }
+      var entry = entry
+      entry.label = category
+      return entry
+    }
+    return true
+  }
+}

@@ -1,0 +1,69 @@
+import Foundation
+
+extension DatasetLayout {
+  /// The number of images on which patterns for new files are tried.
+  private static let sampleSize = 200
+
+  /// The maximum number of folders that a final `*` is expected to span.
+  private static let maxSpannedFolders = 3
+
+  /// Returns the patterns that find patients and views at the ends of the paths of new files, which are named like the
+  /// images of this layout, but may be anywhere, lack their labels, and have other extensions.
+  /// - Parameters:
+  ///   - stated: the patterns of the field `patients`.
+  ///   - entries: the images of this layout. Patterns that do not give their patients and views are omitted.
+  package func patternsForNewFiles(stated: [WildcardPattern], entries: [ManifestEntry]) -> [WildcardPattern] {
+    let sample = entries.evenSample(of: Self.sampleSize)
+    let labels = Set(entries.map(\.label)).filter { !$0.contains("{") && !$0.contains("}") }.sorted()
+    // A label in a path is told from a part of the patient's name by its spelling.
+    let label = WildcardPattern.Part.field(
+      "label", constraint: "(?i:\(labels.map(NSRegularExpression.escapedPattern).joined(separator: "|")))")
+    let patterns = images.filter { $0.fields.contains("patient") || $0.fields.contains("view") }.flatMap { pattern in
+      let components = pattern.withAnyExtension.components.map { parts in
+        parts.map { $0.name == "label" ? label : $0 }
+      }
+      let ending = components.drop { parts in !parts.contains { $0.name == "patient" || $0.name == "view" } }
+      let depths = Self.spannedFolderCounts(of: Array(ending), in: sample)
+      guard depths.count == 1 else {
+        // Only the folder of a class shows where the patient's is, if the depth differs.
+        let labeled = Array(components.drop { !$0.contains(label) })
+        return labeled.count < ending.count ? [] : depths.reversed().map { Self.pattern(labeled, spanning: $0) }
+      }
+      let unlabeled = ending.map { Self.removing(label, from: $0) }.filter { !$0.isEmpty }
+      return [Array(ending), unlabeled].map { Self.pattern($0, spanning: depths[0]) }
+    }
+    return (patterns + stated).reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
+  }
+
+  /// Returns how many folders lie before the file's name, beside those of some components, in the paths of the images.
+  private static func spannedFolderCounts(of components: [[WildcardPattern.Part]], in entries: [ManifestEntry]) -> [Int] {
+    var remaining = entries
+    return (0...maxSpannedFolders).filter { count in
+      let values = pattern(components, spanning: count).values(atEndOf: remaining.map(\.path))
+      let others = zip(remaining, values).filter { entry, values in
+        guard let values else { return true }
+        return values["patient"] ?? entry.patient.name != entry.patient.name || values["view"] ?? entry.view != entry.view
+      }
+      defer { remaining = others.map(\.0) }
+      return others.count < remaining.count
+    }
+  }
+
+  private static func pattern(_ components: [[WildcardPattern.Part]], spanning count: Int) -> WildcardPattern {
+    let all = components.dropLast() + Array(repeating: [.anything], count: count) + components.suffix(1)
+    return WildcardPattern(parts: Array(all.joined(separator: [.literal("/")])))
+  }
+
+  /// Removes a field from the parts of a name, with the separator before or else after it.
+  private static func removing(_ field: WildcardPattern.Part, from parts: [WildcardPattern.Part]) -> [WildcardPattern.Part] {
+    guard let index = parts.firstIndex(of: field) else { return parts }
+    var parts = parts
+    if index > 0, case .literal(let text) = parts[index - 1], text.last?.isLetter == false {
+      parts[index - 1] = .literal(String(text.dropLast()))
+    } else if index + 1 < parts.count, case .literal(let text) = parts[index + 1], text.first?.isLetter == false {
+      parts[index + 1] = .literal(String(text.dropFirst()))
+    }
+    parts.remove(at: index)
+    return parts
+  }
+}

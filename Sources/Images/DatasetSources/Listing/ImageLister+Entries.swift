@@ -1,0 +1,122 @@
+import Documents
+import Foundation
+import Images
+
+/// Interprets the fields of the images.
+extension ImageLister {
+  /// Returns the images. Those without a label have an empty one.
+  package func manifest() throws -> DatasetManifest {
+    var finder = finder
+    let splits = DatasetSplit.splits(named: Set(records.compactMap { $0.values["split"] }))
+    let endings = patientPatterns.firstValues(atEndOf: records.map(\.scan.path))
+    let entries = try zip(records, endings).map { record, ending in
+      var entry = try entry(record, splits, mask: mask(of: record, finder: &finder))
+      (entry.patient, entry.view) = Self.patient(of: record, ending: ending ?? [:])
+      return entry
+    }
+    var manifest = DatasetManifest(entries: entries, randomSplits: [], notes: notes)
+    manifest.absenceNote = absenceNote
+    manifest.classOrder = layout.isACDC ? ACDC.diagnoses : layout.labelRule.singleLabel.map(SeveralLabels.classes)
+    if !layout.images.isEmpty, !layout.isFolder, !layout.isACDC { manifest.layout = description.joined(separator: "\n") }
+    if let name = table?.patientCandidate, let index = table?.table.columns.firstIndex(of: name) {
+      let cells = records.compactMap { $0.rows.first?.cells[index] }
+      if Set(cells).count < cells.count { manifest.suspectedPatientColumn = name }
+    }
+    // Beside patterns, masks have been recognized already, since they had to be told from the images.
+    if layout.recognizesMasks, layout.images.isEmpty, entries.allSatisfy({ $0.mask == nil }) {
+      try manifest.findMasks(in: finder.folder.url.path).add(to: &manifest)
+    }
+    return manifest
+  }
+
+  /// Says who the patient of an image is, and in which view it shows them. Equal names are one patient in any folder.
+  /// - Parameter ending: the fields that `patientPatterns` find at the end of the path.
+  private static func patient(of record: Record, ending: [String: String]) -> (patient: Patient, view: String?) {
+    let name = record["patient"] ?? ending["patient"]
+    return (name.map(Patient.named) ?? .unknown(file: record.scan.name), record["view"] ?? ending["view"])
+  }
+
+  private func entry(_ record: Record, _ splits: [String: DatasetSplit], mask: MaskSource?) throws -> ManifestEntry {
+    let split = record["split"].flatMap { splits[$0] }
+    guard split != nil || record.values["split"] == nil else {
+      throw error(in: "split", of: record, expected: DatasetSplit.expectedNames)
+    }
+    // In the path of an image, the number of a slice says which one the file is.
+    var slice: Int?
+    if let text = record["slice"], !layout.imageFields.contains("slice") {
+      guard let number = Int(text), number >= 0 else {
+        throw error(in: "slice", of: record, expected: "a slice number from 0")
+      }
+      slice = number
+    }
+    let labels = [record["label"] ?? ""] + record.rows.compactMap { table?.values(of: $0)["label"] }
+    var entry = ManifestEntry(
+      pixels: record.scan.pixels, mask: mask, slice: slice,
+      label: try layout.labelRule.className(labels: labels, location: location(of: record, field: "label")),
+      patient: .unknown(file: record.scan.name), split: split, group: record["group"], location: location(of: record),
+      name: record.scan.name)
+    entry.path = record.scan.path
+    entry.site = record["site"]
+    if table?.columns["label"] != nil, !layout.isACDC { entry.labelSpelling = labels[0] }
+    return entry
+  }
+
+  /// Returns the boxes or the mask that the table has, or else the masks that patterns have found.
+  private func mask(of record: Record, finder: inout TableFileFinder) throws -> MaskSource? {
+    let image = record.scan.pixels
+    let expected = image.isVolume ? "a volume like the image" : "an image file like the image"
+    guard let table, table.namesFiles, !record.rows.isEmpty, layout.masks == nil else {
+      guard let mask = record.masks.first(where: { !$0.canBeMask(of: image) }) else { return MaskSource(record.masks) }
+      throw DatasetError(
+        "\(location(of: record)): mask", expected: expected, found: quoted(mask.files.first?.lastPathComponent ?? ""))
+    }
+    let shapes = try record.rows.compactMap { try box(in: $0, of: table, isVolume: image.isVolume) }
+    guard shapes.isEmpty else { return .shapes(shapes) }
+    guard let path = record["mask"] else { return MaskSource(record.masks) }
+    let location = location(of: record, field: "mask")
+    guard let mask = try finder.scan(path, role: .mask, location: location)?.pixels else {
+      throw finder.folder.missingFileError(path, location: location)
+    }
+    // If there is no file at the mask's path, a file with the same name is used, which can be the image.
+    guard mask != image else { throw error(in: "mask", of: record, expected: "another file than the image") }
+    guard mask.canBeMask(of: image) else { throw error(in: "mask", of: record, expected: expected) }
+    return .pixels(mask)
+  }
+
+  private func box(in row: CSVTable.Row, of table: FieldTable, isVolume: Bool) throws -> MaskShape? {
+    let values = table.values(of: row)
+    guard let text = values["box"], !text.isEmpty else { return nil }
+
+    func error(expected: String) -> DatasetError {
+      DatasetError(table.location(of: row, field: "box"), expected: expected, found: quoted(text))
+    }
+
+    guard values["mask"] ?? "" == "" else { throw error(expected: "an empty cell, as the image has a mask") }
+    guard !isVolume else { throw error(expected: "an empty cell, as the image is a volume") }
+    guard let shape = MaskShape(boxText: text) else {
+      throw error(expected: "left, top, right and bottom in pixels, such as `10 20 110 80`")
+    }
+    return shape
+  }
+
+  /// Returns the cell or the part of the path from which a field comes or, without a field, what lists the image.
+  private func location(of record: Record, field: String = "") -> String {
+    if let table, let row = record.rows.first, layout.images.isEmpty || (table.columns[field] != nil && !layout.isACDC) {
+      return table.location(of: row, field: field)
+    }
+    let path = layout.root.isEmpty ? record.scan.name : "\(layout.root)/\(record.scan.name)"
+    return field.isEmpty ? path : "\(path): `{\(field)}`"
+  }
+
+  private func error(in field: String, of record: Record, expected: String) -> DatasetError {
+    DatasetError(
+      location(of: record, field: field), expected: expected, found: record[field].map(quoted) ?? "an empty cell")
+  }
+}
+
+extension ImageLister.Record {
+  /// The value of a field; `nil` if it is missing or empty.
+  subscript(field: String) -> String? {
+    values[field].flatMap { $0.isEmpty ? nil : $0 }
+  }
+}

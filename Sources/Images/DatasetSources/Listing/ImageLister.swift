@@ -1,0 +1,179 @@
+import Documents
+import Foundation
+import Images
+
+/// Turns a layout into a table with a row per image. The images of `run`, `check`, `test` and `predict` are all listed
+/// by `init`.
+package struct ImageLister {
+  /// An image, a volume or a mask with all that is known of it.
+  struct Record {
+    var scan: Scans.Scan
+    var masks: [PixelSource] = []
+    var values: [String: String] = [:]
+
+    /// The rows of the table that belong to the image. They agree in all fields, except in boxes, and in the label if
+    /// `single_label` is set.
+    var rows: [CSVTable.Row] = []
+  }
+
+  let layout: DatasetLayout
+  let table: FieldTable?
+  var records: [Record] = []
+  var notes: [ManifestNote] = []
+  var absenceNote: String?
+
+  /// Finds the files that the table names.
+  var finder: TableFileFinder
+
+  /// The patterns that have patients and views at the ends of the paths, for images that lack these fields.
+  let patientPatterns: [WildcardPattern]
+
+  /// Lists the images of a layout.
+  /// - Parameters:
+  ///   - files: the paths of the images, in place of those that the layout has. They may be absolute.
+  ///   - patients: the patterns for images whose patient or view the layout does not name.
+  ///   - classes: the classes that the study file lists, whose folders contain no masks.
+  ///   - needsLabels: whether a table that names the files must have labels.
+  /// - Throws: `DatasetError` if the layout does not fit the files.
+  package init(
+    _ layout: DatasetLayout, files: [String] = [], patients: [WildcardPattern] = [], classes: [String] = [],
+    needsLabels: Bool = false
+  ) throws {
+    let advice = layout.images.isEmpty ? "To allow it, set `root` to the folder where the table's paths begin" : ""
+    let folder = DatasetFolder(URL(fileURLWithPath: layout.root), followsLinks: layout.followsLinks, advice: advice)
+    self.layout = layout
+    patientPatterns = patients
+    finder = TableFileFinder(folder)
+    table = try layout.table.map { source in
+      let fileFields = layout.masks == nil ? FieldTable.fileFields : ["image"]
+      return try FieldTable(source, in: folder, pathFields: layout.recordFields, otherFields: fileFields)
+    }
+    if !files.isEmpty {
+      add(files)
+    } else if layout.images.isEmpty {
+      try table?.require(needsLabels ? ["image", "label"] : ["image"])
+    } else {
+      try table?.requireKey(pathFields: layout.recordFields)
+      try addMatchingFiles(classes: classes)
+    }
+    if let table { try join(table) }
+    guard records.count <= DatasetManifest.maxImages else {
+      throw DatasetError(layout.path, expected: "at most \(DatasetManifest.maxImages) images", found: "\(records.count)")
+    }
+  }
+
+  /// Notes a number of files, unless it is 0.
+  mutating func note(_ text: String, _ names: [String], areImages: Bool = true) {
+    guard let first = names.first else { return }
+    notes.append(ManifestNote("\(text): \(names.count), such as \(quoted(first)).", isOmission: areImages))
+  }
+
+  /// Adds files that the user has named. Those of an unknown type are left to the decoder, which names the problem.
+  private mutating func add(_ paths: [String]) {
+    let files = paths.map { path in
+      let url = URL(fileURLWithPath: path)
+      return Scans.File(path: path, pixels: PixelSource(file: url) ?? .image(url))
+    }
+    let scans = Scans(files)
+    notes += scans.notes
+    records = scans.images.map { Record(scan: $0, masks: $0.segmentations.map(\.pixels)) }
+  }
+}
+
+/// Finds the files that match the patterns.
+extension ImageLister {
+  private struct Match {
+    var file: Scans.File
+    var values: [String: String]
+    var isMask: Bool
+  }
+
+  /// The number of files outside the patterns whose kind is examined.
+  private static let unmatchedSampleSize = 8
+
+  private mutating func addMatchingFiles(classes: [String]) throws {
+    var (matches, unmatched) = try matches()
+    // The files of a series differ in `slice`, unless masks or labels belong to single files.
+    let pairsSlices = (layout.masks?.fields ?? []).contains("slice") && layout.imageFields.contains("slice")
+    let separatesSlices = pairsSlices || table?.sharedFields.contains("slice") == true
+    let scans = Scans(
+      matches.map { match in
+        let values = match.values.filter { separatesSlices || $0.key != "slice" }.map { "\($0) \($1)" }.sorted()
+        return Scans.File(path: match.file.path, pixels: match.file.pixels, key: values + ["\(match.isMask)"])
+      })
+    let byPath = Dictionary(uniqueKeysWithValues: matches.map { ($0.file.path, $0) })
+    let objects = scans.otherObjects.filter { byPath[$0.path]?.isMask == true }
+    if objects.count == matches.count(where: \.isMask), let first = objects.first {
+      throw DatasetError("\(layout.root)/\(first.path)", first.problem)
+    }
+    notes += scans.notes
+    var masks: [Record] = []
+    for scan in scans.images + scans.unpairedSegmentations {
+      guard let match = byPath[scan.path] else { continue }
+      var record = Record(scan: scan, masks: scan.segmentations.map(\.pixels), values: match.values)
+      if case .series = scan.pixels { record.values["slice"] = nil }
+      if match.isMask {
+        masks.append(record)
+      } else if !scan.isSegmentation {
+        // The path of a segmentation can have further fields.
+        for mask in scan.segmentations.compactMap({ byPath[$0.path] }) where mask.isMask {
+          record.values.merge(mask.values) { own, _ in own }
+        }
+        records.append(record)
+      }
+    }
+    guard !records.isEmpty else { throw DatasetError(layout.root, "`images` matches only files that are no images") }
+    if layout.masks == nil {
+      let recognized = recognizeMasks(among: unmatched, classes: classes)
+      unmatched.removeAll(where: recognized.contains)
+    } else if !masks.isEmpty {
+      try add(masks: masks)
+    }
+    note("Ignored images \(layout.isFolder ? "outside the folders of classes" : "that match no pattern")", unmatched)
+    // Files such as contours cannot be used by a pattern either.
+    let sample = Scans(unmatched.evenSample(of: Self.unmatchedSampleSize), in: finder.folder.url)
+    if let object = sample.otherObjects.first { notes.append("\(quoted(object.path)): \(object.problem).") }
+  }
+
+  /// Returns the images and masks in the order of their paths, and the paths of the images that match no pattern.
+  private mutating func matches() throws -> (matches: [Match], unmatched: [String]) {
+    let patterns = layout.images + [layout.masks].compactMap(\.self)
+    let folders = layout.recognizesMasks ? [""] : patterns.map(\.folder).uniqued()
+    let trees = try folders.map { try FileTree(below: finder.folder.url.appending(path: $0)) }
+    let paths = zip(folders, trees).flatMap { folder, tree in tree.visibleFiles.map { folder + $0 } }.uniqued()
+    let maskValues = [layout.masks].compactMap(\.self).firstValues(in: paths)
+    var matches: [Match] = []
+    var unmatched: [String] = []
+    var others: [String] = []
+    for (index, imageValues) in layout.images.firstValues(in: paths).enumerated() {
+      let path = paths[index]
+      guard let values = maskValues[index] ?? imageValues else {
+        if ImageFileName.isVisibleImage(path) { unmatched.append(path) }
+        continue
+      }
+      guard let pixels = try pixels(ofMatch: path) else {
+        if !AnnotationFiles.hasExtension(path), !TableSuggestion.isTable(path) { others.append(path) }
+        continue
+      }
+      matches.append(Match(file: .init(path: path, pixels: pixels), values: values, isMask: maskValues[index] != nil))
+    }
+    note("Ignored files that are not images", others, areImages: false)
+    note("Ignored empty folders", layout.hasClassFolders ? trees[0].emptyFolders : [], areImages: false)
+    let example = (unmatched.first ?? paths.first).map { "there are paths such as \(quoted($0))" } ?? "there are no files"
+    if let masks = layout.masks, !layout.isACDC, !matches.contains(where: \.isMask) {
+      throw DatasetError(layout.root, "`masks`: \(quoted(masks.text)) matches no file; \(example)")
+    }
+    guard matches.allSatisfy(\.isMask) else { return (matches, unmatched) }
+    if layout.isFolder { throw layout.classFolderError(found: unmatched.isEmpty ? "no images" : "images outside of folders") }
+    let scope = layout.masks == nil ? "file" : "file that `masks` does not match"
+    let texts = layout.images.map { quoted($0.text) }.list("or")
+    throw DatasetError(layout.root, "`images`: \(texts) matches no \(scope); \(example)")
+  }
+
+  /// Returns `nil` if the file is no image.
+  private func pixels(ofMatch path: String) throws -> PixelSource? {
+    if let problem = ImageFileName.unsupportedFormatProblem(path) { throw DatasetError(layout.root, problem) }
+    guard PixelSource(file: finder.folder.url.appending(path: path, directoryHint: .notDirectory)) != nil else { return nil }
+    return PixelSource(file: try finder.folder.file(path, location: "\(layout.root)/\(path)"))
+  }
+}

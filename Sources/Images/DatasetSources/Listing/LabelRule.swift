@@ -1,0 +1,72 @@
+import Documents
+import Foundation
+
+/// The way in which labels become classes: the fields `label_threshold` and `single_label`.
+package enum LabelRule: Codable, Sendable, Equatable {
+  /// Every label is the name of a class.
+  case name
+
+  /// Numbers below the threshold are one class, and the others another one.
+  case threshold(Double)
+
+  /// Images with this one among their labels are one class, and the others another one.
+  case single(String)
+
+  static let fields = [
+    FieldDefinition(
+      "label_threshold",
+      """
+      Divides labels that are numbers, such as probabilities, into two classes: `0.5` gives `below 0.5` and `from \
+      0.5`.
+      """),
+    FieldDefinition(
+      "single_label",
+      """
+      For tables with several labels per image, in one cell or in several rows: `Effusion` gives the classes `no \
+      Effusion` and `Effusion`. An empty cell means that the image has none of the labels.
+      """),
+  ]
+
+  init(_ fields: DocumentFields) throws {
+    if let threshold = try fields["label_threshold"]?.number(in: -1e30...1e30) {
+      try fields["single_label"]?.reject("`label_threshold` already defines the classes")
+      self = .threshold(threshold)
+    } else {
+      let label = try fields["single_label"]?.text(expected: ClassName.requirement, where: ClassName.isValid)
+      self = label.map(LabelRule.single) ?? .name
+    }
+  }
+
+  /// The label of `single`; `nil` for other rules.
+  var singleLabel: String? { if case .single(let label) = self { label } else { nil } }
+
+  /// Checks that some image has the label of `single`.
+  func requireLabel(in entries: [ManifestEntry], location: String) throws {
+    guard let singleLabel, !entries.contains(where: { $0.label == singleLabel }) else { return }
+    let labels = Set(entries.flatMap { SeveralLabels.labels(in: $0.labelSpelling ?? "") }).sorted()
+    let known = labels.isEmpty ? "" : "; the table has \(TableColumns.list(labels))"
+    throw DatasetError(location, "`single_label`: no image has the label \(quoted(singleLabel))\(known)")
+  }
+
+  /// Returns the class of an image; empty if it has none.
+  /// - Parameter labels: the image's own label, which may be empty, followed by those in its other rows.
+  func className(labels: [String], location: @autoclosure () -> String) throws -> String {
+    if let singleLabel {
+      let hasLabel = labels.contains { SeveralLabels.labels(in: $0).contains(singleLabel) }
+      return SeveralLabels.classes(ofSingleLabel: singleLabel)[hasLabel ? 1 : 0]
+    }
+    guard let label = labels.first, !label.isEmpty else { return "" }
+    guard ClassName.isValid(label) else {
+      // Lists of labels are often too long for a class.
+      guard label.contains("|"), let first = SeveralLabels.labels(in: label).first else {
+        throw DatasetError(location(), expected: ClassName.requirement, found: quoted(label))
+      }
+      throw DatasetError(location(), "\(SeveralLabels.problem). \(SeveralLabels.advice(label: first))")
+    }
+    guard case .threshold(let threshold) = self else { return label }
+    guard let number = decimalNumber(label) else {
+      throw DatasetError(location(), expected: "a number, as `label_threshold` is set", found: quoted(label))
+    }
+    return "\(number < threshold ? "below" : "from") \(String(format: "%g", threshold))"
+  }
+}

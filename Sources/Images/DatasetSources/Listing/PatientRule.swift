@@ -1,0 +1,37 @@
+import Documents
+
+/// What is stated about the patients of images whose layout names none: the field `patients`, or the option
+/// `--pattern`.
+package enum PatientRule: Codable, Sendable, Equatable {
+  case unstated
+
+  /// Each file is another patient.
+  case eachFile
+
+  /// The first pattern that matches the end of an image's path has its `{patient}`, and possibly its `{view}`.
+  case patterns([WildcardPattern])
+
+  package init(_ field: DocumentField?) throws {
+    guard let field else {
+      self = .unstated
+      return
+    }
+    guard field.node.text != "none" else {
+      self = .eachFile
+      return
+    }
+    let patterns = try field.patterns()
+    guard patterns.allSatisfy({ $0.fields.contains("patient") }) else {
+      throw field.error(expected: #"`none`, or a pattern with `{patient}`, such as "{patient}_*""#)
+    }
+    self = .patterns(patterns)
+  }
+
+  /// Parses `none`, or a pattern.
+  package init(_ text: String) throws(WildcardPattern.SyntaxError) {
+    self = text == "none" ? .eachFile : .patterns([try WildcardPattern(text)])
+  }
+
+  /// The patterns of `patterns`; empty for other rules.
+  package var patterns: [WildcardPattern] { if case .patterns(let patterns) = self { patterns } else { [] } }
+}

@@ -1,0 +1,84 @@
+import Foundation
+
+/// A folder or a part of the name in the paths of images, which could be their patient.
+package struct PathField {
+  /// The pattern that finds the field, as `{patient}`, at the end of a path.
+  package let pattern: WildcardPattern
+
+  /// The value in each path; `nil` if the pattern does not match.
+  package let values: [String?]
+
+  package let distinctValues: Set<String>
+
+  /// The word before the field's number, such as `case` for `case_07` and `Case07`; empty if the paths differ in it.
+  private let word: String
+
+  /// The number of forms of names that are divided into fields.
+  private static let maxForms = 3
+
+  /// The number of folders above a file that are fields.
+  private static let maxFolders = 3
+
+  /// Whether a word such as `patient` or `video` says what the field is.
+  package var isAnnounced: Bool { PatientWords.all.contains(word) }
+
+  /// Whether a word such as `slice` or `site` says that the field is no patient.
+  package var hasOtherMeaning: Bool { (FieldNames.sliceWords + FieldNames.siteWords).contains(word) }
+
+  /// Whether the values have digits or a fixed length, unlike words.
+  package var hasIdentifiers: Bool {
+    Set(distinctValues.map(\.count)).count == 1 || distinctValues.allSatisfy { $0.contains(where: \.isNumber) }
+  }
+
+  /// Returns the fields with repeated values, from the outermost folder to the end of the name. The whole name is none.
+  package static func all(in paths: [String]) -> [PathField] {
+    let sample = paths.evenSample(of: 500)
+    let stems = sample.map { ImageFileName(NSString(string: $0).lastPathComponent).stem }
+    let patient = WildcardPattern.Part.field("patient")
+    let depth = min(sample.map { $0.count { $0 == "/" } }.max() ?? 0, maxFolders)
+    var candidates = (0..<depth).reversed().map { count in
+      (parts: [patient] + Array(repeating: [.literal("/"), .anything], count: count + 1).joined(), word: "")
+    }
+    let forms = Dictionary(grouping: stems.map(runs)) { $0.map { isWord($0) ? "" : $0 } }.values
+    for names in forms.sorted(by: { ($1.count, $0[0].joined()) < ($0.count, $1[0].joined()) }).prefix(maxForms) {
+      let positions = names[0].indices.filter { isWord(names[0][$0]) }
+      for position in positions where positions.count > 1 {
+        let parts = names[0].enumerated().map { $0 == position ? patient : isWord($1) ? .anything : .literal($1) }
+        let words = Set(names.map { $0[..<position].last(where: isWord)?.lowercased() ?? "" })
+        candidates.append((parts + [.literal("."), .anything], words.count == 1 ? words.joined() : ""))
+      }
+    }
+    // Names such as `p07img3` and `ALWI003` have no separators.
+    for (constraint, next) in [("[A-Za-z]*[0-9]+", "[A-Za-z]"), ("[A-Za-z]+", "[0-9]")] {
+      candidates.append(([.field("patient", constraint: constraint), .field("rest", constraint: next + "[^/]*")], ""))
+    }
+    return candidates.compactMap { PathField(WildcardPattern(parts: $0.parts), after: $0.word, in: paths) }
+  }
+
+  private init?(_ pattern: WildcardPattern, after precedingWord: String, in paths: [String]) {
+    self.pattern = pattern
+    values = pattern.values(atEndOf: paths).map { $0?["patient"] }
+    distinctValues = Set(values.compactMap(\.self))
+    guard distinctValues.count > 1, distinctValues.count < values.count(where: { $0 != nil }) else { return nil }
+    let areNumbers = distinctValues.allSatisfy { $0.first?.isNumber == true }
+    let words = Set(distinctValues.map { PatientWords.wordBeforeNumber(in: $0) })
+    word = areNumbers ? precedingWord : words.count == 1 ? words.joined() : ""
+  }
+
+  /// Divides a name into runs of letters and digits, and runs of other characters.
+  private static func runs(in name: Substring) -> [String] {
+    var runs: [String] = []
+    for character in name {
+      if let last = runs.last, isWord(last) == isWord(String(character)) {
+        runs[runs.count - 1].append(character)
+      } else {
+        runs.append(String(character))
+      }
+    }
+    return runs
+  }
+
+  private static func isWord(_ run: String) -> Bool {
+    run.first.map { $0.isLetter || $0.isNumber } ?? false
+  }
+}

@@ -1,0 +1,30 @@
+/// The words that announce the number of a patient or of a series of images, as in `patient07` and `video_3`.
+enum PatientWords {
+  /// The words for people.
+  static let people: Set = [
+    "patient", "pat", "pt", "subject", "subj", "sub", "person", "participant", "donor", "volunteer", "case",
+  ]
+
+  static let all = people.union([
+    "animal", "mouse", "rat", "specimen", "biopsy", "study", "session", "video", "vid", "clip", "movie", "series",
+    "sequence", "seq", "slide", "track",
+  ])
+
+  /// Returns the last word before the first number in a text, in lower case: `case` for `CT_Case_07`.
+  static func wordBeforeNumber(in text: some StringProtocol) -> String {
+    guard text.contains(where: \.isNumber) else { return "" }
+    return text.prefix { !$0.isNumber }.split { !$0.isLetter }.last?.lowercased() ?? ""
+  }
+
+  /// Whether the first number in a text follows one of the words.
+  static func announceNumber(in text: some StringProtocol) -> Bool {
+    all.contains(wordBeforeNumber(in: text))
+  }
+
+  /// Whether a folder has the name of a patient, such as `patient07`, `p07` or `007`, rather than the name of a class.
+  static func isPatient(folder: some StringProtocol) -> Bool {
+    let number = folder.drop { !$0.isNumber }
+    let isNumbered = folder.count - number.count <= 2 && number.count > 1 && number.allSatisfy(\.isNumber)
+    return isNumbered || announceNumber(in: folder)
+  }
+}

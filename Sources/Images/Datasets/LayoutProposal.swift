@@ -1,0 +1,250 @@
+import DatasetSources
+import Documents
+import Foundation
+
+/// A description of a folder's images, classes, masks and patients, guessed from its files.
+///
+/// This is the only place where they are guessed. A study file gets the result, and is then read as it is.
+package struct LayoutProposal {
+  package private(set) var settings: DatasetSettings
+
+  /// The images that the settings list. They have no labels if the patterns leave open which field is the class.
+  private(set) var manifest: DatasetManifest
+
+  /// The reasons why tables, masks or annotations beside the images cannot be used.
+  private(set) var notes: [String] = []
+
+  /// The patients in the paths, if `settings.patients` has their patterns.
+  private(set) var patients: PatientFinder?
+
+  /// - Throws: `DatasetError` if no layout fits the folder.
+  package init(folder: String) throws {
+    let table = Result { try Self.table(in: folder).map { try Self(addingMasksTo: $0, folder: folder) } }
+    self = try Self.best(for: folder, table: table)
+    // The table may have other classes than the folders, or the patients.
+    if case .failure(let error) = table, settings.source.layout?.table == nil { notes.append("no table is used: \(error)") }
+    addAnnotations(in: folder)
+  }
+
+  private init(_ settings: DatasetSettings, _ manifest: DatasetManifest) {
+    self.settings = settings
+    self.manifest = manifest
+  }
+
+  private init(_ layout: DatasetLayout, _ manifest: DatasetManifest) {
+    self.init(DatasetSettings(source: .files(layout)), manifest)
+  }
+
+  private var hasMasks: Bool { manifest.entries.contains { $0.mask != nil } }
+
+  /// Adds patterns for the patients if the layout names none, a field of the paths clearly is the patient, and a study
+  /// can keep each patient in one split. Otherwise, preparing the dataset warns of such a field.
+  mutating func addPatients() {
+    let entries = manifest.entries
+    guard !entries.contains(where: \.patient.isNamed), let finder = PatientFinder(entries),
+      finder.evidence > .similarKinds, finder.dividedCount(entries.map { $0.split?.index ?? -1 }) == 0
+    else { return }
+    let unassigned = zip(entries, finder.patients).filter { entry, _ in entry.split == nil }
+    let counts = Dictionary(grouping: unassigned, by: \.0.label).values.map { Set($0.map { $1 ?? $0.name }).count }
+    guard counts.allSatisfy({ $0 >= SplitFractions.minFolds }) else { return }
+    settings.patients = .patterns(finder.patterns)
+    patients = finder
+  }
+}
+
+/// Chooses among a table, patterns, and a folder per class.
+extension LayoutProposal {
+  private static func tables(in folder: String) -> [String] {
+    let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
+    return names.filter(TableSuggestion.isTable).sorted().map { "\(folder)/\($0)" }
+  }
+
+  /// The table directly in the folder whose columns have common names; `nil` if there is none. It has precedence over
+  /// folders of classes. Other tables are joined to patterns.
+  private static func table(in folder: String) throws -> DatasetLayout? {
+    let layouts = tables(in: folder).compactMap(TableSuggestion.layout(withCommonNamesIn:))
+    guard layouts.count > 1 else { return layouts.first }
+    let names = layouts.map { NSString(string: $0.path).lastPathComponent }
+    throw DatasetError(
+      folder,
+      "several tables list images: \(TableColumns.list(names)). Name one in a study file, such as "
+        + "`data: {table: \(YAMLText.scalar(names[0]))}`")
+  }
+
+  /// Returns the patterns that are proposed for the folder, unless a table or a folder per class describes it as well.
+  /// - Parameter table: what a table with common column names gives; `nil` if the folder has none.
+  private static func best(for folder: String, table: Result<Self?, any Error>) throws -> Self {
+    if let listed = try? table.get(), listed.settings.maskSearch == nil, listed.settings.maskFolder == nil {
+      // Only a second table can list masks that have not been found.
+      guard !listed.hasMasks, tables(in: folder).count > 1, let layout = PatternProposal(folder: folder)?.layout,
+        layout.maskTable != nil, let manifest = try? ImageLister(layout).manifest()
+      else { return listed }
+      return Self(layout, manifest)
+    }
+
+    func classFolders() throws -> Self {
+      try Self(addingMasksTo: DatasetLayout(proposingClassFoldersIn: folder), folder: folder)
+    }
+
+    guard let proposal = PatternProposal(folder: folder) else {
+      return try table.get() ?? tableWithoutImages(in: folder) ?? classFolders()
+    }
+    guard proposal.hasClass, let manifest = try? DatasetSettings(source: .files(proposal.layout)).manifest() else {
+      if let listed = try? table.get() { return listed }
+      guard let unlabeled = try? ImageLister(proposal.layout).manifest() else { return try table.get() ?? classFolders() }
+      // The study file gets the patterns, and reading it lists what could be the class.
+      let open = Self(proposal.layout, unlabeled)
+      guard !proposal.doubtsFolders, proposal.layout.table == nil else { return open }
+      do {
+        let other = try table.get() ?? classFolders()
+        return other.takesStraysForClasses(beside: unlabeled) ? open : other
+      } catch let error as DatasetError where error.lacksClasses {
+        return open
+      }
+    }
+    let patterns = Self(proposal.layout, manifest)
+    do {
+      let other = try (try? table.get()) ?? classFolders()
+      return !other.takesStraysForClasses(beside: manifest) && other.isBetter(than: patterns) ? other : patterns
+    } catch let error as DatasetError where !error.lacksClasses && proposal.layout.images[0].text.hasPrefix("{label}/") {
+      // If the patterns also take the outermost folders for the classes, the objections to these apply to both.
+      throw error
+    } catch {
+      return patterns
+    }
+  }
+
+  /// Reads the only table with common column names in a folder without images; `nil` for other folders.
+  private static func tableWithoutImages(in folder: String) throws -> Self? {
+    let layouts = tables(in: folder).compactMap { path in
+      TableSuggestion.commonColumns(in: path).map { DatasetLayout.table(path, columns: $0) }
+    }
+    guard layouts.count == 1, let files = try? FileTree(below: URL(fileURLWithPath: folder)).files,
+      !files.contains(where: ImageFileName.isVisibleImage)
+    else { return nil }
+    do {
+      return try Self(addingMasksTo: layouts[0], folder: folder)
+    } catch let error as DatasetError {
+      let data = "`data: {table: \(YAMLText.scalar(layouts[0].path)), root: FOLDER}`"
+      throw error.adding(details: ["The table is not beside its images. Name their folder in a study file: \(data)"])
+    }
+  }
+
+  /// Whether this lacks most images of some patterns, or has them all in one class, while its other classes are a few
+  /// other pictures, such as the figures in a repository.
+  private func takesStraysForClasses(beside other: DatasetManifest) -> Bool {
+    let names = Set(other.entries.map(\.name))
+    let labels = manifest.entries.filter { names.contains($0.name) }.map(\.label)
+    guard 2 * labels.count >= names.count else { return true }
+    let main = Set(labels)
+    guard main.count == 1 else { return false }
+    let counts = Dictionary(grouping: manifest.entries.map(\.label).filter { !main.contains($0) }, by: \.self)
+      .values.map(\.count)
+    return counts.contains { $0 < SplitFractions.minFolds }
+      || counts.reduce(0, +) * PatternProposal.minImagesPerStray < manifest.entries.count
+  }
+
+  /// Whether this has the classes of some patterns, and has more images or masks, or is as good and simpler.
+  private func isBetter(than patterns: Self) -> Bool {
+    let others = patterns.manifest.entries
+    let isPlain = others.allSatisfy { $0.mask == nil && !$0.patient.isNamed && $0.site == nil }
+    if isPlain, patterns.settings.source.layout?.table == nil { return true }
+    let labels = Dictionary(manifest.entries.map { ($0.name, $0.label) }) { first, _ in first }
+    guard others.allSatisfy({ labels[$0.name] == $0.label }) else { return false }
+    return manifest.entries.count > others.count
+      || manifest.entries.count { $0.mask != nil } > others.count { $0.mask != nil }
+      || settings.maskFolder.map { FileManager.default.fileExists(atPath: "\($0)/../labelmap.txt") } == true
+  }
+}
+
+/// Finds masks and annotations.
+extension LayoutProposal {
+  /// The names of folders and files that often have the masks of the images beside them.
+  private static let maskNames = ["masks", "SegmentationClass", "labels", "annotations", "annotations.json", "annotations.xml"]
+
+  /// Lists the images and, unless they have masks already, adds the first masks or annotations that fit them.
+  private init(addingMasksTo layout: DatasetLayout, folder: String) throws {
+    let settings = DatasetSettings(source: .files(layout))
+    let plain = Result { try Self(listing: settings) }
+    // A folder of masks is named if there is one, since it may have a file with the names of their colors.
+    let hasMaskFolder = Self.maskNames.contains { FileManager.default.fileExists(atPath: "\(folder)/\($0)") }
+    if let found = try? plain.get(), found.hasMasks, !(layout.recognizesMasks && hasMaskFolder) {
+      self = found
+      if layout.recognizesMasks, !layout.isFolder { self.settings.maskSearch = .automatic }
+      return
+    }
+    var problems: [String] = []
+    for candidate in Self.settingsWithMasks(settings, folder: folder) {
+      do {
+        self = try Self(listing: candidate)
+        notes = problems
+        return
+      } catch {
+        if case .success = plain { problems.append("\(error)") }
+      }
+    }
+    var searching = layout
+    searching.recognizesMasks = true
+    let found = layout.recognizesMasks ? nil : try? Self(listing: DatasetSettings(source: .files(searching)))
+    self = try found.flatMap { $0.hasMasks ? $0 : nil } ?? plain.get()
+    if hasMasks, !layout.isFolder { self.settings.maskSearch = .automatic }
+    notes = problems
+  }
+
+  private init(listing settings: DatasetSettings) throws {
+    var manifest = try settings.manifest()
+    // The copy gets mask values that a study file does not need.
+    var applied = settings
+    try applied.applyAnnotations(to: &manifest)
+    try settings.checkClassFolders(manifest)
+    self.init(settings, manifest)
+  }
+
+  /// Gives the images of patterns without masks the annotations in their folder, if there are any that fit them.
+  private mutating func addAnnotations(in folder: String) {
+    guard let layout = settings.source.layout, !layout.images.isEmpty, !layout.recognizesMasks, !hasMasks,
+      Self.hasAnnotations(folder)
+    else { return }
+    var applied = settings
+    var annotated = manifest
+    applied.annotations = folder
+    do {
+      try applied.applyAnnotations(to: &annotated)
+      settings.annotations = folder
+      manifest = annotated
+    } catch {
+      notes.append("\(error)")
+    }
+  }
+
+  /// Returns, for each existing folder or file that may contain masks, a copy of the settings that uses it.
+  private static func settingsWithMasks(_ settings: DatasetSettings, folder: String) -> [DatasetSettings] {
+    let parent = URL(fileURLWithPath: folder).standardizedFileURL.deletingLastPathComponent().path
+    let paths =
+      maskNames.flatMap { ["\(folder)/\($0)", "\(parent)/\($0)"] }
+      + ["\(folder)_masks", "\(folder)-masks", "\(folder).json"]
+    let existing = paths.filter { FileManager.default.fileExists(atPath: $0) }
+    return (hasAnnotations(folder) ? existing + [folder] : existing).map { path in
+      var candidate = settings
+      // A folder such as `labels` contains masks or, for example, files of YOLO.
+      let files = path == folder ? [] : (try? FileTree(below: URL(fileURLWithPath: path)).files) ?? []
+      if files.contains(where: ImageFileName.isVisibleImage) {
+        candidate.maskFolder = path
+      } else {
+        candidate.annotations = path
+      }
+      return candidate
+    }
+  }
+
+  /// Whether the folder contains files such as `1.json` beside `1.jpg`, `labels/1.txt` for `images/1.jpg`, or
+  /// `_annotations.coco.json`.
+  private static func hasAnnotations(_ folder: String) -> Bool {
+    guard let files = try? FileTree(below: URL(fileURLWithPath: folder)).files else { return false }
+    let images = Set(files.filter(ImageFileName.isVisibleImage).map(ImagePath.init))
+    return files.contains { file in
+      AnnotationFiles.hasExtension(file)
+        && (images.contains(ImagePath(file)) || NSString(string: file).lastPathComponent.hasPrefix("_annotations"))
+    }
+  }
+}

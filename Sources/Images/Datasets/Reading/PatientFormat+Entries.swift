@@ -1,0 +1,65 @@
+import DatasetSources
+import Documents
+import Images
+
+extension PatientFormat {
+  /// Describes the patients of a dataset.
+  init(_ entries: [ManifestEntry], _ settings: DatasetSettings) {
+    self.init()
+    let named = entries.filter(\.patient.isNamed)
+    guard !named.isEmpty else { return }
+    let layout = settings.source.layout
+    patterns = layout?.patternsForNewFiles(stated: settings.patients.patterns, entries: named).map(\.text) ?? []
+    let patients = Dictionary(grouping: entries, by: \.patient).values
+    // The slices of a single volume belong together without a name.
+    let hasSeveralFiles = 2 * Set(entries.map(\.pixels)).count >= 3 * patients.count
+    isRequired =
+      hasSeveralFiles && patients.count >= Self.minPatientCount && patients.allSatisfy { Set($0.map(\.label)).count == 1 }
+    let names = Set(entries.compactMap(\.view)).sorted()
+    if isRequired, (2...Self.maxViewCount).contains(names.count) { views = names }
+  }
+
+  /// Says what new images lack, and how to supply it; `nil` if the model can classify their patients.
+  func problem(with entries: [ManifestEntry]) -> String? {
+    // A single file is a whole patient, and is classified like any image.
+    guard isRequired, Set(entries.map(\.pixels)).count > 1 else { return nil }
+    let example = quoted(entries[0].path)
+    let fields = views.isEmpty ? ["patient"] : ["patient", "view"]
+    let pattern = fields.map { "{\($0)}" }.joined(separator: "_") + (views.isEmpty ? "_*" : ".*")
+    let advice = """
+      Describe the ends of the paths with --pattern, such as '\(pattern)', or pass a table with the columns \
+      \((["image"] + fields).map(quoted).list("and")). To classify each file on its own, add --pattern none
+      """
+    let expected = patterns.last.map { " It expects paths that end like \(quoted($0))." } ?? ""
+    guard entries.contains(where: \.patient.isNamed) else {
+      return "the model classifies patients by several files, but \(example) has no patient.\(expected) \(advice)"
+    }
+    let hasSeveralFiles = Set(entries.map(\.patient)).count < Set(entries.map(\.pixels)).count
+    guard hasSeveralFiles, !views.isEmpty, !entries.contains(where: { $0.view.map(views.contains) ?? false }) else {
+      return nil
+    }
+    let found = entries[0].view.map { "the view \(quoted($0))" } ?? "no view"
+    return "the model needs the views \(views.map(quoted).list("and")), but \(example) has \(found). \(advice)"
+  }
+}
+
+extension Preprocessing {
+  /// Returns the patterns that find the patients of new images.
+  func patientPatterns(_ rule: PatientRule) -> [WildcardPattern] {
+    // A pattern that a damaged model file has finds nobody, which is an error if the model needs patients.
+    rule == .unstated ? format.patients.patterns.compactMap { try? WildcardPattern($0) } : rule.patterns
+  }
+
+  /// Returns the layout of a table of new images. Its columns have the names that those of the training images had,
+  /// their default names, or common ones.
+  func layout(ofTable path: String) -> DatasetLayout {
+    let training = settings.source.layout
+    var suggestion = TableSuggestion(path: path)
+    let header = suggestion?.header ?? []
+    let known = (training?.table?.columns ?? [:]).filter { DatasetLayout.isField($0.key) && header.contains($0.value) }
+    let suggested = (suggestion?.columns() ?? [:]).filter { !known.values.contains($0.value) || $0.key == "image" }
+    var layout = DatasetLayout.table(path, columns: suggested.merging(known) { $1 })
+    layout.labelRule = training?.labelRule ?? .name
+    return layout
+  }
+}

@@ -1,0 +1,20 @@
+/// The way in which the images of a dataset name their patients, and what a model needs to know of new patients.
+package struct PatientFormat: Codable, Sendable, Equatable {
+  /// The patterns that have the patient and the view at the end of the path of a new file, of which the first that
+  /// matches counts.
+  package var patterns: [String] = []
+
+  /// Whether models learn to classify a patient by several files together, so that new files need their patients.
+  package var isRequired = false
+
+  /// The views that such models tell apart; empty if they treat all images of a patient alike.
+  package var views: [String] = []
+
+  /// The number of patients from which a classifier of patients can learn.
+  package static let minPatientCount = 10
+
+  /// The number of views whose features a classifier of patients concatenates. A field with more values names no views.
+  package static let maxViewCount = 8
+
+  package init() {}
+}
