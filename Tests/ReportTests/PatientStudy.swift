@@ -89,12 +89,11 @@ struct PatientStudy {
   }
 
   /// Images x classes. All models find the same patients difficult.
-  private mutating func probabilities(for images: TestImages, skill: Double, difficulties: [Double]) -> [Float] {
+  private mutating func logits(for images: TestImages, skill: Double, difficulties: [Double]) -> [Float] {
     images.patientNames.flatMap { name -> [Float] in
       let patient = Int(name) ?? 0
       let score = skill * (Double(patient % 2) - 0.5) + difficulties[patient] + 0.3 * (random.uniform() - 0.5)
-      let probability = Float(1 / (1 + exp(-score)))
-      return [1 - probability, probability]
+      return [0, Float(score)]
     }
   }
 
@@ -108,7 +107,7 @@ struct PatientStudy {
       }
       let images = folds[trial.fold ?? 0]
       let classes = Self.trueClasses(images)
-      let values = probabilities(
+      let values = logits(
         for: images, skill: shape.skills[trial.number / shape.trials], difficulties: difficulties)
       let predictions = classes.indices.map { values[2 * $0 + 1] > values[2 * $0] ? 1 : 0 }
       var result = SyntheticStudy.result(inside: 0.3 + 0.1 * random.uniform())
@@ -116,9 +115,10 @@ struct PatientStudy {
       result.test?.accuracy = Double(zip(classes, predictions).count { $0 == $1 }) / Double(classes.count)
       result.trueClasses = classes
       result.predictions = predictions
-      result.probabilities = ClassProbabilities(values, classCount: 2)
-      result.predictionMetrics = PredictionMetrics(
-        trueClasses: classes, predictedClasses: predictions, probabilities: values, classes: Self.classes, groups: [])
+      result.logits = ClassLogits(values, classCount: 2)
+      result.predictionMetrics = ClassifierPredictions(
+        classCount: 2, trueClasses: classes, predictedClasses: predictions, logits: values
+      ).map { PredictionMetrics($0, classes: Self.classes) }
       records.append(
         TrialRecord(trial: trial, state: .done, result: result, failure: nil, worker: "local", attempts: 1))
     }
@@ -129,13 +129,13 @@ struct PatientStudy {
     let difficulties = (0..<shape.patientCount).map { _ in random.normal() }
     var byTrial: [String: [Float]] = [:]
     for trial in records.filter(\.isIncluded).map(\.trial) {
-      byTrial[trial.id] = probabilities(
+      byTrial[trial.id] = logits(
         for: images, skill: skills[trial.number / shape.trials], difficulties: difficulties)
     }
     guard !byTrial.isEmpty else { return }
     var test = ExternalTest(name: name, dataset: ExternalDataset(path: name))
     var stored = ExternalTest.Predictions(images: images, trueClasses: Self.trueClasses(images))
-    stored.probabilities = byTrial.mapValues { ClassProbabilities($0, classCount: 2) }
+    stored.logits = byTrial.mapValues { ClassLogits($0, classCount: 2) }
     test.add(stored, of: study.experiments[0], records: records)
     external.append(test)
   }
@@ -150,7 +150,7 @@ struct PatientStudy {
       guard var result = record.result else { continue }
       // Only the first images are drawn. Their brightness is their fold.
       let count = min(result.trueClasses.count, 4 * shape.slicesPerPatient)
-      result.probabilities = nil
+      result.logits = nil
       let pixels = [UInt8](repeating: UInt8(40 * (record.trial.fold ?? 0)), count: count * format.pixelsPerImage)
       let images = ImageDataset(
         format: format, intensities: .uint8(pixels), masks: pixels.indices.map { $0 % Self.side < 9 ? 1 : 0 },

@@ -74,11 +74,18 @@ import Testing
 
   @Test func `models decide together by the mean of their logits and thresholds`() throws {
     let decisions = [(0.9, 0.5), (0.5, 0.1)].map { probability, threshold in
-      Decision(
-        probabilities: [Float(1 - probability), Float(probability)], operatingPoint: .init(threshold: threshold))
+      Decision(logits: [0, Float(log(probability / (1 - probability)))], operatingPoint: .init(threshold: threshold))
     }
     let mean = Decision(meanOf: decisions)
     #expect(abs(mean.probabilities[1] - 0.75) < 1e-6 && mean.classIndex == 1)
     #expect(abs(try #require(mean.operatingPoint.threshold) - 0.25) < 1e-9)
+    #expect(abs(try #require(mean.disagreement) - 0.4 / 2.0.squareRoot()) < 1e-6)
+    #expect(Decision(meanOf: [decisions[0]]).disagreement == nil)
+  }
+
+  @Test func `mean of very confident models is that of their logits`() {
+    let decisions = [500, -200].map { Decision(logits: [0, $0], operatingPoint: .init(classCount: 2)) }
+    let mean = Decision(meanOf: decisions)
+    #expect(mean.logits == [0, 150] && mean.classIndex == 1)
   }
 }

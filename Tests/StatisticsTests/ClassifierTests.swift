@@ -9,7 +9,7 @@ import Testing
     var classes: [Int]
     var predicted: [Int]
     var classCount: Int
-    var probabilities: [Float]
+    var logits: [Float]
     var confusion: [[Int]]
     var accuracy: [Double?]?
     var sensitivities: [[Double?]?]
@@ -23,7 +23,7 @@ import Testing
     func predictions() throws -> ClassifierPredictions {
       try #require(
         ClassifierPredictions(
-          classCount: classCount, trueClasses: classes, predictedClasses: predicted, probabilities: probabilities))
+          classCount: classCount, trueClasses: classes, predictedClasses: predicted, logits: logits))
     }
   }
 
@@ -42,7 +42,7 @@ import Testing
 
   @Test func `metrics match scikit-learn`() throws {
     let cases = try GoldenFile<Case>.load("classification_metrics")
-    #expect(cases.count == 10)
+    #expect(cases.count == 12)
     for golden in cases {
       let predictions = try golden.predictions()
       let confusion = predictions.confusion
@@ -75,13 +75,13 @@ import Testing
     #expect(isClose(try #require(auroc.byClass[0]).value, try #require(auroc.byClass[1]).value))
   }
 
-  @Test func `probabilities that are not finite have no metrics`() {
+  @Test func `logits that are not finite have no metrics`() {
     for value in [Float.nan, .infinity] {
       let predictions = ClassifierPredictions(
-        classCount: 2, trueClasses: [0, 1], predictedClasses: [0, 1], probabilities: [1, 0, value, 1])
+        classCount: 2, trueClasses: [0, 1], predictedClasses: [0, 1], logits: [1, 0, value, 1])
       #expect(predictions == nil)
     }
-    let none = ClassifierPredictions(classCount: 2, trueClasses: [], predictedClasses: [], probabilities: [])
+    let none = ClassifierPredictions(classCount: 2, trueClasses: [], predictedClasses: [], logits: [])
     #expect(none == nil)
   }
 }

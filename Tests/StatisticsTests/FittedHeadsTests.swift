@@ -80,12 +80,12 @@ import Testing
         let isHeldOut = { (patient: Int) in patient / 2 % (design.foldCount ?? 5) == fold }
         let weights = weights(own[arm], patients: own[arm].indices.filter { !isHeldOut($0) })
         let patients = tested[arm].indices.filter { design.externalCount != nil || isHeldOut($0) }
-        let scores = patients.map { 1 / (1 + exp(-logit(tested[arm][$0], weights))) }
+        let scores = patients.map { logit(tested[arm][$0], weights) }
         let classes = patients.map { $0 % 2 }
-        let accuracy = LinearizedMetric(meanOf: zip(scores, classes).map { ($0 > 0.5) == ($1 == 1) ? 1 : 0 })
+        let accuracy = LinearizedMetric(meanOf: zip(scores, classes).map { ($0 > 0) == ($1 == 1) ? 1 : 0 })
         let predictions = ClassifierPredictions(
-          classCount: 2, trueClasses: classes, predictedClasses: scores.map { $0 > 0.5 ? 1 : 0 },
-          probabilities: scores.flatMap { [1 - $0, $0] })
+          classCount: 2, trueClasses: classes, predictedClasses: scores.map { $0 > 0 ? 1 : 0 },
+          logits: scores.flatMap { [0, $0] })
         return [accuracy, predictions?.linearizedAUROC].map { $0?.clustered(by: patients) }
       }
     }

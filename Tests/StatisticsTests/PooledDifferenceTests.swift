@@ -191,7 +191,7 @@ import Testing
     let predictions = try #require(
       ClassifierPredictions(
         classCount: 2, trueClasses: [1, 1, 0, 0], predictedClasses: [1, 0, 0, 0],
-        probabilities: scores.flatMap { [1 - $0, $0] }))
+        logits: scores.flatMap { [0, $0] }))
     #expect(predictions.truePositiveRates(at: [0, 0.25, 0.5, 1]) == [0.5, 0.75, 1, 1])
   }
 }

@@ -1,6 +1,7 @@
 import Foundation
 import Images
 import Networks
+import Statistics
 import Studies
 import StudyTestKit
 import TestKit
@@ -35,25 +36,24 @@ import Training
     #expect(Set(metrics.byGroup.keys) == ["with marker", "without marker"])
   }
 
-  /// The probabilities in `images.csv` suffice to compute the metrics again.
-  @Test func `stored probabilities belong to the predictions`() throws {
+  @Test func `stored logits belong to the predictions`() throws {
     let result = try test()
-    let probabilities = try #require(result.probabilities)
-    #expect(probabilities.imageCount == 24)
+    let logits = try #require(result.logits)
+    #expect(logits.imageCount == 24)
     for (image, predicted) in result.predictions.enumerated() {
-      let own = Array(probabilities[image])
+      let own = logits.probabilities(of: image)
       #expect(abs(own.reduce(0, +) - 1) < 1e-5)
       #expect(own[predicted] == own.max())
     }
-    #expect(probabilities[24].isEmpty)
+    #expect(logits[24].isEmpty)
   }
 
   @Test func `two classes have sensitivity and specificity`() throws {
-    let metrics = try #require(
-      PredictionMetrics(
-        trueClasses: [0, 0, 1, 1, 1], predictedClasses: [0, 0, 1, 1, 0],
-        probabilities: [0.9, 0.1, 0.8, 0.2, 0.3, 0.7, 0.4, 0.6, 0.85, 0.15], classes: ["healthy", "ill"],
-        groups: ["a", "a", "a", "b", "b"]))
+    let predictions = try #require(
+      ClassifierPredictions(
+        classCount: 2, trueClasses: [0, 0, 1, 1, 1], predictedClasses: [0, 0, 1, 1, 0],
+        logits: [0, -3, 0, -1, 0, 2, 0, 1, 0, -2]))
+    let metrics = PredictionMetrics(predictions, classes: ["healthy", "ill"], groups: ["a", "a", "a", "b", "b"])
     #expect(metrics.overall[.sensitivity]?.value == 2.0 / 3)
     #expect(metrics.overall[.specificity]?.value == 1)
     #expect(metrics.overall[.auroc]?.value == 5.0 / 6)
@@ -63,16 +63,16 @@ import Training
     #expect(metrics.byGroup["b"]?[.testAccuracy]?.value == 0.5)
   }
 
-  @Test func `metrics and probabilities are stored`() throws {
+  @Test func `metrics and logits are stored`() throws {
     let result = try test()
     let metrics = try #require(result.predictionMetrics)
     #expect(try JSONDecoder().decode(PredictionMetrics.self, from: JSONEncoder().encode(metrics)) == metrics)
-    let probabilities = ClassProbabilities([0.1, 0.9, 1, 0, .leastNonzeroMagnitude, 1], classCount: 2)
-    let data = try JSONEncoder().encode(probabilities)
-    #expect(try JSONDecoder().decode(ClassProbabilities.self, from: data) == probabilities)
+    let logits = ClassLogits([0.1, 0.9, 1, 0, .leastNonzeroMagnitude, 1], classCount: 2)
+    let data = try JSONEncoder().encode(logits)
+    #expect(try JSONDecoder().decode(ClassLogits.self, from: data) == logits)
     for wrong in [#"{"classCount":2,"values":"AAAAAA=="}"#, #"{"classCount":0,"values":""}"#] {
       #expect(throws: DecodingError.self) {
-        try JSONDecoder().decode(ClassProbabilities.self, from: Data(wrong.utf8))
+        try JSONDecoder().decode(ClassLogits.self, from: Data(wrong.utf8))
       }
     }
   }

@@ -37,7 +37,7 @@ struct ResultLimitTests {
     ]
     result.predictionMetrics = PredictionMetrics(
       overall: estimates, byClass: ["NOR": estimates], byGroup: ["with marker": estimates])
-    result.probabilities = ClassProbabilities(Array(repeating: 0.25, count: 32), classCount: 4)
+    result.logits = ClassLogits(Array(repeating: 0.25, count: 32), classCount: 4)
     result.variantResults = VariantResults(outcomes: [.swapped: .init(accuracy: 0.5, flipRate: 0.5)])
     result.robustness = Robustness(
       .atMost(0.5, because: .fewMasks), accuracyRegionRemoved: 0.5, accuracyRegionAdded: 0.5,

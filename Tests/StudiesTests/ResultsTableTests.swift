@@ -192,7 +192,7 @@ import Testing
           .iou: [0.25, nil], .pointing: [1, nil], .deletion: [0.75, nil], .insertion: [1, nil],
         ])
     ]
-    record.result?.probabilities = ClassProbabilities([0.5, 0.25, 0.125, 0.125, 0, 0.1, 0.9, 0], classCount: 4)
+    record.result?.logits = ClassLogits([3, 3, -200, -200, 0, 0, 200, 0], classCount: 4)
     let description = DatasetRecord(experiment: "size", folds: [TestImages(files: ["a,b.png", "c.png"])])
     let table = ImageTable([RecordSamples.pending(number: 0), record], testSets: TestSets(datasets: [description]))
     #expect(
@@ -201,8 +201,8 @@ import Testing
         probability_NOR,probability_DCM,probability_HCM,probability_ARV,\
         gradcam_inside,gradcam_on_fat,gradcam_outside,gradcam_lift,gradcam_iou,gradcam_pointing,\
         gradcam_deletion,gradcam_insertion
-        2,size-heatmap-02,internal,0,"a,b.png",,,NOR,NOR,0.5,0.25,0.125,0.125,0.5,0.125,0.375,2.0,0.25,true,0.75,1.0
-        2,size-heatmap-02,internal,1,c.png,,,DCM,HCM,0.0,0.1,0.9,0.0,,,,,,,,
+        2,size-heatmap-02,internal,0,"a,b.png",,,NOR,NOR,0.5,0.5,0.0,0.0,0.5,0.125,0.375,2.0,0.25,true,0.75,1.0
+        2,size-heatmap-02,internal,1,c.png,,,DCM,HCM,0.0,0.0,1.0,0.0,,,,,,,,
 
         """)
   }

@@ -59,8 +59,8 @@ struct TrialResultTests {
         }
       ),
       ("unknown class or group", { $0.predictionMetrics = PredictionMetrics(overall: [:], byGroup: ["other": [:]]) }),
-      ("probabilities", { $0.probabilities = ClassProbabilities([0.5, 0.5, 0, .nan], classCount: 4) }),
-      ("probabilities", { $0.probabilities = ClassProbabilities([0.5, 0.5], classCount: 2) }),
+      ("logits", { $0.logits = ClassLogits([0.5, 0.5, 0, .nan], classCount: 4) }),
+      ("logits", { $0.logits = ClassLogits([0.5, 0.5], classCount: 2) }),
     ]
     for (words, change) in cases {
       let found = rejectionReason(change)

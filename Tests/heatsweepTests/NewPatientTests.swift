@@ -1,6 +1,7 @@
 import Autodiff
 import Documents
 import Foundation
+import Images
 import Kernels
 import ModelExchange
 import Networks
@@ -101,6 +102,30 @@ extension EndToEndTests {
         try sandbox.succeed("predict", "other.onnx", "new", "--preprocessing", normalization, "--output", "p.csv")
         #expect(try sandbox.rows("p.csv").map { $0["predicted"] } == [name, name])
       }
+    }
+
+    @Test func `network with large logits is ranked by them`() throws {
+      var network = Network(name: "brightness", inputShape: [8, 8, 1])
+      try network.add("gray", Convolution(filters: 1, window: Window(1)))
+      try network.add("mean", AveragePool.global)
+      try network.add("flatten", Reshaping([1]))
+      try network.add("fc", Dense(2))
+      // The log-odds of all images are above 150, so that their probabilities are 0 and 1.
+      let parameters = Parameters([
+        ("gray/kernel", Tensor([1, 1, 1, 1], [1])), ("fc/kernel", Tensor([1, 2], [-100, 100])),
+        ("fc/bias", Tensor([2], [-200, 200])),
+      ])
+      try ONNXModel(network, parameters, classNames: ["benign", "malignant"], preprocessing: "")
+        .write(to: url("large.onnx"))
+      for number in 0..<8 {
+        let folder = url(number < 4 ? "new/benign" : "new/malignant")
+        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+        let pixels = (0..<64).map { UInt8(80 + 10 * number + $0 * (number + 1) % 7) }
+        try PNGWriter.encode(pixels, width: 8, height: 8, as: .gray).write(to: folder.appending(path: "\(number).png"))
+      }
+      let output = try sandbox.succeed("test", "large.onnx", "new").output
+      #expect(output.contains(/(?i)auroc \(malignant\) +1\.000/), "\(output)")
+      #expect(output.contains(/specificity +0\.000/), "\(output)")
     }
 
     @Test func `rare class is found, and its mean probability is its prevalence`() throws {

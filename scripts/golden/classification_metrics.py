@@ -12,6 +12,7 @@ import scipy.stats
 import sklearn
 import statsmodels
 from group_statistics import write
+from scipy.special import logsumexp, softmax
 from sklearn.calibration import calibration_curve
 from sklearn.metrics import average_precision_score, balanced_accuracy_score, brier_score_loss, confusion_matrix, roc_auc_score
 from statsmodels.stats.proportion import proportion_confint
@@ -50,10 +51,10 @@ def delong(scores, positive):
     return interval(roc_auc_score(positive, scores), variance)
 
 
-def macro(score, labels, probabilities):
+def macro(score, labels, odds):
     """Returns a function of the weights: the mean over the classes that occur, each against the others."""
     return lambda weights: np.mean(
-        [score(labels == c, probabilities[:, c], sample_weight=weights) for c in np.unique(labels)])
+        [score(labels == c, odds[:, c], sample_weight=weights) for c in np.unique(labels)])
 
 
 def calibration(confidence, correct):
@@ -74,25 +75,26 @@ def rate(count, total):
     return [count / total, *map(float, proportion_confint(count, total, method="wilson"))]
 
 
-def case(name, labels, probabilities):
-    # Multiples of 1/4096 that add up to 1 are exact in Float32.
-    exact = np.round(np.asarray(probabilities) * 4096) / 4096
-    exact[:, 0] = 1 - exact[:, 1:].sum(1)
+def case(name, labels, logits):
+    # Multiples of 1/4096 are exact in Float32.
+    logits = np.round(np.asarray(logits) * 4096) / 4096
+    exact = softmax(logits, 1).astype("f4").astype(float)
+    odds = np.stack([logits[:, c] - logsumexp(np.delete(logits, c, 1), 1) for c in range(logits.shape[1])], 1)
     labels = np.asarray(labels)
     classes, count = exact.shape[1], len(labels)
-    predicted = exact.argmax(1)
+    predicted = logits.argmax(1)
     matrix = confusion_matrix(labels, predicted, labels=range(classes))
     present = np.unique(labels)
     rates = [rate(int(matrix[c, c]), int(matrix[c].sum())) for c in range(classes)]
     found = dict(auroc=None, average_precision=None, balanced_accuracy=None)
     if len(present) > 1:
         if classes == 2:
-            found["auroc"] = delong(exact[:, 1], labels == 1)
+            found["auroc"] = delong(odds[:, 1], labels == 1)
             found["average_precision"] = linearized(
-                lambda w: average_precision_score(labels, exact[:, 1], sample_weight=w), labels)
+                lambda w: average_precision_score(labels, odds[:, 1], sample_weight=w), labels)
         else:
-            found["auroc"] = linearized(macro(roc_auc_score, labels, exact), labels)
-            found["average_precision"] = linearized(macro(average_precision_score, labels, exact), labels)
+            found["auroc"] = linearized(macro(roc_auc_score, labels, odds), labels)
+            found["average_precision"] = linearized(macro(average_precision_score, labels, odds), labels)
         value = balanced_accuracy_score(labels, predicted)
         known = np.array([r for r in rates if r])
         lower, upper = np.sqrt(((known[:, 1:] - known[:, :1]) ** 2).sum(0)) / len(known)
@@ -100,11 +102,11 @@ def case(name, labels, probabilities):
     outcomes = np.eye(classes)[labels]
     squares = ((exact - outcomes) ** 2)[:, 1] if classes == 2 else ((exact - outcomes) ** 2).sum(1)
     brier = linearized(lambda w: squares @ w / w.sum(), labels, 1 if classes == 2 else 2)
-    assert abs(brier[0] - brier_score_loss(labels, exact, labels=range(classes))) < 1e-12
+    assert abs(brier[0] - brier_score_loss(labels, exact, labels=range(classes))) < 1e-6
     confidence = exact[range(count), predicted]
     return dict(
         name=name, classes=labels.tolist(), predicted=predicted.tolist(), class_count=classes,
-        probabilities=exact.ravel().tolist(), confusion=matrix.tolist(),
+        logits=logits.ravel().tolist(), confusion=matrix.tolist(),
         accuracy=rate(int(np.trace(matrix)), count), sensitivities=rates,
         specificities=[rate(int(count - matrix[c].sum() - matrix[:, c].sum() + matrix[c, c]),
                             int(count - matrix[c].sum())) for c in range(classes)],
@@ -112,13 +114,9 @@ def case(name, labels, probabilities):
 
 
 def binary(positive):
+    """Returns the logits for some probabilities of the second class."""
     positive = np.asarray(positive, float)
-    return np.stack([1 - positive, positive], 1)
-
-
-def softmax(logits):
-    exponentials = np.exp(logits)
-    return exponentials / exponentials.sum(1, keepdims=True)
+    return np.log(np.stack([1 - positive, positive], 1)).clip(-200)
 
 
 def main():
@@ -136,8 +134,10 @@ def main():
         case("certain predictions", [0, 1, 1, 0, 0, 1], binary([0, 1, 0, 0, 1, 1])),
         case("one positive observation", [0, 0, 1, 0], binary([0.25, 0.75, 0.5, 0.125])),
         case("one class", [1, 1, 1], binary([0.25, 0.75, 0.5])),
-        case("five classes", many, softmax(logits)),
-        case("absent class", many[many != 2], softmax(logits[many != 2])),
+        case("five classes", many, logits),
+        case("absent class", many[many != 2], logits[many != 2]),
+        case("two classes, probabilities of 0 and 1", labels, binary(scores) + [0, 900]),
+        case("five classes, probabilities of 0 and 1", many[:30], logits[:30] + [0, 0, 900, 0, 0]),
     ], f"scikit-learn {sklearn.__version__}, statsmodels {statsmodels.__version__}, NumPy {np.__version__}")
 
 

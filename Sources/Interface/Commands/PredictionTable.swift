@@ -40,23 +40,19 @@ struct PredictionTable {
     var patientProbability: Double?
     var patientDisagreement: Double?
 
-    /// - Parameter decisions: one per model.
-    init(file: String, _ decisions: [Decision], classes: [String]) {
-      let mean = Decision(meanOf: decisions)
+    init(file: String, _ decision: Decision, classes: [String]) {
       self.file = file
-      predicted = classes[mean.classIndex]
-      probability = Double(mean.probabilities[mean.classIndex])
-      probabilities = Dictionary(zip(classes, mean.probabilities.map(Double.init))) { first, _ in first }
-      disagreement = decisions.disagreement(about: mean.classIndex)
+      predicted = classes[decision.classIndex]
+      probability = Double(decision.probabilities[decision.classIndex])
+      probabilities = Dictionary(zip(classes, decision.probabilities.map(Double.init))) { first, _ in first }
+      disagreement = decision.disagreement
     }
 
-    /// - Parameter decisions: one per model.
-    mutating func setPatient(_ name: String, _ decisions: [Decision], classes: [String]) {
-      let mean = Decision(meanOf: decisions)
+    mutating func setPatient(_ name: String, _ decision: Decision, classes: [String]) {
       patient = name
-      patientPredicted = classes[mean.classIndex]
-      patientProbability = Double(mean.probabilities[mean.classIndex])
-      patientDisagreement = decisions.disagreement(about: mean.classIndex)
+      patientPredicted = classes[decision.classIndex]
+      patientProbability = Double(decision.probabilities[decision.classIndex])
+      patientDisagreement = decision.disagreement
     }
 
     enum CodingKeys: String, CodingKey {
@@ -179,15 +175,5 @@ struct PredictionTable {
     let header = ["patient", "predicted", "probability"] + (hasDisagreement ? ["disagreement"] : []) + ["images"]
     let tables = [images] + (patients.isEmpty ? [] : [[header] + patients])
     return tables.map { TextTable($0, textColumns: 2).description }.joined(separator: "\n\n")
-  }
-}
-
-extension [Decision] {
-  /// Returns the standard deviation of the probability of a class; `nil` for a single decision.
-  fileprivate func disagreement(about classIndex: Int) -> Double? {
-    guard count > 1 else { return nil }
-    let values = map { Double($0.probabilities[classIndex]) }
-    let mean = values.reduce(0, +) / Double(count)
-    return (values.reduce(0) { $0 + ($1 - mean) * ($1 - mean) } / Double(count - 1)).squareRoot()
   }
 }

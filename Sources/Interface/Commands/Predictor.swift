@@ -27,27 +27,23 @@ struct Predictor {
     for images: ImageDataset, hasLabels: Bool, progress: (Double) -> Void = { _ in }
   ) throws -> [PredictionTable.Row] {
     var rows: [PredictionTable.Row] = []
-    let all = try Predictions.all(of: pipeline.models, for: BatchedImages(images)) { batch, range, byModel in
+    let all = try pipeline.decisions(for: images) { batch, range, decisions in
       progress(Double(range.lowerBound) / Double(images.count))
-      let decisions = (0..<range.count).map { row in byModel.map { $0[row] } }
-      var new = zip(range, decisions).map { image, decisions in
+      var new = zip(range, decisions).map { image, decision in
         var row = PredictionTable.Row(
-          file: images.names.isEmpty ? "test-\(image)" : images.names[image], decisions, classes: pipeline.classes)
+          file: images.names.isEmpty ? "test-\(image)" : images.names[image], decision, classes: pipeline.classes)
         row.trueClass = hasLabels ? images.className(of: image) : nil
         return row
       }
-      let means = decisions.map(Decision.init(meanOf:))
-      let predicted = means.map(\.classIndex)
-      try addEvidence(in: batch, for: means, to: &new)
+      let predicted = decisions.map(\.classIndex)
+      try addEvidence(in: batch, for: decisions, to: &new)
       try addRegions(in: batch, to: &new)
       try addHeatmaps(
         of: batch, predicted: predicted, trueClasses: hasLabels ? Array(images.classIndices[range]) : nil, to: &new)
       rows += new
     }
     for (image, name) in images.patientNames.enumerated() where !name.isEmpty {
-      // A patient with a single image is decided like that image.
-      let decisions = all.map { images.hasPatients ? $0.patients[image] : $0.images[image] }
-      rows[image].setPatient(name, decisions, classes: pipeline.classes)
+      rows[image].setPatient(name, all.patients[image], classes: pipeline.classes)
     }
     return rows
   }

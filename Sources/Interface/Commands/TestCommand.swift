@@ -78,18 +78,17 @@ struct TestCommand: ParsableCommand {
       Logger.console.warning("\(line)")
     }
     let images = external.images.subset(external.evidence)
-    let all = try Predictions.all(of: pipeline.models, for: BatchedImages(images))
+    let all = try pipeline.decisions(for: images)
     let patients = images.imagesByPatient
     let isPerPatient = images.hasPatients && patients.allSatisfy { Set($0.map { images.classIndices[$0] }).count == 1 }
     let counted = isPerPatient ? patients.map { $0[0] } : Array(0..<images.count)
-    let decisions = counted.map { image in Decision(meanOf: all.map { (isPerPatient ? $0.patients : $0.images)[image] })
-    }
+    let decisions = isPerPatient ? counted.map { all.patients[$0] } : all.images
     let trueClasses = counted.map { images.classIndices[$0] }
     let classes = pipeline.classes
-    let metrics = PredictionMetrics(
-      trueClasses: trueClasses, predictedClasses: decisions.map(\.classIndex),
-      probabilities: decisions.flatMap(\.probabilities), classes: classes, groups: [])
-    guard let metrics else { throw HeatsweepError("\(model.path): the outputs are not finite") }
+    guard let predictions = ClassifierPredictions(decisions, trueClasses: trueClasses) else {
+      throw HeatsweepError("\(model.path): the outputs are not finite")
+    }
+    let metrics = PredictionMetrics(predictions, classes: classes)
     let counts = classes.enumerated().map { index, name in "\(trueClasses.count { $0 == index }) of \(name)" }
     print((isPerPatient ? "patients: " : "") + counts.joined(separator: ", "))
     let positive = classes.count == 2 ? " (\(classes[1]))" : ""

@@ -53,9 +53,14 @@ package struct Calibration: Codable, Sendable, Equatable {
     intercepts = zip(solution.dropFirst(), means).map { Double($0) - slope * $1 }
   }
 
+  /// Returns the calibrated logit of each class.
+  func calibrated(_ logits: [Float]) -> [Float] {
+    zip(logits, intercepts).map { Float(slope * Double($0) + $1) }
+  }
+
   /// Returns the calibrated probability of each class.
   package func probabilities(_ logits: [Float]) -> [Float] {
-    logSoftmax(zip(logits, intercepts).map { slope * Double($0) + $1 }).map { Float(exp($0)) }
+    Statistics.probabilities(logits: calibrated(logits))
   }
 
   /// Returns the logits minus the mean of their class and the mean of their row, divided by their root mean square.
@@ -80,11 +85,4 @@ package struct Calibration: Codable, Sendable, Equatable {
     }
     return counts.map { (own: ($0 + 1) / ($0 + 2), other: 1 / ($0 + 2) / Double(max(classCount - 1, 1))) }
   }
-}
-
-/// Returns the logarithms of the probabilities that some logits stand for.
-func logSoftmax(_ logits: [Double]) -> [Double] {
-  let maximum = logits.max() ?? 0
-  let normalizer = maximum + log(logits.reduce(0) { $0 + exp($1 - maximum) })
-  return logits.map { $0 - normalizer }
 }

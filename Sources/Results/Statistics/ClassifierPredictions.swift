@@ -1,6 +1,7 @@
 /// The predictions of a classifier for observations of known classes, and the metrics of its probabilities.
 ///
-/// Classes without observations are left out of means over classes. All intervals have a confidence level of 95 %.
+/// All ranks are those of the logits. Classes without observations are left out of means over classes. All
+/// intervals have a confidence level of 95 %.
 package struct ClassifierPredictions: Sendable {
   package struct RankingMetric: Sendable, Equatable {
     /// The metric over all classes. With two classes, it is the metric of the second class, which is called positive.
@@ -16,26 +17,37 @@ package struct ClassifierPredictions: Sendable {
   package let trueClasses: [Int]
   package let predictedClasses: [Int]
 
-  /// The predicted probabilities, observations x classes.
+  /// The calibrated logits, observations x classes.
+  package let logits: [Float]
+
+  /// The probabilities that the logits stand for, observations x classes.
   package let probabilities: [Float]
 
   private let indicesByClass: [[Int]]
 
-  /// Returns `nil` if there are no observations, or if a probability is NaN or infinite. Classes are numbered from 0.
-  package init?(classCount: Int, trueClasses: [Int], predictedClasses: [Int], probabilities: [Float]) {
+  /// Returns `nil` if there are no observations, or if a logit is NaN or infinite. Classes are numbered from 0.
+  package init?(classCount: Int, trueClasses: [Int], predictedClasses: [Int], logits: [Float]) {
     precondition(
-      predictedClasses.count == trueClasses.count && probabilities.count == trueClasses.count * classCount,
-      "expected a prediction and \(classCount) probabilities per observation")
-    guard !trueClasses.isEmpty, probabilities.allSatisfy(\.isFinite) else { return nil }
+      predictedClasses.count == trueClasses.count && logits.count == trueClasses.count * classCount,
+      "expected a prediction and \(classCount) logits per observation")
+    guard !trueClasses.isEmpty, logits.allSatisfy(\.isFinite) else { return nil }
     self.classCount = classCount
     self.trueClasses = trueClasses
     self.predictedClasses = predictedClasses
-    self.probabilities = probabilities
+    self.logits = logits
+    probabilities = trueClasses.indices.flatMap { index in
+      Statistics.probabilities(logits: logits[index * classCount..<(index + 1) * classCount])
+    }
     var indicesByClass = [[Int]](repeating: [], count: classCount)
     for (index, trueClass) in trueClasses.enumerated() {
       indicesByClass[trueClass].append(index)
     }
     self.indicesByClass = indicesByClass
+  }
+
+  /// Returns the logits of an observation.
+  package func logits(of index: Int) -> ArraySlice<Float> {
+    logits[index * classCount..<(index + 1) * classCount]
   }
 
   package var confusion: ConfusionMatrix {
@@ -66,11 +78,10 @@ package struct ClassifierPredictions: Sendable {
   package func subset(_ indices: [Int]) -> ClassifierPredictions? {
     ClassifierPredictions(
       classCount: classCount, trueClasses: indices.map { trueClasses[$0] },
-      predictedClasses: indices.map { predictedClasses[$0] },
-      probabilities: indices.flatMap { probabilities[$0 * classCount..<($0 + 1) * classCount] })
+      predictedClasses: indices.map { predictedClasses[$0] }, logits: indices.flatMap(logits(of:)))
   }
 
-  /// Returns one prediction per patient, from the mean probabilities of the patient's observations, and the number of
+  /// Returns one prediction per patient, from the mean logits of the patient's observations, and the number of
   /// each patient. Returns `nil` if the observations of a patient have different classes.
   /// - Parameter operatingPoint: `nil` to predict the most probable class.
   package func pooled(
@@ -78,21 +89,20 @@ package struct ClassifierPredictions: Sendable {
   ) -> (predictions: ClassifierPredictions, patients: [Int])? {
     let groups = Dictionary(grouping: trueClasses.indices) { patients[$0] }.sorted { $0.key < $1.key }
     guard groups.allSatisfy({ Set($0.value.map { trueClasses[$0] }).count == 1 }) else { return nil }
-    let means = groups.map { _, members in
-      (0..<classCount).map { classIndex in
-        Float(members.reduce(0) { $0 + Double(probabilities[$1 * classCount + classIndex]) } / Double(members.count))
+    let rule = operatingPoint ?? OperatingPoint(classCount: classCount)
+    let decisions = groups.map { _, members in
+      let means = (0..<classCount).map { classIndex in
+        Float(members.reduce(0) { $0 + Double(logits[$1 * classCount + classIndex]) } / Double(members.count))
       }
+      return Decision(logits: means, operatingPoint: rule)
     }
-    let predictions = ClassifierPredictions(
-      classCount: classCount, trueClasses: groups.map { trueClasses[$0.value[0]] },
-      predictedClasses: means.map((operatingPoint ?? OperatingPoint(classCount: classCount)).predictedClass),
-      probabilities: means.flatMap(\.self))
+    let predictions = ClassifierPredictions(decisions, trueClasses: groups.map { trueClasses[$0.value[0]] })
     return predictions.map { ($0, groups.map(\.key)) }
   }
 
   private func ranking(of classIndex: Int) -> ScoreRanking? {
     ScoreRanking(
-      scores: trueClasses.indices.map { probabilities[$0 * classCount + classIndex] },
+      scores: trueClasses.indices.map { logOdds(of: classIndex, logits: logits(of: $0)) },
       isPositive: trueClasses.map { $0 == classIndex })
   }
 
@@ -164,20 +174,11 @@ package struct ClassifierPredictions: Sendable {
 }
 
 extension ClassifierPredictions {
-  /// Returns the predictions of several classifiers together, as `Decision.init(meanOf:)` makes them, and their rule;
-  /// `nil` without observations, or if a probability is not finite.
-  /// - Parameter classifiers: at least one, each with probabilities of the shape observations x classes.
-  package static func mean(
-    of classifiers: [(probabilities: [Float], operatingPoint: OperatingPoint)], trueClasses: [Int]
-  ) -> (predictions: ClassifierPredictions, operatingPoint: OperatingPoint)? {
-    let classCount = classifiers[0].operatingPoint.cutoffs.count
-    let decisions = trueClasses.indices.map { index in
-      let range = index * classCount..<(index + 1) * classCount
-      return Decision(meanOf: classifiers.map { Decision(probabilities: Array($0[range]), operatingPoint: $1) })
-    }
-    let predictions = ClassifierPredictions(
-      classCount: classCount, trueClasses: trueClasses, predictedClasses: decisions.map(\.classIndex),
-      probabilities: decisions.flatMap(\.probabilities))
-    return predictions.map { ($0, decisions[0].operatingPoint) }
+  /// Returns `nil` if there are no decisions, or if a logit is NaN or infinite.
+  package init?(_ decisions: [Decision], trueClasses: [Int]) {
+    guard let first = decisions.first else { return nil }
+    self.init(
+      classCount: first.logits.count, trueClasses: trueClasses, predictedClasses: decisions.map(\.classIndex),
+      logits: decisions.flatMap(\.logits))
   }
 }

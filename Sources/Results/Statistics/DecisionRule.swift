@@ -41,7 +41,7 @@ package struct DecisionRule: Codable, Sendable, Equatable {
   }
 
   package func callAsFunction(_ logits: [Float]) -> Decision {
-    Decision(probabilities: calibration.probabilities(logits), operatingPoint: operatingPoint)
+    Decision(logits: calibration.calibrated(logits), operatingPoint: operatingPoint)
   }
 
   /// Whether the rule, which may come from a file, can be applied to logits of this many classes.

@@ -22,8 +22,16 @@ package struct OperatingPoint: Codable, Sendable, Equatable {
   }
 
   /// Creates the rule for the mean of several classifiers' logits.
+  /// - Parameter points: at least one.
   package init(meanOf points: [OperatingPoint]) {
-    cutoffs = geometricMean(points.map(\.cutoffs))
+    guard points.count > 1 else {
+      self = points[0]
+      return
+    }
+    let logits = points[0].cutoffs.indices.map { index in
+      points.reduce(0) { $0 + log($1.cutoffs[index]) } / Double(points.count)
+    }
+    cutoffs = logSoftmax(logits).map(exp)
   }
 
   /// Finds the rule with the best balanced accuracy.
@@ -59,13 +67,8 @@ package struct OperatingPoint: Codable, Sendable, Equatable {
   package var threshold: Double? { cutoffs.count == 2 ? cutoffs[1] : nil }
 
   /// Returns the logarithm of each probability relative to its cutoff. The predicted class has the largest score.
-  package func scores(_ probabilities: some Sequence<Float>) -> [Float] {
-    zip(probabilities, cutoffs).map { Float(log(Double(max($0, .leastNormalMagnitude)) / $1)) }
-  }
-
-  package func predictedClass(_ probabilities: some Sequence<Float>) -> Int {
-    let scores = scores(probabilities)
-    return scores.indices.max { scores[$0] < scores[$1] } ?? 0
+  func scores(logits: [Float]) -> [Float] {
+    zip(logSoftmax(logits.map(Double.init)), cutoffs).map { Float($0 - log($1)) }
   }
 
   /// Whether the cutoffs, which may come from a file, are numbers from 0 to 1, one per class.
@@ -98,40 +101,4 @@ package struct OperatingPoint: Codable, Sendable, Equatable {
     }
     return thresholds.min { abs($0 - prevalence) < abs($1 - prevalence) } ?? prevalence
   }
-}
-
-/// The probabilities that a classifier gives an image or a patient, and the class that it decides on.
-package struct Decision: Sendable, Equatable {
-  package let probabilities: [Float]
-  package let operatingPoint: OperatingPoint
-
-  package init(probabilities: [Float], operatingPoint: OperatingPoint) {
-    self.probabilities = probabilities
-    self.operatingPoint = operatingPoint
-  }
-
-  /// Creates the decision of several classifiers together: that for the mean of their logits, as in nnU-Net (Isensee
-  /// et al., 2021).
-  /// - Parameter decisions: at least one.
-  package init(meanOf decisions: [Decision]) {
-    guard decisions.count > 1 else {
-      self = decisions[0]
-      return
-    }
-    probabilities = geometricMean(decisions.map { $0.probabilities.map(Double.init) }).map(Float.init)
-    operatingPoint = OperatingPoint(meanOf: decisions.map(\.operatingPoint))
-  }
-
-  package var classIndex: Int { operatingPoint.predictedClass(probabilities) }
-
-  /// The scores of the classes; see `OperatingPoint.scores`.
-  package var scores: [Float] { operatingPoint.scores(probabilities) }
-}
-
-/// Returns the distribution whose logits are the means of the logits of several distributions.
-private func geometricMean(_ distributions: [[Double]]) -> [Double] {
-  let logits = distributions[0].indices.map { index in
-    distributions.reduce(0) { $0 + log(max($1[index], Double(Float.leastNormalMagnitude))) }
-  }
-  return logSoftmax(logits.map { $0 / Double(distributions.count) }).map(exp)
 }

@@ -22,13 +22,13 @@ struct ScoreRanking {
   private let negativeCount: Double
 
   /// Returns `nil` unless there are observations of both kinds. The scores must be finite.
-  init?(scores: [Float], isPositive: [Bool]) {
+  init?(scores: [Double], isPositive: [Bool]) {
     self.isPositive = isPositive
     positiveCount = Double(isPositive.count { $0 })
     negativeCount = Double(isPositive.count) - positiveCount
     tieIndices = [Int](repeating: 0, count: scores.count)
     guard positiveCount > 0, negativeCount > 0 else { return nil }
-    var previousScore: Float?
+    var previousScore: Double?
     for index in scores.indices.sorted(by: { scores[$0] > scores[$1] }) {
       if scores[index] != previousScore {
         let last = ties.last ?? Tie()

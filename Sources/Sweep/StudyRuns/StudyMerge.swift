@@ -116,10 +116,10 @@ package struct StudyMerge {
         test.regionExamples.merge(other.regionExamples) { own, _ in own }
         test.predictions.merge(other.predictions) { own, others in
           var all = own
-          // Probabilities are stored in the order of the images.
+          // Logits are stored in the order of the images.
           guard own.images == others.images else { return all }
-          all.probabilities.merge(others.probabilities) { first, _ in first }
-          all.patientProbabilities?.merge(others.patientProbabilities ?? [:]) { first, _ in first }
+          all.logits.merge(others.logits) { first, _ in first }
+          all.patientLogits?.merge(others.patientLogits ?? [:]) { first, _ in first }
           return all
         }
       }

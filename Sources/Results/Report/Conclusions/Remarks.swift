@@ -389,7 +389,7 @@ extension String {
 }
 
 extension ExperimentAnalysis {
-  fileprivate var isTestedByImage: Bool { arms.flatMap(\.included).contains { $0.result?.probabilities != nil } }
+  fileprivate var isTestedByImage: Bool { arms.flatMap(\.included).contains { $0.result?.logits != nil } }
 
   fileprivate var limitations: [String] {
     var texts: [String] = []

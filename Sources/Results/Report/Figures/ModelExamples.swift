@@ -63,9 +63,9 @@ package struct ModelExamples: Sendable {
   private mutating func errors(of records: [TrialRecord], in models: URL) -> [ExampleMap] {
     let errors = records.flatMap { record in
       let maps = read(record, in: models).filter { $0.error != nil }
-      return zip(maps, record.result?.mostConfidentErrors ?? []).map { (map: $0, probability: $1.probability) }
+      return zip(maps, record.result?.mostConfidentErrors ?? []).map { (map: $0, logOdds: $1.logOdds) }
     }
-    return errors.sorted { $0.probability > $1.probability }.prefix(TrialExamples.maxErrorCount).map(\.map)
+    return errors.sorted { $0.logOdds > $1.logOdds }.prefix(TrialExamples.maxErrorCount).map(\.map)
   }
 
   private mutating func read(_ record: TrialRecord, in models: URL) -> [ExampleMap] {
@@ -108,8 +108,8 @@ extension TrialRecord {
       map.image = example.image
       map.evidence = example.evidence
       if example.role == .error {
-        let probability = result.probabilities?[example.image].dropFirst(result.predictions[example.image]).first
-          .map { Double($0) }
+        let probabilities = result.logits?.probabilities(of: example.image) ?? []
+        let probability = probabilities.dropFirst(result.predictions[example.image]).first.map { Double($0) }
         map.error = "\(format.classes[result.predictions[example.image]]) \(NumberText.percent(probability))"
       }
       return map

@@ -102,10 +102,7 @@ extension StudyReport {
   private var patients: String? {
     let records = analysis.records.filter { $0.scopedMetrics[Metric(.testAccuracy, scope: .patients)] != nil }
     let texts = records.map { record -> String in
-      guard let result = record.result, result.patientProbabilities != nil else {
-        return "the mean probabilities of their images"
-      }
-      guard result.hasPatientClassifier else { return "the mean logits of their images" }
+      guard record.result?.hasPatientClassifier == true else { return "the mean logits of their images" }
       return """
         a logistic regression on the inputs of the network’s head, averaged over the images of each view, with the \
         views side by side (on its outputs, if a mitigation changed only the head)

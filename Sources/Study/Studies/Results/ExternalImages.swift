@@ -54,7 +54,7 @@ package struct ExternalImages {
   /// The images as they are stored with the results.
   package var withoutPredictions: ExternalTest.Predictions {
     var stored = ExternalTest.Predictions(images: TestImages(images), trueClasses: images.classIndices)
-    stored.patientProbabilities = [:]
+    stored.patientLogits = [:]
     stored.excludedImages = excluded.sorted()
     stored.fingerprints = fingerprints
     return stored

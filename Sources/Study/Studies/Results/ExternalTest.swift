@@ -37,11 +37,11 @@ package struct ExternalTest: Codable, Sendable, Equatable {
     package var images: TestImages
     package var trueClasses: [Int]
 
-    /// The probabilities of the images, by trial ID.
-    package var probabilities: [String: ClassProbabilities] = [:]
+    /// The calibrated logits of the images, by trial ID.
+    package var logits: [String: ClassLogits] = [:]
 
-    /// The probabilities of the patients by trial ID; see `TrialResult.patientProbabilities`.
-    package var patientProbabilities: [String: ClassProbabilities]?
+    /// The logits of the patients by trial ID; see `TrialResult.patientLogits`.
+    package var patientLogits: [String: ClassLogits]?
 
     /// The indices of the images that are no evidence, since the models may have learned from them or since they are
     /// listed twice.
@@ -69,19 +69,15 @@ package struct ExternalTest: Codable, Sendable, Equatable {
   }
 
   /// Adds the results of an experiment's models.
-  /// - Parameter records: the trials that have probabilities in `stored`, and any others.
+  /// - Parameter records: the trials that have logits in `stored`, and any others.
   package mutating func add(_ stored: Predictions, of experiment: Experiment, records: [TrialRecord]) {
     let classes = experiment.source.format.classes
     let evidence = stored.evidence
     for record in records {
-      guard let probabilities = stored.probabilities[record.trial.id] else { continue }
+      guard let logits = stored.logits[record.trial.id] else { continue }
       modelDigests[record.trial.id] = record.result?.modelDigest
-      let all = probabilities.predictions(trueClasses: stored.trueClasses, record.result?.operatingPoint)
-      metrics[record.trial.id] = all?.subset(evidence).flatMap { counted in
-        PredictionMetrics(
-          trueClasses: counted.trueClasses, predictedClasses: counted.predictedClasses,
-          probabilities: counted.probabilities, classes: classes, groups: [])
-      }
+      let all = logits.predictions(trueClasses: stored.trueClasses, record.result?.operatingPoint)
+      metrics[record.trial.id] = all?.subset(evidence).map { PredictionMetrics($0, classes: classes) }
     }
     predictions[experiment.name] = stored
     let countsByClass = Dictionary(grouping: evidence) { classes[stored.trueClasses[$0]] }.mapValues(\.count)
@@ -90,7 +86,7 @@ package struct ExternalTest: Codable, Sendable, Equatable {
 
   /// Returns whether the model of a trial was tested.
   package func hasResults(of trial: Trial) -> Bool {
-    metrics[trial.id] != nil || predictions[trial.experiment.name]?.probabilities[trial.id] != nil
+    metrics[trial.id] != nil || predictions[trial.experiment.name]?.logits[trial.id] != nil
   }
 
   /// Returns whether any image counts as evidence about the models of an experiment.
@@ -106,8 +102,8 @@ package struct ExternalTest: Codable, Sendable, Equatable {
       regionOverlaps[id] = nil
       regionExamples[id] = nil
       modelDigests[id] = nil
-      predictions[record.trial.experiment.name]?.probabilities[id] = nil
-      predictions[record.trial.experiment.name]?.patientProbabilities?[id] = nil
+      predictions[record.trial.experiment.name]?.logits[id] = nil
+      predictions[record.trial.experiment.name]?.patientLogits?[id] = nil
     }
   }
 }

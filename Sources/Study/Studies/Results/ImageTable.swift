@@ -38,9 +38,9 @@ package struct ImageTable: Sendable {
       ["trial", "trial_id", "test_set", "image", "file", "patient", "group"] + (hasSites ? ["site"] : [])
       + ["class", "predicted"]
     hasPatients =
-      sorted.contains { $0.result?.patientProbabilities != nil }
+      sorted.contains { $0.result?.patientLogits != nil }
       || testSets.external.contains {
-        $0.predictions.values.contains { $0.patientProbabilities?.isEmpty == false }
+        $0.predictions.values.contains { $0.patientLogits?.isEmpty == false }
       }
     header =
       imageColumns + probabilities + (hasPatients ? ["patient_predicted", "patient_probability"] : []) + mapColumns
@@ -70,7 +70,7 @@ package struct ImageTable: Sendable {
     let patients = result.patientPredictions
     let own = zip(result.trueClasses, result.predictions).enumerated().map { index, classPair -> [String] in
       let prediction = predictionFields(
-        of: trial, trueClass: classPair.0, predicted: classPair.1, result.probabilities?[index] ?? [])
+        of: trial, trueClass: classPair.0, predicted: classPair.1, result.logits?[index] ?? [])
       let mapFields = mapMetrics.map { result.imageMetrics[$0.method]?.text($0.quantity, image: index) ?? "" }
       let image = names + imageFields(testSet: "internal", ownImages, index)
       return image + prediction + patientFields(of: trial, patients, index) + mapFields
@@ -84,11 +84,10 @@ package struct ImageTable: Sendable {
     let noMapMetrics = [String](repeating: "", count: mapMetrics.count)
     return testSets.external.compactMap { testSets.allImages(of: $0, meanOf: records) }.flatMap { set in
       let predictions = set.predictions
-      let count = predictions.classCount
       return predictions.trueClasses.indices.map { index -> [String] in
         let prediction = predictionFields(
           of: trial, trueClass: predictions.trueClasses[index], predicted: predictions.predictedClasses[index],
-          predictions.probabilities[index * count..<(index + 1) * count])
+          predictions.logits(of: index))
         let image = names + imageFields(testSet: set.name ?? "", set.images, index)
         return image + prediction + patientFields(of: trial, set.patientPredictions, index) + noMapMetrics
       }
@@ -113,11 +112,11 @@ package struct ImageTable: Sendable {
   }
 
   private func predictionFields(
-    of trial: Trial, trueClass: Int, predicted: Int, _ probabilities: ArraySlice<Float>
+    of trial: Trial, trueClass: Int, predicted: Int, _ logits: ArraySlice<Float>
   ) -> [String] {
     let ownClasses = trial.experiment.source.format.classes
     let names = [trueClass, predicted].map { ownClasses.indices.contains($0) ? ownClasses[$0] : "\($0)" }
-    let byClass = Dictionary(zip(ownClasses, probabilities)) { first, _ in first }
+    let byClass = Dictionary(zip(ownClasses, probabilities(logits: logits))) { first, _ in first }
     // The table may have classes of other experiments.
     return names + classes.map { name in byClass[name].map { "\($0)" } ?? "" }
   }

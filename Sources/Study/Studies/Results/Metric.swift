@@ -21,7 +21,7 @@ package struct Metric: Sendable, Hashable {
     /// The external test set. With several, the metric is the mean over them.
     package static let external = Scope(rawValue: 1)
 
-    /// The metric counts one prediction per patient, made from the mean probabilities of the patient's images.
+    /// The metric counts one prediction per patient, made from the mean logits of the patient's images.
     package static let patients = Scope(rawValue: 2)
   }
 

@@ -22,21 +22,8 @@ package struct PredictionMetrics: Codable, Sendable, Equatable {
     self.byGroup = byGroup
   }
 
-  /// - Parameter probabilities: images x classes.
-  /// - Returns: `nil` without images, and if a probability is NaN.
-  package init?(
-    trueClasses: [Int], predictedClasses: [Int], probabilities: [Float], classes: [String], groups: [String]
-  ) {
-    let classCount = classes.count
-
-    func predictions(_ indices: some Collection<Int>) -> ClassifierPredictions? {
-      ClassifierPredictions(
-        classCount: classCount, trueClasses: indices.map { trueClasses[$0] },
-        predictedClasses: indices.map { predictedClasses[$0] },
-        probabilities: indices.flatMap { probabilities[$0 * classCount..<($0 + 1) * classCount] })
-    }
-
-    guard let all = predictions(trueClasses.indices) else { return nil }
+  /// - Parameter groups: the subgroup of each prediction; empty if there are none.
+  package init(_ all: ClassifierPredictions, classes: [String], groups: [String] = []) {
     let confusion = all.confusion
     let auroc = all.auroc
     let averagePrecision = all.averagePrecision
@@ -49,7 +36,7 @@ package struct PredictionMetrics: Codable, Sendable, Equatable {
       byClass[name] = estimates.compactMapValues(\.self)
     }
     for (group, indices) in Dictionary(grouping: groups.indices, by: { groups[$0] }) {
-      byGroup[group] = predictions(indices).map {
+      byGroup[group] = all.subset(indices).map {
         $0.estimates(auroc: $0.auroc.overall, averagePrecision: $0.averagePrecision.overall)
       }
     }

@@ -85,11 +85,11 @@ package struct ResultSummary: Codable, Sendable, Equatable {
         name: "the accuracy of the robust outcomes", value: outcomes?.mean,
         tolerance: tolerances.tolerance(of: .robustAccuracy)),
       DecidingValue(
-        name: "the mean probability of the true classes", value: result?.meanOfTrueClasses(result?.probabilities),
+        name: "the mean probability of the true classes", value: result?.meanOfTrueClasses(result?.logits),
         tolerance: tolerances.tolerance(of: .testAccuracy)),
       DecidingValue(
         name: "the mean probability of the patients' classes",
-        value: result?.meanOfTrueClasses(result?.patientProbabilities),
+        value: result?.meanOfTrueClasses(result?.patientLogits),
         tolerance: tolerances.tolerance(of: .robustAccuracy)),
     ]
   }
@@ -124,10 +124,10 @@ private struct RoundingTolerances {
 }
 
 extension TrialResult {
-  fileprivate func meanOfTrueClasses(_ probabilities: ClassProbabilities?) -> Double? {
-    guard let probabilities else { return nil }
+  fileprivate func meanOfTrueClasses(_ logits: ClassLogits?) -> Double? {
+    guard let logits else { return nil }
     return trueClasses.enumerated().compactMap { image, label in
-      probabilities[image].dropFirst(max(0, label)).first.map(Double.init)
+      logits.probabilities(of: image).dropFirst(max(0, label)).first.map(Double.init)
     }.mean
   }
 }

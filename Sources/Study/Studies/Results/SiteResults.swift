@@ -8,7 +8,7 @@ package struct SiteResults: Sendable {
     var classCount = 0
     var trueClasses: [Int] = []
     var predictedClasses: [Int] = []
-    var probabilities: [Float] = []
+    var logits: [Float] = []
     var patients: [Int] = []
   }
 
@@ -29,12 +29,11 @@ package struct SiteResults: Sendable {
       let sites = scope.contains(.patients) ? tested.patients.map { byPatient[$0] ?? "" } : imageSites
       let number = record.trial.replicate / (record.trial.experiment.source.foldCount ?? 1)
       let predictions = tested.predictions
-      let count = predictions.classCount
       for (site, indices) in Dictionary(grouping: sites.indices, by: { sites[$0] }) {
-        var round = results[site]?.rounds[number] ?? Round(classCount: count)
+        var round = results[site]?.rounds[number] ?? Round(classCount: predictions.classCount)
         round.trueClasses += indices.map { predictions.trueClasses[$0] }
         round.predictedClasses += indices.map { predictions.predictedClasses[$0] }
-        round.probabilities += indices.flatMap { predictions.probabilities[$0 * count..<($0 + 1) * count] }
+        round.logits += indices.flatMap(predictions.logits(of:))
         round.patients += indices.map { tested.patients[$0] }
         results[site, default: SiteResults(site: site)].rounds[number] = round
       }
@@ -50,7 +49,7 @@ package struct SiteResults: Sendable {
     let metrics = rounds.compactMapValues { round in
       ClassifierPredictions(
         classCount: round.classCount, trueClasses: round.trueClasses, predictedClasses: round.predictedClasses,
-        probabilities: round.probabilities)?.linearized(quantity)?.clustered(by: round.patients)
+        logits: round.logits)?.linearized(quantity)?.clustered(by: round.patients)
     }
     let patientCount = Set(rounds.values.flatMap(\.patients)).count
     return ModelScores(byReplicate: metrics, foldCount: nil, patientCount: patientCount)

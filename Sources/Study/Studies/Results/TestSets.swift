@@ -100,11 +100,11 @@ package struct TestSets: Sendable {
 
   private func ownSet(of record: TrialRecord) -> Tested? {
     guard let result = record.result, let images = datasets.testImages(of: record.trial),
-      let probabilities = result.probabilities, images.files.count == result.trueClasses.count,
-      probabilities.imageCount == result.trueClasses.count,
+      let logits = result.logits, images.files.count == result.trueClasses.count,
+      logits.imageCount == result.trueClasses.count,
       let predictions = ClassifierPredictions(
-        classCount: probabilities.classCount, trueClasses: result.trueClasses, predictedClasses: result.predictions,
-        probabilities: probabilities.values)
+        classCount: logits.classCount, trueClasses: result.trueClasses, predictedClasses: result.predictions,
+        logits: logits.values)
     else { return nil }
     let folds = datasets.first { $0.experiment == record.trial.experiment.name }?.folds ?? []
     let first = folds.prefix(record.trial.fold ?? 0).reduce(0) { $0 + $1.files.count }
@@ -123,16 +123,16 @@ package struct TestSets: Sendable {
     }
 
     func mean(
-      _ probabilities: [String: ClassProbabilities]?, _ operatingPoint: (TrialResult) -> OperatingPoint?
+      _ logits: [String: ClassLogits]?, _ operatingPoint: (TrialResult) -> OperatingPoint?
     ) -> (predictions: ClassifierPredictions, operatingPoint: OperatingPoint)? {
       let models = records.compactMap { record in
-        probabilities?[record.trial.id].map { ($0, record.result.flatMap(operatingPoint)) }
+        logits?[record.trial.id].map { ($0, record.result.flatMap(operatingPoint)) }
       }
-      return models.count == records.count ? ClassProbabilities.mean(of: models, stored.trueClasses) : nil
+      return models.count == records.count ? ClassLogits.mean(of: models, stored.trueClasses) : nil
     }
 
-    guard let byImage = mean(stored.probabilities, \.operatingPoint) else { return nil }
-    let byPatient = mean(stored.patientProbabilities, \.operatingPointOfPatients)
+    guard let byImage = mean(stored.logits, \.operatingPoint) else { return nil }
+    let byPatient = mean(stored.patientLogits, \.operatingPointOfPatients)
     return Tested(
       name: test.name, images: stored.images, predictions: byImage.predictions, patients: patients,
       patientPredictions: byPatient?.predictions, patientOperatingPoint: (byPatient ?? byImage).operatingPoint)
@@ -291,7 +291,7 @@ extension TrialResult {
 
   /// The prediction for the patient of each test image; `nil` without such predictions.
   var patientPredictions: ClassifierPredictions? {
-    patientProbabilities?.predictions(trueClasses: trueClasses, operatingPointOfPatients)
+    patientLogits?.predictions(trueClasses: trueClasses, operatingPointOfPatients)
   }
 }
 

@@ -2,6 +2,7 @@ import Files
 import Foundation
 import Images
 import Mitigations
+import Statistics
 
 /// A few test images with the HiResCAM heatmaps of one model for its predicted classes. The worker saves them beside
 /// the weights, so that a report needs neither the model nor the dataset.
@@ -182,13 +183,13 @@ extension TrialExamples {
 }
 
 extension TrialResult {
-  /// The wrong predictions whose probabilities are stored, by decreasing probability.
-  package var mostConfidentErrors: [(image: Int, probability: Float)] {
-    guard let probabilities else { return [] }
-    let wrong = predictions.indices.prefix(probabilities.imageCount).filter { predictions[$0] != trueClasses[$0] }
-    let errors = wrong.map { (image: $0, probability: Array(probabilities[$0])[predictions[$0]]) }
+  /// The wrong predictions whose logits are stored, by decreasing log-odds of the predicted class.
+  package var mostConfidentErrors: [(image: Int, logOdds: Double)] {
+    guard let logits else { return [] }
+    let wrong = predictions.indices.prefix(logits.imageCount).filter { predictions[$0] != trueClasses[$0] }
+    let errors = wrong.map { (image: $0, logOdds: logOdds(of: predictions[$0], logits: logits[$0])) }
     return errors.sorted { first, second in
-      guard first.probability == second.probability else { return first.probability > second.probability }
+      guard first.logOdds == second.logOdds else { return first.logOdds > second.logOdds }
       return first.image < second.image
     }
   }

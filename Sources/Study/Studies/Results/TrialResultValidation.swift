@@ -40,8 +40,8 @@ extension TrialResult {
   /// Whether the fields that only tested models have, except `test`, are empty.
   private var hasNoTestResults: Bool {
     testByClass.isEmpty && iouThresholds.isEmpty && imageMetrics.isEmpty && trueClasses.isEmpty && predictions.isEmpty
-      && predictionMetrics == nil && probabilities == nil && variantResults == nil && robustness == nil
-      && patientProbabilities == nil && regionOverlap == nil && operatingPoint == nil && patientOperatingPoint == nil
+      && predictionMetrics == nil && logits == nil && variantResults == nil && robustness == nil
+      && patientLogits == nil && regionOverlap == nil && operatingPoint == nil && patientOperatingPoint == nil
   }
 
   private func rejectionReason(in test: Evaluation, of experiment: Experiment) -> String? {
@@ -76,10 +76,10 @@ extension TrialResult {
         return "imageMetrics: \(error)"
       }
     }
-    for probabilities in [probabilities, patientProbabilities].compactMap(\.self) {
-      let hasValidSize = probabilities.classCount == classNames.count && probabilities.imageCount <= trueClasses.count
-      guard probabilities.areValid, hasValidSize else {
-        return "probabilities: expected numbers from 0 to 1, one per image and class"
+    for logits in [logits, patientLogits].compactMap(\.self) {
+      let hasValidSize = logits.classCount == classNames.count && logits.imageCount <= trueClasses.count
+      guard logits.values.allSatisfy(\.isFinite), hasValidSize else {
+        return "logits: expected finite numbers, one per image and class"
       }
     }
     guard [operatingPoint, patientOperatingPoint].allSatisfy({ $0?.isValid(classCount: classNames.count) != false })

@@ -4,8 +4,8 @@ import Training
 
 /// A model's predictions for a chunk of an external test set.
 package struct ChunkPredictions: Codable, Sendable {
-  let probabilities: ClassProbabilities?
-  let patientProbabilities: ClassProbabilities?
+  let logits: ClassLogits?
+  let patientLogits: ClassLogits?
 
   /// The overlaps of predicted regions and masks, one per image; empty unless the model predicts regions.
   let regionOverlaps: [RegionOverlap]
@@ -27,7 +27,7 @@ package struct ChunkPredictions: Codable, Sendable {
     }
     return zip(all, overlaps).map {
       ChunkPredictions(
-        probabilities: $0.probabilities, patientProbabilities: $0.patientProbabilities, regionOverlaps: $1)
+        logits: ClassLogits(of: $0.images), patientLogits: ClassLogits(of: $0.patients), regionOverlaps: $1)
     }
   }
 
@@ -38,23 +38,23 @@ package struct ChunkPredictions: Codable, Sendable {
 
   /// Whether a model can have predicted this for some images. One that has diverged predicts NaN.
   func isPossible(for images: ImageDataset) -> Bool {
-    func fits(_ all: ClassProbabilities?) -> Bool {
-      guard let all, all.imageCount == images.count, all.classCount == images.format.classes.count else { return false }
-      return (0..<all.imageCount).allSatisfy { all[$0].allSatisfy { $0.isNaN || (0...1.0001).contains($0) } }
+    func fits(_ all: ClassLogits?) -> Bool {
+      all?.imageCount == images.count && all?.classCount == images.format.classes.count
     }
 
     let fractions: [Double] = regionOverlaps.flatMap { [$0.dice ?? 0, $0.missingFraction] }
-    return fits(probabilities) && (images.hasPatients ? fits(patientProbabilities) : patientProbabilities == nil)
+    return fits(logits) && (images.hasPatients ? fits(patientLogits) : patientLogits == nil)
       && [0, images.count].contains(regionOverlaps.count) && fractions.allSatisfy { (0...1).contains($0) }
   }
 
   /// The mean over the images of the largest difference between two probabilities of a class.
   func distance(to other: ChunkPredictions) -> Float {
-    let pairs = [(probabilities, other.probabilities), (patientProbabilities, other.patientProbabilities)]
+    let pairs = [(logits, other.logits), (patientLogits, other.patientLogits)]
     return pairs.map { first, second -> Float in
       guard let first, let second else { return 0 }
       let differences = (0..<first.imageCount).map { image in
-        zip(first[image], second[image]).map { $0.isNaN == $1.isNaN ? Float.maximum(abs($0 - $1), 0) : 1 }.max() ?? 0
+        zip(first.probabilities(of: image), second.probabilities(of: image))
+          .map { $0.isNaN == $1.isNaN ? Float.maximum(abs($0 - $1), 0) : 1 }.max() ?? 0
       }
       return differences.reduce(0, +) / Float(max(1, differences.count))
     }.max() ?? 0
@@ -69,13 +69,13 @@ extension ChunkPredictions {
       .flatMap { part, images in images.enumerated().map { (image: $1, part: part, row: $0) } }
       .sorted { $0.image < $1.image }
 
-    func joined(_ all: [ClassProbabilities?]) -> ClassProbabilities? {
+    func joined(_ all: [ClassLogits?]) -> ClassLogits? {
       guard let classCount = all.first??.classCount else { return nil }
-      return ClassProbabilities(places.flatMap { all[$0.part]?[$0.row] ?? [] }, classCount: classCount)
+      return ClassLogits(places.flatMap { all[$0.part]?[$0.row] ?? [] }, classCount: classCount)
     }
 
-    probabilities = joined(parts.map(\.probabilities))
-    patientProbabilities = joined(parts.map(\.patientProbabilities))
+    logits = joined(parts.map(\.logits))
+    patientLogits = joined(parts.map(\.patientLogits))
     let hasRegions = parts.allSatisfy { !$0.regionOverlaps.isEmpty }
     regionOverlaps = hasRegions ? places.map { parts[$0.part].regionOverlaps[$0.row] } : []
   }

@@ -67,7 +67,7 @@ package struct ExternalRun: Sendable {
       let images = works[work].images(ofChunk: chunk)
       let all = Self.predictions(in: report.payload) ?? []
       let isValid = all.count == works[work].records.count && all.allSatisfy { $0.isPossible(for: images) }
-      return isValid ? nil : "expected the probabilities of each model for \(images.count) images"
+      return isValid ? nil : "expected the logits of each model for \(images.count) images"
     }
     let count = Int((verifiedFraction * Double(trialChunks.count)).rounded(.up))
     guard count > 0 else { return }

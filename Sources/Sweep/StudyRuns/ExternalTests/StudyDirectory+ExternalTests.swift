@@ -112,8 +112,8 @@ extension ExternalTest {
     var shownImages: ImageBatch?
     for (index, trial) in work.records.map(\.trial).enumerated() {
       let predictions = ChunkPredictions(joining: chunks.map { $0[index] }, of: work.chunks)
-      stored.probabilities[trial.id] = predictions.probabilities
-      stored.patientProbabilities?[trial.id] = predictions.patientProbabilities
+      stored.logits[trial.id] = predictions.logits
+      stored.patientLogits?[trial.id] = predictions.patientLogits
       guard let overlap = predictions.regionOverlap else { continue }
       regionOverlaps[trial.id] = overlap
       guard shownArms.insert(trial.arm.name).inserted else { continue }

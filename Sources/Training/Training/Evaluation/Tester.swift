@@ -74,13 +74,12 @@ package struct Tester {
   private func add(_ predictions: Predictions, of images: ImageDataset, to result: inout TrialResult) {
     result.trueClasses = images.classIndices
     result.predictions = predictions.images.map(\.classIndex)
-    result.predictionMetrics = PredictionMetrics(
-      trueClasses: images.classIndices, predictedClasses: result.predictions,
-      probabilities: predictions.images.flatMap(\.probabilities), classes: images.format.classes,
-      groups: images.groupNames)
-    result.probabilities = predictions.probabilities
+    result.predictionMetrics = ClassifierPredictions(predictions.images, trueClasses: images.classIndices).map {
+      PredictionMetrics($0, classes: images.format.classes, groups: images.groupNames)
+    }
+    result.logits = ClassLogits(of: predictions.images)
     result.operatingPoint = model.rule.operatingPoint
-    result.patientProbabilities = predictions.patientProbabilities
+    result.patientLogits = ClassLogits(of: predictions.patients)
     result.patientOperatingPoint = model.patientRule?.operatingPoint
     result.hasPatientClassifier = model.hasPatientClassifier
   }

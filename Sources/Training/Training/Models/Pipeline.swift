@@ -2,6 +2,7 @@ import Attribution
 import Datasets
 import Files
 import Foundation
+import Images
 import Mitigations
 import Networks
 import Statistics
@@ -64,6 +65,33 @@ package struct Pipeline: Codable, Sendable {
     var pipeline = self
     pipeline.models = models.compactMap { $0.withSensitivity(sensitivity) }
     return pipeline.models.count == models.count ? pipeline : nil
+  }
+
+  /// The decisions of a pipeline on some images.
+  package struct Decisions: Sendable {
+    /// The decisions, one per image.
+    package let images: [Decision]
+
+    /// The decision on the patient of each image. A patient with a single image is decided like that image.
+    package let patients: [Decision]
+  }
+
+  /// Classifies prepared images and their patients.
+  /// - Parameter inspect: receives each batch, its range among the images, and the decisions on it.
+  package func decisions(
+    for images: ImageDataset, inspect: (ImageBatch, Range<Int>, [Decision]) throws -> Void = { _, _, _ in }
+  ) throws -> Decisions {
+    func means(_ byModel: [[Decision]]) -> [Decision] {
+      byModel[0].indices.map { image in Decision(meanOf: byModel.map { $0[image] }) }
+    }
+
+    var byImage: [Decision] = []
+    let all = try Predictions.all(of: models, for: BatchedImages(images)) { batch, range, byModel in
+      let decisions = means(byModel)
+      byImage += decisions
+      try inspect(batch, range, decisions)
+    }
+    return Decisions(images: byImage, patients: images.hasPatients ? means(all.map(\.patients)) : byImage)
   }
 
   /// Returns a heatmap for each class in each request, averaged over the models.

@@ -1,7 +1,6 @@
 import Images
 import Mitigations
 import Statistics
-import Studies
 
 /// A model's decisions on some images and on their patients.
 package struct Predictions: Sendable {
@@ -39,16 +38,6 @@ package struct Predictions: Sendable {
       }
       return Predictions(images: decisions[index], patients: byImage)
     }
-  }
-
-  /// The probabilities of the images; `nil` without images.
-  package var probabilities: ClassProbabilities? { Self.probabilities(of: images) }
-
-  /// The probabilities of the patients; `nil` without patients.
-  package var patientProbabilities: ClassProbabilities? { Self.probabilities(of: patients) }
-
-  private static func probabilities(of decisions: [Decision]) -> ClassProbabilities? {
-    decisions.first.map { ClassProbabilities(decisions.flatMap(\.probabilities), classCount: $0.probabilities.count) }
   }
 }
 

@@ -1,36 +1,44 @@
 import Foundation
 import Statistics
 
-/// The predicted probability of each class for the test images.
-package struct ClassProbabilities: Sendable, Equatable {
+/// The calibrated logit of each class for the test images.
+package struct ClassLogits: Sendable, Equatable {
   /// A result is sent as one message of limited size. Enough for 100,000 images of 10 classes.
   private static let maxCount = 1_000_000
 
-  /// The probabilities, images x classes.
+  /// The logits, images x classes.
   let values: [Float]
 
   package let classCount: Int
 
-  /// Stores the probabilities (images x classes) of as many images as `maxCount` allows.
+  /// Stores the logits (images x classes) of as many images as `maxCount` allows.
   package init(_ values: [Float], classCount: Int) {
     self.values = Array(values.prefix(Self.maxCount / classCount * classCount))
     self.classCount = classCount
   }
 
+  /// Stores the logits of some decisions; `nil` if there are none.
+  package init?(of decisions: [Decision]) {
+    guard let first = decisions.first else { return nil }
+    self.init(decisions.flatMap(\.logits), classCount: first.logits.count)
+  }
+
   package var imageCount: Int { values.count / classCount }
 
-  /// The probability of each class for the image at `index`; empty if none are stored.
+  /// The logit of each class for the image at `index`; empty if none are stored.
   package subscript(index: Int) -> ArraySlice<Float> {
     index < imageCount ? values[index * classCount..<(index + 1) * classCount] : []
   }
 
-  /// A tolerance allows for rounding errors.
-  var areValid: Bool { values.allSatisfy { (0...1.0001).contains($0) } }
+  /// Returns the probability of each class for the image at `index`; empty if no logits are stored.
+  package func probabilities(of index: Int) -> [Float] {
+    Statistics.probabilities(logits: self[index])
+  }
 }
 
-/// Probabilities are encoded as little-endian Float32 numbers. In JSON, their Base64 text has a third of the size of
+/// Logits are encoded as little-endian Float32 numbers. In JSON, their Base64 text has a third of the size of
 /// decimal numbers.
-extension ClassProbabilities: Codable {
+extension ClassLogits: Codable {
   private enum CodingKeys: CodingKey {
     case classCount, values
   }
@@ -55,24 +63,25 @@ extension ClassProbabilities: Codable {
   }
 }
 
-extension ClassProbabilities {
-  /// Returns `nil` unless there are probabilities for all images.
+extension ClassLogits {
+  /// Returns `nil` unless there are logits for all images.
   /// - Parameter operatingPoint: `nil` to predict the most probable class.
   func predictions(trueClasses: [Int], _ operatingPoint: OperatingPoint?) -> ClassifierPredictions? {
     Self.mean(of: [(self, operatingPoint)], trueClasses)?.predictions
   }
 
-  /// Returns the predictions of several models together; `nil` unless all have probabilities for all images.
+  /// Returns the predictions of several models together, which are those of their `Pipeline`; `nil` unless all have
+  /// logits for all images.
   static func mean(
-    of models: [(probabilities: ClassProbabilities, operatingPoint: OperatingPoint?)], _ trueClasses: [Int]
+    of models: [(logits: ClassLogits, operatingPoint: OperatingPoint?)], _ trueClasses: [Int]
   ) -> (predictions: ClassifierPredictions, operatingPoint: OperatingPoint)? {
-    guard let classCount = models.first?.probabilities.classCount,
-      models.allSatisfy({
-        $0.probabilities.imageCount == trueClasses.count && $0.probabilities.classCount == classCount
-      })
+    guard let classCount = models.first?.logits.classCount,
+      models.allSatisfy({ $0.logits.imageCount == trueClasses.count && $0.logits.classCount == classCount })
     else { return nil }
-    return ClassifierPredictions.mean(
-      of: models.map { ($0.probabilities.values, $0.operatingPoint ?? OperatingPoint(classCount: classCount)) },
-      trueClasses: trueClasses)
+    let points = models.map { $0.operatingPoint ?? OperatingPoint(classCount: classCount) }
+    let decisions = trueClasses.indices.map { image in
+      Decision(meanOf: zip(models, points).map { Decision(logits: Array($0.logits[image]), operatingPoint: $1) })
+    }
+    return ClassifierPredictions(decisions, trueClasses: trueClasses).map { ($0, decisions[0].operatingPoint) }
   }
 }
