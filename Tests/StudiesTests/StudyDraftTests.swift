@@ -131,8 +131,10 @@ import Testing
       let study = try study(draft, directory)
       #expect(study.experiments[0].arms.map(\.name) == ["baseline", "recommended"])
       var frozen = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory)
-      for isRevealed in [false, true] {
-        frozen.hasRevealingSurroundings = isRevealed
+      for surroundings in [StudyDraft.Surroundings.harmless, .revealing, .unchecked] {
+        frozen.surroundings = surroundings
+        let isRevealed = surroundings != .harmless
+        #expect(frozen.text.contains(StudyDraft.uncheckedComment) == (surroundings == .unchecked))
         let experiment = try StudyFile.parse(text: frozen.text, name: "photos.yaml").experiments[0]
         let names = ["baseline", "recommended", "heatmap_loss"] + (isRevealed ? ["exchange"] : [])
         #expect(experiment.arms.map(\.name) == names && frozen.text.contains("background_exchange"))

@@ -75,6 +75,42 @@ extension EndToEndTests {
       for directory in ["heatsweep-output-photos", "heatsweep-output-photos.1"] {
         #expect(FileManager.default.fileExists(atPath: sandbox.root.appending(path: "\(directory)/report.html").path))
       }
+      let errors = try sandbox.succeed("export", "photos", "--output", "model.onnx").errors
+      #expect(errors.contains("using the study photos in heatsweep-output-photos: "), "\(errors)")
+    }
+
+    @Test func `folder stands for the study that was run last`() throws {
+      for (folder, patients) in [("photos", 0..<24), ("more", 100..<112)] {
+        try GeneratedScans().write(patients, to: sandbox.root.appending(path: folder), hasMasks: false)
+        try FileManager.default.removeItem(at: sandbox.root.appending(path: "\(folder)/images.csv"))
+      }
+
+      func run(_ options: String...) throws {
+        let run = try sandbox.start(
+          ["run", "photos", "--model", "compact", "--epochs", "1", "--trials", "1", "--workers", "1"] + options)
+        try #require(try run.waitForExit() == 0, "\(run.errors)")
+      }
+
+      try run()
+      try run("--counterexamples", "more")
+      for command in [
+        try sandbox.succeed("predict", "photos", "more"), try sandbox.succeed("test", "photos", "more"),
+        try sandbox.succeed("export", "photos", "--output", "model.onnx"),
+      ] {
+        #expect(command.errors.contains("using the study photos-2 in heatsweep-output-photos-2: "), "\(command.errors)")
+      }
+      // The first study is finished, so that nothing is trained.
+      try run()
+      let errors = try sandbox.succeed("predict", "photos", "more").errors
+      #expect(errors.contains("using the study photos in heatsweep-output-photos: "), "\(errors)")
+    }
+
+    @Test func `failed download leaves no study file that lacks an arm`() throws {
+      try GeneratedScans().write(0..<12, to: sandbox.root.appending(path: "photos"))
+      let environment = ["HF_ENDPOINT": "file:///missing", "XDG_DATA_HOME": sandbox.root.appending(path: "data").path]
+      let run = try sandbox.start(["run", "photos"], environment: environment)
+      #expect(try run.waitForExit() == 1 && run.errors.contains("cannot download"), "\(run.errors)")
+      #expect(!FileManager.default.fileExists(atPath: sandbox.root.appending(path: "photos.yaml").path))
     }
 
     @Test func `damaged photographs are reported together or left out`() throws {

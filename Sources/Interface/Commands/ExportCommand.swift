@@ -83,6 +83,7 @@ struct ExportCommand: ParsableCommand {
         Logger.console.warning("\(warning)")
       }
     }
+    results.announce("all of its trials")
     print(eventFiles.url.path)
   }
 
@@ -113,6 +114,7 @@ struct ExportCommand: ParsableCommand {
     } else {
       try pipeline.write(to: file)
     }
+    choice.announce(members, in: results)
     print(file.path)
   }
 

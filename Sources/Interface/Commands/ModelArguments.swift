@@ -25,15 +25,24 @@ struct ModelChoice: ParsableArguments {
     }
   }
 
-  /// Returns the trials whose mean is the chosen model, and says which they are unless the option names one.
+  /// Returns the trials whose mean is the chosen model.
   func members(in results: StudyDirectory) throws -> [TrialRecord] {
-    if let trial { return [try results.trainedTrial(trial)] }
-    let members = try results.members(experiment: experiment, arm: arm)
-    let name = members[0].trial.arm.name
+    try trial.map { [try results.trainedTrial($0)] } ?? results.members(experiment: experiment, arm: arm)
+  }
+
+  /// Says which study and which of its models are used.
+  func announce(_ members: [TrialRecord], in results: StudyDirectory) {
     let model = members.count == 1 ? "the model \(members[0].trial.id)" : "the mean of \(members.count) models"
-    let hasOthers = arm == nil && results.study.experiments.flatMap(\.arms).count > 1
-    Logger.console.info("using \(model) of the arm \(name)\(hasOthers ? "; --arm selects another" : "")")
-    return members
+    let hasOthers = arm == nil && trial == nil && results.study.experiments.flatMap(\.arms).count > 1
+    results.announce("\(model) of the arm \(members[0].trial.arm.name)\(hasOthers ? "; --arm selects another" : "")")
+  }
+}
+
+extension StudyDirectory {
+  /// Says that this study is used, since a folder of images may have several.
+  /// - Parameter part: a phrase for what is used of it.
+  func announce(_ part: String) {
+    Logger.console.info("using the study \(study.name) in \(url.relativePath): \(part)")
   }
 }
 

@@ -94,8 +94,13 @@ struct StudyArgument: ParsableArguments {
     let heading = StudyDraft.heading(of: folder, directory, options)
     var name = folderName
     var number = 1
+    var uncheckedText: String?
     while FileManager.default.fileExists(atPath: "\(name).yaml") {
       if let text = try? String(contentsOfFile: "\(name).yaml", encoding: .utf8), text.hasPrefix(heading) {
+        guard !text.contains(StudyDraft.uncheckedComment) else {
+          uncheckedText = text
+          break
+        }
         Logger.console.info("study file: \(name).yaml")
         return "\(name).yaml"
       }
@@ -109,29 +114,45 @@ struct StudyArgument: ParsableArguments {
     let result = Result { try StudyDraft(folder: folder, name: name, directory: directory, options: options) }
     progress.update(nil)
     var draft = try result.get()
+    if draft.dependsOnSurroundings { draft.surroundings = .unchecked }
+    // A file that the user has changed is never replaced.
+    if let uncheckedText, uncheckedText != draft.text {
+      Logger.console.info("study file: \(name).yaml")
+      return "\(name).yaml"
+    }
     for note in draft.notes {
       Logger.console.notice("\(note)")
     }
+    if draft.dependsOnSurroundings { draft.surroundings = try surroundings(of: draft, path: "\(name).yaml") }
     try DurableFile.write(Data(draft.text.utf8), to: "\(name).yaml")
-    if draft.dependsOnSurroundings, try hasRevealingSurroundings(StudyFile(path: "\(name).yaml")) {
-      draft.hasRevealingSurroundings = true
-      try DurableFile.write(Data(draft.text.utf8), to: "\(name).yaml")
-    }
     Logger.console.info("study file: \(name).yaml, written for these images; it explains how to continue")
     return "\(name).yaml"
   }
 
-  /// Prepares the images, which the study then finds in the cache.
-  private func hasRevealingSurroundings(_ file: StudyFile) throws -> Bool {
+  /// Prepares the images, which the study then finds in the cache. If the download fails or the user interrupts it, no
+  /// file is left that the next run would take for the whole study.
+  /// - Parameter path: if the images do not fit the draft, it is written here, since the remedy may be a setting.
+  private func surroundings(of draft: StudyDraft, path: String) throws -> StudyDraft.Surroundings {
+    func writingDraftOnError<Value>(_ work: () throws -> Value) throws -> Value {
+      do {
+        return try work()
+      } catch {
+        try DurableFile.write(Data(draft.text.utf8), to: path)
+        throw error
+      }
+    }
+
+    let directory = URL(filePath: FileManager.default.currentDirectoryPath, directoryHint: .isDirectory)
+    let file = try writingDraftOnError { try StudyFile(text: draft.text, name: path, directory: directory) }
     try WeightsDownload.fetchMissing(for: file)
     let datasets = DatasetStore.standard()
-    guard let dataset = try resolve(file, with: datasets).experiments[0].source.customDataset else { return false }
-    guard let surroundings = RelatedObjects(try dataset.load(from: datasets).sets.all).surroundings else {
-      return false
-    }
+    let study = try writingDraftOnError { try resolve(file, with: datasets) }
+    guard let dataset = study.experiments[0].source.customDataset,
+      let surroundings = RelatedObjects(try dataset.load(from: datasets).sets.all).surroundings
+    else { return .harmless }
     let percent = Int(100 * max(surroundings.explainedVariance, 0))
     Logger.console.info("the surroundings of the masks explain \(percent) % of the variance of the class")
-    return surroundings.revealClass
+    return surroundings.revealClass ? .revealing : .harmless
   }
 }
 
@@ -232,23 +253,33 @@ extension StudyDirectory {
     try self.init(output)
   }
 
-  /// Returns the study in the current directory whose images are in a folder. Folders with the same name have studies
-  /// such as `scans` and `scans-2`, of which the first that fits is taken.
+  /// Returns the study that was run last, of those in the current directory whose images are in a folder. A folder has
+  /// several if it was run with other options, and folders with the same name have studies such as `scans` and
+  /// `scans-2`.
   private static func study(ofFolder path: String) throws -> StudyDirectory {
     let folder = URL(filePath: path).resolvingSymlinksInPath().pathComponents
     let name = StudyDraft.name(of: URL(filePath: path))
-    let prefix = defaultURL(study: String(name.prefix(36))).relativePath
-    let names = ((try? FileManager.default.contentsOfDirectory(atPath: ".")) ?? []).filter { $0.hasPrefix(prefix) }
+    let names = (try? FileManager.default.contentsOfDirectory(atPath: ".")) ?? []
+    var studies: [StudyDirectory] = []
     for output in names.sorted().map({ URL(filePath: $0) }) where containsStudy(output) {
       // Only the study that the folder's name stands for has to be readable.
       let isNamesake = output.relativePath == defaultURL(study: name).relativePath
       guard let results = isNamesake ? try StudyDirectory(output) : try? StudyDirectory(output) else { continue }
       let sources = results.study.experiments.compactMap { $0.source.customDataset?.settings.source.path }
-      if sources.contains(where: { URL(filePath: $0).resolvingSymlinksInPath().pathComponents.starts(with: folder) }) {
-        return results
+      let isOfFolder = sources.map { URL(filePath: $0).resolvingSymlinksInPath() }.contains { source in
+        // A study of a subfolder is one of the folder only if it is named after the folder.
+        var isFolder: ObjCBool = false
+        let isFile = FileManager.default.fileExists(atPath: source.path, isDirectory: &isFolder) && !isFolder.boolValue
+        let root = source.pathComponents.dropLast(isFile ? 1 : 0)
+        return root.starts(with: folder)
+          && (root.count == folder.count || results.study.name.hasPrefix(name.prefix(30)))
       }
+      if isOfFolder { studies.append(results) }
     }
-    throw missingStudyError(path, in: "the current directory")
+    guard let last = studies.max(by: { $0.lastRunTime ?? 0 < $1.lastRunTime ?? 0 }) else {
+      throw missingStudyError(path, in: "the current directory")
+    }
+    return last
   }
 
   private static func missingStudyError(_ path: String, in place: String) -> HeatsweepError {

@@ -87,6 +87,9 @@ package struct StudyDirectory: Sendable {
     )
   }
 
+  /// See `StoredStudy.lastRunTime`.
+  package var lastRunTime: Double? { stored.lastRunTime }
+
   /// The states of the trials, in the order of `records`.
   package var storedTrials: [StoredTrial] { stored.trials }
 

@@ -50,9 +50,19 @@ package struct StudyDraft: Sendable {
 
   /// Whether the surroundings of the masked regions reveal the class so well that a model will use them. This is known
   /// only after the images have been read.
-  package var hasRevealingSurroundings = false
+  package enum Surroundings: Sendable {
+    case harmless, revealing
 
-  /// Whether `hasRevealingSurroundings` changes the study.
+    /// The images could not be read. The study has all arms that it may need.
+    case unchecked
+  }
+
+  package var surroundings = Surroundings.harmless
+
+  /// The comment by which a later run recognizes the file of a draft whose surroundings are `unchecked`.
+  package static let uncheckedComment = "Needed if the surroundings of the masks reveal the class, which is not known:"
+
+  /// Whether `surroundings` changes the study.
   package var dependsOnSurroundings: Bool { survey.hasMasks && architecture.pretrainedWeights != nil }
 
   package var notes: [String] { survey.notes }
@@ -167,12 +177,13 @@ extension StudyDraft {
     guard architecture.pretrainedWeights != nil else { return arms }
     arms.append(.item(["name": "heatmap_loss", "mitigation": "contrastive"]))
     let exchange = YAMLEntry.item(["name": "exchange", "mitigation": "background_exchange"])
-    guard !hasRevealingSurroundings else {
-      return arms + [.comment("The surroundings of the masks reveal the class:"), exchange]
+    switch surroundings {
+    case .revealing: return arms + [.comment("The surroundings of the masks reveal the class:"), exchange]
+    case .unchecked: return arms + [.comment(Self.uncheckedComment), exchange]
+    case .harmless:
+      let reason = "Left out, since it is slow, and helps only if the surroundings reveal the class:"
+      return arms + [.comment(reason), .disabled(exchange)]
     }
-    return arms + [
-      .comment("Left out, since it is slow, and helps only if the surroundings reveal the class:"), .disabled(exchange),
-    ]
   }
 
   /// The number of folds. Last layers are trained so fast that all images can be tested by models not trained on them.
@@ -196,7 +207,7 @@ extension StudyDraft {
   }
 
   private var evaluation: YAMLEntry {
-    guard survey.hasMasks, !hasRevealingSurroundings else { return .field("evaluation", ["methods": ["hirescam"]]) }
+    guard survey.hasMasks, surroundings == .harmless else { return .field("evaluation", ["methods": ["hirescam"]]) }
     return .field(
       "evaluation", ["methods": ["hirescam"], "robustness": .boolean(false)],
       comment: "`true` also tests with changed surroundings")

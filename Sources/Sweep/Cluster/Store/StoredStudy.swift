@@ -147,6 +147,12 @@ package final class StudyReader {
   }
 }
 
+extension StoredStudy {
+  /// The time at which a coordinator was last running, in seconds since 1970; `nil` if none ever was. Unlike the dates
+  /// of files, it survives copying the directory.
+  package var lastRunTime: Double? { lastStatus.flatMap { try? StudyStatus(json: $0) }?.time }
+}
+
 extension StudyStatus {
   /// `subset` returns the description of the subset that a study is limited to. Throws `HeatsweepError`.
   package init(directory: URL, subset: (Sweep) -> String?) throws {
