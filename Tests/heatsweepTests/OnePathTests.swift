@@ -84,7 +84,10 @@ extension EndToEndTests {
         let own = try results(of: "\(arm)-01", in: "internal")
         try expectEqual(try results(of: "\(arm)-01", in: "own"), own, "test, \(arm)")
         try expectAllAgree(["--trial", "scans-\(arm)-01"], on: "scans/own.csv", with: own)
-        try expectAllAgree(["--arm", arm], on: "new/images.csv", with: try results(of: "\(arm)-mean", in: "new"))
+        let new = try results(of: "\(arm)-mean", in: "new")
+        try expectAllAgree(["--arm", arm], on: "new/images.csv", with: new)
+        // The new patients are like the training patients.
+        #expect(2 * new.count { $0["unfamiliar"] == "false" } > new.count, "\(arm)")
       }
     }
 
@@ -123,7 +126,8 @@ extension EndToEndTests {
       // Otherwise, a model that ignores the images would pass.
       #expect(Set(expected.map { $0["probability_malignant"] }).count > expected.count / 2, "\(what)")
       let columns =
-        ["probability_malignant", "predicted"] + (withPatients ? ["patient_probability", "patient_predicted"] : [])
+        ["probability_malignant", "predicted", "unfamiliar"]
+        + (withPatients ? ["patient_probability", "patient_predicted"] : [])
       for row in found {
         let other = try #require(expected.first { name($0) == name(row) }, "\(what): \(row)")
         for column in columns {

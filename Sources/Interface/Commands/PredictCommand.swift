@@ -24,7 +24,8 @@ struct PredictCommand: ParsableCommand {
       file. Without images, uses the first test images of one of the study's models.
       Probabilities are calibrated: of the images with a probability of 0.9, about nine of ten should be of that class \
       if they are like the study's. The predicted class is the one above its threshold, which for a rare class is far \
-      below 0.5. 'disagreement' is the standard deviation of the probability among the models.
+      below 0.5. 'disagreement' is the standard deviation of the probability among the models. 'unfamiliar' marks \
+      images that are unlike the training images, and by chance about one in a hundred others.
       The slices of a volume are classified together, and so are the images of a patient who is known from a table's \
       column `patient` or from --pattern. Give the table a column `view` or `phase` if the training table had one. \
       Models that look for a region also print its area, and --heatmaps draws it.
@@ -109,13 +110,14 @@ struct PredictCommand: ParsableCommand {
 
   private func classify(withModelsOf results: StudyDirectory) throws {
     let members = try choice.members(in: results)
+    choice.announce(members, in: results)
     guard images.isEmpty, mask.isEmpty else {
       try classifyFiles(with: try predictor(for: results.pipeline(of: members)))
       return
     }
     // In a cross-validation, the other models have learned from the test images of each.
     let trial = members[0].trial
-    let predictor = try predictor(for: results.pipeline(of: trial.fold == nil ? members : [members[0]]))
+    var predictor = try predictor(for: results.pipeline(of: trial.fold == nil ? members : [members[0]]))
     let test = try ImageSets(ImageSets.Source(of: trial), from: .standard()).test
     // All images of a patient are taken, so that the patient is classified as in the study.
     let first = 0..<min(count, test.count)
@@ -168,6 +170,7 @@ struct PredictCommand: ParsableCommand {
 
   /// Classifies all files that can be read, and throws `ExitCode.failure` at the end if some cannot.
   private func classifyFiles(with predictor: Predictor) throws {
+    var predictor = predictor
     let preprocessing = predictor.pipeline.preprocessing
     var list = try ImageList(paths: images, masks: mask, pattern: pattern, for: preprocessing)
     guard list.count > 0 else { throw HeatsweepError("\(images.joined(separator: ", ")): contains no images") }
@@ -199,6 +202,7 @@ struct PredictCommand: ParsableCommand {
       Logger.console.warning("\(first)\(others)")
     }
     try write(PredictionTable(rows, classes: predictor.pipeline.classes))
+    if predictor.hasSeenUnfamiliarSet { Logger.console.warning("\(Familiarity.adviceToTest)") }
     guard !errors.isEmpty else { return }
     Logger.console.info("\(errors.count.counted("file")) of \(list.count) could not be read")
     throw ExitCode.failure

@@ -20,6 +20,9 @@ struct PredictionTable {
     /// The standard deviation of `probability` among the models; `nil` for a single model.
     let disagreement: Double?
 
+    /// Whether the image is unlike the training images; `nil` if the model cannot tell.
+    var isUnfamiliar: Bool?
+
     var heatmaps: [Heatmap] = []
 
     /// The evidence for the explained class; `nil` without an additive head.
@@ -59,6 +62,7 @@ struct PredictionTable {
       case file, predicted, probability, probabilities, disagreement, heatmaps, evidence, patient
 
       case patientDisagreement = "patient_disagreement"
+      case isUnfamiliar = "unfamiliar"
       case trueClass = "class"
       case regionArea = "region_area"
       case regionPicture = "region"
@@ -121,7 +125,7 @@ struct PredictionTable {
     ]
     columns += classes.map { name in ("probability_\(name)", { "\($0.probabilities[name, default: 0])" }) }
     columns += [
-      ("disagreement", { $0.disagreement.map { "\($0)" } }),
+      ("disagreement", { $0.disagreement.map { "\($0)" } }), ("unfamiliar", { $0.isUnfamiliar.map { "\($0)" } }),
       ("patient", \.patient), ("patient_predicted", \.patientPredicted),
       ("patient_probability", { $0.patientProbability.map { "\($0)" } }),
       ("patient_disagreement", { $0.patientDisagreement.map { "\($0)" } }),
@@ -150,6 +154,7 @@ struct PredictionTable {
     let images = cells([
       ("file", \.file), ("class", \.trueClass), ("predicted", \.predicted),
       ("probability", { rounded($0.probability) }), ("disagreement", { rounded($0.disagreement) }),
+      ("unfamiliar", { $0.isUnfamiliar.map { $0 ? "yes" : "no" } }),
       ("region", { $0.regionArea.map(Self.text(ofArea:)) }),
       (
         "evidence inside the mask",
@@ -164,15 +169,18 @@ struct PredictionTable {
     ])
     let byPatient = Dictionary(grouping: rows, by: \.patient)
     let hasDisagreement = rows.contains { $0.patientDisagreement != nil }
+    let hasMarks = rows.contains { $0.isUnfamiliar != nil }
     let patients = rows.compactMap(\.patient).uniqued().compactMap { patient -> [String]? in
       guard let members = byPatient[patient] else { return nil }
       let first = members[0]
       let texts = [
         patient, first.patientPredicted, rounded(first.patientProbability), rounded(first.patientDisagreement),
       ]
-      return texts.compactMap(\.self) + ["\(members.count)"]
+      let marked = hasMarks ? ["\(members.count { $0.isUnfamiliar == true })"] : []
+      return texts.compactMap(\.self) + ["\(members.count)"] + marked
     }
-    let header = ["patient", "predicted", "probability"] + (hasDisagreement ? ["disagreement"] : []) + ["images"]
+    var header = ["patient", "predicted", "probability"] + (hasDisagreement ? ["disagreement"] : [])
+    header += hasMarks ? ["images", "unfamiliar"] : ["images"]
     let tables = [images] + (patients.isEmpty ? [] : [[header] + patients])
     return tables.map { TextTable($0, textColumns: 2).description }.joined(separator: "\n\n")
   }

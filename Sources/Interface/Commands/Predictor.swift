@@ -2,6 +2,7 @@ import Attribution
 import Images
 import Mitigations
 import Statistics
+import Studies
 import Training
 
 /// Makes the rows and the pictures of `heatsweep predict` from the decisions of a pipeline.
@@ -20,10 +21,20 @@ struct Predictor {
   /// The heatmaps to write; `nil` for none.
   var pictures: Pictures?
 
+  /// How familiar all images so far were, and the number of their patients.
+  private var seen = (familiarities: [Familiarity](), patientCount: 0)
+
+  init(pipeline: Pipeline) {
+    self.pipeline = pipeline
+  }
+
+  /// Whether the images of all calls of `rows` are unfamiliar as a whole.
+  var hasSeenUnfamiliarSet: Bool { seen.familiarities.isUnfamiliarSet(patientCount: seen.patientCount) }
+
   /// - Parameters:
   ///   - hasLabels: whether the classes of the images are known.
   ///   - progress: receives the completed fraction.
-  func rows(
+  mutating func rows(
     for images: ImageDataset, hasLabels: Bool, progress: (Double) -> Void = { _ in }
   ) throws -> [PredictionTable.Row] {
     var rows: [PredictionTable.Row] = []
@@ -45,6 +56,11 @@ struct Predictor {
     for (image, name) in images.patientNames.enumerated() where !name.isEmpty {
       rows[image].setPatient(name, all.patients[image], classes: pipeline.classes)
     }
+    for (image, familiarity) in all.familiarities.enumerated() {
+      rows[image].isUnfamiliar = familiarity == .unfamiliar
+    }
+    seen.familiarities += all.familiarities
+    seen.patientCount += images.imagesByPatient.count
     return rows
   }
 

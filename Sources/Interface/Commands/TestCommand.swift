@@ -48,6 +48,7 @@ struct TestCommand: ParsableCommand {
       }
       try printMetrics(of: pipeline)
     case .study(let results):
+      results.announce("all models that it compares")
       try test(results)
       let (report, file, _) = try results.writeReport()
       print(report.summary(directory: results.url.relativePath).joined(separator: "\n"))
@@ -104,5 +105,10 @@ struct TestCommand: ParsableCommand {
       return [name, text(estimate.value), interval ?? ""]
     }
     print(TextTable([["metric", "value", "95 % interval"]] + rows))
+    guard !all.familiarities.isEmpty else { return }
+    print("unfamiliar: \(all.familiarities.count { $0 == .unfamiliar }) of \(images.count.counted("image"))")
+    if all.familiarities.isUnfamiliarSet(patientCount: patients.count) {
+      Logger.console.warning("\(folder): \(Familiarity.testSetWarning)")
+    }
   }
 }

@@ -120,6 +120,7 @@ package struct StudyMerge {
           guard own.images == others.images else { return all }
           all.logits.merge(others.logits) { first, _ in first }
           all.patientLogits?.merge(others.patientLogits ?? [:]) { first, _ in first }
+          all.familiarities.merge(others.familiarities) { first, _ in first }
           return all
         }
       }

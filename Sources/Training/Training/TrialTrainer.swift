@@ -60,7 +60,10 @@ package struct TrialTrainer {
       let start = ContinuousClock.now
       let trainingSeconds = runs.trainingSeconds
       try validateLastEpoch(of: &runs, features)
-      let model = try ModelFitting(trial: trial, images: images, features: features).model(from: &runs)
+      var model = try ModelFitting(trial: trial, images: images, features: features).model(from: &runs)
+      model.noveltyDetector = try NoveltyFitting(
+        trial: trial, images: images, features: features, isCancelled: isCancelled
+      ).detector(for: model)
       result = try test(model, features)
       result.testedEpoch = trial.arm.keptEpoch(of: runs[0].state.epochs).map { $0 + 1 }
       let refitSeconds = runs.trainingSeconds - trainingSeconds

@@ -35,6 +35,11 @@ extension Network {
     return (classifiers.sorted(), following)
   }
 
+  /// The name of the first dense layer or convolution of the head; `nil` if it has none.
+  package var firstHeadLayerName: String? {
+    layers[headStartIndex...].first { $0.operation is Dense || $0.operation is Convolution }?.name
+  }
+
   package var headParameterNames: [String] { trainableParameterNames(from: headStartIndex) }
 
   /// The index of the last layer that `forwardFeatures` computes, or `imagesIndex`: the last one that is neither

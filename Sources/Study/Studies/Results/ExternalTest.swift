@@ -29,7 +29,8 @@ package struct ExternalTest: Codable, Sendable, Equatable {
   /// The `TrialResult.modelDigest` of each model that was tested, by trial ID.
   package var modelDigests: [String: String] = [:]
 
-  /// A sentence for each reason for which images were left out or are no evidence.
+  /// A sentence for each reason for which images were left out or are no evidence, or for which their results may
+  /// mislead.
   package var omissions: [String] = []
 
   /// The predictions of an experiment's models.
@@ -42,6 +43,9 @@ package struct ExternalTest: Codable, Sendable, Equatable {
 
     /// The logits of the patients by trial ID; see `TrialResult.patientLogits`.
     package var patientLogits: [String: ClassLogits]?
+
+    /// How familiar each image is, by the trial IDs of the models that can tell.
+    package var familiarities: [String: [Familiarity]] = [:]
 
     /// The indices of the images that are no evidence, since the models may have learned from them or since they are
     /// listed twice.
@@ -60,6 +64,16 @@ package struct ExternalTest: Codable, Sendable, Equatable {
     var evidence: [Int] {
       let excluded = Set(excludedImages)
       return trueClasses.indices.filter { !excluded.contains($0) }
+    }
+
+    /// Whether the images that count as evidence are unfamiliar as a whole to most of the models that can tell.
+    package var isUnfamiliarSet: Bool {
+      let evidence = evidence
+      let patientCount = images.patients.isEmpty ? evidence.count : Set(evidence.map { images.patients[$0] }).count
+      let count = familiarities.values.count { all in
+        evidence.map { all[$0] }.isUnfamiliarSet(patientCount: patientCount)
+      }
+      return 2 * count > familiarities.count
     }
   }
 
@@ -104,6 +118,7 @@ package struct ExternalTest: Codable, Sendable, Equatable {
       modelDigests[id] = nil
       predictions[record.trial.experiment.name]?.logits[id] = nil
       predictions[record.trial.experiment.name]?.patientLogits?[id] = nil
+      predictions[record.trial.experiment.name]?.familiarities[id] = nil
     }
   }
 }

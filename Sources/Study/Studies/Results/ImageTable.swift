@@ -15,6 +15,7 @@ package struct ImageTable: Sendable {
 
   private let hasPatients: Bool
   private let hasSites: Bool
+  private let hasFamiliarities: Bool
 
   package init(_ records: some Sequence<TrialRecord>, testSets: TestSets = TestSets()) {
     let sorted = records.sortedByNumber()
@@ -42,8 +43,9 @@ package struct ImageTable: Sendable {
       || testSets.external.contains {
         $0.predictions.values.contains { $0.patientLogits?.isEmpty == false }
       }
-    header =
-      imageColumns + probabilities + (hasPatients ? ["patient_predicted", "patient_probability"] : []) + mapColumns
+    hasFamiliarities = testSets.external.contains { $0.predictions.values.contains { !$0.familiarities.isEmpty } }
+    let patientColumns = hasPatients ? ["patient_predicted", "patient_probability"] : []
+    header = imageColumns + probabilities + patientColumns + (hasFamiliarities ? ["unfamiliar"] : []) + mapColumns
   }
 
   package var isEmpty: Bool { records.isEmpty }
@@ -73,7 +75,7 @@ package struct ImageTable: Sendable {
         of: trial, trueClass: classPair.0, predicted: classPair.1, result.logits?[index] ?? [])
       let mapFields = mapMetrics.map { result.imageMetrics[$0.method]?.text($0.quantity, image: index) ?? "" }
       let image = names + imageFields(testSet: "internal", ownImages, index)
-      return image + prediction + patientFields(of: trial, patients, index) + mapFields
+      return image + prediction + patientFields(of: trial, patients, index) + familiarityFields([], index) + mapFields
     }
     return (own + externalRows(meanOf: [record], as: names)).map(CSVWriter.line).joined()
   }
@@ -82,14 +84,18 @@ package struct ImageTable: Sendable {
   private func externalRows(meanOf records: [TrialRecord], as names: [String]) -> [[String]] {
     let trial = records[0].trial
     let noMapMetrics = [String](repeating: "", count: mapMetrics.count)
-    return testSets.external.compactMap { testSets.allImages(of: $0, meanOf: records) }.flatMap { set in
+    return testSets.external.flatMap { test -> [[String]] in
+      guard let set = testSets.allImages(of: test, meanOf: records) else { return [] }
+      // As in a `Pipeline`, the first model marks the images for all.
+      let familiarities = test.predictions[trial.experiment.name]?.familiarities[trial.id] ?? []
       let predictions = set.predictions
       return predictions.trueClasses.indices.map { index -> [String] in
         let prediction = predictionFields(
           of: trial, trueClass: predictions.trueClasses[index], predicted: predictions.predictedClasses[index],
           predictions.logits(of: index))
         let image = names + imageFields(testSet: set.name ?? "", set.images, index)
-        return image + prediction + patientFields(of: trial, set.patientPredictions, index) + noMapMetrics
+        let patient = patientFields(of: trial, set.patientPredictions, index)
+        return image + prediction + patient + familiarityFields(familiarities, index) + noMapMetrics
       }
     }
   }
@@ -109,6 +115,11 @@ package struct ImageTable: Sendable {
     let predicted = predictions.predictedClasses[index]
     let probability = predictions.probabilities[index * predictions.classCount + predicted]
     return [trial.experiment.source.format.classes[predicted], "\(probability)"]
+  }
+
+  private func familiarityFields(_ familiarities: [Familiarity], _ index: Int) -> [String] {
+    guard familiarities.indices.contains(index) else { return hasFamiliarities ? [""] : [] }
+    return ["\(familiarities[index] == .unfamiliar)"]
   }
 
   private func predictionFields(

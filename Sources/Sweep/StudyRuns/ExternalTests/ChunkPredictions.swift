@@ -7,6 +7,9 @@ package struct ChunkPredictions: Codable, Sendable {
   let logits: ClassLogits?
   let patientLogits: ClassLogits?
 
+  /// How familiar each image is; empty if the model cannot tell.
+  let familiarities: [Familiarity]
+
   /// The overlaps of predicted regions and masks, one per image; empty unless the model predicts regions.
   let regionOverlaps: [RegionOverlap]
 
@@ -17,23 +20,26 @@ package struct ChunkPredictions: Codable, Sendable {
     of models: [TrainedModel], for images: ImageDataset, progress: (Int) throws -> Void
   ) throws -> [ChunkPredictions] {
     var overlaps = models.map { _ in [RegionOverlap]() }
+    var familiarities = models.map { _ in [Familiarity]() }
     let all = try Predictions.all(of: models, for: BatchedImages(images)) { batch, range, _ in
       for (index, model) in models.enumerated() {
+        familiarities[index] += try model.familiarities(in: batch)
         overlaps[index] += zip(try model.regions(in: batch) ?? [], range).map { region, image in
           RegionOverlap([region], of: images.subset([image]))
         }
       }
       try progress(range.upperBound)
     }
-    return zip(all, overlaps).map {
+    return all.enumerated().map { index, predictions in
       ChunkPredictions(
-        logits: ClassLogits(of: $0.images), patientLogits: ClassLogits(of: $0.patients), regionOverlaps: $1)
+        logits: ClassLogits(of: predictions.images), patientLogits: ClassLogits(of: predictions.patients),
+        familiarities: familiarities[index], regionOverlaps: overlaps[index])
     }
   }
 
   /// The largest size in a result, in bytes per image.
   static func maxSize(classCount: Int) -> Int {
-    12 * classCount + 60
+    12 * classCount + 62
   }
 
   /// Whether a model can have predicted this for some images. One that has diverged predicts NaN.
@@ -44,7 +50,8 @@ package struct ChunkPredictions: Codable, Sendable {
 
     let fractions: [Double] = regionOverlaps.flatMap { [$0.dice ?? 0, $0.missingFraction] }
     return fits(logits) && (images.hasPatients ? fits(patientLogits) : patientLogits == nil)
-      && [0, images.count].contains(regionOverlaps.count) && fractions.allSatisfy { (0...1).contains($0) }
+      && [regionOverlaps.count, familiarities.count].allSatisfy([0, images.count].contains)
+      && fractions.allSatisfy { (0...1).contains($0) }
   }
 
   /// The mean over the images of the largest difference between two probabilities of a class.
@@ -76,6 +83,8 @@ extension ChunkPredictions {
 
     logits = joined(parts.map(\.logits))
     patientLogits = joined(parts.map(\.patientLogits))
+    let hasFamiliarities = parts.allSatisfy { !$0.familiarities.isEmpty }
+    familiarities = hasFamiliarities ? places.map { parts[$0.part].familiarities[$0.row] } : []
     let hasRegions = parts.allSatisfy { !$0.regionOverlaps.isEmpty }
     regionOverlaps = hasRegions ? places.map { parts[$0.part].regionOverlaps[$0.row] } : []
   }

@@ -114,6 +114,7 @@ extension ExternalTest {
       let predictions = ChunkPredictions(joining: chunks.map { $0[index] }, of: work.chunks)
       stored.logits[trial.id] = predictions.logits
       stored.patientLogits?[trial.id] = predictions.patientLogits
+      if !predictions.familiarities.isEmpty { stored.familiarities[trial.id] = predictions.familiarities }
       guard let overlap = predictions.regionOverlap else { continue }
       regionOverlaps[trial.id] = overlap
       guard shownArms.insert(trial.arm.name).inserted else { continue }
@@ -125,7 +126,8 @@ extension ExternalTest {
       regionExamples[trial.id] = try examples.encoded(format: images.format)
     }
     add(stored, of: work.experiment, records: work.records)
-    let sentences = work.external.omissions + [work.models.viewWarning(for: images)].compactMap(\.self)
+    let warnings = [work.models.viewWarning(for: images), stored.isUnfamiliarSet ? Familiarity.testSetWarning : nil]
+    let sentences = work.external.omissions + warnings.compactMap(\.self)
     omissions = (omissions + sentences).uniqued()
   }
 }

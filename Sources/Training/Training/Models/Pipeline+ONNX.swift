@@ -13,6 +13,7 @@ extension Pipeline {
   private enum Key {
     static let preprocessing = "heatsweep_preprocessing"
     static let operatingPoint = "heatsweep_operating_point"
+    static let noveltyDetector = "heatsweep_novelty_detector"
     static let warnings = "heatsweep_warnings"
   }
 
@@ -35,6 +36,8 @@ extension Pipeline {
     metadata["threshold"] = operatingPoint.threshold.map { "\($0)" }
     metadata[Key.preprocessing] = try json(preprocessing.withoutPaths)
     metadata[Key.operatingPoint] = try json(operatingPoint)
+    // The layers of the first model keep their names in the mean network.
+    metadata[Key.noveltyDetector] = try models[0].noveltyDetector.map(json)
     metadata[Key.warnings] = try json(
       warnings + (models.contains(where: \.hasPatientSteps) ? [Self.patientWarning] : []))
     return ONNXModel(
@@ -93,6 +96,7 @@ extension Pipeline {
     model.rule = DecisionRule(
       Calibration(classCount: classes.count),
       try decoded(Key.operatingPoint) ?? OperatingPoint(classCount: classes.count))
+    model.noveltyDetector = try decoded(Key.noveltyDetector)
     self.init(preprocessing: preprocessing ?? Preprocessing(nil, format: format), models: [model])
     guard model.fits(self.preprocessing.format) else {
       throw NetworkError("\(name): the metadata do not fit the network")

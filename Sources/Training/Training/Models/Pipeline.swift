@@ -6,6 +6,7 @@ import Images
 import Mitigations
 import Networks
 import Statistics
+import Studies
 
 /// The trained result that users deploy: one value that turns image files into decisions, like a `Pipeline` of
 /// scikit-learn.
@@ -74,6 +75,10 @@ package struct Pipeline: Codable, Sendable {
 
     /// The decision on the patient of each image. A patient with a single image is decided like that image.
     package let patients: [Decision]
+
+    /// How familiar each image is; empty if the pipeline cannot tell. The first model says so for all, since the rate
+    /// of false alarms is known for it, but not for a mean.
+    package let familiarities: [Familiarity]
   }
 
   /// Classifies prepared images and their patients.
@@ -86,12 +91,15 @@ package struct Pipeline: Codable, Sendable {
     }
 
     var byImage: [Decision] = []
+    var familiarities: [Familiarity] = []
     let all = try Predictions.all(of: models, for: BatchedImages(images)) { batch, range, byModel in
       let decisions = means(byModel)
       byImage += decisions
+      familiarities += try models[0].familiarities(in: batch)
       try inspect(batch, range, decisions)
     }
-    return Decisions(images: byImage, patients: images.hasPatients ? means(all.map(\.patients)) : byImage)
+    let byPatient = images.hasPatients ? means(all.map(\.patients)) : byImage
+    return Decisions(images: byImage, patients: byPatient, familiarities: familiarities)
   }
 
   /// Returns a heatmap for each class in each request, averaged over the models.

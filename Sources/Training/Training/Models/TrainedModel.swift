@@ -4,6 +4,7 @@ import Images
 import Mitigations
 import Networks
 import Statistics
+import Studies
 
 /// The model of one trial: everything that turns prepared images into decisions about them and their patients.
 ///
@@ -21,6 +22,10 @@ package struct TrainedModel: Codable, Sendable {
   /// The decision rule for patients; `nil` if the training images had no patients with several images. Patients are
   /// then decided like images.
   var patientRule: DecisionRule?
+
+  /// Marks unfamiliar images by the features of `firstNetwork`; `nil` if the model had too few patients, or comes from
+  /// another program.
+  var noveltyDetector: NoveltyDetector?
 
   /// The model's outputs for one image, from which the decisions on the image and on its patient are computed.
   package struct Observation: Sendable {
@@ -61,6 +66,14 @@ package struct TrainedModel: Codable, Sendable {
   package func decisions(for batch: ImageBatch) throws -> [Decision] {
     try observations(of: batch).map { rule($0.logits) }
   }
+
+  /// Returns how familiar each image is; empty if the model cannot tell.
+  package func familiarities(in batch: ImageBatch) throws -> [Familiarity] {
+    try noveltyDetector?.familiarities(in: batch, by: firstNetwork) ?? []
+  }
+
+  /// The network that sees each image first, and so sees all of it.
+  var firstNetwork: FittedNetwork { branches[0].networks[0] }
 
   /// Returns the decision on a patient, by all of their images.
   func decision(forPatient observations: [Observation]) -> Decision {
@@ -133,7 +146,7 @@ package struct TrainedModel: Codable, Sendable {
       branch.network.network.layers.last?.shape == [classCount]
         && branch.patientClassifier?.fits(branch.network.network) != false
     }
-    return !branches.isEmpty && takesImages && hasLogits
+    return !branches.isEmpty && takesImages && hasLogits && noveltyDetector?.fits(firstNetwork.network) != false
       && [rule, patientRule].allSatisfy { $0?.isValid(classCount: classCount) != false }
   }
 }

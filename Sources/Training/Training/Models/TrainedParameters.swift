@@ -52,7 +52,8 @@ extension Trial {
   package var maxWeightsFileSize: Int {
     let network = network
     let layersSize = network.layers.reduce(0) { $0 + Self.layerDescriptionSize + 4 * $1.name.utf8.count }
-    let commonSize = maxFileSize(copies: 1) + layersSize + 100 * network.classCount + 50_000
+    let detectorSize = NoveltyDetector.maxBytesPerFeature * (PooledFeatures(of: network)?.count ?? 0)
+    let commonSize = maxFileSize(copies: 1) + layersSize + detectorSize + 100 * network.classCount + 50_000
     let addsStep = branches.contains { $0.arm.mitigations.contains(where: \.type.addsStep) }
     guard experiment.source.customDataset != nil || addsStep else { return commonSize }
     // Each branch may have a classifier of patients, and a step and the slices may have two locators each, with the

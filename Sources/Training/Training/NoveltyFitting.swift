@@ -1,0 +1,70 @@
+import Autodiff
+import Datasets
+import Images
+import Kernels
+import Mitigations
+import Randomness
+import Studies
+
+/// Fits the `NoveltyDetector` of a trial's model to some of its training and validation images.
+struct NoveltyFitting {
+  let trial: Trial
+  let images: TrialImages
+  let features: StoredFeatures
+  let isCancelled: () -> Bool
+
+  /// The number of images that are taken of each split: one per feature, within this range. That is little beside an
+  /// epoch, also for small networks.
+  private static let sampleSizes = 128...512
+
+  /// The number of images that go through the network between two checks for cancellation.
+  private static let imagesPerCheck = 4 * ImageBatch.size
+
+  /// Returns `nil` if there are too few patients, or if the network has no features.
+  /// - Throws: `TrialTrainer.Cancelled`.
+  func detector(for model: TrainedModel) throws -> NoveltyDetector? {
+    let network = model.firstNetwork
+    guard let source = PooledFeatures(of: network.network) else { return nil }
+    let sets = images.withWholeVolumes
+    // New volumes have all their slices, and the training volumes only those that show the region.
+    let hasAllSlices = sets.validation.count == images.validation.count
+    let maxCount = min(max(source.count, Self.sampleSizes.lowerBound), Self.sampleSizes.upperBound)
+    var samples: [NoveltyDetector.Sample] = []
+    for split in [DatasetSplit.training, .validation] {
+      let standsForNewImages = split == .validation || (trial.arm.trainableLayers == .head && hasAllSlices)
+      // Otherwise, the features of all training images would be computed and stored for the sake of a few.
+      let isStored = split == .validation || trial.featurePlan != .recomputed
+      let input = isStored ? features.batches(split, of: sets) : BatchedImages(sets[split])
+      let firstPatient = split == .training ? 0 : sets.training.count
+      let chosen = chosenImages(of: sets[split], maxCount: maxCount)
+      for range in ImageBatch.ranges(chosen.count) {
+        if range.upperBound.isMultiple(of: Self.imagesPerCheck), isCancelled() { throw TrialTrainer.Cancelled() }
+        let rows = try source.values(in: input.batch(chosen[range].map(\.image)), by: network)
+        samples += zip(rows, chosen[range]).map {
+          NoveltyDetector.Sample(
+            features: $0, patient: firstPatient + $1.patient, standsForNewImage: standsForNewImages)
+        }
+      }
+    }
+    try DefaultDevice.current?.throwPendingError()
+    return NoveltyDetector(samples, of: source)
+  }
+
+  /// Returns random images of as many patients as possible. Patients are numbered from 0.
+  private func chosenImages(of images: ImageDataset, maxCount: Int) -> [(image: Int, patient: Int)] {
+    var random = RandomGenerator(seed: RandomGenerator.derive(trial.imageSeed, "novelty"))
+    // Oversampling repeats images, which must not be held out and fitted at once.
+    var positions: Set<Int> = []
+    let patients = images.imagesByPatient.map { members in
+      members.filter { positions.insert(images.valueRange(of: $0).lowerBound).inserted }
+    }
+    var numbers = [Int](repeating: 0, count: images.count)
+    let shuffled = random.permutation(of: patients.count).map { patient in
+      for image in patients[patient] {
+        numbers[image] = patient
+      }
+      return random.permutation(of: patients[patient].count).map { patients[patient][$0] }
+    }
+    return ImageOrder.interleaved(shuffled).prefix(maxCount).sorted().map { ($0, numbers[$0]) }
+  }
+}
