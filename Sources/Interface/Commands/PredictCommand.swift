@@ -24,7 +24,8 @@ struct PredictCommand: ParsableCommand {
       file. Without images, uses the first test images of one of the study's models.
       Probabilities are calibrated: of the images with a probability of 0.9, about nine of ten should be of that class \
       if they are like the study's. The predicted class is the one above its threshold, which for a rare class is far \
-      below 0.5. 'disagreement' is the standard deviation of the probability among the models.
+      below 0.5. 'disagreement' is the standard deviation of the probability among the models. 'unfamiliar' marks \
+      images that are unlike the training images, and by chance about one in a hundred others.
       The slices of a volume are classified together, and so are the images of a patient who is known from a table's \
       column `patient`, from paths like those of the training images, or from --pattern. If the model needs patients \
       or views and cannot get them, that is an error. \
@@ -106,13 +107,14 @@ struct PredictCommand: ParsableCommand {
 
   private func classify(withModelsOf results: StudyDirectory) throws {
     let members = try choice.members(in: results)
+    choice.announce(members, in: results)
     guard images.isEmpty, mask.isEmpty else {
       try classifyFiles(with: try predictor(for: results.pipeline(of: members)))
       return
     }
     // In a cross-validation, the other models have learned from the test images of each.
     let trial = members[0].trial
-    let predictor = try predictor(for: results.pipeline(of: trial.fold == nil ? members : [members[0]]))
+    var predictor = try predictor(for: results.pipeline(of: trial.fold == nil ? members : [members[0]]))
     let test = try ImageSets(ImageSets.Source(of: trial), from: .standard()).test
     // All images of a patient are taken, so that the patient is classified as in the study.
     let first = 0..<min(count, test.count)
@@ -165,6 +167,7 @@ struct PredictCommand: ParsableCommand {
 
   /// Classifies all files that can be read, and throws `ExitCode.failure` at the end if some cannot.
   private func classifyFiles(with predictor: Predictor) throws {
+    var predictor = predictor
     let preprocessing = predictor.pipeline.preprocessing
     var list = try ImageList(paths: images, masks: mask, patients: patients.rule, for: preprocessing)
     guard list.count > 0 else { throw HeatsweepError("\(images.joined(separator: ", ")): contains no images") }
@@ -196,8 +199,10 @@ struct PredictCommand: ParsableCommand {
       Logger.console.warning("\(first)\(others)")
     }
     try write(PredictionTable(rows, classes: predictor.pipeline.classes))
-    if !errors.isEmpty { Logger.console.info("\(errors.count.counted("file")) of \(list.count) could not be read") }
-    if !errors.isEmpty || list.lacksImages { throw ExitCode.failure }
+    if predictor.hasSeenUnfamiliarSet { Logger.console.warning("\(Familiarity.adviceToTest)") }
+    guard !errors.isEmpty else { return }
+    Logger.console.info("\(errors.count.counted("file")) of \(list.count) could not be read")
+    throw ExitCode.failure
   }
 
   private func write(_ table: PredictionTable) throws {
