@@ -160,9 +160,14 @@ package struct ImageDataset: Sendable {
 
   /// Returns a hash of an image's pixels, by which the same image is recognized in another dataset.
   package func fingerprint(of index: Int) -> UInt64 {
+    pixelDigest(of: index).prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
+  }
+
+  /// Returns the BLAKE2b digest of an image's pixels.
+  func pixelDigest(of index: Int) -> [UInt8] {
     let hash = BLAKE2b()
     intensities.slice(valueRange(of: index)).withUnsafeBytes { hash.update($0) }
-    return hash.digest.prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
+    return hash.digest
   }
 
   /// Sets the views of the images.

@@ -22,6 +22,11 @@ package struct ImageSets: Sendable {
   package let validation: ImageDataset
   package let test: ImageDataset
 
+  /// The images that are in no split, since the classes were balanced. Another seed or other labels would select them.
+  let omitted: ImageDataset
+
+  private let distinctImagesCache = DistinctImages.Cache()
+
   /// The sets that these were selected from; `nil` unless these are the sets of a later fold of a cross-validation.
   package private(set) var origin: Origin?
 
@@ -41,9 +46,14 @@ package struct ImageSets: Sendable {
   }
 
   package init(training: ImageDataset, validation: ImageDataset, test: ImageDataset) {
+    self.init(training: training, validation: validation, test: test, omitted: training.subset([]))
+  }
+
+  package init(training: ImageDataset, validation: ImageDataset, test: ImageDataset, omitted: ImageDataset) {
     self.training = training
     self.validation = validation
     self.test = test
+    self.omitted = omitted
   }
 
   package subscript(split: DatasetSplit) -> ImageDataset {
@@ -169,11 +179,13 @@ package struct ImageSets: Sendable {
     return bytes
   }
 
-  /// The SHA-256 of the digests of the three sets.
+  /// The SHA-256 of the digests of the three sets, and of the omitted images if there are any.
   package var digest: String {
     // The digests of the first fold are in the dataset's file.
     if let origin { return sha256(["\(origin.sets.digest) fold \(origin.fold)"].map { Array($0.utf8) }) }
-    return sha256([training, validation, test].map { Array($0.digest.utf8) })
+    // Omitted images share batches with the others, and so affect the rounding of their features.
+    let datasets = [training, validation, test] + (omitted.count > 0 ? [omitted] : [])
+    return sha256(datasets.map { Array($0.digest.utf8) })
   }
 }
 
@@ -183,6 +195,9 @@ extension ImageSets {
   /// The sets that these were selected from.
   package var original: ImageSets { origin?.sets ?? self }
 
+  /// The images of the whole dataset, which are the same for all selections from it.
+  package var distinctImages: DistinctImages { original.distinctImagesCache.images(of: original) }
+
   /// Returns the positions of the images of a split.
   package func positions(of split: DatasetSplit) -> [Int] {
     if let origin { return origin.positions[split] ?? [] }
@@ -191,7 +206,7 @@ extension ImageSets {
   }
 
   /// Returns the split of `original` that has the image at a position, and the index of the image in it.
-  package func location(of position: Int) -> (split: DatasetSplit, index: Int) {
+  private func location(of position: Int) -> (split: DatasetSplit, index: Int) {
     var index = position
     for split in [DatasetSplit.training, .validation] {
       guard index >= original[split].count else { return (split, index) }
@@ -204,6 +219,12 @@ extension ImageSets {
   package func image(at position: Int) -> ImageDataset {
     let (split, index) = location(of: position)
     return original[split].subset([index])
+  }
+
+  /// Returns the original sets with the images at some positions as the training set, and without validation images.
+  /// - Precondition: the splits are parts of one file, or the positions are those of training images.
+  package func training(on positions: [Int]) -> ImageSets {
+    original.selecting(positions, validation: [])
   }
 
   /// Returns the same selection of the images of other sets, whose splits are parts of one file.

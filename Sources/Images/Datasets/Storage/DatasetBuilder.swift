@@ -48,8 +48,10 @@ struct DatasetBuilder {
     let hasSites = images.samples.contains { $0.site != nil }
     let stamper = try stamper(for: draft, seed: seed)
     let hasOtherUses = !images.unselectedSlices.isEmpty || stamper != nil
-    let metadata = try splits.map { split in
-      let selected = ImageOrder.interleaved(split.balanced).map { images.samples[$0] }
+    let selections = splits.map { ImageOrder.interleaved($0.balanced) }
+    let omitted = Set(images.samples.indices).subtracting(selections.joined()).sorted()
+    let metadata = try (selections + [omitted]).map { indices in
+      let selected = indices.map { images.samples[$0] }
       var versions: [(sample: Sample, uses: ImageUses)] =
         selected.map { ($0, .all) } + unselectedSlices(besides: selected).map { ($0, [.validation, .test]) }
       if let stamper { versions = try versions.flatMap { try stamper.versions(of: $0.sample, uses: $0.uses) } }

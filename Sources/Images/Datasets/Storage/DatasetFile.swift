@@ -21,7 +21,7 @@ package struct PreparedDataset: Sendable {
   init?(file: Data, path: String? = nil) {
     guard let metadata = DatasetFile.metadata(of: file) else { return nil }
     let sets = metadata.splits.map { ImageDataset(format: metadata.format, file: file, metadata: $0) }
-    self.sets = ImageSets(training: sets[0], validation: sets[1], test: sets[2])
+    self.sets = ImageSets(training: sets[0], validation: sets[1], test: sets[2], omitted: sets[3])
     summary = metadata.summary
     self.file = file
     self.path = path
@@ -36,7 +36,7 @@ package struct PreparedDataset: Sendable {
 struct DatasetMetadata: Codable {
   var format: ImageFormat
 
-  /// The metadata of the training, validation and test splits.
+  /// The metadata of the training, validation and test splits, and then of the images that balancing omits.
   var splits: [SplitMetadata]
 
   var summary: DatasetSummary
@@ -46,7 +46,7 @@ struct DatasetMetadata: Codable {
 /// header of 128 bytes: lines with the name of the format and the position of the JSON, and spaces.
 enum DatasetFile {
   static let headerSize = 128
-  private static let formatName = "heatsweep dataset 3"
+  private static let formatName = "heatsweep dataset 4"
 
   static func header(metadataPosition: Int) -> Data {
     let text = "\(formatName)\n\(metadataPosition)\n"
@@ -59,7 +59,7 @@ enum DatasetFile {
     guard lines.count > 1, lines[0] == formatName, let metadataPosition = Int(lines[1]),
       (headerSize...file.count).contains(metadataPosition),
       let metadata = try? JSONDecoder().decode(DatasetMetadata.self, from: file[metadataPosition...]),
-      metadata.splits.count == 3,
+      metadata.splits.count == 4,
       metadata.splits.allSatisfy({ $0.isValid(metadata.format, pixelsEnd: metadataPosition) })
     else { return nil }
     return metadata

@@ -19,7 +19,7 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   /// Whether some classes have so few test images that accuracy hides errors in them.
   package var hasRareClasses = false
 
-  /// SHA-256 over the digests of the three splits; empty if the study file was parsed without reading files.
+  /// The `ImageSets.digest` of the images; empty if the study file was parsed without reading files.
   package var digest: String
 
   package init(settings: DatasetSettings, seed: UInt64, format: ImageFormat, counts: ImageCounts, digest: String) {
