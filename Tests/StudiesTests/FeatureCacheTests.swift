@@ -1,5 +1,6 @@
 import Autodiff
 import Foundation
+import Images
 import Networks
 import Studies
 import Synchronization
@@ -12,14 +13,17 @@ import Training
   private let sandbox = FeatureSandbox()
   private let request = FeatureRequest()
 
-  /// The activations of the network for batches of the same size.
+  /// The activations of the network, computed in the same batches.
   private var direct: [Float] {
-    let images = TrainingSamples.images.training
-    return stride(from: 0, to: 32, by: 10).flatMap { first -> [Float] in
-      let indices = (first..<first + 10).map { min($0, 31) }
-      let outputs = Network.compact(images.tensor(indices, channels: 1), request.parameters)
-      return Array(outputs.attributionActivations[0].array.prefix(6 * 8 * 64 * min(10, 32 - first)))
+    let images = request.images.training
+    let indices = request.images.distinctImages.indices.prefix(32)
+    let order = (0..<32).sorted { indices[$0] < indices[$1] }
+    let activations = stride(from: 0, to: 32, by: 10).flatMap { first -> [Float] in
+      let batch = (first..<first + 10).map { order[min($0, 31)] }
+      return Network.compact(images.tensor(batch, channels: 1), request.parameters).attributionActivations[0].array
     }
+    let size = 6 * 8 * 64
+    return indices.flatMap { activations[$0 * size..<($0 + 1) * size] }
   }
 
   @Test func `features equal the network's activations`() throws {
@@ -53,9 +57,11 @@ import Training
     var weights = request
     weights.parameters = Network.compact.initialParameters(seed: 6)
     #expect(try weights.values(from: cache) != values)
-    var part = request
-    part.part = .validation
-    #expect(try part.values(from: cache, images: [0, 1]) != Array(values.prefix(2 * 6 * 8 * 64)))
+    // One of the images is replaced.
+    var other = request
+    let images = request.images.training.subset(1..<32)
+    other.images = ImageSets(training: images, validation: images, test: TrainingSamples.images.test.subset([0]))
+    #expect(try other.batchesComputed(by: cache) == 4)
     #expect(sandbox.files().count == 3)
     #expect(try request.values(from: cache) == values)
   }
@@ -249,9 +255,7 @@ import Training
   @Test func `features larger than the limit cause one warning`() throws {
     let cache = sandbox.cache(limit: 1000)
     let values = try request.values(from: cache)
-    var validation = request
-    validation.part = .validation
-    _ = try validation.features(from: cache)
+    _ = try FeatureRequest(parameters: Network.compact.initialParameters(seed: 6)).features(from: cache)
     #expect(sandbox.files("") == [])
     #expect(sandbox.warnings.count == 1)
     #expect(sandbox.warnings.first?.contains("exceed the cache limit of 1000") == true)
@@ -265,9 +269,7 @@ import Training
     let position = sandbox.url.appending(path: "features")
     let cache = lines.cache(at: position)
     let values = try request.values(from: cache)
-    var test = request
-    test.part = .test
-    _ = try test.features(from: cache)
+    _ = try FeatureRequest(parameters: Network.compact.initialParameters(seed: 6)).features(from: cache)
     #expect(lines.warnings.count == 1, "\(lines.warnings)")
     #expect(lines.warnings.first?.hasPrefix("\(position.path): cannot create the file: ") == true, "\(lines.warnings)")
     #expect(lines.warnings.first?.contains("\n") == false)

@@ -134,12 +134,12 @@ import Training
     let weights = try PretrainedWeights(
       of: .compact, data: Network.compact.initialParameters(seed: 77).safetensors().encoded(), name: "shared")
     let result = try TrialDirectory().train(stored, pretrained: weights, features: sandbox.cache())
-    #expect(sandbox.files().count == 3 && result.divergence == nil)
+    #expect(sandbox.files().count == 2 && result.divergence == nil)
     // This noise is too weak to change a pixel.
     stored.arm.augmentation = Augmentation(noise: 1e-12)
     let other = FeatureSandbox()
     let whole = try TrialDirectory().train(stored, pretrained: weights, features: other.cache())
-    // Validation and test images are not augmented.
+    // Validation and test images are not augmented, and so have stored features.
     #expect(other.files().count == 2)
     for (a, b) in zip(result.epochs, whole.epochs) {
       #expect(abs(a.trainingLoss - b.trainingLoss) < 1e-4)

@@ -36,7 +36,7 @@ import Training
       let own = try TrialDirectory()
       #expect(try own.train(trial, pretrained: weights, features: sandbox.cache()) == result, "\(kind)")
       #expect(try own.weights() == memory.weights(), "\(kind)")
-      #expect(sandbox.files().count == 3, "\(kind)")
+      #expect(sandbox.files().count == 2, "\(kind)")
     }
     #expect(sandbox.warnings == [])
   }
@@ -50,7 +50,7 @@ import Training
     for trial in trials {
       try TrialDirectory().train(trial, pretrained: sharedWeights(), features: sandbox.cache())
     }
-    #expect(sandbox.files().count == 3)
+    #expect(sandbox.files().count == 2)
   }
 
   @Test(arguments: arms) func `trial with randomly initialized convolutions stores no features`(arm: Arm) throws {
@@ -157,7 +157,6 @@ import Training
     trial.experiment.images.training += counts.validation
     let all = ImageSets(
       training: sets.trainingWithValidation.training, validation: sets.validation, test: sets.test)
-    // Features are computed in other batches, and so rounded differently.
     let expected = try weights(trial, all)
     let error = largestDifference(expected, refit)
     let change = largestDifference(expected, plain)
@@ -174,7 +173,7 @@ import Training
       let sets = first.fold(fold, of: 4).trainingWithValidation
       for split in [DatasetSplit.training, .test] {
         let features = try cache.features(
-          of: split, in: TrialImages(sets), network: network, parameters: parameters, isShared: true,
+          of: split, in: sets, network: network, parameters: parameters, isShared: true,
           progress: { _ in })
         // Of the training images, the last one is from the validation set.
         let indices = [3, 0, sets[split].count - 1]
@@ -185,7 +184,7 @@ import Training
     }
   }
 
-  /// The features of counterexamples are computed once and shared, and those of the training images are not needed.
+  /// The features of counterexamples are computed once and shared.
   @Test func `counterexamples of frozen layers are stored`() throws {
     let sandbox = FeatureSandbox()
     var arm = TrainingSamples.arm(trainedLayers: .head)
@@ -205,7 +204,7 @@ import Training
 
   /// Equal up to rounding.
   @Test func `head on stored features agrees with the whole network`() throws {
-    let images = TrainingSamples.images
+    let images = FeatureRequest.images
     let network = Network.compact
     let parameters = network.initialParameters(seed: 5)
     let features = try FeatureRequest(parameters: parameters, part: .test).features(from: FeatureCache(directory: nil))

@@ -198,7 +198,7 @@ import Training
 
   @Test func `pooling needs no further features, and a second pass one set`() throws {
     let sandbox = FeatureSandbox()
-    for (types, fileCount) in [([MitigationKind](), 3), ([.regionPooling], 3), ([.secondPass], 6)] {
+    for (types, fileCount) in [([MitigationKind](), 2), ([.regionPooling], 2), ([.secondPass], 4)] {
       try TrialDirectory().train(Self.trial(types, .head), pretrained: Self.weights(), features: sandbox.cache())
       #expect(sandbox.files().count == fileCount, "\(types.map(\.name))")
     }

@@ -248,8 +248,15 @@ final class FeatureSandbox: Sendable {
   }
 }
 
-/// A request for the features of `TrainingSamples.images`.
+/// A request for the features of a split.
 struct FeatureRequest {
+  /// The 32 training images of `TrainingSamples`, whose features fill one file. The other splits repeat some of them.
+  static let images: ImageSets = {
+    let images = TrainingSamples.images.training
+    return ImageSets(training: images, validation: images.subset(16..<32), test: images.subset(0..<8))
+  }()
+
+  var images = Self.images
   var parameters = Network.compact.initialParameters(seed: 5)
   var part = DatasetSplit.training
   var isShared = true
@@ -257,7 +264,7 @@ struct FeatureRequest {
 
   func features(from cache: FeatureCache, report: @escaping (String) -> Void = { _ in }) throws -> FeatureSet {
     try cache.features(
-      of: part, in: TrainingSamples.images, network: .compact, parameters: parameters, isShared: isShared
+      of: part, in: images, network: .compact, parameters: parameters, isShared: isShared
     ) { text in
       if isCancelled() { throw TrialTrainer.Cancelled() }
       if let text { report(text) }

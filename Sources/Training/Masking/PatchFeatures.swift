@@ -138,10 +138,9 @@ private struct PatchTransformer {
     patchLayer = index("patches")
     attentionLayer = index("encoder.layer.11.attention.weights")
     guard size == ownSize else { return }
-    let images = TrialImages(sets)
     for split in DatasetSplit.allCases {
       cached[split] = try cache.features(
-        of: split, in: images, network: network, parameters: parameters, isShared: true
+        of: split, in: sets, network: network, parameters: parameters, isShared: true
       ) { line in
         if let line { report(line) }
       }

@@ -152,6 +152,6 @@ extension ModelPreparation: UntrainedModel {
     }
     steps.append(step)
     trialImages = trialImages.selected(from: changed)
-    features.add(trialImages, after: steps)
+    features.add(changed, after: steps)
   }
 }

@@ -86,19 +86,18 @@ struct TrainingLoop {
       if let text { reportProgress(fraction, text) }
     }
 
-    let isShared = trial.arm.isPretrained
     let forHead = plan != .storedForHeatmaps && trial.arm.trainableLayers == .head && network.hasSmallHeadInput
-    guard split == .training && plan == .storedForChangedImages else {
-      let features = try featureCache.features(
-        of: split, in: images, network: network, parameters: state.parameters, isShared: isShared, forHead: forHead,
-        progress: progress)
-      return images.input(split, features: features)
-    }
-    let (source, indices) = TrainingStep.changedImages(for: trial, network: network, images: images)
-    let features = try featureCache.features(
-      of: source, in: images, network: network, parameters: state.parameters, isShared: isShared, forHead: forHead,
-      progress: progress)
-    return images.input(split, features: features.selecting(indices))
+    let features =
+      if split == .training && plan == .storedForChangedImages {
+        try featureCache.featuresOfChangedImages(
+          for: trial, in: images.sets, network: network, parameters: state.parameters, forHead: forHead,
+          progress: progress)
+      } else {
+        try featureCache.features(
+          of: split, in: images.sets, network: network, parameters: state.parameters, isShared: trial.arm.isPretrained,
+          forHead: forHead, progress: progress)
+      }
+    return images.input(split, features: features)
   }
 
   /// Finds the best weights of a linear head, which counts as the only epoch.

@@ -234,27 +234,33 @@ extension TrainingStep {
 
   /// The changed versions of the images, and the indices of those for this trial. They are the same for all trials of
   /// an arm, and so include all images in a cross-validation.
+  ///
+  /// The images are sorted by their contents before they are changed, so that labels and the order of the dataset do
+  /// not affect the random choices. The split or the folds do: they say which images may be mixed.
   static func changedImages(
-    for trial: Trial, network: Network, images: TrialImages
+    for trial: Trial, network: Network, sets: ImageSets
   ) -> (source: FeatureSource, indices: [Int]) {
     var sharedTrial = trial
     sharedTrial.seed = trial.imageSeed
-    var sources = images
-    var positions = Array(0..<images.training.count)
-    if trial.fold != nil {
-      sources = TrialImages((images.origin?.sets ?? images.sets).trainingWithAll, separatingCounterexamples: false)
-      positions = images.origin?.positions[.training] ?? positions
-    }
+    let ownPositions = sets.positions(of: .training)
+    let positions = trial.fold == nil ? ownPositions : DatasetSplit.allCases.flatMap(sets.original.positions(of:))
+    let sorted = positions.map { (position: $0, key: contentKey(ofImageAt: $0, in: sets)) }.sorted { $0.key < $1.key }
+    let sources = TrialImages(sets.training(on: sorted.map(\.position)), separatingCounterexamples: false)
     // The step is safe to share: features are computed by one thread at a time.
     nonisolated(unsafe) let step = TrainingStep(
       trial: sharedTrial, network: network, images: sources, input: ModelInput(sources.training))
     let training = sources.training
     let versions = storedVersionCount(imageCount: training.count)
-    // The settings of a valid trial can be encoded.
-    let settings = String(decoding: (try? JSONEncoder.stable.encode(trial.arm.mitigations)) ?? Data(), as: UTF8.self)
+    var format = training.format
+    format.classes = []
+    format.groups = nil
+    var hash = BLAKE2b()
+    // The format and the settings of a valid trial can be encoded.
+    hash.update((try? JSONEncoder.stable.encode(format)) ?? Data())
+    hash.update((try? JSONEncoder.stable.encode(trial.arm.mitigations)) ?? Data())
+    hash.update(sorted.map(\.key).joined(separator: "\n"))
     let source = FeatureSource(
-      name: "changed \(sources.digest) \(trial.imageSeed) \(settings) \(versions)",
-      imageCount: versions * training.count
+      name: "changed \(hash.hexDigest) \(trial.imageSeed) \(versions)", imageCount: versions * training.count
     ) { indices in
       let pixels = indices.flatMap { index -> [Float] in
         let (version, image) = index.quotientAndRemainder(dividingBy: training.count)
@@ -264,7 +270,16 @@ extension TrainingStep {
       }
       return Tensor(Shape([indices.count] + network.inputShape.sizes), pixels)
     }
-    return (source, (0..<versions).flatMap { version in positions.map { $0 + version * training.count } })
+    let indexByPosition = Dictionary(sorted.enumerated().map { ($1.position, $0) }) { first, _ in first }
+    let ownIndices = ownPositions.compactMap { indexByPosition[$0] }
+    return (source, (0..<versions).flatMap { version in ownIndices.map { $0 + version * training.count } })
+  }
+
+  /// Returns a text that identifies all that mitigations use of an image: its pixels, its mask and its fold.
+  private static func contentKey(ofImageAt position: Int, in sets: ImageSets) -> String {
+    let image = sets.image(at: position)
+    let mask = blake2b(Data(image.mask(of: 0)))
+    return "\(sets.distinctImages.indices[position]) \(image.hasMask[0]) \(mask) \(image.fold(of: 0))"
   }
 }
 

@@ -46,7 +46,7 @@ package struct TrialTrainer {
   /// Throws `Cancelled`, `FileError`, and the errors of `didSaveCheckpoint` and of the device.
   package func run() throws -> TrialResult {
     let features = StoredFeatures(
-      of: images, cache: featureCache, isShared: trial.arm.isPretrained, isCancelled: isCancelled
+      of: images.sets, cache: featureCache, isShared: trial.arm.isPretrained, isCancelled: isCancelled
     ) { [isCancelled, reportProgress] text in
       if isCancelled() { throw Cancelled() }
       if let text { reportProgress(0, text) }

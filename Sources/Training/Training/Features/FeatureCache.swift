@@ -4,6 +4,7 @@ import Foundation
 import Images
 import Kernels
 import Networks
+import Studies
 import Synchronization
 
 /// A cache for the outputs of frozen convolutions, called features, so that they are not computed in every epoch.
@@ -11,11 +12,14 @@ import Synchronization
 /// Features of shared (pretrained) convolutions are stored in files, which other processes and later runs use too.
 /// Features of randomly initialized convolutions are different in every trial, and only kept in memory until the next
 /// trial.
+///
+/// Features belong to the `DistinctImages` of a dataset, and splits are selections from them. Other labels, patients,
+/// groups or splits therefore find the same features.
 package final class FeatureCache: Sendable {
   package static let defaultMaxBytes = 8_000_000_000
 
-  /// Larger features of a split without a file are computed whenever they are needed.
-  private static let maxBytesInMemory = 1_000_000_000
+  /// Larger features of a dataset without files are computed whenever they are needed.
+  private static let maxBytesInMemory = 1_500_000_000
 
   /// The data that the cache holds in memory for one combination of images and weights.
   private final class Entry: Sendable {
@@ -83,56 +87,46 @@ package final class FeatureCache: Sendable {
   /// Receives a description of the progress, or `nil` if it is the same. Throws an error to cancel the computation.
   package typealias ProgressHandler = (String?) throws -> Void
 
-  /// The features of a split. All folds of a cross-validation share the features that belong to the first fold.
+  /// Returns the features of the images of a split, in their order. Those of the whole dataset are computed at once.
   /// - Parameters:
   ///   - isShared: whether other trials have the same convolutions, so that it is worth storing their features.
   ///   - forHead: whether to return the inputs of the head. Training a head on them is much faster, but gives no class
   ///     activation maps.
   package func features(
-    of split: DatasetSplit, in images: TrialImages, network: Network, parameters: Parameters, isShared: Bool,
+    of split: DatasetSplit, in sets: ImageSets, network: Network, parameters: Parameters, isShared: Bool,
     forHead: Bool = false, progress: ProgressHandler
   ) throws -> FeatureSet {
-    func load(_ split: DatasetSplit, of sets: ImageSets) throws -> FeatureSet {
-      try features(
-        of: FeatureSource(split, of: sets, for: network), in: images, network: network, parameters: parameters,
-        isShared: isShared, forHead: forHead, progress: progress)
-    }
-
-    guard let origin = images.origin else { return try load(split, of: images.sets) }
-    let sets = try DatasetSplit.allCases.map { try load($0, of: origin.sets) }
-    let positions = DatasetSplit.allCases.enumerated().flatMap { set, split in
-      (0..<origin.sets[split].count).map { (set: set, index: $0) }
-    }
-    return FeatureSet(selecting: (origin.positions[split] ?? []).map { positions[$0] }, from: sets)
+    let images = sets.distinctImages
+    let request = request(FeatureSource(images, for: network), from: images, network, parameters, isShared: isShared)
+    return try features(request, forHead: forHead, progress)
+      .selecting(sets.positions(of: split).map { images.indices[$0] })
   }
 
-  /// - Parameter source: the images whose features are returned, which are made from `images`.
-  func features(
-    of source: FeatureSource, in images: TrialImages, network: Network, parameters: Parameters, isShared: Bool,
-    forHead: Bool, progress: ProgressHandler
+  /// Returns the features of the versions that the mitigations of a trial make of its training images: first one
+  /// version of all images, then the next.
+  /// - Precondition: the trial's plan is `FeaturePlan.storedForChangedImages`.
+  package func featuresOfChangedImages(
+    for trial: Trial, in sets: ImageSets, network: Network, parameters: Parameters, forHead: Bool = false,
+    progress: ProgressHandler
   ) throws -> FeatureSet {
-    let request = Request(
-      source: source, entry: entry(for: images, network, parameters, isShared: isShared), network: network,
-      parameters: parameters, isShared: isShared)
-    guard forHead else { return try features(request, progress) }
-    return try outputs(ofLayer: network.headInputIndex, request, progress)
+    let (source, indices) = TrainingStep.changedImages(for: trial, network: network, sets: sets)
+    let request = request(source, from: sets.distinctImages, network, parameters, isShared: true)
+    return try features(request, forHead: forHead, progress).selecting(indices)
   }
 
-  /// Returns the outputs of a frozen layer for a split of the whole dataset, or `nil` if they are not worth keeping.
+  /// Returns the outputs of a frozen layer for each position of the dataset, or `nil` if they are not worth keeping.
   /// - Parameter layer: the layer of the features, or the input of the locator or of the head.
   func outputs(
-    ofLayer layer: Int, for split: DatasetSplit, in images: TrialImages, network: Network, parameters: Parameters,
-    isShared: Bool, progress: ProgressHandler
+    ofLayer layer: Int, in sets: ImageSets, network: Network, parameters: Parameters, isShared: Bool,
+    progress: ProgressHandler
   ) throws -> FeatureSet? {
-    let source = FeatureSource(split, of: images.sets.original, for: network)
-    let request = Request(
-      source: source, entry: entry(for: images, network, parameters, isShared: isShared), network: network,
-      parameters: parameters, isShared: isShared)
-    if layer == network.featureLayerIndex { return try features(request, progress) }
+    let images = sets.distinctImages
+    let request = request(FeatureSource(images, for: network), from: images, network, parameters, isShared: isShared)
+    if layer == network.featureLayerIndex { return try features(request, progress).selecting(images.indices) }
     let isKept =
       layer == network.headInputIndex && network.hasSmallHeadInput
-      || layer == startOfLocator(in: network, imageCount: source.imageCount)
-    return isKept ? try outputs(ofLayer: layer, request, progress) : nil
+      || layer == startOfLocator(in: network, imageCount: images.count)
+    return isKept ? try outputs(ofLayer: layer, request, progress).selecting(images.indices) : nil
   }
 
   /// Returns a value that is made from features, and that the next trials of this process probably need again.
@@ -152,6 +146,19 @@ package final class FeatureCache: Sendable {
     let network: Network
     let parameters: Parameters
     let isShared: Bool
+  }
+
+  /// - Parameter source: the images whose outputs are needed, which are made from `images`.
+  private func request(
+    _ source: FeatureSource, from images: DistinctImages, _ network: Network, _ parameters: Parameters, isShared: Bool
+  ) -> Request {
+    Request(
+      source: source, entry: entry(for: images, network, parameters, isShared: isShared), network: network,
+      parameters: parameters, isShared: isShared)
+  }
+
+  private func features(_ request: Request, forHead: Bool, _ progress: ProgressHandler) throws -> FeatureSet {
+    try forHead ? outputs(ofLayer: request.network.headInputIndex, request, progress) : features(request, progress)
   }
 
   private func features(_ request: Request, _ progress: ProgressHandler) throws -> FeatureSet {
@@ -191,7 +198,8 @@ package final class FeatureCache: Sendable {
         let batch = try inputs.tensor(first..<min(first + FeatureExtractor.batchSize, imageCount))
         batches.append(network.output(of: index, batch, after: start, request.parameters).buffer.inMainMemory)
       }
-      return FeatureSet(.memory(batches), shape: network.layers[index].shape, areHeadInputs: isHeadInput)
+      return FeatureSet(
+        .memory(batches), count: imageCount, shape: network.layers[index].shape, areHeadInputs: isHeadInput)
     }
   }
 
@@ -206,12 +214,12 @@ package final class FeatureCache: Sendable {
   }
 
   /// Returns the entry for some images and weights, and removes older ones from memory.
-  private func entry(for images: TrialImages, _ network: Network, _ parameters: Parameters, isShared: Bool) -> Entry {
+  private func entry(for images: DistinctImages, _ network: Network, _ parameters: Parameters, isShared: Bool) -> Entry
+  {
     let names = network.layers.prefix(network.featureLayerIndex + 1).flatMap(\.parameterDeclarations).map(\.name)
 
-    let imageDigest = images.origin?.sets.digest ?? images.digest
     let weightDigest = digest(of: parameters, names)
-    let source = "\(network.identity) \(network.featureLayerIndex) \(imageDigest) \(weightDigest)"
+    let source = "\(network.identity) \(network.featureLayerIndex) \(images.digest) \(weightDigest)"
     return state.withLock { state in
       let entry = state.entries.first { $0.source == source } ?? Entry(source: source)
       state.entries = state.entries.filter { $0 !== entry }.suffix(isShared ? 1 : 0) + [entry]
@@ -234,7 +242,7 @@ package final class FeatureCache: Sendable {
       extractor, of: source, in: directory, maxBytes: maxBytes, exchange: state.withLock(\.exchange))
     return FeatureSet(
       .files(try parts.files(progress), imagesPerFile: extractor.batchesPerPart * FeatureExtractor.batchSize),
-      shape: extractor.shape)
+      count: extractor.imageCount, shape: extractor.shape)
   }
 
   private func digest(of parameters: Parameters, _ names: [String]) -> String {
@@ -250,10 +258,12 @@ package final class FeatureCache: Sendable {
   }
 
   private func computedFeatures(_ extractor: FeatureExtractor, _ progress: ProgressHandler) throws -> FeatureSet {
-    guard extractor.size <= Self.maxBytesInMemory else { return FeatureSet(.none(extractor), shape: extractor.shape) }
+    guard extractor.size <= Self.maxBytesInMemory else {
+      return FeatureSet(.none(extractor), count: extractor.imageCount, shape: extractor.shape)
+    }
     var batches: [Buffer] = []
     try extractor.forEachBatch(0..<extractor.batchCount, progress) { batches.append($0) }
-    return FeatureSet(.memory(batches), shape: extractor.shape)
+    return FeatureSet(.memory(batches), count: extractor.imageCount, shape: extractor.shape)
   }
 
   private func warnOnce(_ line: String) {
@@ -274,49 +284,43 @@ package final class FeatureSet: Sendable {
     /// Files of the same number of images, except for the last one.
     case files([FeatureFile], imagesPerFile: Int)
 
-    /// The features are computed whenever they are needed.
+    /// The features are computed whenever they are needed, in the batches in which they are requested.
     case none(FeatureExtractor)
 
-    /// A selection from other sets. Each image is given by one of the sets and its index in that set.
-    case selection([FeatureSet], [(set: Int, index: Int)])
+    /// The images at some indices of another set.
+    case selection(FeatureSet, [Int])
   }
 
   private let storage: Storage
-  fileprivate let shape: Shape
+  private let shape: Shape
+
+  /// The number of images.
+  package let count: Int
 
   /// Whether these are inputs of the network's head, from which no heatmaps can be computed.
   let areHeadInputs: Bool
 
-  fileprivate init(_ storage: Storage, shape: Shape, areHeadInputs: Bool = false) {
+  fileprivate init(_ storage: Storage, count: Int, shape: Shape, areHeadInputs: Bool = false) {
     self.storage = storage
+    self.count = count
     self.shape = shape
     self.areHeadInputs = areHeadInputs
   }
 
-  /// - Parameter origins: for each image, one of the sets and the index in it.
-  convenience init(selecting origins: [(set: Int, index: Int)], from sets: [FeatureSet]) {
-    self.init(.selection(sets, origins), shape: sets[0].shape, areHeadInputs: sets[0].areHeadInputs)
-  }
-
-  /// The number of images that were selected from other sets; `nil` if this is no selection.
-  var selectedCount: Int? {
-    guard case .selection(_, let origins) = storage else { return nil }
-    return origins.count
-  }
-
-  func selecting(_ indices: [Int]) -> FeatureSet {
-    FeatureSet(selecting: indices.map { (0, $0) }, from: [self])
+  fileprivate func selecting(_ indices: [Int]) -> FeatureSet {
+    FeatureSet(.selection(self, indices), count: indices.count, shape: shape, areHeadInputs: areHeadInputs)
   }
 
   /// The features of the images at `indices`: batch x rows x columns x channels.
   package func tensor(_ indices: some Collection<Int>) throws -> Tensor {
-    Tensor(Shape([indices.count] + shape.sizes), try buffer(indices))
+    let buffer = Buffer(uninitialized: indices.count * shape.count)
+    try read(Array(indices), into: buffer)
+    return Tensor(Shape([indices.count] + shape.sizes), buffer)
   }
 
-  /// Returns the features of some images in main memory, whereas a tensor may be on a device.
-  private func buffer(_ indices: some Collection<Int>) throws -> Buffer {
+  /// Fills a buffer in main memory with the features of some images.
+  private func read(_ indices: [Int], into target: Buffer) throws {
     let size = shape.count
-    let target = Buffer(uninitialized: indices.count * size)
 
     /// Copies the features of some images, beginning with the one at `position`, to the rows from `row`.
     func copy(_ source: Buffer, _ position: Int, to row: Int, count: Int = 1) {
@@ -338,20 +342,13 @@ package final class FeatureSet: Sendable {
         try files[file].read(into: bytes, at: 4 * size * position)
       }
     case .none(let extractor):
-      let images = Array(indices)
-      for start in stride(from: 0, to: images.count, by: FeatureExtractor.batchSize) {
-        let batch = Array(images[start..<min(start + FeatureExtractor.batchSize, images.count)])
+      for start in stride(from: 0, to: indices.count, by: FeatureExtractor.batchSize) {
+        let batch = Array(indices[start..<min(start + FeatureExtractor.batchSize, indices.count)])
         copy(extractor.features(of: batch), 0, to: start, count: batch.count)
       }
-    case .selection(let sets, let origins):
-      for (set, rows) in Dictionary(grouping: indices.enumerated(), by: { origins[$0.element].set }) {
-        let features = try sets[set].buffer(rows.map { origins[$0.element].index })
-        for (position, row) in rows.enumerated() {
-          copy(features, position, to: row.offset)
-        }
-      }
+    case .selection(let set, let selected):
+      try set.read(indices.map { selected[$0] }, into: target)
     }
-    return target
   }
 }
 

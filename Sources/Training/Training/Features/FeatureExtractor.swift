@@ -6,8 +6,8 @@ import Networks
 import Randomness
 import Studies
 
-/// Computes the outputs of a network's frozen layers, called features. In Float32, batches are padded to a fixed size,
-/// so that the rounding of sums, and thus an image's features, are the same in all trials.
+/// Computes the outputs of a network's frozen layers, called features. The rounding of an image's features may depend
+/// on its batch, so each batch is a fixed range of the source. In Float32, the last one is padded to the same size.
 struct FeatureExtractor: Sendable {
   static let batchSize = 10
 
@@ -97,10 +97,12 @@ struct FeatureSource: Sendable {
 }
 
 extension FeatureSource {
-  init(_ split: DatasetSplit, of images: ImageSets, for network: Network) {
-    let images = images[split]
+  init(_ images: DistinctImages, for network: Network) {
     let channels = network.imageChannels
-    self.init(name: split.rawValue, imageCount: images.count) { images.tensor($0, channels: channels) }
+    let sizes = network.inputShape.sizes
+    self.init(name: "images", imageCount: images.count) { indices in
+      Tensor(Shape([indices.count] + sizes), indices.flatMap { images.pixels(of: $0, channels: channels) })
+    }
   }
 }
 

@@ -13,14 +13,14 @@ final class StoredFeatures {
   private let progress: FeatureCache.ProgressHandler
 
   /// The images, by the identities of the steps that they have gone through.
-  private var images: [[String]: TrialImages]
+  private var images: [[String]: ImageSets]
 
   /// The results of earlier lookups in the cache, which are kept since comparing networks is slow.
-  private var known: [(steps: [String], layer: Int, split: DatasetSplit, network: FittedNetwork, set: FeatureSet?)] = []
+  private var known: [(steps: [String], layer: Int, network: FittedNetwork, set: FeatureSet?)] = []
 
   /// - Parameter isShared: whether other trials have the same frozen layers.
   init(
-    of images: TrialImages, cache: FeatureCache, isShared: Bool, isCancelled: @escaping () -> Bool,
+    of images: ImageSets, cache: FeatureCache, isShared: Bool, isCancelled: @escaping () -> Bool,
     progress: @escaping FeatureCache.ProgressHandler
   ) {
     self.images = [[]: images]
@@ -31,7 +31,7 @@ final class StoredFeatures {
   }
 
   /// Adds the images that some steps have made.
-  func add(_ changed: TrialImages, after steps: [any ImageStep]) {
+  func add(_ changed: ImageSets, after steps: [any ImageStep]) {
     images[steps.map(\.identity)] = changed
   }
 
@@ -69,29 +69,19 @@ final class StoredFeatures {
     guard layer <= network.lastFrozenLayer, network.featureLayerIndex >= 0, let images = images[steps] else {
       return nil
     }
-    var sets: [FeatureSet] = []
-    var origins: [(set: Int, index: Int)] = []
-    for position in positions {
-      let (split, index) = images.sets.location(of: position)
-      guard let set = try set(of: layer, in: network, for: split, images, steps: steps) else { return nil }
-      if sets.last !== set { sets.append(set) }
-      origins.append((sets.count - 1, index))
-    }
-    return try FeatureSet(selecting: origins, from: sets).tensor(positions.indices)
+    return try set(of: layer, in: network, images, steps: steps)?.tensor(positions)
   }
 
-  private func set(
-    of layer: Int, in network: FittedNetwork, for split: DatasetSplit, _ images: TrialImages, steps: [String]
-  ) throws -> FeatureSet? {
+  private func set(of layer: Int, in network: FittedNetwork, _ images: ImageSets, steps: [String]) throws -> FeatureSet?
+  {
     let entry = known.first { entry in
-      entry.layer == layer && entry.split == split && entry.steps == steps
-        && entry.network.sharesOutput(of: layer, with: network)
+      entry.layer == layer && entry.steps == steps && entry.network.sharesOutput(of: layer, with: network)
     }
     if let entry { return entry.set }
     let set = try cache.outputs(
-      ofLayer: layer, for: split, in: images, network: network.network, parameters: network.parameters,
-      isShared: isShared, progress: progress)
-    known.append((steps, layer, split, network, set))
+      ofLayer: layer, in: images, network: network.network, parameters: network.parameters, isShared: isShared,
+      progress: progress)
+    known.append((steps, layer, network, set))
     return set
   }
 }

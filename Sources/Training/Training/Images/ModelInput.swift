@@ -54,5 +54,5 @@ package struct ModelInput {
   }
 
   /// The number of versions that each image has, one after the other; more than 1 if changed images are stored.
-  var versionCount: Int { (features?.selectedCount ?? images.count) / images.count }
+  var versionCount: Int { (features?.count ?? images.count) / images.count }
 }

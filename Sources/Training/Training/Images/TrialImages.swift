@@ -15,7 +15,7 @@ package struct TrialImages: Sendable {
   /// The counterexamples, with as many other images of each class; `nil` without counterexamples.
   let counterexamples: ImageSets?
 
-  /// SHA-256 over the digests of the three splits.
+  /// The `ImageSets.digest` of the images.
   package let digest: String
 
   let maskCache = MitigationMasks.Cache()
