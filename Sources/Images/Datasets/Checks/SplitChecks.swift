@@ -1,5 +1,6 @@
 import DatasetSources
 import Documents
+import Images
 
 /// Checks of classes, patients and splits.
 extension DatasetChecks {

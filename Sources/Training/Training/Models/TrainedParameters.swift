@@ -1,6 +1,7 @@
 import Autodiff
 import Files
 import Foundation
+import Images
 import Mitigations
 import Networks
 import Studies
