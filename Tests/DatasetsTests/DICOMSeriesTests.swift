@@ -56,6 +56,57 @@ import Testing
     }
   }
 
+  /// Writes a file at the position of `IM2`, the last slice, with another identifier and other pixels.
+  private func writeRepetition(in folder: ImageFolder, series: String, name: String) throws {
+    var data = try Data(contentsOf: folder.url.appending(path: "\(series)/IM2"))
+    data.replace(Data(".5.2".utf8), with: Data(".5.9".utf8))
+    data[data.count - 2] = name.utf8.last ?? 0
+    try folder.write(data, to: "\(series)/\(name)")
+  }
+
+  @Test func `file at a repeated position is left out of its series, and named`() throws {
+    try withSeries { folder in
+      try writeRepetition(in: folder, series: "b/p4", name: "IM5")
+      let note = "Left out DICOM files that repeat a position of their series: `b/p4/IM5`."
+      let rows = (0..<6).map { "\($0 < 3 ? "a" : "b")/p\($0),\($0 < 3 ? "a" : "b")\n" }
+      try folder.write("image,label\n" + rows.joined(), to: "series.csv")
+      for source in ["images: '{label}/{patient}/*'", "table: series.csv"] {
+        let data = try settings("\(source)\nslices: all", in: folder.url)
+        let prepared = try data.prepare(seed: 1)
+        try expectVolumes(prepared, hasMasks: false)
+        #expect(prepared.hasWarning(note))
+
+        let path = source.hasPrefix("table") ? folder.url.appending(path: "series.csv").path : folder.url.path
+        let list = try ImageList(paths: [path], for: Preprocessing(data, format: prepared.training.format))
+        #expect(list.count == 6 && list.omissions.contains { $0.contains("p4/IM5`") }, "\(list.omissions)")
+      }
+    }
+  }
+
+  @Test func `copies of all files of a series are no second volume`() throws {
+    try withSeries { folder in
+      let names = Self.slices.map { "b/p4/\($0)" }
+      for name in names {
+        try folder.write(try Data(contentsOf: folder.url.appending(path: name)), to: "\(name)-copy")
+      }
+      let scans = Scans(names + names.map { "\($0)-copy" }, in: folder.url)
+      #expect(scans.images.map { $0.pixels.files.map(\.lastPathComponent) } == [["IM3", "IM1", "IM4", "IM2"]])
+      #expect(scans.notes.count == 1 && scans.notes[0].text.contains("`b/p4/IM3-copy` and `b/p4/IM4-copy`"))
+    }
+  }
+
+  @Test func `series that is mostly at one position stays single images, with a note`() throws {
+    try withSeries { folder in
+      let repetitions = ["IM5", "IM6", "IM7", "IM8"]
+      for name in repetitions {
+        try writeRepetition(in: folder, series: "b/p4", name: name)
+      }
+      let scans = Scans((Self.slices + repetitions).map { "b/p4/\($0)" }, in: folder.url)
+      #expect(scans.images.count == 8)
+      #expect(scans.notes.count == 1 && scans.notes[0].text.contains("read as single images"))
+    }
+  }
+
   @Test func `series with a slice that cannot be read is an error`() throws {
     try withSeries { folder in
       let rows = (0..<6).map { "\($0 < 3 ? "a" : "b")/p\($0),\($0 < 3 ? "a" : "b")\n" }

@@ -75,7 +75,8 @@ struct DatasetFolder {
   }
 
   /// Returns the volume in a folder of DICOM files; `nil` if the path is not a folder with a series.
-  func series(_ path: String, location: String) throws -> PixelSource? {
+  /// - Parameter notes: receives the notes about files that are left out.
+  func series(_ path: String, location: String, notes: inout [ManifestNote]) throws -> PixelSource? {
     guard ImageFileName(path).fileExtension == nil,
       let names = try? FileManager.default.contentsOfDirectory(atPath: url.appending(path: relativePath(path)).path)
     else { return nil }
@@ -84,12 +85,13 @@ struct DatasetFolder {
     for name in names.sorted() {
       do {
         guard let pixels = try slice("\(path)/\(name)", location: location) else { continue }
-        files.append(Scans.File(path: name, pixels: pixels))
+        files.append(Scans.File(path: "\(path)/\(name)", pixels: pixels))
       } catch {
         if !name.hasPrefix(".") { errors.append(error) }
       }
     }
-    let volumes = Scans(files).images
+    let scans = Scans(files)
+    let volumes = scans.images
     guard volumes.contains(where: \.pixels.isVolume) else { return nil }
     // A file that cannot be read may be a slice, which the volume would lack.
     if let error = errors.first { throw error }
@@ -98,6 +100,7 @@ struct DatasetFolder {
         location, expected: "one DICOM series in \(quoted(path))",
         found: "\(volumes.count) series or images. Describe the files by a pattern in `images`")
     }
+    notes += scans.notes.filter(\.isOmission)
     return volumes[0].pixels
   }
 
@@ -122,10 +125,10 @@ struct DatasetFolder {
 
 extension PixelSource {
   /// Creates a source for the volume in a folder of DICOM files; `nil` if the path is not a folder with a series.
-  package init?(seriesIn path: String) throws {
+  package init?(seriesIn path: String, notes: inout [ManifestNote]) throws {
     let url = URL(fileURLWithPath: path)
     let parent = DatasetFolder(url.deletingLastPathComponent(), followsLinks: true)
-    guard let series = try parent.series(url.lastPathComponent, location: path) else { return nil }
+    guard let series = try parent.series(url.lastPathComponent, location: path, notes: &notes) else { return nil }
     self = series
   }
 }

@@ -38,6 +38,13 @@ package struct Scans {
     var file: MaskFinder.File { MaskFinder.File(path: name, source: pixels) }
   }
 
+  /// A file of a series, by its index in `files`.
+  private struct Slice {
+    var index: Int
+    var instanceNumber: Int
+    var plane: VoxelAffine
+  }
+
   private struct SeriesKey: Hashable {
     var key: [String]
     var folder: String
@@ -55,6 +62,13 @@ package struct Scans {
   private(set) var otherObjects: [(path: String, problem: String)] = []
 
   package private(set) var notes: [ManifestNote] = []
+
+  /// The files that are left out since another one of their series has their position, by their indices.
+  private var repeatedFiles: [Int] = []
+
+  /// The first file of each series whose positions form no volumes, by its index.
+  private var irregularSeries: [Int] = []
+
   private let files: [File]
   private let headers: [DICOMHeader?]
 
@@ -76,7 +90,11 @@ package struct Scans {
         groups.append([index])
       }
     }
-    groups = removingLocalizers(from: groups + series.values.flatMap(volumes)).sorted { $0[0] < $1[0] }
+    for indices in series.values {
+      groups += stacks(ofSeries: indices).flatMap { volumes(ofStack: $0) }
+    }
+    noteRepetitions()
+    groups = removingLocalizers(from: groups).sorted { $0[0] < $1[0] }
     let folderCounts = Dictionary(grouping: groups.filter { $0.count > 1 }) { folder($0[0]) }.mapValues(\.count)
     images = groups.map { scan($0, hasOwnFolder: folderCounts[folder($0[0])] == 1) }
     addSegmentations(to: groups)
@@ -106,30 +124,79 @@ package struct Scans {
       name: hasOwnFolder && !folder.isEmpty ? folder : first.path)
   }
 
-  /// Divides the files of a series into volumes: one per orientation, and per repetition if all positions recur.
-  private func volumes(ofSeries indices: [Int]) -> [[Int]] {
-    typealias Slice = (index: Int, number: Int, plane: VoxelAffine)
+  /// Divides the files of a series by their orientation.
+  private func stacks(ofSeries indices: [Int]) -> [[Slice]] {
     var stacks: [[Slice]] = []
     for index in indices {
       guard let header = headers[index], let plane = header.frames[0].plane else { continue }
       let stack = stacks.firstIndex { $0[0].plane.hasSteps(of: plane) } ?? stacks.count
       if stack == stacks.count { stacks.append([]) }
-      stacks[stack].append((index, header.instanceNumber, plane))
+      stacks[stack].append(Slice(index: index, instanceNumber: header.instanceNumber, plane: plane))
     }
-    return stacks.flatMap { stack -> [[Int]] in
-      let plane = stack[0].plane
-      var positions: [[Slice]] = []
-      for slice in stack.sorted(by: { plane.height(of: $0.plane) < plane.height(of: $1.plane) }) {
-        let last = positions.last?.last?.plane
-        if last.map({ plane.height(of: slice.plane) - plane.height(of: $0) > plane.tolerance }) ?? true {
-          positions.append([])
-        }
-        positions[positions.count - 1].append(slice)
+    return stacks
+  }
+
+  /// Returns a volume for each time that all positions occur. Further files at some positions are left out.
+  private mutating func volumes(ofStack stack: [Slice]) -> [[Int]] {
+    let plane = stack[0].plane
+    var slicesByPosition: [[Slice]] = []
+    for slice in stack.sorted(by: { plane.height(of: $0.plane) < plane.height(of: $1.plane) }) {
+      let last = slicesByPosition.last?.last?.plane
+      if last.map({ plane.height(of: slice.plane) - plane.height(of: $0) > plane.tolerance }) ?? true {
+        slicesByPosition.append([])
       }
-      guard Set(positions.map(\.count)).count == 1 else { return stack.map { [$0.index] } }
-      let ordered = positions.map { $0.sorted { ($0.number, $0.index) < ($1.number, $1.index) } }
-      return ordered[0].indices.map { repetition in ordered.map { $0[repetition].index } }
+      slicesByPosition[slicesByPosition.count - 1].append(slice)
     }
+    // Files at a single position form no volume, and are treated like other single images.
+    guard slicesByPosition.count > 1 else { return stack.map { [$0.index] } }
+    let positions = slicesByPosition.map(distinctFiles)
+    let repetitionCount = positions.map(\.count).min() ?? 0
+    // Volumes that lack half of the images would not represent the series.
+    guard 2 * repetitionCount * positions.count > positions.joined().count else {
+      irregularSeries.append(stack[0].index)
+      return stack.map { [$0.index] }
+    }
+    let volumes = (0..<repetitionCount).map { repetition in positions.map { $0[repetition] } }
+    repeatedFiles += Set(stack.map(\.index)).subtracting(volumes.joined())
+    return volumes
+  }
+
+  /// Returns the files at one position in the order of their instance numbers, without copies.
+  private func distinctFiles(_ slices: [Slice]) -> [Int] {
+    func isCopy(_ slice: Slice, of other: Slice) -> Bool {
+      guard slice.instanceNumber == other.instanceNumber,
+        headers[slice.index]?.frames[0].id == headers[other.index]?.frames[0].id
+      else { return false }
+      // Some programs give all files the same identifiers.
+      let paths = [slice, other].map { files[$0.index].pixels.files[0].resolvingSymlinksInPath().path }
+      return FileManager.default.contentsEqual(atPath: paths[0], andPath: paths[1])
+    }
+
+    var distinct: [Slice] = []
+    for slice in slices.sorted(by: { ($0.instanceNumber, $0.index) < ($1.instanceNumber, $1.index) })
+    where !distinct.contains(where: { isCopy(slice, of: $0) }) {
+      distinct.append(slice)
+    }
+    return distinct.map(\.index)
+  }
+
+  private mutating func noteRepetitions() {
+    // `quoted` would cut off the names of the files, which are at the ends of the paths.
+    func list(_ indices: [Int]) -> String {
+      let paths = indices.sorted().prefix(10).map { "`\(DocumentField.sanitized(files[$0].path.unicodeScalars))`" }
+      return (paths + (indices.count > paths.count ? ["\(indices.count - paths.count) more"] : [])).list("and")
+    }
+
+    if !repeatedFiles.isEmpty {
+      notes.append(.omission("Left out DICOM files that repeat a position of their series: \(list(repeatedFiles))."))
+    }
+    guard !irregularSeries.isEmpty else { return }
+    notes.append(
+      .omission(
+        """
+        Some DICOM series are read as single images, not as volumes, since their positions occur very unequally \
+        often: those of \(list(irregularSeries)).
+        """))
   }
 
   private mutating func removingLocalizers(from groups: [[Int]]) -> [[Int]] {

@@ -18,6 +18,9 @@ package struct TableLayout {
   /// The indices of each file's entries, and the lines that list them.
   private var rowsByFile: [PixelSource: [(index: Int, line: Int)]] = [:]
 
+  /// The notes about files that are left out of DICOM series.
+  private var seriesNotes: [ManifestNote] = []
+
   /// The rows whose images are absent.
   private var absentRows: [Row] = []
 
@@ -131,6 +134,8 @@ package struct TableLayout {
     var manifest = DatasetManifest(
       entries: sorted.map(\.element), randomSplits: [], suspectedPatientColumn: suspectedPatientColumn)
     manifest.classOrder = format.singleLabel.map(SeveralLabels.classes)
+    // Several rows can name slices of one series.
+    manifest.notes += seriesNotes.map(\.text).uniqued().map(ManifestNote.omission)
     if let first = absentRows.first {
       let note = Self.absenceNote(absentRows.count, of: table, example: first[.image] ?? "", line: first.line)
       manifest.absenceNote = note
@@ -228,7 +233,7 @@ package struct TableLayout {
   private mutating func file(_ column: TableFormat.Column, of row: Row) throws -> (pixels: PixelSource, path: String)? {
     guard let path = row[column] else { throw row.error(column, expected: "a path") }
     let role: TableFileFinder.Role = column == .mask ? .mask : .image
-    if let series = try files.folder.series(path, location: row.location(of: column)) {
+    if let series = try files.folder.series(path, location: row.location(of: column), notes: &seriesNotes) {
       return (series, files.folder.relativePath(path))
     }
     guard let file = try files.file(path, role: role, location: row.location(of: column)) else { return nil }

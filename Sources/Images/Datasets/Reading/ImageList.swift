@@ -155,7 +155,9 @@ package struct ImageList {
       }
 
       var entry = Self.entry(located(cell(imageColumn) ?? ""))
-      entry.pixels = try PixelSource(seriesIn: entry.name) ?? entry.pixels
+      var notes: [ManifestNote] = []
+      entry.pixels = try PixelSource(seriesIn: entry.name, notes: &notes) ?? entry.pixels
+      omissions += notes.map(\.text).filter { !omissions.contains($0) }
       entry.mask = cell(maskColumn).map { .pixels(Self.source(located($0))) }
       entry.patient = cell(patientColumn).map(Patient.named) ?? entry.patient
       entry.view = cell(viewColumn)
