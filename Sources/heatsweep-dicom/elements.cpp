@@ -34,6 +34,7 @@ const struct {
     {0x0018, 0x0088, decimals, "SpacingBetweenSlices"},
     {0x0020, 0x000E, text, "SeriesInstanceUID"},
     {0x0020, 0x0013, decimals, "InstanceNumber"},
+    {0x0020, 0x0020, text, "PatientOrientation"},
     {0x0020, 0x0032, decimals, "ImagePositionPatient"},
     {0x0020, 0x0037, decimals, "ImageOrientationPatient"},
     {0x0020, 0x9113, sequence, "PlanePositionSequence"},

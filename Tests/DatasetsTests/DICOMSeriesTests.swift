@@ -177,6 +177,46 @@ import Testing
     }
   }
 
+  @Test func `new files are displayed in the one window of the training files, and exports as they are`() throws {
+    try withSeries { folder in
+      let model = try ModelOfFiles("images: '{label}/{patient}/*'\nslices: all", in: folder)
+      let expected = try #require(model.prepared.byName["b/p4 slice 1"]).intensities.bytes(in: 0..<29 * 31)
+      let slice = try Data(contentsOf: Golden.url("series/IM1")).replacing(Data("200.5".utf8), with: Data("-99.5".utf8))
+      let values = Self.labels(slice: 1).map { Int16($0 > 0 ? 150 : 100) }
+      let files = [
+        "dcm": slice, "nii": SmallVolume(extents: [31, 29, 1], values: values).file,
+        "png": try PNGWriter.encode(expected, width: 31, height: 29, as: .gray),
+      ]
+      for (fileExtension, file) in files {
+        let new = try model.read(file, fileExtension)
+        #expect(new.slices == [expected], "\(fileExtension): \(new.errors)")
+      }
+      #expect(model.preprocessing.intensityExpression.hasSuffix("[0, 400], [-1, 1])"))
+    }
+  }
+
+  @Test func `directions that contradict each other are named`() throws {
+    let file = try Data(contentsOf: Golden.url("series/IM1"))
+    let positionTag = Data([0x20, 0, 0x32, 0])
+
+    func withPatientOrientation(_ letters: String) -> Data {
+      let element = Data([0x20, 0, 0x20, 0]) + Data("CS".utf8) + Data([4, 0]) + Data(letters.utf8)
+      return file.replacing(positionTag, with: element + positionTag)
+    }
+
+    let cases: [(Data, String?)] = [
+      (withPatientOrientation("LP\\F"), nil), (withPatientOrientation("RA\\F"), "PatientOrientation and"),
+      (file.replacing(Data("0.8".utf8), with: Data("0.9".utf8)), "the two directions"),
+    ]
+    try inTemporaryDirectory { url in
+      for (data, beginning) in cases {
+        try data.write(to: url.appending(path: "a.dcm"))
+        let found = try #require(DICOMHeader(contentsOf: url.appending(path: "a.dcm"))).contradictions
+        #expect(found.map { $0.hasPrefix(beginning ?? "") } == (beginning == nil ? [] : [true]), "\(found)")
+      }
+    }
+  }
+
   @Test func `one window serves all CT files if theirs differ`() throws {
     try withSeries { folder in
       let yaml = "images: '{label}/{patient}/*'\nslices: all"

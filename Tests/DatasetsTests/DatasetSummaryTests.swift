@@ -142,6 +142,13 @@ import Testing
       Duplicates in two splits
       i11.npy  test  i0.npy  training
 
+      Fingerprint of the files
+      orientation  not stated
+      channels     gray
+      intensities  8 bits with values from 0 to 250
+      spacing      not stated
+      size         32 x 40 pixels
+
       Warning: 1 image has a duplicate
       """
     #expect(text.hasPrefix(expected))

@@ -3,46 +3,6 @@ import Foundation
 import Images
 import Testing
 
-/// A NIfTI-1 file of 16-bit integers.
-private struct SmallVolume {
-  var extents: [Int]
-
-  /// In file order: i is the fastest axis.
-  var values: [Int16]
-
-  /// The steps along i, j and k, and the position of the first voxel; `nil` for no position.
-  var affine: [SIMD3<Float>]?
-
-  var slope: Float = 1
-
-  var file: Data {
-    var data = Data(count: 352)
-
-    func set<Number>(_ start: Int, _ number: Number) {
-      data.replaceSubrange(start..<start + MemoryLayout<Number>.size, with: withUnsafeBytes(of: number) { Data($0) })
-    }
-
-    set(0, Int32(348))
-    for (index, extent) in ([3] + extents + [1, 1, 1, 1]).enumerated() {
-      set(40 + 2 * index, Int16(extent))
-    }
-    set(70, Int16(4))
-    for index in 0..<4 {
-      set(76 + 4 * index, Float(1))
-    }
-    set(108, Float(352))
-    set(112, slope)
-    set(254, Int16(affine == nil ? 0 : 1))
-    for (column, vector) in (affine ?? []).enumerated() {
-      for row in 0..<3 {
-        set(280 + 16 * row + 4 * column, vector[row])
-      }
-    }
-    data.replaceSubrange(344..<348, with: Data("n+1\0".utf8))
-    return data + values.withUnsafeBytes { Data($0) }
-  }
-}
-
 @Suite struct OrientationTests {
   private static let extents = [31, 29, 3]
   private static let affine: [SIMD3<Float>] = [[1.5, 0, 0], [0, 1.25, 0], [0, 0, 8], [-90, 12, 30]]
@@ -57,24 +17,8 @@ private struct SmallVolume {
 
   /// The mask, stored with permuted and flipped axes.
   private static func mask(axes: [Int], isReversed: [Bool]) -> SmallVolume {
-    let own = axes.map { extents[$0] }
-    var volume = SmallVolume(extents: own, values: [], affine: axes.map { affine[$0] } + [affine[3]])
-    for axis in 0..<3 where isReversed[axis] {
-      volume.affine?[3] += affine[axes[axis]] * Float(own[axis] - 1)
-      volume.affine?[axis] *= -1
-    }
-    for k in 0..<own[2] {
-      for j in 0..<own[1] {
-        for i in 0..<own[0] {
-          var voxel = [0, 0, 0]
-          for (axis, index) in [i, j, k].enumerated() {
-            voxel[axes[axis]] = isReversed[axis] ? own[axis] - 1 - index : index
-          }
-          volume.values.append(maskValue(voxel))
-        }
-      }
-    }
-    return volume
+    let values = (0..<31 * 29 * 3).map { (voxel: Int) in maskValue([voxel % 31, voxel / 31 % 29, voxel / 899]) }
+    return SmallVolume(extents: extents, values: values, affine: affine).rearranged(axes: axes, isReversed: isReversed)
   }
 
   /// Prepares images with these masks; by default, all images are equal.
@@ -131,18 +75,124 @@ private struct SmallVolume {
     }
   }
 
-  /// Masks are aligned with their images, but slices differ in orientation.
-  @Test func `images in several orientations cause a warning`() throws {
-    let mask = Self.mask(axes: [0, 1, 2], isReversed: [false, false, false])
+  @Test func `training volumes and their masks are turned to the most frequent orientation`() throws {
     var images = [SmallVolume](repeating: Self.image, count: 6)
-    for number in [1, 3] {
-      images[number].affine?[1] *= -1
+    var masks = [SmallVolume](repeating: Self.mask(axes: [0, 1, 2], isReversed: [false, false, false]), count: 6)
+    images[0] = Self.image.rearranged(axes: [1, 0, 2], isReversed: [true, false, false])
+    images[3] = Self.image.rearranged(axes: [2, 0, 1], isReversed: [false, false, true])
+    // This mask can be matched only in the order of its image's file.
+    masks[0] = Self.mask(axes: [1, 0, 2], isReversed: [true, false, false])
+    masks[0].affine = nil
+    let prepared = try prepare(masks, images: images)
+    checkMasks(prepared, count: 6)
+    let byName = prepared.byName
+    let expected = try #require(byName["i1.nii slice 2"]).intensities
+    #expect(byName["i0.nii slice 2"]?.intensities == expected && byName["i3.nii slice 2"]?.intensities == expected)
+    #expect(prepared.hasWarning("2 images or volumes are turned or mirrored") && prepared.hasWarning("axial (RAS)"))
+    #expect(prepared.hasWarning("i3.nii: slices are cut and numbered along the first axis"))
+    #expect(!prepared.hasWarning("different planes"))
+  }
+
+  @Test func `new volume in any voxel order gives the slices of its twin`() throws {
+    try withModel(trainedOn: [Self.image.file], "nii", "slices: all") { model in
+      let twin = try model.read(Self.image.file, "nii").slices
+      try #require(Set(twin).count == 3)
+      for axes in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]] {
+        for flips in 0..<8 {
+          let isReversed = (0..<3).map { flips >> $0 & 1 == 1 }
+          let new = try model.read(Self.image.rearranged(axes: axes, isReversed: isReversed).file, "nii")
+          // Slices keep their numbers.
+          let hasReversedSlices = zip(axes, isReversed).contains { $0 == 2 && $1 }
+          let isEqual = new.slices == (hasReversedSlices ? twin.reversed() : twin)
+          #expect(isEqual && new.warnings == [], "\(axes) \(isReversed): \(new.errors)")
+          #expect(new.remarks.count == (axes[2] == 2 ? 0 : 1))
+        }
+      }
     }
-    let warnings = try prepare([SmallVolume](repeating: mask, count: 6), images: images).summary.warnings
-    let warning = warnings.first {
-      $0.text.hasPrefix("2 volumes are stored in a different orientation than the first one")
+  }
+
+  @Test func `middle slice does not depend on the order of the slices`() throws {
+    let image = SmallVolume(extents: [31, 29, 2], values: Array(Self.image.values[..<1798]), affine: Self.affine)
+    try withModel(trainedOn: [image.file], "nii", "slices: middle") { model in
+      let reversed = image.rearranged(axes: [0, 1, 2], isReversed: [false, false, true])
+      let (new, twin) = (try model.read(reversed.file, "nii").slices, try model.read(image.file, "nii").slices)
+      #expect(new == twin && new.count == 1)
     }
-    #expect(warning?.canOverturnConclusion == true)
+  }
+
+  @Test func `inverse of a turn restores a slice`() throws {
+    let own = try #require(try Volume(data: Self.image.file, file: "own").orientation)
+    let slice: [UInt8] = [1, 2, 3, 4, 5, 6]
+    var results: Set<[UInt8]> = []
+    for variant in 0..<8 {
+      let isReversed = [variant & 1 != 0, variant & 2 != 0, false]
+      let stored = Self.image.rearranged(axes: variant < 4 ? [0, 1, 2] : [1, 0, 2], isReversed: isReversed)
+      let turn = try #require(try Volume(data: stored.file, file: "stored").orientation).turn(to: own)
+      let turned = turn.apply(to: slice, rows: 2, columns: 3)
+      results.insert(turned)
+      #expect(turn.inverse.apply(to: turned, rows: variant < 4 ? 2 : 3, columns: variant < 4 ? 3 : 2) == slice)
+    }
+    #expect(results.count == 8)
+  }
+
+  /// Returns the image in a plane that is tilted about the axis from left to right.
+  private static func tilted(degrees: Float) -> SmallVolume {
+    let (sine, cosine) = (sin(degrees * .pi / 180), cos(degrees * .pi / 180))
+    var volume = image
+    volume.affine?[1] = 1.25 * SIMD3(0, cosine, sine)
+    volume.affine?[2] = 8 * SIMD3(0, -sine, cosine)
+    return volume
+  }
+
+  @Test func `another plane is refused, unless a training file had it or it is allowed`() throws {
+    let coronal = Self.tilted(degrees: 90).file
+    try withModel(trainedOn: [Self.image.file], "nii", "slices: all") { model in
+      let refusal = try model.read(coronal, "nii").refusal
+      #expect(refusal.contains("coronal (RSP)") && refusal.contains("axial (RAS)"), "\(refusal)")
+      let allowed = try model.read(coronal, "nii", allowsMismatch: true)
+      #expect(allowed.images.count == 3 && allowed.remarks.map(\.isMismatch) == [true])
+    }
+    try withModel(trainedOn: [Self.image.file, coronal], "nii", "slices: all") { model in
+      #expect(model.prepared.hasWarning("different planes, which may reveal the class: axial (RAS) and coronal (RSP)"))
+      let new = try model.read(coronal, "nii")
+      #expect(new.images.count == 3 && new.remarks == [])
+    }
+  }
+
+  /// The nearest anatomical plane is axial for some, and coronal for others.
+  @Test func `oblique planes at a small angle are one plane`() throws {
+    try withModel(trainedOn: [40, 50].map { Self.tilted(degrees: $0).file }, "nii", "slices: all") { model in
+      #expect(!model.prepared.hasWarning("different planes") && !model.prepared.hasWarning("as the headers say"))
+      let new = try model.read(Self.tilted(degrees: 65).file, "nii").slices
+      let twin = try model.read(Self.tilted(degrees: 40).file, "nii").slices
+      #expect(new == twin && new.count == 3)
+    }
+  }
+
+  @Test func `headers that contradict themselves are named`() throws {
+    var consistent = Self.image
+    consistent.qformOrigin = Self.affine[3]
+    var mirrored = Self.image.rearranged(axes: [0, 1, 2], isReversed: [true, false, false])
+    mirrored.qformOrigin = Self.affine[3]
+    var shifted = Self.image
+    shifted.qformOrigin = .zero
+    var rescaled = Self.image
+    rescaled.distances = [1.5, 1.5, 8]
+    try withModel(trainedOn: [consistent.file, consistent.file, mirrored.file], "nii", "slices: all") { model in
+      let problem = "the header contradicts itself: qform (RAS) and sform (LAS) state different directions"
+      #expect(model.prepared.hasWarning("2.nii: \(problem), and the sform is used (similarly 5.nii)."))
+      let twin = try model.read(consistent.file, "nii")
+      #expect(twin.remarks == [])
+      let cases = [
+        (mirrored, problem), (shifted, "qform (0, 0, 0) and sform (-90, 12, 30) state different origins"),
+        (rescaled, "pixdim (1.5 x 1.5 x 8) and sform (1.5 x 1.25 x 8) state different spacings"),
+      ]
+      for (volume, text) in cases {
+        let new = try model.read(volume.file, "nii")
+        #expect(new.remarks.lines.count == 1 && new.remarks.lines[0].contains(text), "\(new.remarks.lines)")
+        #expect(new.slices == twin.slices)
+      }
+    }
   }
 
   /// A larger mask with finer voxels, which is rotated by 37 degrees around the first voxel of the image.

@@ -180,6 +180,30 @@ extension EndToEndTests {
         "folder/1.png", "copy/1.png", "--method", "occlusion", "--class", "right", "--heatmaps", "maps")
       #expect(twins.rows.map(\.file) == ["folder/1.png", "copy/1.png"])
       #expect(Set(twins.rows.compactMap(\.heatmaps[0].map)).count == 2)
+      try expectRefusalOfTwelveBits()
+    }
+
+    /// Checks that a study of files of 8 bits, and its exported model, know their fingerprint.
+    private func expectRefusalOfTwelveBits() throws {
+      var table = "image,label,patient\n"
+      for number in 0..<6 {
+        var random = RandomGenerator(seed: UInt64(number))
+        let values = (0..<32 * 40).map { _ in UInt16(random.uniform(below: 4096)).bigEndian }
+        let file = Data("P5 40 32 65535\n".utf8) + values.withUnsafeBytes { Data($0) }
+        try file.write(to: sandbox.root.appending(path: "deep\(number).pgm"))
+        table += "deep\(number).pgm,\(number.isMultiple(of: 2) ? "left" : "right"),new\(number)\n"
+      }
+      try sandbox.write(table, to: "deep.csv")
+      try sandbox.succeed("export", "output", "--trial", "own-plain-00", "--output", "model.onnx")
+      let exported = try Data(contentsOf: sandbox.root.appending(path: "model.onnx"))
+      #expect(exported.firstRange(of: Data("channels: gray; intensities: 8 bits with values from 30".utf8)) != nil)
+      for arguments in [["predict", "model.onnx", "deep.csv"], ["test", "output", "deep.csv"]] {
+        let refused = try sandbox.start(arguments)
+        #expect(try refused.waitForExit() == 1 && refused.errors.contains("--allow-mismatch"), "\(refused.errors)")
+        let allowed = try sandbox.start(arguments + ["--allow-mismatch"])
+        #expect(try allowed.waitForExit() == 0 && allowed.errors.contains("has 16 bits"), "\(allowed.errors)")
+      }
+      #expect(sandbox.text("output/external.json").contains("Tested despite a mismatch"))
     }
 
     @Test func `example study in the manual runs`() throws {

@@ -100,6 +100,8 @@ package struct DatasetSummary: Codable, Sendable, Equatable {
   /// Best first; without properties that all images have in common.
   package var properties: [PropertyAccuracy]
 
+  package var fingerprint: DatasetFingerprint
+
   package var warnings: [DatasetWarning]
 
   /// The number of classes that `properties` refers to, 0 if they were not tested; `nil` for all classes.
@@ -147,7 +149,7 @@ extension DatasetSummary {
     let blocks = [
       layout ?? "", imagesText, foldsText, countsText, grouping ?? "", labelsText, sites?.text(classes: classes) ?? "",
       sizesText, propertiesText, maskValuesText, areasText, duplicatesText,
-      warnings.map { "Warning: \($0.text)" }.joined(separator: "\n"),
+      fingerprint.table, warnings.map { "Warning: \($0.text)" }.joined(separator: "\n"),
     ]
     return blocks.filter { !$0.isEmpty }.joined(separator: "\n\n") + "\n"
   }

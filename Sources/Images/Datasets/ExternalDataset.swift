@@ -16,6 +16,9 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
   /// The patterns of the paths; `nil` to recognize the layout. Their root is `path`.
   package var patterns: PatternSource?
 
+  /// Whether files are classified although they cannot be made like the training files: `--allow-mismatch`.
+  package var allowsMismatch = false
+
   package init(path: String) {
     self.path = path
   }

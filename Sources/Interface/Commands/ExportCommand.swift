@@ -19,7 +19,7 @@ struct ExportCommand: ParsableCommand {
       A .heatsweep file holds any model with all of its steps, and 'heatsweep predict' reads it on any machine.
       An ONNX file holds a model without a second pass, and classifies single images. Its input has the shape N x \
       channels x height x width, and it returns the logits and the activations of the target layer. Its metadata have \
-      the 'size', the 'preprocessing' and the 'threshold'.
+      the 'size', the 'preprocessing', the 'threshold', and the 'fingerprint' of the training files.
       A safetensors file holds the weights of one network. The manual's exporting.md has PyTorch code to load it, and \
       a study can use it as initial weights ('weights').
       The format tensorboard is a directory with the learning curves, hyperparameters, metrics and heatmaps of all \
@@ -97,10 +97,11 @@ struct ExportCommand: ParsableCommand {
     // Trials of several studies can have the same ID, such as `mri-baseline-00`.
     let study = results.study.name
     let file = URL(filePath: output ?? "\(id.hasPrefix("\(study)-") ? id : "\(study)-\(id)").\(format.rawValue)")
-    let metadata = [
+    var metadata = [
       "study": study, "trial": members.map(\.trial.id).joined(separator: ", "),
       "size": pipeline.preprocessing.sizeDescription,
     ]
+    metadata["fingerprint"] = pipeline.preprocessing.fingerprint?.line
     guard format == .heatsweep || isPlain else {
       throw HeatsweepError(
         "\(id): \(format.rawValue) cannot hold a model with a second pass; export it with --format heatsweep")

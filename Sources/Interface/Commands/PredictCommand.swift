@@ -78,6 +78,7 @@ struct PredictCommand: ParsableCommand {
   var sensitivity: Double?
 
   @Option(help: .value("n", "Number of test images, if no images are given.")) var count = 8
+  @OptionGroup var mismatch: MismatchOption
   @OptionGroup var choice: ModelChoice
 
   /// The number of files that are in memory at a time.
@@ -175,12 +176,14 @@ struct PredictCommand: ParsableCommand {
     if !usesMasks(predictor.pipeline) { list.removeMasks() }
     var rows: [PredictionTable.Row] = []
     var warnings: [String] = []
+    var remarks: [FileRemark] = []
     var errors: [DatasetError] = []
     var doneCount = 0
     let progress = ProgressLine()
     for chunk in list.chunks(ofSize: Self.chunkSize) {
       progress.update("image \(doneCount)/\(list.count)")
-      let new = try preprocessing.read(chunk)
+      let new = try preprocessing.read(chunk, allowsMismatch: mismatch.isAllowed)
+      remarks += new.remarks
       errors += new.errors
       warnings += [predictor.pipeline.models.viewWarning(for: new.images)].compactMap(\.self) + new.warnings
       rows += try predictor.rows(for: new.images, hasLabels: false) { fraction in
@@ -191,7 +194,7 @@ struct PredictCommand: ParsableCommand {
     progress.update(nil)
     // One line is enough if the model cannot use any file for want of masks.
     if rows.isEmpty, preprocessing.needsMasks, let error = errors.first { throw error }
-    for line in errors.map({ "\($0)" }) + list.omissions {
+    for line in errors.map({ "\($0)" }) + list.omissions + remarks.lines {
       Logger.console.warning("\(line)")
     }
     if let first = warnings.first {
@@ -200,7 +203,7 @@ struct PredictCommand: ParsableCommand {
     }
     try write(PredictionTable(rows, classes: predictor.pipeline.classes))
     guard !errors.isEmpty else { return }
-    Logger.console.info("\(errors.count.counted("file")) of \(list.count) could not be read")
+    Logger.console.info("\(errors.count.counted("file")) of \(list.count) could not be used")
     throw ExitCode.failure
   }
 

@@ -30,6 +30,7 @@ struct TestCommand: ParsableCommand {
   @OptionGroup var model: ModelArgument
   @Argument(help: .value("folder", "Folder of new images, or a table."), completion: .directory) var folder: String
   @OptionGroup var patterns: PatternOptions
+  @OptionGroup var mismatch: MismatchOption
   @OptionGroup var hosts: HostOptions
   @OptionGroup var keys: KeysOption
 
@@ -37,7 +38,11 @@ struct TestCommand: ParsableCommand {
     if hosts.path == nil, keys.keys != nil { throw ValidationError("--keys requires --hosts") }
   }
 
-  private var dataset: ExternalDataset { patterns.dataset(at: folder) }
+  private var dataset: ExternalDataset {
+    var dataset = patterns.dataset(at: folder)
+    dataset.allowsMismatch = mismatch.isAllowed
+    return dataset
+  }
 
   func run() throws {
     Threads.setCount(AvailableCores.count)

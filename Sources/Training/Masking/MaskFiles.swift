@@ -16,6 +16,7 @@ package struct MaskFiles {
   private let directory: URL
   private let sets: ImageSets
   private let files: [String: URL]?
+  private let planes: SlicePlanes
   private let marksObjects: Bool
 
   /// The values of the study's own masks, if they mark irrelevant regions; these remain in the new masks.
@@ -23,10 +24,14 @@ package struct MaskFiles {
 
   /// - Parameters:
   ///   - files: see `DatasetSettings.imageFiles`.
+  ///   - planes: the planes to whose orientations the files were turned.
   ///   - marksObjects: whether the masks mark what models should use, instead of what they should ignore.
-  package init(directory: URL, sets: ImageSets, files: [String: URL]?, marksObjects: Bool) {
+  package init(
+    directory: URL, sets: ImageSets, files: [String: URL]?, planes: SlicePlanes = SlicePlanes(), marksObjects: Bool
+  ) {
     self.directory = directory
     self.sets = sets
+    self.planes = planes
     self.marksObjects = marksObjects
     // The slices of a volume are not files of their own.
     let names = DatasetSplit.allCases.flatMap { sets[$0].names }
@@ -113,15 +118,19 @@ package struct MaskFiles {
   private func write(_ item: Item, of images: ImageDataset) throws -> (PixelSize, COCOAnnotations.Region?) {
     let preparedSize = PixelSize(rows: images.format.height, columns: images.format.width)
     var size = preparedSize
+    var turn = SliceTurn.identity
     if let file = item.file {
       // The image is decoded as small as possible, since only its size is needed.
       let image = try ImageDecoder.read(file, reducingTo: (1, 1))
       size = PixelSize(rows: image.fullHeight, columns: image.fullWidth)
+      // A mask file has the orientation of its image's file.
+      turn = image.dicom.flatMap { SliceOrientation($0.frames) }.flatMap(planes.turn)?.inverse ?? .identity
     } else {
       let colorType: PNGWriter.ColorType = images.format.channels == 1 ? .gray : .rgb
       try write(images.bytes(of: item.index), size, colorType, to: "images/\(item.name).png")
     }
-    let mask = NearestResize.resize(item.mask, from: preparedSize, to: size)
+    let turned = turn.apply(to: item.mask, rows: preparedSize.rows, columns: preparedSize.columns)
+    let mask = NearestResize.resize(turned, from: turn.swapsAxes ? preparedSize.transposed : preparedSize, to: size)
     try write(mask, size, .gray, to: "masks/\(item.name).png")
     return (size, COCOAnnotations.Region(Self.value, in: mask, size))
   }

@@ -31,7 +31,8 @@ final class DatasetChecks {
   /// Runs all checks, and returns the warnings in the order in which users see them.
   func run() -> [DatasetWarning] {
     let checks = [
-      checkClassSizes, checkDuplicates, checkMaskCoverage, checkMissingMasks, checkVolumes, checkIntensities, checkCrop,
+      checkClassSizes, checkDuplicates, checkMaskCoverage, checkMissingMasks, checkVolumes, checkHeaders,
+      checkIntensities, checkCrop,
       checkPatients, checkProperties, checkMaskValues, checkMaskChanges, checkMaskEncoding, checkIgnoredBoxes,
       checkLabels, checkFoldCount, checkSites, checkConventions,
     ]
@@ -59,17 +60,10 @@ final class DatasetChecks {
 extension DatasetChecks {
   func checkVolumes() {
     let files = images.files.filter(\.stack.isVolume)
-    let volumes = files.map(\.stack)
     warn(
       isSerious: true, images.files.count { !$0.stack.hasConsistentMaskPosition }, "volume has", "volumes have",
       "a position in space while the mask has none, or vice versa: their voxels are matched in file order. Check the "
         + "pictures in the report.")
-    let affines = volumes.compactMap(\.grid?.affine)
-    let orders = affines.compactMap { VoxelOrder(aligning: $0, to: affines[0]) }
-    warn(
-      isSerious: true, orders.count { $0 != .asStored }, "volume is", "volumes are",
-      "stored in a different orientation than the first one: slices are flipped or show another plane, which may "
-        + "reveal the class. Store all volumes in one orientation.")
     if settings.slices == .masked {
       let withRegion = Set(samples.filter { $0.maskPosition != nil }.map { ObjectIdentifier($0.file) })
       let count = files.count { !withRegion.contains(ObjectIdentifier($0)) }
@@ -77,6 +71,18 @@ extension DatasetChecks {
     }
     if settings.spacing != nil, images.files.allSatisfy({ $0.stack.spacing == nil }) {
       warn("`spacing` has no effect: the dataset has no NIfTI or DICOM files with positions.")
+    }
+  }
+
+  func checkHeaders() {
+    if images.planes.areDifferent {
+      warn(isSerious: true, "The slices are in different planes, which may reveal the class: \(images.planes.text).")
+    }
+    warn(
+      images.files.count(where: \.stack.turn.movesPixels), "image or volume is", "images or volumes are",
+      "turned or mirrored as the headers say, to the orientation of most others: \(images.planes.text).")
+    for line in images.remarks.lines {
+      warn("\(line).")
     }
   }
 

@@ -53,7 +53,7 @@ struct ImagePreparation {
   /// The slices that models learn from.
   var sliceIndices: [Int] {
     guard stack.isVolume else { return [0] }
-    let middle = stack.slices.count / 2
+    let middle = stack.middleSlice
     switch settings.slices {
     case .all: return Array(stack.slices.indices)
     case .middle: return [middle]

@@ -9,9 +9,7 @@ struct IntensityWindow {
   /// Chooses the windows for a stack. Without the setting `intensities`, it uses the windows that DICOM files state, or
   /// else the default for the bit depth.
   init(_ settings: DatasetSettings, _ stack: PixelStack) {
-    var stated = stack.dicomFrames.compactMap(\.window)
-    if stack.isCT, let common = settings.ctWindow { stated = stack.slices.map { _ in common } }
-    if settings.intensities == nil, stack.channels == 1, stated.count == stack.slices.count {
+    if settings.intensities == nil, let stated = stack.displayWindows(settings) {
       windows = stated
       return
     }
@@ -51,6 +49,15 @@ struct IntensityWindow {
       }
     }
     return (lowest.min(), highest.max())
+  }
+}
+
+extension PixelStack {
+  /// Returns the window of each slice of a gray DICOM file; `nil` for other files, and if a slice has none.
+  func displayWindows(_ settings: DatasetSettings) -> [DisplayWindow]? {
+    let common = isCT ? settings.ctWindow : nil
+    let windows = dicomFrames.compactMap { common ?? $0.window }
+    return channels == 1 && !windows.isEmpty && windows.count == dicomFrames.count ? windows : nil
   }
 }
 

@@ -8,6 +8,9 @@ package struct Preprocessing: Codable, Sendable {
   private(set) var settings: DatasetSettings
   package let format: ImageFormat
 
+  /// What the training files were like; `nil` for built-in datasets and for the networks of other programs.
+  package let fingerprint: DatasetFingerprint?
+
   /// Whether new images need a mask, since the crop depends on it.
   package var needsMasks: Bool { settings.needsMasks }
 
@@ -33,7 +36,7 @@ package struct Preprocessing: Codable, Sendable {
   }
 
   /// - Parameter settings: the settings of the training images; `nil` if these were from a built-in dataset.
-  package init(_ settings: DatasetSettings?, format: ImageFormat) {
+  package init(_ settings: DatasetSettings?, format: ImageFormat, fingerprint: DatasetFingerprint? = nil) {
     var fileSettings = settings ?? DatasetSettings(source: .folder(path: ""))
     // As in built-in datasets, the file type determines which values are shown as black and as white.
     if settings == nil { fileSettings.intensities = .full }
@@ -42,6 +45,7 @@ package struct Preprocessing: Codable, Sendable {
     fileSettings.ctWindow = format.ctWindow
     self.settings = fileSettings
     self.format = format
+    self.fingerprint = fingerprint
   }
 
   /// A NumPy expression that normalizes `pixels`, the values of a file or volume. It may use `is_8_bit`, `is_16_bit`
@@ -57,7 +61,7 @@ package struct Preprocessing: Codable, Sendable {
       // bounds get the same text, so that the loop below can merge them.
       let last = bounds[bounds.count - 1]
       bounds = bounds.map { $0 == last ? "window or \($0)" : $0 }
-      if case .linear(let black, let white)? = format.ctWindow {
+      if case .linear(let black, let white)? = format.ctWindow ?? fingerprint?.ctWindow {
         bounds[bounds.count - 1] = IntensityScaling.range(low: black, high: white).numPyBounds
       }
     }
@@ -83,9 +87,14 @@ package struct Preprocessing: Codable, Sendable {
 
   /// Reads and prepares new images, with their masks in the values of the training masks. A file that cannot be read is
   /// left out, and named in the result. So is a mask, unless the model needs it.
-  /// - Parameter progress: receives a line from time to time. Its errors stop the reading.
-  package func read(_ list: ImageList, progress: (String) throws -> Void = { _ in }) throws -> NewImages {
-    let target = TargetFormat(format, settings, hasMasks: list.entries.contains { $0.mask != nil })
+  /// - Parameters:
+  ///   - allowsMismatch: `false` to leave out the files that cannot be converted to the fingerprint, too.
+  ///   - progress: receives a line from time to time. Its errors stop the reading.
+  package func read(
+    _ list: ImageList, allowsMismatch: Bool = false, progress: (String) throws -> Void = { _ in }
+  ) throws -> NewImages {
+    let hasMasks = list.entries.contains { $0.mask != nil }
+    let target = TargetFormat(self, hasMasks: hasMasks, allowsMismatch: allowsMismatch)
     let draft = DatasetDraft(file: nil) { try DatasetStore.checkMemory(for: $0, location: "the new images") }
     let reader = DatasetReader(
       settings: target.settings, classes: format.classes, entries: list.entries, draft: draft, target: target)
@@ -101,7 +110,9 @@ package struct Preprocessing: Codable, Sendable {
     let names = samples.patientNames
     images.setPatients(samples.map(\.patient), names: hasPatients ? samples.map { names[$0.patient] ?? "" } : nil)
     images.setViews(samples.map(\.view))
-    return NewImages(images: images, errors: stored.damagedFiles, warnings: warnings(about: samples, in: list))
+    return NewImages(
+      images: images, errors: stored.damagedFiles, warnings: warnings(about: samples, in: list), remarks: stored.remarks
+    )
   }
 
   private func warnings(about samples: [Sample], in list: ImageList) -> [String] {
@@ -149,6 +160,9 @@ package struct NewImages {
 
   /// A line for each file of an unusual size, or whose mask may be wrong.
   package let warnings: [String]
+
+  /// The remarks about headers, and about differences from the training files.
+  package let remarks: [FileRemark]
 }
 
 extension DatasetSource {

@@ -18,6 +18,9 @@ struct DatasetReader {
   /// The format of a trained model, for which the images are read; `nil` if the images determine the format.
   private let target: TargetFormat?
 
+  /// The planes to whose orientations all files are turned.
+  private let planes: SlicePlanes
+
   private var assumptions: StorageAssumptions
 
   init(
@@ -29,6 +32,7 @@ struct DatasetReader {
     self.classes = classes
     self.entries = entries
     self.draft = draft
+    planes = target?.planes ?? SlicePlanes(entries.map(\.pixels).uniqued())
     assumptions = StorageAssumptions(settings.maskValues)
   }
 
@@ -49,7 +53,7 @@ struct DatasetReader {
   private func readAll(_ progress: (String) throws -> Void) throws -> StoredImages {
     let files = Self.groupedByFile(entries)
     let start = ContinuousClock.now
-    var images = StoredImages(maskEncoding: assumptions.maskEncoding)
+    var images = StoredImages(planes: planes, maskEncoding: assumptions.maskEncoding)
     var fileCount = 0
     var entryCount = 0
 
@@ -126,12 +130,14 @@ extension DatasetReader {
   private func images(of entries: ArraySlice<ManifestEntry>, _ format: StoredFormat?) throws -> StoredImages {
     let first = entries[entries.startIndex]
     var stack = try target?.readStack(first) ?? settings.readStack(first)
+    stack.turn(to: planes)
     var masks = MaskHistogram()
     masks.add(stack)
     stack.masks = self.masks(of: stack)
-    let preparation = try ImagePreparation(
-      settings.resolving(assumptions.maskEncoding), stack, location: first.location)
     let file = SourceFile(first.pixels, stack, keepsDetail: settings.resolution == nil)
+    let conversion = try target?.conversion(of: file, location: first.location) ?? FileConversion(settings)
+    let preparation = try ImagePreparation(
+      conversion.settings.resolving(assumptions.maskEncoding), stack, location: first.location)
     var format = format
     var samples: [Sample] = []
     var unselectedSlices: [Sample] = []
@@ -150,7 +156,7 @@ extension DatasetReader {
     }
     return StoredImages(
       format: format ?? StoredFormat(), samples: samples, unselectedSlices: unselectedSlices, files: [file],
-      masks: masks)
+      remarks: (stack.remarks + conversion.remarks).map { $0.about(first.name) }, masks: masks)
   }
 
   /// The masks of a stack with the ignored boxes. If masks mark the irrelevant region, images without one are relevant.

@@ -20,6 +20,7 @@ extension PixelStack {
     guard volume.channels == 1 else {
       throw DatasetError(location, expected: "a series of gray masks", found: "colors")
     }
+    if let remark = FileRemark(contradictions: volume.contradictions, ofMask: true) { remarks.append(remark) }
     let masks = try colors.values(of: volume.slices, width: volume.size.columns) { "\(location): slice \($0)" }
     if let maskGrid = volume.grid, let grid, Self.arePositionsKnown(maskGrid, masks, grid) {
       return try place(masks, from: maskGrid, to: grid, location)

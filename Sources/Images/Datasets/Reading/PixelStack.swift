@@ -1,11 +1,12 @@
 import DatasetSources
+import Documents
 import Foundation
 import Images
 
 /// Images that are normalized together: the slices of a volume, or a single image.
 struct PixelStack {
   /// The range of intensities by the file's type. Inferring it from values would treat dark images differently.
-  enum BitDepth {
+  enum BitDepth: String, Codable {
     /// 0 is black and 255 white: image files of 8 bits and arrays of type `uint8`.
     case uint8
 
@@ -17,6 +18,9 @@ struct PixelStack {
   }
 
   var bitDepth: BitDepth
+
+  /// Whether the header of a NIfTI or DICOM file limits its values to bytes, from 0 to 255.
+  var hasByteValues = false
 
   /// The frames, one per slice of a DICOM file or series; empty for other files.
   var dicomFrames: [DICOMHeader.Frame] = []
@@ -45,8 +49,22 @@ struct PixelStack {
   /// Millimeters per pixel; `nil` unless a NIfTI or DICOM file states them.
   var spacing: (rows: Double, columns: Double)?
 
-  /// The position of a volume's voxels in space; `nil` if its file states none.
+  /// The position of a volume's voxels in space; `nil` if its file states none, and once they are rearranged.
   var grid: VoxelGrid?
+
+  /// The axis of the file along which the slices were acquired; see `Volume.sliceAxis`.
+  var sliceAxis = 2
+
+  /// The orientation of the slices in the file, before they are turned; `nil` if it states none.
+  var orientation: SliceOrientation?
+
+  /// The turn that has given the slices the orientation of the dataset.
+  var turn = SliceTurn.identity
+
+  /// The ways in which the header of the file contradicts itself.
+  var contradictions: [String] = []
+
+  var remarks: [FileRemark] = []
 
   /// Whether image and mask both state a position in space, or neither does.
   var hasConsistentMaskPosition = true
@@ -89,7 +107,10 @@ enum StackReader {
     _ entry: ManifestEntry, reducingTo target: PixelSize? = nil, maskValues: MaskValues = MaskValues()
   ) throws -> PixelStack {
     var stack = try pixels(entry, reducingTo: target)
+    if let remark = FileRemark(contradictions: stack.contradictions, ofMask: false) { stack.remarks.append(remark) }
     if let mask = entry.mask { try stack.readMasks(mask, maskValues, location: entry.location) }
+    // Masks without a position have the voxel order of the file, and so they are read first.
+    stack.cutAlongSliceAxis()
     return stack
   }
 
@@ -147,6 +168,9 @@ enum StackReader {
     stack.origin = image.origin
     stack.dicomFrames = images.flatMap { $0.dicom?.frames ?? [] }
     stack.isCT = image.dicom?.isCT == true
+    stack.hasByteValues = stack.dicomFrames.first?.hasByteValues == true
+    stack.orientation = SliceOrientation(stack.dicomFrames)
+    stack.contradictions = images.flatMap { $0.dicom?.contradictions ?? [] }.uniqued()
     let planes = stack.dicomFrames.compactMap(\.plane)
     guard planes.count == slices.count else { return stack }
     stack.grid = VoxelGrid(planes: planes, rows: size.rows, columns: size.columns)
@@ -181,7 +205,13 @@ enum StackReader {
     let slices = (0..<volume.sliceCount).map { volume.slice($0, frame: 0) }
     let size = PixelSize(rows: volume.height, columns: volume.width)
     var stack = try stack(.unknown, size, 1, slices, location, isVolume: true)
-    stack.spacing = (volume.spacing.y, volume.spacing.x)
+    var distances = [volume.spacing.x, volume.spacing.y, volume.spacing.z]
+    distances.remove(at: volume.sliceAxis)
+    stack.spacing = (distances[1], distances[0])
+    stack.sliceAxis = volume.sliceAxis
+    stack.orientation = volume.orientation
+    stack.contradictions = volume.contradictions
+    stack.hasByteValues = volume.hasByteValues
     stack.grid = volume.affine.flatMap {
       VoxelGrid($0, sliceCount: slices.count, rows: size.rows, columns: size.columns)
     }

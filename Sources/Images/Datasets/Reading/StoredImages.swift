@@ -14,6 +14,11 @@ struct StoredImages {
 
   var files: [SourceFile] = []
 
+  /// The planes to whose orientations the files were turned.
+  var planes = SlicePlanes()
+
+  var remarks: [FileRemark] = []
+
   var masks = MaskHistogram()
   var maskEncoding = MaskEncoding.labels
 
@@ -25,6 +30,7 @@ struct StoredImages {
     samples += other.samples
     unselectedSlices += other.unselectedSlices
     files += other.files
+    remarks += other.remarks
     masks.add(other.masks)
   }
 
@@ -107,6 +113,12 @@ final class SourceFile: Sendable {
   let minIntensity: Float
   let maxIntensity: Float
 
+  /// The intensity that the file's type defines as white; `nil` if there is none, or if the values do not fit it.
+  let whiteLevel: Double?
+
+  /// The fraction of the pixels that are not gray.
+  let colorFraction: Double
+
   /// The measures of the image's noise (see `ImageProperties.noise`); empty for large images and for volumes.
   let noise: [Float]
 
@@ -123,6 +135,8 @@ final class SourceFile: Sendable {
     self.stack = emptyStack
     pixelBytes = stack.slices.reduce(0) { $0 + $1.count * MemoryLayout<Float>.size }
     (minIntensity, maxIntensity) = IntensityWindow.bounds(stack)
+    whiteLevel = stack.whiteLevel(maxIntensity: maxIntensity)
+    colorFraction = stack.colorFraction(span: maxIntensity - minIntensity)
     // Larger images are never enlarged.
     let canBeEnlarged =
       keepsDetail && stack.fullSize.isAllowed && stack.fullSize == stack.size && stack.bitDepth == .uint8
@@ -140,6 +154,37 @@ final class SourceFile: Sendable {
     }
     format = url.pathExtension.lowercased().replacing("jpeg", with: "jpg")
     byteCount = max((try? url.resourceValues(forKeys: [.fileSizeKey]))?.fileSize ?? 1, 1)
+  }
+}
+
+extension PixelStack {
+  /// The largest value of 14 bits. Detectors write their 10 to 14 bits into files of 16, and do not say so.
+  static let maxDetectorValue: Float = 16_383
+
+  fileprivate func whiteLevel(maxIntensity: Float) -> Double? {
+    switch bitDepth {
+    case .uint8: return 255
+    case .unknown: return hasByteValues ? 255 : nil
+    case .uint16:
+      if maxIntensity > Self.maxDetectorValue { return 65_535 }
+      // A dark image that was converted from 8 bits has only multiples of 257.
+      return slices.joined().allSatisfy { Int($0) % 257 == 0 } ? 65_535 : nil
+    }
+  }
+
+  /// - Parameter span: the difference between the highest and the lowest intensity.
+  fileprivate func colorFraction(span: Float) -> Double {
+    guard channels == 3 else { return 0 }
+    // Lossy compression and scanners tint gray pixels slightly.
+    let tolerance = max(span / 32, bitDepth == .unknown ? 0 : 2)
+    var count = 0
+    for values in slices {
+      for start in stride(from: 0, to: values.count, by: 3) {
+        let (red, green, blue) = (values[start], values[start + 1], values[start + 2])
+        if max(red, max(green, blue)) - min(red, min(green, blue)) > tolerance { count += 1 }
+      }
+    }
+    return Double(count) / Double(slices.count * size.rows * size.columns)
   }
 }
 

@@ -19,10 +19,17 @@ struct TargetFormat: Sendable {
 
   private let hasManyLabels: Bool
 
-  /// - Parameter hasMasks: whether any of the new images has a mask.
-  init(_ trainingFormat: ImageFormat, _ trainingSettings: DatasetSettings, hasMasks: Bool) {
-    var format = trainingFormat
-    var settings = trainingSettings
+  private let fingerprint: DatasetFingerprint?
+  private let allowsMismatch: Bool
+
+  /// - Parameters:
+  ///   - hasMasks: whether any of the new images has a mask.
+  ///   - allowsMismatch: whether files are read although they cannot be made like the training files.
+  init(_ preprocessing: Preprocessing, hasMasks: Bool, allowsMismatch: Bool) {
+    fingerprint = preprocessing.fingerprint
+    self.allowsMismatch = allowsMismatch
+    var format = preprocessing.format
+    var settings = preprocessing.settings
     format.groups = nil
     if hasMasks, format.segments.isEmpty {
       format.segments = [Segment(value: 255, name: "mask", region: .inside)]
@@ -49,6 +56,23 @@ struct TargetFormat: Sendable {
   var stored: StoredFormat {
     let size = PixelSize(rows: format.height, columns: format.width)
     return StoredFormat(size: size, channels: format.channels, bits: format.bits, location: "the training images")
+  }
+
+  /// The planes of the training files.
+  var planes: SlicePlanes { fingerprint?.planes ?? SlicePlanes() }
+
+  /// Returns the conversion of a new file, which changes nothing if the training files are unknown.
+  /// - Throws: `DatasetError` if a difference cannot be undone, unless that is allowed.
+  func conversion(of file: SourceFile, location: String) throws -> FileConversion {
+    guard let fingerprint else { return FileConversion(settings) }
+    let conversion = FileConversion(of: file, to: fingerprint, settings)
+    let mismatches = conversion.remarks.filter(\.isMismatch).map(\.text)
+    guard mismatches.isEmpty || allowsMismatch else {
+      throw DatasetError(
+        location,
+        "\(mismatches.joined(separator: "; ")). To classify it anyway, give `predict` or `test` --allow-mismatch")
+    }
+    return conversion
   }
 
   /// Reads an image, without its mask if only that cannot be read and the model does not need it.

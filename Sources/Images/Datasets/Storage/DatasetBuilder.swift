@@ -143,7 +143,7 @@ struct DatasetBuilder {
       channels: format.channels, bits: format.bits, duplicateCount: duplicates.count,
       duplicates: Array(duplicates.prefix(Self.maxListedDuplicates)), grouping: related.grouping,
       foldCount: images.samples.lazy.compactMap(\.fold).max().map { $0 + 1 }, properties: properties.results(),
-      warnings: [])
+      fingerprint: DatasetFingerprint(images, settings), warnings: [])
     if properties.classCount < classes.count { summary.propertyClassCount = properties.classCount }
     summary.layout = manifest.layout
     summary.labels = manifest.labelSpellings

@@ -123,11 +123,61 @@ struct NIfTIHeader {
   }
 
   /// `sform` if its code is set, else `qform`; `nil` if no code is set or the numbers are no valid position.
-  var affine: VoxelAffine? {
-    if fields.sform_code > 0 {
-      let rows = [fields.srow_x, fields.srow_y, fields.srow_z]
-      return Self.affine(rows: rows.map { SIMD4<Double>(SIMD4<Float>($0.0, $0.1, $0.2, $0.3)) })
+  var affine: VoxelAffine? { fields.sform_code > 0 ? sform : qform }
+
+  /// The axis, 0 to 2 for i to k, along which the slices were acquired: k, unless the voxels are at least twice as long
+  /// along another axis as along the other two. Programs that reorient volumes change the order of their axes.
+  func sliceAxis(_ extents: [Int]) -> Int {
+    guard affine != nil, extents.prefix(3).allSatisfy({ $0 > 1 }) else { return 2 }
+    let distances = distances
+    // The factor allows for rounding.
+    return (0..<2).first { distances[$0] > 1.99 * max(distances[1 - $0], distances[2]) } ?? 2
+  }
+
+  /// Returns the orientation of the slices along `sliceAxis`; `nil` if the header states none.
+  func orientation(_ extents: [Int]) -> SliceOrientation? {
+    guard var steps = affine?.steps else { return nil }
+    steps.append(steps.remove(at: sliceAxis(extents)))
+    return SliceOrientation(steps: steps)
+  }
+
+  /// Returns a clause for each way in which the fields contradict each other, which says what is used.
+  func contradictions(_ extents: [Int]) -> [String] {
+    guard let affine else {
+      guard fields.sform_code > 0 || fields.qform_code > 0 else { return [] }
+      return ["its \(fields.sform_code > 0 ? "sform" : "qform") has a code but is invalid, and no position is used"]
     }
+    guard fields.sform_code > 0 else { return [] }
+
+    func text(_ numbers: [Double], separator: String) -> String {
+      numbers.map { String(format: "%.4g", $0) }.joined(separator: separator)
+    }
+
+    var clauses: [String] = []
+    let axes = (0..<3).filter { extents[$0] > 1 }
+    if let qform {
+      // The two may refer to different spaces, such as those of the scanner and of an atlas, at a small angle.
+      if axes.contains(where: { VoxelAffine.cosine(affine.steps[$0], qform.steps[$0]) < 0.9 }) {
+        let codes = [qform, affine].map { SliceOrientation(steps: $0.steps)?.axisCodes ?? "?" }
+        clauses.append("qform (\(codes[0])) and sform (\(codes[1])) state different directions, and the sform is used")
+      } else if fields.qform_code == fields.sform_code, (affine.origin - qform.origin).length > affine.spacing.rows {
+        let origins = [qform, affine].map { text([$0.origin.x, $0.origin.y, $0.origin.z], separator: ", ") }
+        clauses.append("qform (\(origins[0])) and sform (\(origins[1])) state different origins, and the sform is used")
+      }
+    }
+    if axes.contains(where: { abs(affine.steps[$0].length / distances[$0] - 1) > 0.01 }) {
+      let sizes = [distances, affine.steps.map(\.length)].map { text($0, separator: " x ") }
+      clauses.append("pixdim (\(sizes[0])) and sform (\(sizes[1])) state different spacings, and pixdim is used")
+    }
+    return clauses
+  }
+
+  private var sform: VoxelAffine? {
+    let rows = [fields.srow_x, fields.srow_y, fields.srow_z]
+    return Self.affine(rows: rows.map { SIMD4<Double>(SIMD4<Float>($0.0, $0.1, $0.2, $0.3)) })
+  }
+
+  private var qform: VoxelAffine? {
     guard fields.qform_code > 0 else { return nil }
     // A dimension of one voxel may have no distance, but it has a direction.
     let steps = distances.map { $0 > 0 && $0.isFinite ? $0 : 1 }

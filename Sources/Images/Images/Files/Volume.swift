@@ -18,6 +18,15 @@ package struct Volume: ImageFileFormat {
   /// The positions of the voxels in the world; `nil` if the file states no position.
   package let affine: VoxelAffine?
 
+  /// The axis, 0 to 2 for i to k, along which the slices were acquired.
+  package let sliceAxis: Int
+
+  /// The orientation of the slices along `sliceAxis`; `nil` if the file states none.
+  package let orientation: SliceOrientation?
+
+  /// A clause for each way in which the header contradicts itself.
+  package let contradictions: [String]
+
   private let format: NumberFormat
 
   // A voxel's value is its stored number times `slope` plus `intercept`.
@@ -38,6 +47,22 @@ package struct Volume: ImageFileFormat {
 
   package var frameCount: Int { extents[3] }
 
+  /// Whether the values are bytes from 0 to 255, without scaling.
+  package var hasByteValues: Bool { format.kind == .uint8 && slope == 1 && intercept == 0 }
+
+  /// Reads only the header of a file, and returns its `orientation`.
+  package static func orientation(of url: URL) throws(ImageFileError) -> SliceOrientation? {
+    let fields = try header(of: FileBytes(contentsOf: url)).fields
+    return fields.orientation(try fields.extents())
+  }
+
+  /// Returns the header and, for a compressed file, the inflater that has read it.
+  private static func header(of bytes: FileBytes) throws(ImageFileError) -> (fields: NIfTIHeader, inflater: Inflater?) {
+    guard bytes.hasBytes([0x1F, 0x8B]) else { return (try NIfTIHeader(bytes), nil) }
+    let inflater = try Inflater(bytes, isGzip: true)
+    return (try NIfTIHeader(FileBytes(try inflater.read(NIfTIHeader.size), file: bytes.file)), inflater)
+  }
+
   /// Opens a volume of at most 2^28 voxels. The file must not change while the volume is in use.
   package init(contentsOf url: URL) throws(ImageFileError) {
     try self.init(FileBytes(contentsOf: url))
@@ -48,13 +73,13 @@ package struct Volume: ImageFileFormat {
   }
 
   private init(_ bytes: FileBytes) throws(ImageFileError) {
-    let inflater = try bytes.hasBytes([0x1F, 0x8B]) ? Inflater(bytes, isGzip: true) : nil
-    var header = bytes
-    if let inflater { header = FileBytes(try inflater.read(NIfTIHeader.size), file: bytes.file) }
-    let fields = try NIfTIHeader(header)
+    let (fields, inflater) = try Self.header(of: bytes)
     extents = try fields.extents()
     spacing = try fields.spacing(extents)
     affine = fields.affine
+    sliceAxis = fields.sliceAxis(extents)
+    orientation = fields.orientation(extents)
+    contradictions = fields.contradictions(extents)
     format = NumberFormat(kind: try fields.kind(), isBigEndian: fields.isBigEndian)
     let offset = try fields.offset()
     (slope, intercept) = try fields.scaling()

@@ -2,6 +2,7 @@ import ArgumentParser
 import Cluster
 import Dashboard
 import DatasetSources
+import Datasets
 import Documents
 import Files
 import Foundation
@@ -67,7 +68,8 @@ struct MasksCommand: ParsableCommand {
     Threads.setCount(AvailableCores.count)
     let progress = ProgressLine()
     defer { progress.update(nil) }
-    let (sets, files) = try images(of: original)
+    let (sets, source) = try images(of: original)
+    let files = try source.imageFiles()
     let features = try PatchFeatures(sets, cache: cache.makeFeatureCache(warn: { Logger.console.warning("\($0)") })) {
       progress.update($0)
     }
@@ -78,7 +80,9 @@ struct MasksCommand: ParsableCommand {
       throw HeatsweepError("--irrelevant: click on what models must ignore; run: \(command) --web 8080")
     }
     let masks = editor.masks
-    let maskFiles = MaskFiles(directory: url, sets: sets, files: files, marksObjects: !irrelevant)
+    let maskFiles = MaskFiles(
+      directory: url, sets: sets, files: files, planes: source.customDataset?.fingerprint?.planes ?? SlicePlanes(),
+      marksObjects: !irrelevant)
     let (data, markedCount) = try maskFiles.write(
       region: { split, index in
         let pixels = sets[split].tensor([index], channels: sets[split].format.channels).array
@@ -115,8 +119,8 @@ struct MasksCommand: ParsableCommand {
     return words.map(\.shellWord).joined(separator: " ")
   }
 
-  /// The images in the size from which masks are made, and their files; see `DatasetSettings.imageFiles`.
-  private func images(of study: DerivedStudy) throws -> (ImageSets, [String: URL]?) {
+  /// The images in the size from which masks are made, and their source.
+  private func images(of study: DerivedStudy) throws -> (ImageSets, ImageSource) {
     let datasets = cache.makeDatasetStore()
 
     func read(_ data: DerivedStudy.Data) throws -> Trial {
@@ -136,6 +140,6 @@ struct MasksCommand: ParsableCommand {
     if case .custom = trial.experiment.source, sides != [format.height, format.width] {
       trial = try read(.resized(PixelSize(rows: sides[0], columns: sides[1])))
     }
-    return (try ImageSets(ImageSets.Source(of: trial), from: datasets), try trial.experiment.source.imageFiles())
+    return (try ImageSets(ImageSets.Source(of: trial), from: datasets), trial.experiment.source)
   }
 }

@@ -19,6 +19,9 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   /// Whether some classes have so few test images that accuracy hides errors in them.
   package var hasRareClasses = false
 
+  /// What the files were like; `nil` if the study file was parsed without reading files.
+  package var fingerprint: DatasetFingerprint?
+
   /// SHA-256 over the digests of the three splits; empty if the study file was parsed without reading files.
   package var digest: String
 
@@ -38,6 +41,7 @@ package struct CustomDataset: Codable, Sendable, Equatable {
     let first = images.sets.fold(0, of: images.foldCount ?? 1)
     self.init(
       settings: settings, seed: seed, format: first.training.format, counts: counts(first), digest: images.digest)
+    fingerprint = images.summary.fingerprint
     foldCounts = images.foldCount.map { count in (0..<count).map { counts(images.sets.fold($0, of: count)) } }
     let classSizes = Dictionary(grouping: first.test.classIndices, by: \.self).values.map(\.count)
     if let maximum = classSizes.max(), let minimum = classSizes.min(), maximum > 2 * minimum { hasRareClasses = true }

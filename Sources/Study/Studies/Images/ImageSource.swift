@@ -74,7 +74,9 @@ package enum ImageSource: Sendable {
   package var shortcutFraction: Metric.Quantity? { description.shortcutRegion.map { .onRegion($0.name) } }
 
   /// The steps that turn an image file into the input of a model.
-  package var preprocessing: Preprocessing { Preprocessing(customDataset?.settings, format: format) }
+  package var preprocessing: Preprocessing {
+    Preprocessing(customDataset?.settings, format: format, fingerprint: customDataset?.fingerprint)
+  }
 }
 
 extension ImageSource: Equatable {

@@ -32,13 +32,17 @@ package struct ExternalImages {
     _ dataset: ExternalDataset, preprocessing: Preprocessing, progress: (String) -> Void, warn: (String) -> Void
   ) throws {
     let list = try ImageList(dataset, for: preprocessing, warn: warn)
-    let new = try preprocessing.read(list, progress: progress)
+    let new = try preprocessing.read(list, allowsMismatch: dataset.allowsMismatch, progress: progress)
     let images = new.images
     if images.count == 0, let error = new.errors.first { throw error }
     if let first = new.warnings.first { warn(first) }
     if new.warnings.count > 1 { warn("\(dataset.path): \(new.warnings.count - 1) more images have such problems") }
+    for line in new.remarks.filter({ !$0.isMismatch }).lines {
+      warn(line)
+    }
     self.images = images
-    omissions = list.omissions
+    // The report has to say that the results include such files.
+    omissions = list.omissions + new.remarks.filter(\.isMismatch).lines.map { "Tested despite a mismatch: \($0)." }
     fingerprints = (0..<images.count).map { images.isBlank($0) ? 0 : images.fingerprint(of: $0) }
     if let error = new.errors.first {
       omissions.append("Left out \(new.errors.count.counted("file")) that cannot be used, such as \(error).")

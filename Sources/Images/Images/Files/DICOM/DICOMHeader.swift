@@ -47,6 +47,9 @@ package struct DICOMHeader: Sendable {
     package let source: FrameID?
 
     package var window: DisplayWindow? { transform.window }
+
+    /// Whether the intensities are bytes from 0 to 255.
+    package var hasByteValues: Bool { transform.hasByteValues }
   }
 
   /// The maximum number of frames, which is far more than any scanner writes.
@@ -70,6 +73,9 @@ package struct DICOMHeader: Sendable {
 
   /// The frames of the file, of which there is at least one.
   package let frames: [Frame]
+
+  /// A clause for each way in which the header contradicts itself.
+  package let contradictions: [String]
 
   /// The smallest value of a segmentation that is inside a segment; `nil` if the values are the numbers of segments.
   let minSegmentValue: Float?
@@ -101,6 +107,7 @@ package struct DICOMHeader: Sendable {
       case "FRACTIONAL": Float(max(elements.number("MaximumFractionalValue") ?? 255, 1)) / 2
       default: 1
       }
+    contradictions = Self.contradictions(elements)
     // Without functional groups, the file states the position of the first frame only.
     let hasPlanes = frameCount == 1 || elements.items["PerFrameFunctionalGroupsSequence"] != nil
     frames = (0..<frameCount).compactMap { index in
@@ -118,6 +125,24 @@ package struct DICOMHeader: Sendable {
     if hasRows, elements.texts["SegmentationType"] != nil { return .segmentation }
     let isOther = hasRows ? modality == "RTDOSE" : !modality.isEmpty
     return isOther ? .other(modality: modality) : .image
+  }
+
+  private static func contradictions(_ elements: DICOMElements) -> [String] {
+    guard let cosines = elements.group("PlaneOrientationSequence", ofFrame: 0).numbers["ImageOrientationPatient"],
+      cosines.count == 6
+    else { return [] }
+    let directions = [SIMD3(cosines[..<3]), SIMD3(cosines[3...])]
+    guard directions.allSatisfy({ abs($0.length - 1) < 0.01 }), abs(directions[0].dot(directions[1])) < 0.01 else {
+      return ["the two directions in ImageOrientationPatient are not perpendicular, or not of length 1"]
+    }
+    let sides: [Character: SIMD3<Double>] = [
+      "L": [1, 0, 0], "R": [-1, 0, 0], "P": [0, 1, 0], "A": [0, -1, 0], "H": [0, 0, 1], "F": [0, 0, -1],
+    ]
+    // The decoder separates values by slashes. The first letter of each is its main direction.
+    let letters = elements.texts["PatientOrientation"] ?? ""
+    let stated = letters.split(separator: "/").compactMap { $0.first.flatMap { sides[$0] } }
+    guard stated.count == 2, zip(stated, directions).contains(where: { $0.dot($1) < 0.25 }) else { return [] }
+    return ["PatientOrientation and ImageOrientationPatient state different directions, and the latter is used"]
   }
 
   private static func source(_ elements: DICOMElements, frame: Int) -> FrameID? {

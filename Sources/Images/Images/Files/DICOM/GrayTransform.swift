@@ -17,6 +17,9 @@ struct GrayTransform: Sendable {
   /// The display window; `nil` if the file states none.
   let window: DisplayWindow?
 
+  /// Whether the smallest possible intensity is 0, and the largest 255.
+  let hasByteValues: Bool
+
   /// Fails if the table of the modality is invalid.
   init?(_ elements: DICOMElements, frame: Int) {
     let isSigned = elements.integer("PixelRepresentation") == 1
@@ -33,6 +36,7 @@ struct GrayTransform: Sendable {
       let count = Double(1 << min(max(elements.integer("BitsStored") ?? 16, 1), 32))
       bounds = (isSigned ? [-count / 2, count / 2 - 1] : [0, count - 1]).map { $0 * slope + intercept }
     }
+    hasByteValues = bounds == [0, 255]
     let isInverted =
       elements.texts["PhotometricInterpretation"] == "MONOCHROME1"
       || elements.texts["PresentationLUTShape"] == "INVERSE"

@@ -46,7 +46,7 @@ package struct VoxelAffine: Sendable, Equatable {
     (origin - other.origin).length < 10 * tolerance && hasSteps(of: other)
   }
 
-  fileprivate static func cosine(_ first: SIMD3<Double>, _ second: SIMD3<Double>) -> Double {
+  static func cosine(_ first: SIMD3<Double>, _ second: SIMD3<Double>) -> Double {
     first.dot(second) / (first.length * second.length)
   }
 }
@@ -60,35 +60,5 @@ extension SIMD3<Double> {
 
   func cross(_ other: Self) -> Self {
     Self(y * other.z - z * other.y, z * other.x - x * other.z, x * other.y - y * other.x)
-  }
-}
-
-/// The permutation and flips of axes that align one volume with another volume.
-package struct VoxelOrder: Sendable, Equatable {
-  /// The axis of the aligned volume that is parallel to each of the axes i, j and k of the other volume.
-  package let axes: [Int]
-
-  /// Whether these axes run in opposite directions.
-  package let isReversed: [Bool]
-
-  /// The smallest cosine between axes that count as parallel.
-  private static let minCosine = 0.95
-
-  private static let permutations = [[0, 1, 2], [1, 0, 2], [0, 2, 1], [2, 1, 0], [1, 2, 0], [2, 0, 1]]
-  package static let asStored = VoxelOrder(axes: [0, 1, 2], isReversed: [false, false, false])
-
-  /// - Returns: `nil` if flips and permutations of axes cannot align the volumes.
-  package init?(aligning volume: VoxelAffine, to other: VoxelAffine) {
-    let cosines = other.steps.map { step in volume.steps.map { VoxelAffine.cosine(step, $0) } }
-    let matchingAxes = Self.permutations.first { axes in
-      axes.enumerated().allSatisfy { abs(cosines[$0][$1]) >= Self.minCosine }
-    }
-    guard let matchingAxes else { return nil }
-    self.init(axes: matchingAxes, isReversed: matchingAxes.enumerated().map { cosines[$0][$1] < 0 })
-  }
-
-  private init(axes: [Int], isReversed: [Bool]) {
-    self.axes = axes
-    self.isReversed = isReversed
   }
 }

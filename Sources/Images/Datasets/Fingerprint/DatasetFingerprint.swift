@@ -1,0 +1,104 @@
+import DatasetSources
+import Documents
+import Foundation
+import Images
+
+/// What the files of a dataset were like before they were prepared, like the dataset fingerprint of nnU-Net (Isensee et
+/// al., 2021). A model stores it, and `FileConversion` compares new files with it. It says nothing about single files.
+package struct DatasetFingerprint: Codable, Sendable, Equatable {
+  /// The fraction of colored pixels from which a file counts as having colors. A small logo has fewer.
+  static let minColorFraction = 0.001
+
+  package let planes: SlicePlanes
+
+  /// Whether all files state their orientation.
+  let isAlwaysOriented: Bool
+
+  /// The fractions of the pixels of a file that are not gray.
+  let colorFractions: ClosedRange<Double>
+
+  /// The kinds of intensities, the most frequent one first.
+  let intensities: [IntensityProfile]
+
+  /// The distances of rows and of columns in millimeters; `nil` if no file states them.
+  let spacings: ClosedRange<Double>?
+
+  // The sides of the files in pixels, after they were turned.
+  let rows: ClosedRange<Int>
+  let columns: ClosedRange<Int>
+
+  init(_ images: StoredImages, _ settings: DatasetSettings) {
+    let stacks = images.files.map(\.stack)
+    planes = images.planes
+    isAlwaysOriented = stacks.allSatisfy { $0.orientation != nil }
+    colorFractions = images.files.map(\.colorFraction).bounds ?? 0...0
+    intensities = IntensityProfile.all(of: images.files, settings)
+    spacings = stacks.flatMap(\.distances).bounds
+    rows = stacks.map(\.fullSize.rows).bounds ?? 0...0
+    columns = stacks.map(\.fullSize.columns).bounds ?? 0...0
+  }
+
+  /// Whether no file has colors, however many channels they have.
+  var isGray: Bool { colorFractions.upperBound < Self.minColorFraction }
+
+  /// Whether all files have colors.
+  var isColored: Bool { colorFractions.lowerBound >= Self.minColorFraction }
+
+  /// The one linear window in which all CT files were displayed; `nil` if there is none.
+  var ctWindow: DisplayWindow? {
+    guard let window = intensities.first(where: \.isCT)?.window, case .linear = window else { return nil }
+    return window
+  }
+
+  var sizeText: String {
+    "\(rows.text { "\($0)" }) x \(columns.text { "\($0)" }) pixels"
+  }
+
+  /// The names and the values of the properties, for users.
+  private var properties: [(name: String, value: String)] {
+    let orientation = planes.orientations.isEmpty ? "not stated" : planes.text
+    return [
+      ("orientation", orientation),
+      ("channels", isGray ? "gray" : isColored ? "color" : "gray and color"),
+      ("intensities", intensities.map(\.text).joined(separator: ", or ")),
+      ("spacing", spacings.map { "\($0.text) mm" } ?? "not stated"),
+      ("size", sizeText),
+    ]
+  }
+
+  /// The fingerprint in one line, for the metadata of exported files.
+  package var line: String {
+    properties.map { "\($0.name): \($0.value)" }.joined(separator: "; ")
+  }
+
+  /// The fingerprint as a table with a heading.
+  var table: String {
+    "Fingerprint of the files\n\(TextTable(properties.map { [$0.name, $0.value] }, textColumns: 2))"
+  }
+}
+
+extension PixelStack {
+  /// The distances of rows and of columns in millimeters; empty if the file states none.
+  var distances: [Double] {
+    (spacing.map { [$0.rows, $0.columns] } ?? []).filter(\.isFinite)
+  }
+}
+
+extension Array where Element: Comparable {
+  /// The range from the smallest to the largest element; `nil` if there are none.
+  var bounds: ClosedRange<Element>? {
+    guard let lowest = self.min(), let highest = self.max() else { return nil }
+    return lowest...highest
+  }
+}
+
+extension ClosedRange {
+  /// Returns a text such as `1 to 3`, or a single value if both bounds look the same.
+  func text(_ format: (Bound) -> String) -> String {
+    [lowerBound, upperBound].map(format).uniqued().joined(separator: " to ")
+  }
+}
+
+extension ClosedRange<Double> {
+  var text: String { text { String(format: "%.5g", $0) } }
+}

@@ -1,0 +1,113 @@
+import DatasetSources
+import Images
+
+/// The settings that make a new file like the training files of a model, and the differences that remain.
+struct FileConversion {
+  /// The fraction of colored pixels from which a new file clearly has colors.
+  private static let clearColorFraction = 10 * DatasetFingerprint.minColorFraction
+
+  // The factors by which a file must be beyond all training files to be reported.
+  private static let maxSpacingFactor = 1.25
+  private static let maxSizeFactor = 1.5
+
+  private(set) var settings: DatasetSettings
+  private(set) var remarks: [FileRemark] = []
+
+  /// Creates the conversion that changes nothing.
+  init(_ settings: DatasetSettings) {
+    self.settings = settings
+  }
+
+  /// - Parameters:
+  ///   - file: a file that has been turned to the planes of the fingerprint.
+  ///   - settings: those of the training files.
+  init(of file: SourceFile, to fingerprint: DatasetFingerprint, _ settings: DatasetSettings) {
+    self.settings = settings
+    comparePlanes(file.stack, fingerprint)
+    convertColors(file, fingerprint)
+    convertIntensities(file, fingerprint)
+    compareSpacings(file.stack, fingerprint)
+    compareSizes(file.stack, fingerprint)
+  }
+
+  private mutating func remark(_ topic: FileRemark.Topic, _ text: String) {
+    remarks.append(FileRemark(topic, text))
+  }
+
+  private mutating func comparePlanes(_ stack: PixelStack, _ fingerprint: DatasetFingerprint) {
+    let planes = fingerprint.planes
+    // A training file without an orientation may have been in any plane.
+    guard fingerprint.isAlwaysOriented, !planes.orientations.isEmpty else { return }
+    guard let orientation = stack.orientation else {
+      // Exports of single slices never state one.
+      if stack.isVolume { remark(.orientation, "states no orientation, and is taken to be \(planes.text)") }
+      return
+    }
+    guard planes.turn(for: orientation) == nil else { return }
+    remark(
+      .plane,
+      """
+      the slices are \(orientation.planeName) (\(orientation.axisCodes)), more than 45 degrees from the plane of the \
+      training files, \(planes.text)
+      """)
+  }
+
+  private mutating func convertColors(_ file: SourceFile, _ fingerprint: DatasetFingerprint) {
+    if fingerprint.isGray, file.colorFraction >= Self.clearColorFraction {
+      settings.color = .gray
+      remark(.color, "has colors, which no training file has; it is converted to gray")
+    } else if fingerprint.isColored, settings.color != .gray,
+      file.colorFraction < min(Self.clearColorFraction, fingerprint.colorFractions.lowerBound / 10)
+    {
+      let channels = file.stack.channels == 1 ? "1 channel" : "3 channels that are equal in almost all pixels"
+      remark(.channels, "the file is gray (\(channels)), and all training files are in color (3 channels)")
+    }
+  }
+
+  private mutating func convertIntensities(_ file: SourceFile, _ fingerprint: DatasetFingerprint) {
+    let kind = IntensityProfile.Kind(file.stack, settings)
+    let profiles = fingerprint.intensities.first { $0.kind == kind }.map { [$0] } ?? fingerprint.intensities
+    var reasons: [String] = []
+    for profile in profiles {
+      switch profile.conversion(of: file, settings) {
+      case .mismatch(let reason): reasons.append(reason)
+      case .scaling(let scaling):
+        settings.intensities = scaling
+        if scaling == nil, profile.isCT, let window = profile.window,
+          let own = file.stack.displayWindows(settings)?.first(where: { $0 != window })
+        {
+          remark(.window, "is displayed in its own window, \(own), and all training files in another one, \(window)")
+        }
+        return
+      }
+    }
+    if let reason = reasons.first { remark(.intensities, reason) }
+  }
+
+  private mutating func compareSpacings(_ stack: PixelStack, _ fingerprint: DatasetFingerprint) {
+    guard let spacings = fingerprint.spacings else { return }
+    guard let own = stack.distances.bounds else {
+      if settings.spacing != nil { remark(.spacing, "states no spacing, and is not resampled like the training files") }
+      return
+    }
+    let factor = Self.maxSpacingFactor
+    guard settings.spacing == nil,
+      own.lowerBound * factor < spacings.lowerBound || own.upperBound > spacings.upperBound * factor
+    else { return }
+    remark(.spacing, "has pixels of \(own.text) mm, and the training files of \(spacings.text) mm")
+  }
+
+  private mutating func compareSizes(_ stack: PixelStack, _ fingerprint: DatasetFingerprint) {
+    let size = stack.fullSize
+
+    func isUnusual(_ side: Int, among sides: ClosedRange<Int>) -> Bool {
+      let (lowest, highest) = (Double(sides.lowerBound), Double(sides.upperBound))
+      return Double(side) < lowest / Self.maxSizeFactor || Double(side) > highest * Self.maxSizeFactor
+    }
+
+    guard isUnusual(size.rows, among: fingerprint.rows) || isUnusual(size.columns, among: fingerprint.columns) else {
+      return
+    }
+    remark(.size, "has \(size) pixels, and the training files have \(fingerprint.sizeText)")
+  }
+}

@@ -1,0 +1,207 @@
+import DatasetSources
+import Images
+
+/// The intensities of those files of a dataset that have one depth, and become gray levels in one way.
+struct IntensityProfile: Codable, Sendable, Equatable {
+  /// The source of the intensities that become black and white.
+  enum Scaling: String, Codable {
+    /// Numbers that are equal for all files: the limits of their type, or the `range` of the study file.
+    case fixed
+
+    /// The window that a DICOM file states.
+    case window
+
+    /// The percentiles or the extremes of each file, so that its unit does not matter.
+    case relative
+  }
+
+  struct Kind: Codable, Hashable {
+    let depth: PixelStack.BitDepth
+    let scaling: Scaling
+  }
+
+  /// The way in which a new file gets gray levels like these files.
+  enum Conversion {
+    /// By this value of `DatasetSettings.intensities`.
+    case scaling(IntensityScaling?)
+
+    /// In no known way, for this reason.
+    case mismatch(String)
+  }
+
+  /// The factor by which the span of a file may differ from those of all training files. Other units, such as 0 to 1
+  /// for 0 to 255, differ by more.
+  private static let maxSpanFactor = 10.0
+
+  /// An intensity between air and tissue in Hounsfield units.
+  private static let maxAirIntensity = -500.0
+
+  let kind: Kind
+
+  /// The lowest intensities of the files.
+  private let minima: ClosedRange<Double>
+
+  /// The highest intensity of all files.
+  private let maximum: Double
+
+  /// The differences between the highest and the lowest intensity of a file; `nil` if all files are constant.
+  private let spans: ClosedRange<Double>?
+
+  private let hasOnlyVolumes: Bool
+
+  /// The window in which all files were displayed; `nil` if there are several or none. A table would be too large.
+  let window: DisplayWindow?
+
+  /// Whether all files are CT files with a window.
+  let isCT: Bool
+
+  /// Returns the profiles of some files, the most frequent one first.
+  static func all(of files: [SourceFile], _ settings: DatasetSettings) -> [IntensityProfile] {
+    let groups = Dictionary(grouping: files) { Kind($0.stack, settings) }.sorted { first, second in
+      (second.value.count, first.key.depth.rawValue, first.key.scaling.rawValue)
+        < (first.value.count, second.key.depth.rawValue, second.key.scaling.rawValue)
+    }
+    return groups.map { IntensityProfile($0.key, $0.value, settings) }
+  }
+
+  private init(_ kind: Kind, _ files: [SourceFile], _ settings: DatasetSettings) {
+    self.kind = kind
+    minima = files.map(\.intensities.lowerBound).bounds ?? 0...0
+    maximum = files.map(\.intensities.upperBound).max() ?? 0
+    spans = files.map(\.span).filter { $0 > 0 }.bounds
+    hasOnlyVolumes = files.allSatisfy(\.stack.isVolume)
+    let windows = kind.scaling == .window ? files.flatMap { $0.stack.displayWindows(settings) ?? [] } : []
+    if let first = windows.first, windows.allSatisfy({ $0 == first }) {
+      window = if case .table = first { nil } else { first }
+    } else {
+      window = nil
+    }
+    isCT = kind.scaling == .window && files.allSatisfy(\.stack.isCT)
+  }
+
+  /// Returns the conversion of a new file.
+  /// - Parameter settings: those with which the files of this profile were prepared.
+  func conversion(of file: SourceFile, _ settings: DatasetSettings) -> Conversion {
+    switch kind.scaling {
+    case .relative:
+      let scaling = IntensityScaling.resolved(settings.intensities, for: kind.depth)
+      let extremes = IntensityScaling.range(low: file.intensities.lowerBound, high: file.intensities.upperBound)
+      return .scaling(scaling == .full ? extremes : scaling)
+    case .window: return windowConversion(of: file, settings)
+    case .fixed: return fixedConversion(of: file, settings)
+    }
+  }
+
+  private func windowConversion(of file: SourceFile, _ settings: DatasetSettings) -> Conversion {
+    if let windows = file.stack.displayWindows(settings) {
+      // Hounsfield units mean the same in all files. Other windows, and curves, are part of how a device shows images.
+      let isLinear = windows.allSatisfy { if case .linear = $0 { true } else { false } }
+      guard isCT, file.stack.isCT, isLinear, case .linear(let black, let white)? = window else { return .scaling(nil) }
+      return hasSameOffset(file) ? .scaling(.range(low: black, high: white)) : scaleMismatch(of: file)
+    }
+    // An export shows what a viewer has displayed.
+    if let white = file.whiteLevel { return .scaling(.range(low: 0, high: white)) }
+    guard case .linear(let black, let white)? = window else {
+      return .mismatch(
+        "the file states no window and has \(file.text), and the training files were displayed in their DICOM windows")
+    }
+    return hasSameScale(file) ? .scaling(.range(low: black, high: white)) : scaleMismatch(of: file)
+  }
+
+  private func fixedConversion(of file: SourceFile, _ settings: DatasetSettings) -> Conversion {
+    let stack = file.stack
+    if stack.bitDepth == kind.depth {
+      // Any contrast is possible in 8 bits.
+      return kind.depth == .uint8 || hasSameScale(file) ? .scaling(settings.intensities) : scaleMismatch(of: file)
+    }
+    let scaling = IntensityScaling.resolved(settings.intensities, for: kind.depth)
+    let hasStatedRange = scaling == settings.intensities
+    // The training files may be exports of such files.
+    if kind.depth == .uint8, !hasStatedRange, stack.displayWindows(settings) != nil { return .scaling(nil) }
+    if let white = file.whiteLevel, let whiteLevel, case .range(let low, let high) = scaling {
+      let bounds = [low, high].map { $0 * white / whiteLevel }
+      // A damaged model can have any range.
+      if bounds.allSatisfy(\.isFinite) { return .scaling(.range(low: bounds[0], high: bounds[1])) }
+    }
+    // Numbers that were copied from one type to another keep their meaning, unless they were squeezed into bytes.
+    let areBytes = [file.intensities, intensities].allSatisfy { $0.lowerBound >= 0 && $0.upperBound <= 255 }
+    let areComparable = areBytes || (stack.bitDepth != .uint8 && kind.depth != .uint8)
+    return hasStatedRange && areComparable && hasSameScale(file) ? .scaling(scaling) : scaleMismatch(of: file)
+  }
+
+  /// The intensity that the files' type defines as white; `nil` if there is none, or if they do not come near it.
+  private var whiteLevel: Double? {
+    switch kind.depth {
+    case .uint8: 255
+    case .uint16: maximum > Double(PixelStack.maxDetectorValue) ? 65_535 : nil
+    case .unknown: nil
+    }
+  }
+
+  private var intensities: ClosedRange<Double> { minima.lowerBound...max(maximum, minima.lowerBound) }
+
+  /// Returns whether the intensities of a file can be in the unit of these files. A constant image has no scale.
+  private func hasSameScale(_ file: SourceFile) -> Bool {
+    guard file.span > 0, let spans else { return true }
+    // A slice at the end of a volume can be almost empty.
+    let canBeFaint = hasOnlyVolumes && !file.stack.isVolume
+    let minSpan = spans.lowerBound / Self.maxSpanFactor / (canBeFaint ? Self.maxSpanFactor : 1)
+    return file.span >= minSpan && file.span <= spans.upperBound * Self.maxSpanFactor && hasSameOffset(file)
+  }
+
+  /// Returns `false` if one side has Hounsfield units, and the other has them shifted so that air is 0.
+  private func hasSameOffset(_ file: SourceFile) -> Bool {
+    let minimum = file.intensities.lowerBound
+    let lacksAir = minima.upperBound < Self.maxAirIntensity && minimum >= 0
+    let addsAir = minima.lowerBound >= 0 && minimum < Self.maxAirIntensity
+    return file.span == 0 || !(lacksAir || addsAir)
+  }
+
+  private func scaleMismatch(of file: SourceFile) -> Conversion {
+    .mismatch("the file has \(file.text), and the training files have \(kind.depth.text(intensities))")
+  }
+
+  /// The profile as a phrase, such as `8 bits with values from 0 to 250`.
+  var text: String {
+    let values = kind.depth.text(intensities)
+    return switch kind.scaling {
+    case .fixed: values
+    case .relative: "\(values), scaled per file"
+    case .window: "\(values), \(window.map { "in one window, \($0)" } ?? "in the windows that the files state")"
+    }
+  }
+}
+
+extension IntensityProfile.Kind {
+  /// Creates the kind that a file has with some settings, as `IntensityWindow` applies them.
+  init(_ stack: PixelStack, _ settings: DatasetSettings) {
+    depth = stack.bitDepth
+    if settings.intensities == nil, stack.displayWindows(settings) != nil {
+      scaling = .window
+    } else if case .range = IntensityScaling.resolved(settings.intensities, for: depth) {
+      scaling = .fixed
+    } else {
+      scaling = .relative
+    }
+  }
+}
+
+extension PixelStack.BitDepth {
+  fileprivate func text(_ intensities: ClosedRange<Double>) -> String {
+    let isConstant = intensities.lowerBound == intensities.upperBound
+    let values = "\(isConstant ? "the value" : "values from") \(intensities.text)"
+    return switch self {
+    case .uint8: "8 bits with \(values)"
+    case .uint16: "16 bits with \(values)"
+    case .unknown: values
+    }
+  }
+}
+
+extension SourceFile {
+  fileprivate var intensities: ClosedRange<Double> { Double(minIntensity)...Double(maxIntensity) }
+
+  fileprivate var span: Double { Double(maxIntensity) - Double(minIntensity) }
+
+  fileprivate var text: String { stack.bitDepth.text(intensities) }
+}

@@ -1,0 +1,119 @@
+import Datasets
+import Foundation
+import Images
+import Testing
+
+/// New files whose depth, scale, colors or size differ from those of the training files.
+@Suite struct FingerprintTests {
+  /// A gray image of 32 x 32 pixels, from 40 to 165, which scaling by percentiles would change.
+  private static let gray = speckles(32 * 32).map { 40 + $0 / 2 }
+
+  private static let colored = gray.flatMap { (value: UInt8) -> [UInt8] in [value, 255 - value, 0] }
+
+  private static func png(_ pixels: [UInt8], side: Int = 32) throws -> Data {
+    try PNGWriter.encode(pixels, width: side, height: side, as: pixels.count == side * side ? .gray : .rgb)
+  }
+
+  /// Returns the gray image times a factor, as a PGM file of 16 bits.
+  private static func deep(times factor: Int) -> Data {
+    let values = gray.map { UInt16(Int($0) * factor).bigEndian }
+    return Data("P5 32 32 65535\n".utf8) + values.withUnsafeBytes { Data($0) }
+  }
+
+  /// Returns a function of the gray image as an array of floats.
+  private static func floats(_ transform: (Float) -> Float) -> Data {
+    NumPyWriter.npy(shape: [32, 32], floats: gray.map { transform(Float($0)) })
+  }
+
+  @Test(arguments: ["", "intensities: full", "intensities: {range: [50, 135]}"])
+  func `16 bits are converted to the 8 bits of the training files`(yaml: String) throws {
+    try withModel(trainedOn: [Self.png(Self.gray)], "png", yaml) { model in
+      let new = try model.read(Self.deep(times: 257), "pgm")
+      let twin = try model.read(Self.png(Self.gray), "png")
+      #expect(new.slices == twin.slices && new.images.count == 1 && new.remarks == [])
+    }
+  }
+
+  @Test func `12 bits in a file of 16 are refused with both depths, unless that is allowed`() throws {
+    try withModel(trainedOn: [Self.png(Self.gray)], "png") { model in
+      let refusal = try model.read(Self.deep(times: 16), "pgm").refusal
+      let problem = "has 16 bits with values from 640 to 2640, and the training files have 8 bits with values from 40"
+      #expect(refusal.contains(problem), "\(refusal)")
+      let allowed = try model.read(Self.deep(times: 16), "pgm", allowsMismatch: true)
+      #expect(allowed.images.count == 1 && allowed.remarks.map(\.isMismatch) == [true])
+      #expect(try model.read(Self.floats { $0 / 255 }, "npy").refusal != "")
+    }
+  }
+
+  @Test func `8 bits are scaled by their percentiles if the training files were`() throws {
+    try withModel(trainedOn: [Self.deep(times: 16)], "pgm") { model in
+      let new = try #require(try model.read(Self.png(Self.gray), "png").slices.first)
+      let twin = try #require(try model.read(Self.deep(times: 16), "pgm").slices.first)
+      #expect(zip(new, twin).allSatisfy { abs(Int($0) - Int($1)) <= 1 } && new.max() == 255)
+    }
+  }
+
+  @Test func `other units are refused if the study has a range of intensities`() throws {
+    // Hounsfield units from -1000 to 250.
+    let twin = Self.floats { 10 * $0 - 1400 }
+    try withModel(trainedOn: [twin], "npy", "intensities: {range: [-160, 240]}") { model in
+      for file in [twin, Self.floats { 20 * $0 - 1824 }, Self.floats { _ in 0 }] {
+        let new = try model.read(file, "npy")
+        #expect(new.images.count == 1, "\(new.errors)")
+      }
+      for file in [Self.floats { 10 * $0 - 376 }, Self.floats { $0 / 100 - 1 }] {
+        let refusal = try model.read(file, "npy").refusal
+        #expect(refusal.contains("the training files have values from -1000 to 250"), "\(refusal)")
+      }
+      let export = try model.read(Self.png(Self.gray), "png")
+      #expect(export.refusal.contains("the file has 8 bits"))
+    }
+  }
+
+  @Test func `gray content is refused by a model of colors, however it is stored`() throws {
+    try withModel(trainedOn: [Self.png(Self.colored)], "png") { model in
+      let refusal = try model.read(Self.png(Self.gray), "png").refusal
+      #expect(refusal.contains("gray (1 channel), and all training files are in color (3 channels)"), "\(refusal)")
+      #expect(try model.read(Self.png(Self.gray.flatMap { [$0, $0, $0 + 1] }), "png").refusal.contains("is gray"))
+      #expect(try model.read(Self.png(Self.gray), "png", allowsMismatch: true).images.count == 1)
+      #expect(try model.read(Self.png(Self.colored), "png").slices == [Self.colored])
+    }
+  }
+
+  @Test func `gray is not refused if the model has seen gray`() throws {
+    let grayAsRGB = try Self.png(Self.gray.flatMap { [$0, $0, $0] })
+    let colored = try Self.png(Self.colored)
+    for (files, yaml) in [([grayAsRGB], ""), ([colored, colored, grayAsRGB], ""), ([colored], "color: gray")] {
+      try withModel(trainedOn: files, "png", yaml) { model in
+        let new = try model.read(Self.png(Self.gray), "png")
+        #expect(new.images.count == 1 && new.remarks == [])
+      }
+    }
+  }
+
+  @Test func `colors become gray, with a remark, if the training files were gray in three channels`() throws {
+    try withModel(trainedOn: [Self.png(Self.gray.flatMap { [$0, $0, $0] })], "png") { model in
+      let new = try model.read(Self.png(Self.colored), "png")
+      let pixels = try #require(new.slices.first)
+      #expect(pixels.count == 3 * 32 * 32 && pixels.indices.allSatisfy { pixels[$0] == pixels[$0 - $0 % 3] })
+      #expect(new.remarks.lines.count == 1 && new.remarks.lines[0].hasSuffix("it is converted to gray"))
+    }
+  }
+
+  @Test func `size and spacing are only reported`() throws {
+    var volume = SmallVolume(
+      extents: [32, 32, 1], values: Self.gray.map { Int16($0) }, affine: [[2, 0, 0], [0, 2, 0], [0, 0, 2], .zero])
+    try withModel(trainedOn: [volume.file], "nii") { model in
+      volume.extents = [64, 64, 1]
+      volume.values = Array(repeatElement(volume.values, count: 4).joined())
+      volume.affine = volume.affine?.map { $0 / 4 }
+      let new = try model.read(volume.file, "nii")
+      let expected = [
+        "has pixels of 0.5 mm, and the training files of 2 mm",
+        "has 64 x 64 pixels, and the training files have 32 x 32 pixels",
+      ]
+      #expect(new.images.count == 1 && !new.remarks.contains { $0.isMismatch })
+      #expect(new.remarks.lines.map { $0.components(separatedBy: "new.nii: ").last } == expected)
+    }
+  }
+}
