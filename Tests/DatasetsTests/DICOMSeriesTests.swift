@@ -56,6 +56,57 @@ import Testing
     }
   }
 
+  /// Writes a file at the position of `IM2`, the last slice, with another identifier and other pixels.
+  private func writeRepetition(in folder: ImageFolder, series: String, name: String) throws {
+    var data = try Data(contentsOf: folder.url.appending(path: "\(series)/IM2"))
+    data.replace(Data(".5.2".utf8), with: Data(".5.9".utf8))
+    data[data.count - 2] = name.utf8.last ?? 0
+    try folder.write(data, to: "\(series)/\(name)")
+  }
+
+  @Test func `file at a repeated position is left out of its series, and named`() throws {
+    try withSeries { folder in
+      try writeRepetition(in: folder, series: "b/p4", name: "IM5")
+      let note = "Left out DICOM files that repeat a position of their series: `b/p4/IM5`."
+      let rows = (0..<6).map { "\($0 < 3 ? "a" : "b")/p\($0),\($0 < 3 ? "a" : "b")\n" }
+      try folder.write("image,label\n" + rows.joined(), to: "series.csv")
+      for source in ["images: '{label}/{patient}/*'", "table: series.csv"] {
+        let data = try settings("\(source)\nslices: all", in: folder.url)
+        let prepared = try data.prepare(seed: 1)
+        try expectVolumes(prepared, hasMasks: false)
+        #expect(prepared.hasWarning(note))
+
+        let path = source.hasPrefix("table") ? folder.url.appending(path: "series.csv").path : folder.url.path
+        let list = try ImageList(paths: [path], for: Preprocessing(data, format: prepared.training.format))
+        #expect(list.count == 6 && list.omissions.contains { $0.contains("p4/IM5`") }, "\(list.omissions)")
+      }
+    }
+  }
+
+  @Test func `copies of all files of a series are no second volume`() throws {
+    try withSeries { folder in
+      let names = Self.slices.map { "b/p4/\($0)" }
+      for name in names {
+        try folder.write(try Data(contentsOf: folder.url.appending(path: name)), to: "\(name)-copy")
+      }
+      let scans = Scans(names + names.map { "\($0)-copy" }, in: folder.url)
+      #expect(scans.images.map { $0.pixels.files.map(\.lastPathComponent) } == [["IM3", "IM1", "IM4", "IM2"]])
+      #expect(scans.notes.count == 1 && scans.notes[0].text.contains("`b/p4/IM3-copy` and `b/p4/IM4-copy`"))
+    }
+  }
+
+  @Test func `series that is mostly at one position stays single images, with a note`() throws {
+    try withSeries { folder in
+      let repetitions = ["IM5", "IM6", "IM7", "IM8"]
+      for name in repetitions {
+        try writeRepetition(in: folder, series: "b/p4", name: name)
+      }
+      let scans = Scans((Self.slices + repetitions).map { "b/p4/\($0)" }, in: folder.url)
+      #expect(scans.images.count == 8)
+      #expect(scans.notes.count == 1 && scans.notes[0].text.contains("read as single images"))
+    }
+  }
+
   @Test func `series with a slice that cannot be read is an error`() throws {
     try withSeries { folder in
       let rows = (0..<6).map { "\($0 < 3 ? "a" : "b")/p\($0),\($0 < 3 ? "a" : "b")\n" }
@@ -123,6 +174,46 @@ import Testing
       try folder.write("NRRD0004", to: "a/p0/mask.nrrd")
       let message = folder.message(images + "masks: '{label}/{patient}/mask.*'")
       #expect(message?.contains("format NRRD, which cannot be read. Convert such files to NIfTI, for example") == true)
+    }
+  }
+
+  @Test func `new files are displayed in the one window of the training files, and exports as they are`() throws {
+    try withSeries { folder in
+      let model = try ModelOfFiles("images: '{label}/{patient}/*'\nslices: all", in: folder)
+      let expected = try #require(model.prepared.byName["b/p4 slice 1"]).intensities.bytes(in: 0..<29 * 31)
+      let slice = try Data(contentsOf: Golden.url("series/IM1")).replacing(Data("200.5".utf8), with: Data("-99.5".utf8))
+      let values = Self.labels(slice: 1).map { Int16($0 > 0 ? 150 : 100) }
+      let files = [
+        "dcm": slice, "nii": SmallVolume(extents: [31, 29, 1], values: values).file,
+        "png": try PNGWriter.encode(expected, width: 31, height: 29, as: .gray),
+      ]
+      for (fileExtension, file) in files {
+        let new = try model.read(file, fileExtension)
+        #expect(new.slices == [expected], "\(fileExtension): \(new.errors)")
+      }
+      #expect(model.preprocessing.intensityExpression.hasSuffix("[0, 400], [-1, 1])"))
+    }
+  }
+
+  @Test func `directions that contradict each other are named`() throws {
+    let file = try Data(contentsOf: Golden.url("series/IM1"))
+    let positionTag = Data([0x20, 0, 0x32, 0])
+
+    func withPatientOrientation(_ letters: String) -> Data {
+      let element = Data([0x20, 0, 0x20, 0]) + Data("CS".utf8) + Data([4, 0]) + Data(letters.utf8)
+      return file.replacing(positionTag, with: element + positionTag)
+    }
+
+    let cases: [(Data, String?)] = [
+      (withPatientOrientation("LP\\F"), nil), (withPatientOrientation("RA\\F"), "PatientOrientation and"),
+      (file.replacing(Data("0.8".utf8), with: Data("0.9".utf8)), "the two directions"),
+    ]
+    try inTemporaryDirectory { url in
+      for (data, beginning) in cases {
+        try data.write(to: url.appending(path: "a.dcm"))
+        let found = try #require(DICOMHeader(contentsOf: url.appending(path: "a.dcm"))).contradictions
+        #expect(found.map { $0.hasPrefix(beginning ?? "") } == (beginning == nil ? [] : [true]), "\(found)")
+      }
     }
   }
 

@@ -15,6 +15,9 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
 
   package var patients = PatientRule.unstated
 
+  /// Whether files are classified although they cannot be made like the training files: `--allow-mismatch`.
+  package var allowsMismatch = false
+
   package init(path: String) {
     self.path = path
   }

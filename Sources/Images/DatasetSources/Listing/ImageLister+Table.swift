@@ -53,6 +53,7 @@ extension ImageLister {
       if layout.images.isEmpty, rowsByImage[scan.pixels] == nil { records.append(Record(scan: scan)) }
       rowsByImage[scan.pixels, default: []].append(row)
     }
+    if layout.images.isEmpty { notes += finder.seriesNotes.map(\.text).uniqued().map(ManifestNote.omission) }
     return rowsByImage
   }
 

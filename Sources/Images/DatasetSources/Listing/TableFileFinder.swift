@@ -28,6 +28,9 @@ struct TableFileFinder {
 
   let folder: DatasetFolder
 
+  /// The notes about files that are left out of DICOM series, once for each cell that names the series.
+  private(set) var seriesNotes: [ManifestNote] = []
+
   /// The index of the files; `nil` until it is needed.
   private var cachedIndex: Index?
 
@@ -43,7 +46,7 @@ struct TableFileFinder {
   /// Finds the file, or the folder of the DICOM series, that a cell names; `nil` if it is absent.
   mutating func scan(_ path: String, role: Role, location: String) throws -> Scans.Scan? {
     guard !path.isEmpty else { throw DatasetError(location, expected: "a path", found: "an empty cell") }
-    if let series = try folder.series(path, location: location) {
+    if let series = try folder.series(path, location: location, notes: &seriesNotes) {
       let name = folder.relativePath(path)
       return Scans.Scan(pixels: series, paths: series.files.map { "\(name)/\($0.lastPathComponent)" }, name: name)
     }
