@@ -5,18 +5,18 @@ import Images
 
 extension Preprocessing {
   /// Reads files as `heatsweep predict` does.
-  /// - Throws: the error of the first file that was left out.
+  /// - Throws: `UnusableFiles`.
   func images(files: [URL], masks: [URL]) throws -> ImageDataset {
     let new = try read(ImageList(paths: files.map(\.path), masks: masks.map(\.path), for: self))
-    if let error = new.errors.first { throw error }
+    try new.unusableFiles.check(skipping: false)
     return new.images
   }
 
-  /// Reads an external test set as `heatsweep test` does.
+  /// Reads an external test set as `heatsweep test --skip-damaged` does.
   func labeledImages(of dataset: ExternalDataset, warn: (String) -> Void = { _ in }) throws -> ImageDataset {
     let list = try ImageList(dataset, for: self, warn: warn)
     let new = try read(list)
-    for line in list.omissions + new.errors.map({ "\($0)" }) + new.warnings {
+    for line in list.omissions + new.unusableFiles.lines + new.warnings {
       warn(line)
     }
     return new.images

@@ -320,7 +320,7 @@ private func expectLesions(
     }
   }
 
-  @Test func `absent images and unusable masks cause warnings`() throws {
+  @Test func `absent images and images with unusable masks are left out and named`() throws {
     try LesionFolder.with { set in
       let preprocessing = try preprocessing(set)
       try set.write(images: "new/N.png", masks: "new/N_gt.png")
@@ -328,10 +328,10 @@ private func expectLesions(
       try set.writeTable(header: "image,label", row: "N.png,D", more: ["9.png,0"], to: "new/images.csv")
       var warnings: [String] = []
       let images = try preprocessing.labeledImages(at: set.url.appending(path: "new").path) { warnings.append($0) }
-      #expect(images.hasMask == LesionFolder.numbers.map { $0 != 1 })
+      #expect(images.count == 11 && !images.hasMask.contains(false))
       try #require(warnings.count == 2, "\(warnings)")
       #expect(warnings[0].contains("Left out 1 of 13 rows"))
-      #expect(warnings[1].hasSuffix("the image is classified without its mask"))
+      #expect(warnings[1].contains("mask `101_gt.png`"))
     }
   }
 }

@@ -28,11 +28,13 @@ func settings(_ yaml: String, in directory: URL? = nil) throws -> DatasetSetting
   return try DatasetSettings(field, directory: directory ?? Golden.url(""))
 }
 
-/// The error that `body` throws, or `nil`.
+/// The error that `body` throws, or `nil`. Of several unusable files, it is the message about the first.
 func message(_ body: () throws -> Void) -> String? {
   do {
     try body()
     return nil
+  } catch let unusable as UnusableFiles {
+    return unusable.files.first?.message
   } catch {
     return "\(error)"
   }

@@ -1,3 +1,4 @@
+import DatasetSources
 import Datasets
 import Foundation
 import Images
@@ -34,11 +35,7 @@ import Testing
   @Test func `images of unsupported formats are not ignored if a class has no others`() throws {
     try inFolder(["cat", "dog"]) { folder in
       try folder.write("8BPS", to: "cat/4.psd")
-      let warnings = try folder.prepare("folder: .").summary.warnings.map(\.text)
-      #expect(
-        warnings.contains(
-          "Left out 1 file: `cat/4.psd` is a file of the format PSD, which cannot be read. Convert such files to PNG."),
-        "\(warnings)")
+      #expect(folder.message("folder: .")?.contains("4.psd` is a file of the format PSD, which cannot be") == true)
       try folder.write("8BPS", to: "bird/1.PSD")
       let problem = "`bird/1.PSD` is a file of the format PSD, which cannot be read. Convert such files to PNG"
       #expect(folder.message("folder: .")?.hasSuffix(problem) == true)
@@ -103,26 +100,24 @@ import Testing
       for path in ["dog/3.jpg", "cat/7.jpg", "cat/2.jpg"] {
         try folder.write("", to: path)
       }
-      #expect(
-        folder.message("folder: .")
-          == "cat/2.jpg: the file is empty. Others that cannot be read: cat/7.jpg, dog/3.jpg. To leave such files out, "
-          + "add --skip-damaged")
+      let unusable = #expect(throws: UnusableFiles.self) { try folder.prepare("folder: .") }
+      #expect(unusable?.files.map(\.name) == ["cat/2.jpg", "cat/7.jpg", "dog/3.jpg"])
+      #expect(folder.message("folder: .") == "cat/2.jpg: the file is empty")
       #expect(try DatasetSurvey(folder: folder.url.path).imageCount == 40)
 
       var tolerant = try settings("folder: .", in: folder.url)
       tolerant.skipsDamagedFiles = true
       let prepared = try tolerant.prepare(seed: 1)
       #expect(prepared.byName.count == 37)
-      let warnings = prepared.summary.warnings.map(\.text)
-      #expect(warnings.contains { $0.hasPrefix("Left out 3 files that cannot be read: /") }, "\(warnings)")
+      #expect(prepared.summary.unusableFiles == unusable)
 
       for number in 0..<20 {
         for name in ["cat", "dog"] {
           try folder.write("", to: "\(name)/\(number).jpg")
         }
       }
-      let error = message { _ = try tolerant.prepare(seed: 1) }
-      #expect(error?.contains("dog/19.jpg") == true, "\(error ?? "")")
+      let error = try #require(#expect(throws: UnusableFiles.self) { try tolerant.prepare(seed: 1) }).description
+      #expect(error.hasPrefix("none of the 40 images can be used, such as:\n") && !error.contains("--skip-damaged"))
     }
   }
 

@@ -43,7 +43,7 @@ import Testing
     file.replaceSubrange(syntax, with: Data("1.2.840.10008.1.2.4.20".utf8))
     try withFile(file) { url in
       let error = #expect(throws: ImageFileError.self) { try ImageDecoder.read(url) }
-      #expect(error?.isDamaged == false && error?.reason.contains("High-Throughput JPEG 2000") == true)
+      #expect(error?.cause == .unsupported && error?.reason.contains("High-Throughput JPEG 2000") == true)
     }
   }
 
@@ -65,13 +65,13 @@ import Testing
   }
 
   @Test(arguments: [
-    ("/nowhere/heatsweep-dicom", "DICOM files need `heatsweep-dicom` beside the program"),
-    ("/bin/false", "the DICOM file is damaged: the decoder crashed"),
+    ("/nowhere/heatsweep-dicom", "DICOM files need `heatsweep-dicom` beside the program", ImageFileError.Cause.decoder),
+    ("/bin/false", "the DICOM file is damaged: the decoder crashed", .damaged),
   ])
-  func `missing or crashing program is one clear error`(program: String, reason: String) {
+  func `missing or crashing program is one clear error`(program: String, reason: String, cause: ImageFileError.Cause) {
     let error = #expect(throws: ImageFileError.self) {
       _ = try DICOMDecoder(program: program).read(intact.path)
     }
-    #expect(error == ImageFileError(file: intact.path, reason: reason))
+    #expect(error == ImageFileError(file: intact.path, reason: reason, cause: cause))
   }
 }

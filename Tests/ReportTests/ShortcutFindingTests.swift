@@ -1,3 +1,4 @@
+import DatasetSources
 import Datasets
 import Demos
 import Foundation
@@ -280,5 +281,21 @@ import Testing
         == ["warning: \(copies)", "2 notes on the dataset; to list them, run: heatsweep check 'my photos.yaml'"])
     #expect(
       study.study.lines(for: [DataWarning(experiments: ["photos"], warning: warnings[2])], in: "photos.yaml") == [few])
+  }
+
+  @Test func `files that were left out are counted before a run, and all listed in the report`() throws {
+    let study = Self.study(try Self.stamps(), [("plain", Models(robust: 0.02)), ("cured", Models(robust: 0.97))])
+    let files = try (0..<5).map { number in
+      try UnusableFile("\(number).png", DatasetError("a/\(number).png", "the file is empty").caused(by: .damagedFile))
+    }
+    var record = DatasetRecord(experiment: "photos", warnings: [DatasetWarning("One"), DatasetWarning("Two")])
+    record.unusableFiles = UnusableFiles(files, usableCount: 95)
+    let summary = "Left out 5 of 100 images that cannot be used: 5 with a damaged or unreadable file"
+    #expect(study.study.lines(for: [record].warnings, in: nil).first?.hasPrefix(summary) == true)
+    let report = StudyReport(
+      study: study.study, studyText: "", records: study.records, images: [], examples: [], datasets: [record],
+      versions: SyntheticStudy.versions)
+    let page = try report.html()
+    #expect(page.contains(summary) && page.contains("a/4.png: the file is empty"))
   }
 }

@@ -79,6 +79,8 @@ extension EndToEndTests {
 
     @Test func `damaged photographs are reported together or left out`() throws {
       try sandbox.writePhotos()
+      try FileManager.default.copyItem(
+        at: sandbox.root.appending(path: "photos"), to: sandbox.root.appending(path: "intact"))
       let paths = ["photos/day/1.png", "photos/day/3.png", "photos/night/0.png"]
       for path in paths {
         try sandbox.write("", to: path)
@@ -91,7 +93,21 @@ extension EndToEndTests {
       let rest = try sandbox.start(["check", "photos", "--model", "compact", "--skip-damaged"])
       #expect(try rest.waitForExit() == 0, "\(rest.errors)")
       #expect(rest.output.contains("21 images of 32 x 32 pixels"), "\(rest.output)")
-      #expect(rest.output.contains("Left out 3 files that cannot be read: "), "\(rest.output)")
+      #expect(rest.output.contains("Left out 3 of 24 images that cannot be used: "), "\(rest.output)")
+
+      // The files of an external test set are checked before the training.
+      try sandbox.write(
+        """
+        name: other
+        model: compact
+        external: photos
+        experiments: [{name: intact, data: {folder: intact}, arms: [{name: plain}]}]
+        """, to: "other.yaml")
+      let run = try sandbox.run("run", "other.yaml", "--output", "output")
+      #expect(try run.waitForExit() == 1 && run.errors.contains("3 of 24 images cannot be used"), "\(run.errors)")
+      #expect(!sandbox.exists("study.sqlite"))
+      let skipping = try sandbox.succeed("check", "other.yaml", "--skip-damaged")
+      #expect(skipping.errors.contains("Left out 3 of 24 images"), "\(skipping.errors)")
     }
 
     @Test func `file of the same name is not overwritten`() throws {

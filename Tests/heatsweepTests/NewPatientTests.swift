@@ -138,6 +138,24 @@ extension EndToEndTests {
       let own = try sandbox.succeed("test", "output", "scans/images.csv")
       #expect(own.errors.contains("30 of 30 images do not count (patient"), "\(own.errors)")
       #expect(!own.output.contains(/\b(42|54) (external )?(images|patients)/), "\(own.output)")
+      try expectUnusableFilesAreLeftOutOnlyOnRequest()
+    }
+
+    private func expectUnusableFilesAreLeftOutOnlyOnRequest() throws {
+      try GeneratedScans().write(300..<306, to: url("broken"), hasMasks: false)
+      try sandbox.write("", to: "broken/benign/patient300.png")
+      let test = ["test", "output", "broken/images.csv"]
+      let predict = ["predict", "output", "broken/images.csv", "--output", "p.csv"]
+      for command in [test, predict] {
+        let refusal = try sandbox.start(command)
+        #expect(try refusal.waitForExit() == 1 && !FileManager.default.fileExists(atPath: url("p.csv").path))
+        #expect(refusal.errors.contains("1 of 6 images cannot be used:"), "\(refusal.errors)")
+        let run = try sandbox.succeed(command + ["--skip-damaged"])
+        #expect(run.errors.contains("Left out 1 of 6 images that cannot be used"), "\(run.errors)")
+        #expect(run.errors.contains("patient300.png: the file is empty"), "\(run.errors)")
+      }
+      #expect(try sandbox.rows("p.csv").count == 5)
+      #expect(sandbox.text("output/report.html").contains("patient300.png: the file is empty"))
     }
 
     @Test func `external results belong to their weights, and survive damage`() throws {

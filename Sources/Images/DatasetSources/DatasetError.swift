@@ -3,14 +3,15 @@ import Foundation
 import Images
 
 /// A problem with the files of a dataset, in one line: `LOCATION: PROBLEM`, which `details` may follow.
-package struct DatasetError: Error, Equatable, Sendable, CustomStringConvertible, LocalizedError {
+package struct DatasetError: Error, Hashable, Sendable, CustomStringConvertible, LocalizedError {
   /// The file, and the line or entry in it.
   package let location: String
 
   package let problem: String
 
-  /// The path of an image file that cannot be read. Reading then continues, so that an error can name all such files.
-  package private(set) var damagedFile: String?
+  /// The reason why one image cannot be used; `nil` if the problem is not the fault of one image. With a defect,
+  /// reading continues, and the image becomes one of the `UnusableFiles`.
+  package private(set) var defect: FileDefect?
 
   /// Whether the problem is that the folders of a dataset do not define its classes.
   package private(set) var lacksClasses = false
@@ -34,13 +35,34 @@ package struct DatasetError: Error, Equatable, Sendable, CustomStringConvertible
     case let error as DocumentError:
       self.init(error.line.map { "\(error.file) line \($0)" } ?? error.file, error.problem)
     case let error as CSVError: self.init(error.location, "expected \(error.expected), found \(error.found)")
-    // Omits the file that the error names, since the location already begins with it.
-    case let error as ImageFileError where location.hasPrefix(error.file): self.init(location, error.reason)
+    case let error as ImageFileError: self.init(location, file: error)
     default: self.init(location, "\(error)")
     }
-    if let error = error as? ImageFileError, error.isDamaged {
-      damagedFile = DocumentField.sanitized(error.file.unicodeScalars)
+  }
+
+  private init(_ location: String, file error: ImageFileError) {
+    // The decoders recognize formats by their contents, and take the others for damage.
+    let name = URL(filePath: error.file).lastPathComponent
+    if error.cause == .damaged, let problem = ImageFileName.unsupportedFormatProblem(name) {
+      self = DatasetError(location, problem).caused(by: .unsupportedFile)
+      return
     }
+    // Omits the file that the error names if the location already begins with it.
+    self.init(location, location.hasPrefix(error.file) ? error.reason : "\(error)")
+    defect =
+      switch error.cause {
+      case .missing: .missingFile
+      case .damaged: .damagedFile
+      case .unsupported: .unsupportedFile
+      case .decoder: nil
+      }
+  }
+
+  /// Returns the error as the fault of one image.
+  package func caused(by defect: FileDefect) -> DatasetError {
+    var error = self
+    error.defect = defect
+    return error
   }
 
   var lackingClasses: DatasetError {

@@ -30,7 +30,7 @@ struct DatasetFolder {
 
   func missingFileError(_ path: String, location: String) -> DatasetError {
     let link = Self.brokenLinkProblem(url.appendingPathComponent(relativePath(path)))
-    return DatasetError(location, link ?? "file not found: \(quoted(path))")
+    return DatasetError(location, link ?? "file not found: \(quoted(path))").caused(by: .missingFile)
   }
 
   /// The problem if a file is a link whose target does not exist.
@@ -56,7 +56,7 @@ struct DatasetFolder {
     // Reading a pipe or a device might never end.
     let attributes = try? FileManager.default.attributesOfItem(atPath: realPath)
     guard attributes?[.type] as? FileAttributeType == .typeRegular else {
-      throw DatasetError(location, "not a regular file: \(quoted(path))")
+      throw DatasetError(location, "not a regular file: \(quoted(path))").caused(by: .damagedFile)
     }
     return file
   }
@@ -68,7 +68,7 @@ struct DatasetFolder {
     guard !isFolder.boolValue else { return nil }
     let found = try file(path, location: location)
     guard FileManager.default.isReadableFile(atPath: found.path) else {
-      throw DatasetError(location, "no permission to read \(quoted(path))")
+      throw DatasetError(location, "no permission to read \(quoted(path))").caused(by: .damagedFile)
     }
     guard let pixels = PixelSource(file: found), pixels.isDICOM else { return nil }
     return pixels

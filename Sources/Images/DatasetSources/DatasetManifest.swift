@@ -28,6 +28,10 @@ package struct DatasetManifest {
   /// column.
   package var labelSpellings: [LabelSpelling] = []
 
+  /// The images that are known to be unusable before their pixels are read, and have no entry. A file that is missing,
+  /// damaged or of an unknown format can also get an ordinary entry, since reading it shows that.
+  package var unusableFiles: [UnusableFile] = []
+
   /// The `notes` that count images that were not listed.
   package var omissionNotes: [String] {
     notes.filter(\.isOmission).map(\.text)

@@ -67,7 +67,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
 
   package var balance = ClassBalance.none
 
-  /// Whether image files that cannot be read are left out: the option `--skip-damaged`.
+  /// Whether `UnusableFiles` are left out: the option `--skip-damaged`.
   package var skipsDamagedFiles = false
 
   package init(source: DatasetSource) {

@@ -136,8 +136,9 @@ extension DatasetSettings {
       throw DatasetError(source.path, "the dataset has groups of its own; remove them, or `counterexamples`")
     }
     let names = Set(classes ?? manifest.entries.map(\.label))
-    let added = try FolderLayout.manifest(path: folder, DatasetSettings(source: .folder(path: folder))).entries
-      .filter { classes == nil || names.contains($0.label) }
+    let listed = try FolderLayout.manifest(path: folder, DatasetSettings(source: .folder(path: folder)))
+    manifest.unusableFiles += listed.unusableFiles
+    let added = listed.entries.filter { classes == nil || names.contains($0.label) }
     let counts = Dictionary(grouping: added, by: \.label).mapValues(\.count)
     // Each fold of a cross-validation tests some of them.
     guard Set(counts.keys) == names, counts.values.allSatisfy({ $0 >= SplitFractions.minFolds }) else {

@@ -22,6 +22,7 @@ struct FolderLayout {
   private var listedClasses: [String: String] = [:]
 
   private var notes: [ManifestNote] = []
+  private var unusableFiles: [UnusableFile] = []
 
   private struct Image {
     let path: String
@@ -66,9 +67,9 @@ struct FolderLayout {
   fileprivate static func manifestWithOptionalClasses(path: String) throws -> DatasetManifest {
     var settings = DatasetSettings(source: .folder(path: path))
     settings.maskSearch = .automatic
-    var layout = try FolderLayout(path: path, settings)
-    layout.note(ignored: layout.unsupportedImages.map(\.path), "images of formats that cannot be read")
+    let layout = try FolderLayout(path: path, settings)
     var manifest = DatasetManifest(entries: try layout.unlabeledEntries(), randomSplits: [], notes: layout.notes)
+    manifest.unusableFiles = try layout.unusable(layout.unsupportedImages)
     layout.addRecognizedMasks(to: &manifest)
     let listed = Set(layout.images.map(\.path))
     let masks = layout.scans.values.flatMap { scan in
@@ -251,12 +252,17 @@ struct FolderLayout {
       throw DatasetError(path, expected: "at most \(DatasetManifest.maxImages) images", found: "\(images.count)")
     }
     let entries = try entriesOfFolders()
-    if let problem = unsupportedImages.first.flatMap({ ImageFileName.unsupportedFormatProblem($0.path) }) {
-      notes.append(.omission("Left out \(unsupportedImages.count.counted("file")): \(problem)."))
-    }
     var manifest = DatasetManifest(entries: entries, randomSplits: [], notes: notes)
+    manifest.unusableFiles = unusableFiles
     addRecognizedMasks(to: &manifest)
     return manifest
+  }
+
+  private func unusable(_ unsupported: [Image]) throws -> [UnusableFile] {
+    try unsupported.map { image in
+      let error = DatasetError(path, ImageFileName.unsupportedFormatProblem(image.path) ?? "")
+      return try UnusableFile(image.path, error.caused(by: .unsupportedFile))
+    }
   }
 
   private func addRecognizedMasks(to manifest: inout DatasetManifest) {
@@ -325,11 +331,13 @@ struct FolderLayout {
     }
     if let annotations = settings.annotations, Set(entries.map(\.label)).count < 2 {
       entries = try annotatedEntries(annotations)
+      unusableFiles = try unusable(unsupportedImages)
     } else {
       if settings.annotations != nil, settings.maskFolder != nil {
         throw DatasetError(
           path, "folders define the classes, and `masks` the masks. Remove `annotations`, which have no effect")
       }
+      ignored += unsupportedImages.filter { position($0) == nil }.map(\.path)
       note(ignored: ignored, "images outside the folders of classes")
       let classes = Set(entries.map(\.label))
       // The folder of a class whose images cannot be read would otherwise be ignored.
@@ -340,6 +348,7 @@ struct FolderLayout {
       if let problem = lost.flatMap({ ImageFileName.unsupportedFormatProblem($0.path) }) {
         throw DatasetError(path, problem)
       }
+      unusableFiles = try unusable(unsupportedImages.filter { position($0).map { classes.contains($0.label) } == true })
       try checkClasses(classes, hasOtherImages: !ignored.isEmpty)
       if splits.isEmpty, classLevel == 0 { try checkOuterFolders() }
       if settings.classes == nil {
@@ -433,8 +442,6 @@ struct FolderLayout {
     if let label, !ClassName.isValid(label) {
       throw DatasetError(location, expected: "a folder with \(ClassName.requirement)", found: quoted(label))
     }
-    // This rejects broken links and devices.
-    _ = try folder.file(file, location: location)
     guard let scan = scans[file] else { throw DatasetError(location, "expected a \(ImageFileName.formats) file") }
     return ManifestEntry(
       pixels: scan.pixels, mask: MaskSource(scan.segmentations.map(\.pixels)), label: label ?? "",

@@ -10,10 +10,26 @@ package enum MaskSource: Hashable {
 
   case shapes([MaskShape])
 
+  /// A mask that is known to be unusable before it is read, such as one that a table names but that does not exist.
+  /// Reading it throws the error, which has a `defect`. It does no harm if other masks replace it, or none are read.
+  case unusable(DatasetError)
+
   /// Creates a source from mask files; `nil` if there are none.
   package init?(_ files: [PixelSource]) {
     guard let first = files.first else { return nil }
     self = files.count == 1 ? .pixels(first) : .files(files)
+  }
+
+  /// Creates a source from the mask files of an image, which is `unusable` unless all are volumes or all are images.
+  init?(_ files: [PixelSource], of image: PixelSource, location: String) {
+    guard let other = files.first(where: { !$0.canBeMask(of: image) }) else {
+      self.init(files)
+      return
+    }
+    let error = DatasetError(
+      location, expected: image.isVolume ? "a volume as its mask" : "an image file as its mask",
+      found: quoted(other.files.first?.lastPathComponent ?? ""))
+    self = .unusable(error.caused(by: .unsupportedMask))
   }
 }
 

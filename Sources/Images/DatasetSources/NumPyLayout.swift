@@ -151,11 +151,12 @@ package final class ImageArray: Sendable, Hashable {
     let allowedChannels = allowsColor ? [1, 3] : [1]
     let isValid = shape.count == 3 || (shape.count == 4 && allowedChannels.contains(shape[3]))
     guard !array.isString, isValid, shape[0] >= 1 else {
-      throw DatasetError(location, expected: expected, found: array.contents)
+      throw DatasetError(location, expected: expected, found: array.contents).caused(by: .unsupportedFile)
     }
     let sides = 1...PixelSize.maxSourceSide
     guard sides.contains(shape[1]), sides.contains(shape[2]) else {
       throw DatasetError(location, expected: "1 to \(PixelSize.maxSourceSide) rows and columns", found: array.contents)
+        .caused(by: .unsupportedFile)
     }
     guard shape[0] <= DatasetManifest.maxImages else {
       throw DatasetError(location, expected: "at most \(DatasetManifest.maxImages) images", found: "\(shape[0])")

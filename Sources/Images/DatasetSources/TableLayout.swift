@@ -21,6 +21,8 @@ package struct TableLayout {
   /// The rows whose images are absent.
   private var absentRows: [Row] = []
 
+  private var unusableFiles: [UnusableFile] = []
+
   /// The cells of the images that have the label `format.singleLabel`, in any of their rows.
   private var imagesWithLabel: Set<String> = []
 
@@ -30,8 +32,13 @@ package struct TableLayout {
     let rows = layout.table.rows.map { Row(cells: $0.cells, columns: columns, path: path, line: $0.line) }
     try layout.findImagesWithLabel(in: rows)
     for row in rows {
-      try layout.add(row)
+      do {
+        try layout.add(row)
+      } catch {
+        layout.unusableFiles.append(try UnusableFile(row[.image] ?? "", error))
+      }
     }
+    if layout.entries.isEmpty { try UnusableFiles(layout.unusableFiles).check(skipping: false) }
     if layout.entries.isEmpty, let row = layout.absentRows.first {
       throw layout.files.folder.missingFileError(row[.image] ?? "", location: row.location(of: .image))
     }
@@ -130,6 +137,7 @@ package struct TableLayout {
     }
     var manifest = DatasetManifest(
       entries: sorted.map(\.element), randomSplits: [], suspectedPatientColumn: suspectedPatientColumn)
+    manifest.unusableFiles = unusableFiles
     manifest.classOrder = format.singleLabel.map(SeveralLabels.classes)
     if let first = absentRows.first {
       let note = Self.absenceNote(absentRows.count, of: table, example: first[.image] ?? "", line: first.line)
@@ -234,9 +242,9 @@ package struct TableLayout {
     guard let file = try files.file(path, role: role, location: row.location(of: column)) else { return nil }
     guard let pixels = PixelSource(file: file.url) else {
       if let problem = ImageFileName.unsupportedFormatProblem(file.path) {
-        throw DatasetError(row.location(of: column), problem)
+        throw DatasetError(row.location(of: column), problem).caused(by: .unsupportedFile)
       }
-      throw row.error(column, expected: "a \(ImageFileName.formats) file")
+      throw row.error(column, expected: "a \(ImageFileName.formats) file").caused(by: .unsupportedFile)
     }
     return (pixels, file.path)
   }
@@ -251,15 +259,26 @@ package struct TableLayout {
       return .shapes([shape])
     }
     guard let maskPath = row[.mask] else { return nil }
+    do {
+      return .pixels(try maskFile(maskPath, of: row, image: image))
+    } catch let error as DatasetError where error.defect != nil {
+      return .unusable(error)
+    }
+  }
+
+  private mutating func maskFile(_ maskPath: String, of row: Row, image: PixelSource) throws -> PixelSource {
     guard let mask = try file(.mask, of: row)?.pixels else {
       throw files.folder.missingFileError(maskPath, location: row.location(of: .mask))
     }
     // If there is no file at the mask's path, a file with the same name is used, which can be the image.
-    guard mask != image else { throw row.error(.mask, expected: "another file than the image") }
+    guard mask != image else {
+      throw row.error(.mask, expected: "another file than the image").caused(by: .missingMask)
+    }
     guard mask.canBeMask(of: image) else {
       throw row.error(.mask, expected: image.isVolume ? "a volume like the image" : "an image file like the image")
+        .caused(by: .unsupportedMask)
     }
-    return .pixels(mask)
+    return mask
   }
 
   /// Adds an entry, or adds its objects to an earlier entry for the same image. Rejects images with different entries,

@@ -22,10 +22,18 @@ extension DatasetSettings {
   private func write(
     _ manifest: DatasetManifest, to draft: DatasetDraft, seed: UInt64, progress: (String) throws -> Void
   ) throws {
-    let classes = try classNames(manifest)
+    let classes: [String]
     var selected = manifest
-    selected.entries.removeAll { !classes.contains($0.label) }
-    try selected.completeSplits(classes: classes, location: source.path)
+    do {
+      classes = try classNames(manifest)
+      selected.entries.removeAll { !classes.contains($0.label) }
+      try selected.completeSplits(classes: classes, location: source.path)
+    } catch let error as DatasetError {
+      // The images of a class may be lacking because they are unusable.
+      let unusable = UnusableFiles(manifest.unusableFiles, usableCount: manifest.entries.count)
+      try unusable.check(skipping: skipsDamagedFiles)
+      throw error.adding(details: [unusable.summary].compactMap(\.self))
+    }
     selected.groupAugmentedCopies()
     let entries = selected.entries
     let windows = CTWindows(intensities == nil ? entries : [])
@@ -33,15 +41,12 @@ extension DatasetSettings {
     var settings = self
     settings.ctWindow = windows.common
     var images = try ImageDecoder.withReusedMemory {
-      try DatasetReader(settings: settings, classes: classes, entries: entries, draft: draft).read(progress: progress)
-    }
-    if !images.damagedFiles.isEmpty {
-      selected.notes.append(
-        .omission(
-          "Left out \(images.damagedFiles.count.counted("file")) that cannot be read: \(images.damagedPaths())."))
+      try DatasetReader(
+        settings: settings, classes: classes, entries: entries, unusable: manifest.unusableFiles, draft: draft
+      ).read(progress: progress)
     }
     try progress("Looking for related images among \(images.samples.count)")
-    try checkMasks(images, entries)
+    try checkMasks(images)
     try checkRange(images)
     let pixels = StoredPixels(file: try draft.data(), format: images.format)
     var related = RelatedImages(
@@ -52,8 +57,9 @@ extension DatasetSettings {
       try SplitAssigner(settings: self, classes: classes)
         .assign(&images.samples, randomSplits: selected.randomSplits, seed: seed)
     } catch let error as DatasetError {
-      // The cause may be a wrong pattern.
-      throw error.adding(details: manifest.layout?.components(separatedBy: "\n") ?? [])
+      // The cause may be a wrong pattern, or the files that were left out.
+      let causes = [manifest.layout, images.unusableFiles.summary].compactMap(\.self)
+      throw error.adding(details: causes.flatMap { $0.components(separatedBy: "\n") })
     }
     related.describe(images.samples, isRandom: !selected.randomSplits.isEmpty)
     let properties = PropertyTest(

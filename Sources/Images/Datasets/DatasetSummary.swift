@@ -118,6 +118,9 @@ package struct DatasetSummary: Codable, Sendable, Equatable {
   package var maskValues: [MaskValueArea] = []
 
   package var sites: SiteSummary?
+
+  /// The files that `--skip-damaged` has left out.
+  package var unusableFiles = UnusableFiles()
 }
 
 /// A problem with a dataset that does not prevent training.
@@ -146,7 +149,7 @@ extension DatasetSummary {
   package var text: String {
     let blocks = [
       layout ?? "", imagesText, foldsText, countsText, grouping ?? "", labelsText, sites?.text(classes: classes) ?? "",
-      sizesText, propertiesText, maskValuesText, areasText, duplicatesText,
+      sizesText, propertiesText, maskValuesText, areasText, duplicatesText, unusableFiles.listing ?? "",
       warnings.map { "Warning: \($0.text)" }.joined(separator: "\n"),
     ]
     return blocks.filter { !$0.isEmpty }.joined(separator: "\n\n") + "\n"

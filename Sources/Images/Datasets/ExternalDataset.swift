@@ -16,6 +16,9 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
   /// The patterns of the paths; `nil` to recognize the layout. Their root is `path`.
   package var patterns: PatternSource?
 
+  /// Whether `UnusableFiles` are left out: the option `--skip-damaged`.
+  package var skipsDamagedFiles = false
+
   package init(path: String) {
     self.path = path
   }

@@ -78,6 +78,7 @@ struct PredictCommand: ParsableCommand {
   var sensitivity: Double?
 
   @Option(help: .value("n", "Number of test images, if no images are given.")) var count = 8
+  @OptionGroup var skip: SkipOption
   @OptionGroup var choice: ModelChoice
 
   /// The number of files that are in memory at a time.
@@ -166,32 +167,35 @@ struct PredictCommand: ParsableCommand {
     heatmaps != nil || pipeline.preprocessing.needsMasks || pipeline.models.allSatisfy(\.hasAdditiveHead)
   }
 
-  /// Classifies all files that can be read, and throws `ExitCode.failure` at the end if some cannot.
+  /// - Throws: `UnusableFiles` after all files have been read, unless they may be left out.
   private func classifyFiles(with predictor: Predictor) throws {
     let preprocessing = predictor.pipeline.preprocessing
     var list = try ImageList(paths: images, masks: mask, pattern: pattern, for: preprocessing)
-    guard list.count > 0 else { throw HeatsweepError("\(images.joined(separator: ", ")): contains no images") }
+    var unusable = UnusableFiles(list.unusableFiles)
+    guard list.count + unusable.files.count > 0 else {
+      throw HeatsweepError("\(images.joined(separator: ", ")): contains no images")
+    }
     if let pattern = list.pattern { Logger.console.info("patients and views by the pattern \(pattern.text)") }
     if !usesMasks(predictor.pipeline) { list.removeMasks() }
     var rows: [PredictionTable.Row] = []
     var warnings: [String] = []
-    var errors: [DatasetError] = []
     var doneCount = 0
     let progress = ProgressLine()
     for chunk in list.chunks(ofSize: Self.chunkSize) {
       progress.update("image \(doneCount)/\(list.count)")
       let new = try preprocessing.read(chunk)
-      errors += new.errors
+      defer { doneCount += chunk.count }
+      unusable.append(new.unusableFiles)
+      // If the command is going to fail, the other files are only read, so that the error names all.
+      if unusable.areFatal(skipping: skip.skipDamaged) { continue }
       warnings += [predictor.pipeline.models.viewWarning(for: new.images)].compactMap(\.self) + new.warnings
       rows += try predictor.rows(for: new.images, hasLabels: false) { fraction in
         progress.update("image \(doneCount + Int(fraction * Double(chunk.count)))/\(list.count)")
       }
-      doneCount += chunk.count
     }
     progress.update(nil)
-    // One line is enough if the model cannot use any file for want of masks.
-    if rows.isEmpty, preprocessing.needsMasks, let error = errors.first { throw error }
-    for line in errors.map({ "\($0)" }) + list.omissions {
+    try unusable.check(skipping: skip.skipDamaged)
+    for line in [unusable.listing].compactMap(\.self) + list.omissions {
       Logger.console.warning("\(line)")
     }
     if let first = warnings.first {
@@ -199,9 +203,6 @@ struct PredictCommand: ParsableCommand {
       Logger.console.warning("\(first)\(others)")
     }
     try write(PredictionTable(rows, classes: predictor.pipeline.classes))
-    guard !errors.isEmpty else { return }
-    Logger.console.info("\(errors.count.counted("file")) of \(list.count) could not be read")
-    throw ExitCode.failure
   }
 
   private func write(_ table: PredictionTable) throws {

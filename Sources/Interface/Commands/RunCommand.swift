@@ -60,7 +60,7 @@ struct RunCommand: ParsableCommand {
       guard let option = resumption.givenOption else { return }
       throw ValidationError("\(option) needs the output directory of a study, and \(study.study) is not one")
     }
-    guard output == nil, subset.isEmpty, draft.options == StudyDraft.Options(), !study.skipDamaged else {
+    guard output == nil, subset.isEmpty, draft.options == StudyDraft.Options(), !study.skip.skipDamaged else {
       throw ValidationError(
         "\(study.study) is an output directory, whose study is resumed unchanged; to change it, run its study file")
     }

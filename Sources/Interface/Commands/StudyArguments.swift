@@ -1,5 +1,6 @@
 import ArgumentParser
 import Cluster
+import DatasetSources
 import Datasets
 import Documents
 import Files
@@ -19,7 +20,7 @@ struct StudyArgument: ParsableArguments {
     completion: .file(extensions: ["yaml", "yml"]))
   var study: String
 
-  @Flag(help: "Leave out image files that cannot be read. The report lists them.") var skipDamaged = false
+  @OptionGroup var skip: SkipOption
 
   var isOutputDirectory: Bool { StudyDirectory.containsStudy(URL(filePath: study)) }
 
@@ -39,14 +40,38 @@ struct StudyArgument: ParsableArguments {
     let file = try studyFile(draft: draft).subset(trials: subset?.trials, images: subset?.images)
     try WeightsDownload.fetchMissing(for: file)
     let study = try resolve(file, with: datasets)
+    try checkExternalFiles(of: study, datasets: datasets)
     let directory = output.map { URL(filePath: $0) } ?? StudyDirectory.defaultURL(study: study.name)
     var run = try StudyRun(study, text: file.text, directory: directory, shard: subset?.shard, datasets: datasets)
     run.file = file.name
     return run
   }
 
+  /// Reads the external test sets, so that their unusable files are found before the training, and not after it.
+  private func checkExternalFiles(of study: Study, datasets: DatasetStore) throws {
+    var listings: [String] = []
+    for dataset in study.external {
+      defer { datasets.report(nil) }
+      for experiment in study.experiments {
+        do {
+          let images = try ExternalImages(
+            dataset, preprocessing: experiment.source.preprocessing, progress: datasets.report, warn: { _ in })
+          listings += [images.unusableFiles.listing].compactMap(\.self).map { "\(dataset.path): \($0)" }
+        } catch let unusable as UnusableFiles {
+          throw unusable
+        } catch {
+          // The test names other problems. The study is complete without it, and it can be repeated.
+          continue
+        }
+      }
+    }
+    for listing in listings.uniqued() {
+      Logger.console.warning("\(listing)")
+    }
+  }
+
   func resolve(_ file: StudyFile, with datasets: DatasetStore) throws -> Study {
-    try file.resolved(with: datasets, skippingDamagedFiles: skipDamaged)
+    try file.resolved(with: datasets, skippingDamagedFiles: skip.skipDamaged)
   }
 
   /// The study file, which is written first if the argument is a folder of images.

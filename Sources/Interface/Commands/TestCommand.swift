@@ -30,6 +30,7 @@ struct TestCommand: ParsableCommand {
   @OptionGroup var model: ModelArgument
   @Argument(help: .value("folder", "Folder of new images, or a table."), completion: .directory) var folder: String
   @OptionGroup var patterns: PatternOptions
+  @OptionGroup var skip: SkipOption
   @OptionGroup var hosts: HostOptions
   @OptionGroup var keys: KeysOption
 
@@ -37,7 +38,11 @@ struct TestCommand: ParsableCommand {
     if hosts.path == nil, keys.keys != nil { throw ValidationError("--keys requires --hosts") }
   }
 
-  private var dataset: ExternalDataset { patterns.dataset(at: folder) }
+  private var dataset: ExternalDataset {
+    var dataset = patterns.dataset(at: folder)
+    dataset.skipsDamagedFiles = skip.skipDamaged
+    return dataset
+  }
 
   func run() throws {
     Threads.setCount(AvailableCores.count)
@@ -74,7 +79,9 @@ struct TestCommand: ParsableCommand {
   private func printMetrics(of pipeline: Pipeline) throws {
     let external = try ExternalImages(
       dataset, preprocessing: pipeline.preprocessing, progress: { _ in }, warn: { Logger.console.warning("\($0)") })
-    for line in pipeline.warnings + external.omissions.map({ "\(folder): \($0)" }) {
+    let omissions =
+      external.omissions.map { "\(folder): \($0)" } + external.unusableFiles.lines.map { "left out \($0)" }
+    for line in pipeline.warnings + omissions {
       Logger.console.warning("\(line)")
     }
     let images = external.images.subset(external.evidence)

@@ -96,11 +96,11 @@ struct DataSection {
       blocks.append(.details(summary: "Dataset summary", [.preformatted(summary.text)]))
     }
     let imageSection = Section(id: id, title: "Experiment \(item.name)", blocks: blocks)
-    let warnings = item.summary?.warnings ?? []
+    let warnings = [item.summary?.unusableFiles.summary].compactMap(\.self) + (item.summary?.warnings ?? []).map(\.text)
     guard !warnings.isEmpty else { return [imageSection] }
     let caveats = Section(
       id: "\(id)-caveats", title: "Caveats for experiment \(item.name)", style: .warning,
-      blocks: [.list(warnings.map(\.text))])
+      blocks: [.list(warnings)])
     return [caveats, imageSection]
   }
 

@@ -25,6 +25,7 @@ extension StudyReport {
       evidenceSection,
       list("limitations", "Limitations", style: .expandedInPrint, limitations),
       list("dataset-notes", "Dataset notes", style: .expandedInPrint, texts(.datasetNote)),
+      list("unusable-files", "Files that were left out", style: .expandedInPrint, unusableFiles),
     ]
     let figures: [Section?] = try maps.enumerated().map { try figureSection(id: "experiment-\($0 + 1)", $1) }
     if isInterim { return interimDocument(overline: overline, figures: figures.compactMap(\.self)) }

@@ -41,6 +41,9 @@ package struct StudyReport: Sendable {
   let dataWarnings: [DataWarning]
   let testSets: TestSets
 
+  /// A line for each file of a dataset or an external test set that `--skip-damaged` has left out.
+  let unusableFiles: [String]
+
   let versions: SoftwareVersions
 
   /// The verdict of the experiment that answers the study's question; `nil` without experiments.
@@ -73,6 +76,7 @@ package struct StudyReport: Sendable {
     self.examples = examples
     self.regions = regions
     dataWarnings = datasets.warnings
+    unusableFiles = (datasets.flatMap(\.unusableFiles.lines) + externalTests.flatMap(\.unusableFiles)).uniqued()
     self.versions = versions
     isInterim = isContinuing && analysis.counts.pending > 0
     remarks = caveats.map { Remark(kind: .caveat, text: $0) } + makeRemarks()

@@ -53,6 +53,9 @@ package struct AnnotationFiles {
   /// JSON, XML and text files without annotations.
   private(set) var otherFiles: [String] = []
 
+  /// The files of a folder that cannot be read, by their paths in it.
+  private(set) var damagedFiles: [(path: String, error: DatasetError)] = []
+
   let folder: URL
 
   /// All files in the folder; empty if the user has named a single file.
@@ -74,7 +77,11 @@ package struct AnnotationFiles {
       folder = url
       paths = try FileTree(below: url).visibleFiles
       for file in paths where Self.hasExtension(file) && !YOLOClasses.isClassFile(file) {
-        try add(file)
+        do {
+          try add(file)
+        } catch let error as DatasetError {
+          damagedFiles.append((file, error))
+        }
       }
     } else {
       folder = url.deletingLastPathComponent()
@@ -83,6 +90,7 @@ package struct AnnotationFiles {
     }
     images.removeAll { $0.objects.isEmpty }
     guard !images.isEmpty else {
+      if let first = damagedFiles.first { throw first.error }
       let formats = Self.fileExtensions.map { fileExtension in
         let names = annotationFormats.filter { $0.fileExtension == fileExtension }.map { $0.name }
         return "\(names.list("or")) (\(fileExtension))"

@@ -99,6 +99,13 @@ extension DatasetSettings {
         manifest.entries[entryIndex].mask = .shapes(sorted)
       }
     }
+    for (file, error) in files.damagedFiles {
+      // Only a file with the name of an image is that image's fault. Another may have the objects of any images.
+      guard let imageIndex = try matcher.imageIndices(for: [[ImagePath(file)]], location: path)[0] else { throw error }
+      for entryIndex in matcher.images[imageIndex].entryIndices {
+        manifest.entries[entryIndex].mask = .unusable(error.caused(by: .damagedMask))
+      }
+    }
     let annotatedCount = Set(imageIndices.compactMap(\.self)).count
     if annotatedCount < matcher.images.count {
       manifest.notes.append(

@@ -47,12 +47,8 @@ extension DatasetManifest {
     }
     for (imageIndex, masks) in masksByImage.sorted(by: { $0.key < $1.key }) {
       for entryIndex in matcher.images[imageIndex].entryIndices {
-        let isVolume = entries[entryIndex].pixels.isVolume
-        guard masks.allSatisfy({ $0.source.canBeMask(of: entries[entryIndex].pixels) }) else {
-          let expected = isVolume ? "a volume like the image" : "an image file like the image"
-          throw DatasetError(folder, expected: expected, found: quoted(masks[0].path))
-        }
-        entries[entryIndex].mask = MaskSource(masks.map(\.source))
+        let entry = entries[entryIndex]
+        entries[entryIndex].mask = MaskSource(masks.map(\.source), of: entry.pixels, location: entry.location)
       }
     }
     // If masks are next to the images, the manifest also lists the masks as images.

@@ -38,11 +38,12 @@ struct PatternLayout {
     // The files of a series differ in `slice`, unless masks or labels belong to single files.
     let pairsSlices = (source.masks?.fields ?? []).contains("slice") && source.images.fields.contains("slice")
     let separatesSlices = pairsSlices || table?.sharedFields.contains("slice") == true
-    let folder = DatasetFolder(URL(fileURLWithPath: source.root), followsLinks: true)
-    let files = try matches.compactMap { match -> Scans.File? in
-      let url = try folder.file(match.path, location: "\(source.root)/\(match.path)")
+    let files = matches.map { match -> Scans.File in
+      // The reader names broken links and unsupported formats.
+      let url = URL(fileURLWithPath: source.root).appendingPathComponent(match.path).standardizedFileURL
       let values = match.values.filter { separatesSlices || $0.key != "slice" }.map { "\($0) \($1)" }.sorted()
-      return PixelSource(file: url).map { Scans.File(path: match.path, pixels: $0, key: values + ["\(match.isMask)"]) }
+      let pixels = PixelSource(file: url) ?? .image(url)
+      return Scans.File(path: match.path, pixels: pixels, key: values + ["\(match.isMask)"])
     }
     let scans = Scans(files)
     let byPath = Dictionary(uniqueKeysWithValues: matches.map { ($0.path, $0) })
@@ -92,8 +93,8 @@ struct PatternLayout {
         if ImageFileName.isVisibleImage(path) { unmatched.append(path) }
         continue
       }
-      if let problem = ImageFileName.unsupportedFormatProblem(path) { throw DatasetError(source.root, problem) }
-      guard PixelSource(file: URL(fileURLWithPath: "\(source.root)/\(path)")) != nil else { continue }
+      let isUnsupported = ImageFileName.unsupportedFormatProblem(path) != nil
+      guard isUnsupported || PixelSource(file: URL(fileURLWithPath: "\(source.root)/\(path)")) != nil else { continue }
       matches.append(Match(path: path, values: values, isMask: maskValues[index] != nil))
     }
     for (name, pattern, isMask) in [("masks", source.masks, true), ("images", source.images, false)] {
@@ -324,14 +325,9 @@ extension PatternLayout {
       guard let number = Int(text), number >= 0 else { throw error("slice", expected: "a slice number from 0") }
       slice = number
     }
-    if let mask = record.masks.first(where: { !$0.canBeMask(of: scan.pixels) }) {
-      throw DatasetError(
-        location, expected: scan.pixels.isVolume ? "a volume as its mask" : "an image file as its mask",
-        found: quoted(mask.files.first?.lastPathComponent ?? ""))
-    }
     let labels = [value("label") ?? ""] + record.rows.compactMap { table?.values(of: $0)["label"] }
     var entry = ManifestEntry(
-      pixels: scan.pixels, mask: MaskSource(record.masks), slice: slice,
+      pixels: scan.pixels, mask: MaskSource(record.masks, of: scan.pixels, location: location), slice: slice,
       label: try source.format.className(labels: labels, location: "\(location): `{label}`"),
       patient: value("patient").map(Patient.named) ?? .unknown(file: scan.name), split: split, group: value("group"),
       view: value("view"), location: location, name: scan.name)

@@ -31,9 +31,9 @@ final class DatasetChecks {
   /// Runs all checks, and returns the warnings in the order in which users see them.
   func run() -> [DatasetWarning] {
     let checks = [
-      checkClassSizes, checkDuplicates, checkMaskCoverage, checkMissingMasks, checkVolumes, checkIntensities, checkCrop,
-      checkPatients, checkProperties, checkMaskValues, checkMaskChanges, checkMaskEncoding, checkIgnoredBoxes,
-      checkLabels, checkFoldCount, checkSites, checkConventions,
+      checkClassSizes, checkDuplicates, checkMaskLosses, checkMaskCoverage, checkMissingMasks, checkVolumes,
+      checkIntensities, checkCrop, checkPatients, checkProperties, checkMaskValues, checkMaskChanges, checkMaskEncoding,
+      checkIgnoredBoxes, checkLabels, checkFoldCount, checkSites, checkConventions,
     ]
     for check in checks {
       check()
@@ -71,7 +71,8 @@ extension DatasetChecks {
       "stored in a different orientation than the first one: slices are flipped or show another plane, which may "
         + "reveal the class. Store all volumes in one orientation.")
     if settings.slices == .masked {
-      let withRegion = Set(samples.filter { $0.maskPosition != nil }.map { ObjectIdentifier($0.file) })
+      let withRegion = Set(
+        samples.filter { $0.maskPosition != nil || $0.maskLoss != nil }.map { ObjectIdentifier($0.file) })
       let count = files.count { !withRegion.contains(ObjectIdentifier($0)) }
       warn(count, "volume has", "volumes have", "no region to select slices by: models learn from the middle slice.")
     }

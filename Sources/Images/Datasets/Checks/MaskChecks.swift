@@ -13,6 +13,19 @@ extension DatasetChecks {
   /// Masks with more values may be weights.
   private static let maxUsualLabels = 8
 
+  /// If the preparation empties a larger fraction of the masks that mark something, the rest do not stand for all.
+  private static let maxLostFraction = 0.1
+
+  private var areManyMasksLost: Bool {
+    Double(samples.count { $0.maskLoss != nil }) > Self.maxLostFraction * Double(settings.markingMaskCount(samples))
+  }
+
+  func checkMaskLosses() {
+    for text in settings.maskLosses(samples) {
+      warn(isSerious: areManyMasksLost, "\(text.prefix(1).uppercased())\(text.dropFirst()).")
+    }
+  }
+
   func checkMaskCoverage() {
     func masks(where isUnusual: (Double) -> Bool) -> [Sample] {
       samples.filter { sample in
@@ -30,6 +43,8 @@ extension DatasetChecks {
     guard !settings.maskValues.marksIrrelevantRegion, !fractions.isEmpty, mean <= Self.smallCoverage else {
       return
     }
+    // Then the size of the masks is the problem, which `checkMaskLosses` names.
+    guard !areManyMasksLost else { return }
     let example = settings.annotations == nil ? "values, such as `irrelevant: [1]`" : "categories"
     warn(
       isSerious: true,
@@ -38,20 +53,22 @@ extension DatasetChecks {
   }
 
   func checkMissingMasks() {
+    // `checkMaskLosses` names the masks that are empty only after the preparation.
+    let unchanged = samples.filter { $0.maskLoss == nil }
     // If no image has a mask, the report already says what it cannot measure.
     if samples.contains(where: { $0.maskContent != .missing }) {
       let count = summary.splits.reduce(0) { $0 + $1.withoutMaskCount }
       warn(count, "image has", "images have", "no mask: excluded from heatmap losses and mask metrics.")
     }
     if settings.maskValues.marksIrrelevantRegion {
-      let count = samples.count { settings.maskValues.markedFraction(of: $0) == 0 }
+      let count = unchanged.count { settings.maskValues.markedFraction(of: $0) == 0 }
       warn(count, "image has", "images have", "no marked region.")
     }
     warn(
-      samples.filter { $0.maskContent == .nothing }, "marks", "mark", "no relevant region",
+      unchanged.filter { $0.maskContent == .nothing }, "marks", "mark", "no relevant region",
       ": treated as images without a mask")
     warn(
-      isSerious: true, samples.filter { $0.maskContent == .unmappedValues }, "has", "have",
+      isSerious: true, unchanged.filter { $0.maskContent == .unmappedValues }, "has", "have",
       "only values that belong to no region", ": treated as images without a mask. Check `relevant`")
     // Without masks in every class, regions cannot be exchanged between classes.
     let classes = Set(samples.filter { $0.maskPosition != nil }.map(\.classIndex))
@@ -98,9 +115,9 @@ extension DatasetChecks {
 /// Checks whether the values in masks fit to those in the study file.
 extension DatasetSettings {
   /// Rejects masks that mark nothing: a heatmap loss would have no target. Datasets without masks are valid.
-  func checkMasks(_ images: StoredImages, _ entries: [ManifestEntry]) throws {
+  func checkMasks(_ images: StoredImages) throws {
     let hasOnlyIgnoredBoxes = maskValues.ignoredValue != nil && maskValues.assignedValues.isEmpty
-    guard hasOnlyIgnoredBoxes || entries.contains(where: { $0.mask != nil }) else {
+    guard hasOnlyIgnoredBoxes || images.entries.contains(where: { $0.mask != nil }) else {
       // Without masks, it is an error if the study file assigns mask values to regions, as this has no effect.
       let defaults = MaskValues.defaults(for: source)
       guard maskValues.assignedValues != defaults.assignedValues else { return }
@@ -115,8 +132,10 @@ extension DatasetSettings {
       throw DatasetError(
         source.path, "no image has a mask. Set `masks` or `annotations`, or remove `\(field)` from the study file")
     }
+    let marksAnything = images.samples.contains { (maskValues.markedFraction(of: $0) ?? 0) > 0 }
+    if !marksAnything, let loss = maskLosses(images.samples).first { throw DatasetError(source.path, loss) }
     try rejectMissingValues(images.masks)
-    guard !images.samples.contains(where: { (maskValues.markedFraction(of: $0) ?? 0) > 0 }) else { return }
+    guard !marksAnything else { return }
     if !ignoredBoxes.isEmpty, images.masks.presentValues.contains(where: { $0 != 0 }) {
       throw DatasetError(source.path, "the boxes of `ignore` cover everything that the masks mark")
     }
@@ -124,6 +143,25 @@ extension DatasetSettings {
     throw DatasetError(
       source.path,
       "all masks are empty: no pixel has " + (values.isEmpty ? "a value other than 0" : "one of the values \(values)"))
+  }
+
+  /// The number of masks that mark something in their files.
+  fileprivate func markingMaskCount(_ samples: [Sample]) -> Int {
+    samples.count { $0.maskLoss != nil || (maskValues.markedFraction(of: $0) ?? 0) > 0 }
+  }
+
+  /// A text for each step of the preparation that empties masks, with their number and the fix.
+  fileprivate func maskLosses(_ samples: [Sample]) -> [String] {
+    MaskLoss.allCases.compactMap { loss in
+      let lost = samples.filter { $0.maskLoss == loss }
+      guard let first = lost.first else { return nil }
+      let consequence =
+        maskValues.marksIrrelevantRegion ? "these images count as unmarked" : "treated as images without a mask"
+      return """
+        \(loss.step(self)) empties \(lost.count) of \(markingMaskCount(samples).counted("mask")), such as that of \
+        \(first.name): \(consequence). \(loss.advice(self))
+        """
+    }
   }
 
   /// Rejects a field of the study file if no mask has any of its values, although masks have values without a region.

@@ -11,6 +11,9 @@ struct ImagePreparation {
 
   private let isInside: [Bool]
 
+  /// Whether each mask value marks something: the relevant region or, if masks mark that, the irrelevant one.
+  private let isMarked: [Bool]
+
   /// The size of the image after resampling to the requested spacing.
   private let resampledSize: PixelSize
 
@@ -35,6 +38,10 @@ struct ImagePreparation {
     self.stack = stack
     regions = settings.maskValues.regions
     isInside = regions.map { $0 == .inside }
+    isMarked = regions.enumerated().map { value, region in
+      guard settings.maskValues.marksIrrelevantRegion else { return region == .inside }
+      return region != .inside && UInt8(value) != settings.maskValues.ignoredValue
+    }
     let resampled = try Self.resampledSize(stack, settings.spacing, location)
     resampledSize = resampled
     masks = stack.masks.map { $0.map { NearestResize.resize($0, from: stack.size, to: resampled) } }
@@ -83,9 +90,8 @@ struct ImagePreparation {
     values = cropWindow.crop(values, from: resampledSize, channels: channels)
     values = BilinearResize.resize(values, from: cropWindow.size, channels: channels, to: reducedSize)
     values = BilinearResize.resize(values, from: reducedSize, channels: channels, to: preparedSize)
-    let maskValues = masks.map {
-      NearestResize.resize(cropWindow.crop($0[slice], from: resampledSize), from: cropWindow.size, to: preparedSize)
-    }
+    let croppedMask = masks.map { cropWindow.crop($0[slice], from: resampledSize) }
+    let maskValues = croppedMask.map { NearestResize.resize($0, from: cropWindow.size, to: preparedSize) }
     // Weights are kept even if they are too low for the relevant region.
     let mask = settings.maskValues.areSoft == true ? maskValues : maskValues?.map { regions[Int($0)] == nil ? 0 : $0 }
     let insideCount = mask?.count { isInside[Int($0)] } ?? 0
@@ -110,7 +116,21 @@ struct ImagePreparation {
     return PreparedImage(
       size: preparedSize, channels: channels, intensities: intensities, requiredBits: requiredBits,
       mask: insideCount > 0 ? mask : nil, maskContent: maskContent,
+      maskLoss: maskLoss(of: slice, cropped: croppedMask, resized: maskValues),
       insideFraction: Double(insideCount) / Double(preparedSize.rows * preparedSize.columns))
+  }
+
+  /// Finds the last step before which the mask still marked something, unless it does so in the end.
+  private func maskLoss(of slice: Int, cropped: [UInt8]?, resized: [UInt8]?) -> MaskLoss? {
+    func marksAnything(_ mask: (some Sequence<UInt8>)?) -> Bool {
+      mask?.contains { isMarked[Int($0)] } == true
+    }
+
+    if marksAnything(resized) { return nil }
+    if marksAnything(cropped) { return .resizing }
+    if marksAnything(masks?[slice]) { return .cropping }
+    if marksAnything(stack.masks?[slice]) { return .resampling }
+    return marksAnything(stack.lostMaskValues) ? .resizing : nil
   }
 
   private static func resampledSize(_ stack: PixelStack, _ targetSpacing: Double?, _ location: String) throws
@@ -124,7 +144,8 @@ struct ImagePreparation {
         throw DatasetError(
           location,
           "\(count) pixels of \(spacing) mm cannot be resampled to \(targetSpacing) mm: expected a result of 1 to "
-            + "\(PixelSize.maxSourceSide) pixels")
+            + "\(PixelSize.maxSourceSide) pixels"
+        ).caused(by: .invalidSpacing)
       }
       return Int(side)
     }
@@ -173,6 +194,7 @@ struct PreparedImage {
   var mask: [UInt8]?
 
   var maskContent: MaskContent
+  var maskLoss: MaskLoss?
 
   /// The fraction of the image that the relevant region covers; see `Sample`.
   var insideFraction: Double

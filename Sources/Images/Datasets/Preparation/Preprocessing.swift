@@ -81,14 +81,15 @@ package struct Preprocessing: Codable, Sendable {
     return steps.compactMap { $0 }.joined(separator: ", ")
   }
 
-  /// Reads and prepares new images, with their masks in the values of the training masks. A file that cannot be read is
-  /// left out, and named in the result. So is a mask, unless the model needs it.
+  /// Reads and prepares new images, with their masks in the values of the training masks. Unusable files are left out,
+  /// and named in the result, which the caller has to check.
   /// - Parameter progress: receives a line from time to time. Its errors stop the reading.
   package func read(_ list: ImageList, progress: (String) throws -> Void = { _ in }) throws -> NewImages {
     let target = TargetFormat(format, settings, hasMasks: list.entries.contains { $0.mask != nil })
     let draft = DatasetDraft(file: nil) { try DatasetStore.checkMemory(for: $0, location: "the new images") }
     let reader = DatasetReader(
-      settings: target.settings, classes: format.classes, entries: list.entries, draft: draft, target: target)
+      settings: target.settings, classes: format.classes, entries: list.entries, unusable: list.unusableFiles,
+      draft: draft, target: target)
     let stored = try ImageDecoder.withReusedMemory { try reader.read(progress: progress) }
     let samples = stored.samples
     let emptyMask = try [UInt8](repeating: 0, count: format.pixelsPerImage).withUnsafeBytes { try draft.add($0) }
@@ -101,18 +102,23 @@ package struct Preprocessing: Codable, Sendable {
     let names = samples.patientNames
     images.setPatients(samples.map(\.patient), names: hasPatients ? samples.map { names[$0.patient] ?? "" } : nil)
     images.setViews(samples.map(\.view))
-    return NewImages(images: images, errors: stored.damagedFiles, warnings: warnings(about: samples, in: list))
+    return NewImages(images: images, unusableFiles: stored.unusableFiles, warnings: warnings(about: samples, in: list))
   }
 
   private func warnings(about samples: [Sample], in list: ImageList) -> [String] {
     let masked = Set(samples.filter { $0.maskPosition != nil }.map { ObjectIdentifier($0.file) })
+    let marked = Set(samples.filter { $0.maskPosition != nil && $0.maskLoss == nil }.map { ObjectIdentifier($0.file) })
+    let lossByFile = samples.compactMap { sample in sample.maskLoss.map { (ObjectIdentifier(sample.file), $0) } }
+    let losses = Dictionary(lossByFile) { first, _ in first }
     var files: Set<ObjectIdentifier> = []
     return samples.filter { files.insert(ObjectIdentifier($0.file)).inserted }.flatMap { sample -> [String] in
       let stack = sample.file.stack
-      if let problem = stack.maskProblem { return ["\(problem); the image is classified without its mask"] }
       // In a dataset, small images were enlarged for the training as well, and healthy patients have empty masks.
       var problems = [sizeWarning(for: stack, includesSmallImages: !list.hasLabels)].compactMap(\.self)
-      if !list.hasLabels, sample.maskContent != .missing, !masked.contains(ObjectIdentifier(sample.file)) {
+      let file = ObjectIdentifier(sample.file)
+      if let loss = losses[file], !marked.contains(file) {
+        problems.append("\(loss.step(settings)) empties the mask")
+      } else if !list.hasLabels, sample.maskContent != .missing, !masked.contains(file) {
         problems.append("the mask marks no relevant region")
       }
       if !stack.hasConsistentMaskPosition {
@@ -144,8 +150,8 @@ package struct NewImages {
   /// The images, in the order of their list. Images without a label have the first class.
   package let images: ImageDataset
 
-  /// The errors, one for each file that was left out.
-  package let errors: [DatasetError]
+  /// The files that were left out.
+  package let unusableFiles: UnusableFiles
 
   /// A line for each file of an unusual size, or whose mask may be wrong.
   package let warnings: [String]

@@ -8,12 +8,13 @@ import Processes
 /// Reads and prepares images on all processor cores, and adds their pixels to a `DatasetDraft`. It reads both the
 /// dataset of a study and new images for a trained model.
 struct DatasetReader {
-  /// The number of damaged files after which reading stops, since all files may have the same problem.
-  private static let maxDamagedFiles = 100
-
   let settings: DatasetSettings
   let classes: [String]
   let entries: [ManifestEntry]
+
+  /// The images that are known to be unusable without reading them, which are reported with the others.
+  private let unusable: [UnusableFile]
+
   let draft: DatasetDraft
   /// The format of a trained model, for which the images are read; `nil` if the images determine the format.
   private let target: TargetFormat?
@@ -21,18 +22,22 @@ struct DatasetReader {
   private var assumptions: StorageAssumptions
 
   init(
-    settings: DatasetSettings, classes: [String], entries: [ManifestEntry], draft: DatasetDraft,
-    target: TargetFormat? = nil
+    settings: DatasetSettings, classes: [String], entries: [ManifestEntry], unusable: [UnusableFile],
+    draft: DatasetDraft, target: TargetFormat? = nil
   ) {
     self.target = target
     self.settings = settings
     self.classes = classes
     self.entries = entries
+    self.unusable = unusable
     self.draft = draft
     assumptions = StorageAssumptions(settings.maskValues)
   }
 
+  /// Reads all entries, whatever the number of unusable ones.
   /// - Parameter progress: receives a line from time to time. Its errors stop the reading.
+  /// - Throws: `UnusableFiles` for a dataset, unless its settings leave them out. For new images, which may be read in
+  ///   chunks, the caller checks them.
   func read(progress: (String) throws -> Void) throws -> StoredImages {
     var reader = self
     while true {
@@ -49,7 +54,7 @@ struct DatasetReader {
   private func readAll(_ progress: (String) throws -> Void) throws -> StoredImages {
     let files = Self.groupedByFile(entries)
     let start = ContinuousClock.now
-    var images = StoredImages(maskEncoding: assumptions.maskEncoding)
+    var images = StoredImages(maskEncoding: assumptions.maskEncoding, unusable: unusable)
     var fileCount = 0
     var entryCount = 0
 
@@ -61,8 +66,7 @@ struct DatasetReader {
       try progress("Reading images: \(entryCount) of \(entries.count)\(estimate)")
     }
 
-    let maxDamagedFiles = settings.skipsDamagedFiles || target != nil ? files.count : Self.maxDamagedFiles
-    while fileCount < files.count, images.damagedFiles.count < maxDamagedFiles {
+    while fileCount < files.count {
       try reportProgress()
       // The first image determines the format, and whether there is enough space for all.
       let format = images.samples.isEmpty ? target?.stored : images.format
@@ -74,18 +78,18 @@ struct DatasetReader {
       for (entries, result) in zip(batch, results) {
         do {
           images.append(try result.get())
-          if target == nil, images.files.count == StorageAssumptions.maskSampleSize {
-            try assumptions.check(images.masks, isComplete: false, settings)
-          }
-        } catch let error as DatasetError where error.damagedFile != nil || target != nil {
-          images.damagedFiles.append(error)
+        } catch {
+          images.unusable += try entries.map { try UnusableFile($0.name, error) }
+        }
+        if target == nil, images.files.count == StorageAssumptions.maskSampleSize {
+          try assumptions.check(images.masks, isComplete: false, settings)
         }
         entryCount += entries.count
       }
       fileCount += batch.count
     }
     guard target == nil else { return images }
-    if let error = images.damageError, !settings.skipsDamagedFiles || images.samples.isEmpty { throw error }
+    try images.unusableFiles.check(skipping: settings.skipsDamagedFiles)
     try assumptions.check(images.masks, isComplete: true, settings)
     guard images.samples.count <= DatasetManifest.maxImages else {
       throw DatasetError(settings.source.path, "more than \(DatasetManifest.maxImages) images")
@@ -126,17 +130,30 @@ extension DatasetReader {
   private func images(of entries: ArraySlice<ManifestEntry>, _ format: StoredFormat?) throws -> StoredImages {
     let first = entries[entries.startIndex]
     var stack = try target?.readStack(first) ?? settings.readStack(first)
+    // A wrong slice number does not affect the other slices of the volume.
+    var usable: [ManifestEntry] = []
+    var unusable: [UnusableFile] = []
+    for entry in entries {
+      do {
+        try stack.checkSlice(of: entry)
+        usable.append(entry)
+      } catch {
+        unusable.append(try UnusableFile(entry.name, error))
+      }
+    }
+    guard !usable.isEmpty else { return StoredImages(unusable: unusable) }
     var masks = MaskHistogram()
     masks.add(stack)
     stack.masks = self.masks(of: stack)
+    stack.lostMaskValues = Set(converted([Array(stack.lostMaskValues)])[0])
     let preparation = try ImagePreparation(
       settings.resolving(assumptions.maskEncoding), stack, location: first.location)
     let file = SourceFile(first.pixels, stack, keepsDetail: settings.resolution == nil)
     var format = format
     var samples: [Sample] = []
     var unselectedSlices: [Sample] = []
-    for entry in entries {
-      for slice in try sliceIndices(of: stack, entry, preparation) {
+    for entry in usable {
+      for slice in entry.slice.map({ [$0] }) ?? preparation.sliceIndices {
         let image = preparation.image(of: slice)
         let commonFormat = try commonFormat(image, entry, format)
         format = commonFormat
@@ -150,7 +167,7 @@ extension DatasetReader {
     }
     return StoredImages(
       format: format ?? StoredFormat(), samples: samples, unselectedSlices: unselectedSlices, files: [file],
-      masks: masks)
+      masks: masks, entries: usable, unusable: unusable)
   }
 
   /// The masks of a stack with the ignored boxes. If masks mark the irrelevant region, images without one are relevant.
@@ -158,21 +175,12 @@ extension DatasetReader {
     let emptyMask = [UInt8](repeating: 0, count: stack.size.rows * stack.size.columns)
     let emptyMasks = settings.maskValues.marksIrrelevantRegion ? stack.slices.map { _ in emptyMask } : nil
     guard let masks = stack.masks ?? emptyMasks else { return nil }
-    return settings.markingIgnoredBoxes(
-      in: target?.converted(masks) ?? assumptions.maskEncoding.normalized(masks), stack.size, imageSize: stack.fullSize)
+    return settings.markingIgnoredBoxes(in: converted(masks), stack.size, imageSize: stack.fullSize)
   }
 
-  private func sliceIndices(
-    of stack: PixelStack, _ entry: ManifestEntry, _ preparation: ImagePreparation
-  ) throws -> [Int] {
-    guard let slice = entry.slice else { return preparation.sliceIndices }
-    guard stack.isVolume else {
-      throw DatasetError(entry.location, "the image is not a volume: remove \(slice) from the column `slice`")
-    }
-    guard slice < stack.slices.count else {
-      throw DatasetError(entry.location, expected: "a slice from 0 to \(stack.slices.count - 1)", found: "\(slice)")
-    }
-    return [slice]
+  /// Converts the values in the masks of a file to those that are stored.
+  private func converted(_ masks: [[UInt8]]) -> [[UInt8]] {
+    target?.converted(masks) ?? assumptions.maskEncoding.normalized(masks)
   }
 
   /// - Throws: `StorageAssumptions` if the image does not fit into the format.
@@ -202,7 +210,7 @@ extension DatasetReader {
     }
     return Sample(
       pixelPosition: pixelPosition, maskPosition: try image.mask?.withUnsafeBytes { try draft.add($0) },
-      maskContent: image.maskContent, insideFraction: image.insideFraction,
+      maskContent: image.maskContent, maskLoss: image.maskLoss, insideFraction: image.insideFraction,
       // Only new images can lack a class.
       classIndex: classes.firstIndex(of: entry.label) ?? 0, patient: entry.patient, split: entry.split,
       group: entry.group, view: entry.view, site: entry.site, name: file.stack.name(of: entry, slice: slice),
@@ -212,6 +220,19 @@ extension DatasetReader {
 }
 
 extension PixelStack {
+  /// Rejects the number of a slice that the file does not have.
+  func checkSlice(of entry: ManifestEntry) throws {
+    guard let slice = entry.slice else { return }
+    guard isVolume else {
+      throw DatasetError(entry.location, "the image is not a volume: remove \(slice) from the column `slice`")
+        .caused(by: .missingSlice)
+    }
+    guard slice < slices.count else {
+      throw DatasetError(entry.location, expected: "a slice from 0 to \(slices.count - 1)", found: "\(slice)")
+        .caused(by: .missingSlice)
+    }
+  }
+
   func name(of entry: ManifestEntry, slice: Int) -> String {
     isVolume ? "\(entry.name) slice \(slice)" : entry.name
   }

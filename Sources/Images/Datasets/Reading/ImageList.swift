@@ -11,6 +11,9 @@ package struct ImageList {
   /// A sentence for each reason for which images were not listed, with their number.
   package private(set) var omissions: [String] = []
 
+  /// The images that are known to be unusable without reading them. They have no entry, and are in no chunk.
+  package private(set) var unusableFiles: [UnusableFile] = []
+
   /// The pattern that has found patients or views in the paths; `nil` if none has.
   package private(set) var pattern: WildcardPattern?
 
@@ -27,6 +30,7 @@ package struct ImageList {
     let manifest = try ExternalLayout(dataset: dataset, classes: classes, training: preprocessing.settings).manifest()
     entries = manifest.entries
     omissions = manifest.omissionNotes
+    unusableFiles = manifest.unusableFiles
     hasLabels = true
     let unknown = Dictionary(grouping: entries.indices.filter { !classes.contains(entries[$0].label) }) {
       entries[$0].label
@@ -75,7 +79,15 @@ package struct ImageList {
       entries[index].mask = .pixels(Self.source(mask))
     }
     let arrayNames = preprocessing.settings.source.arrayNames
-    entries = try entries.flatMap { try Self.images(in: $0, arrayNames) }
+    let files = entries
+    entries = []
+    for file in files {
+      do {
+        entries += try Self.images(in: file, arrayNames)
+      } catch {
+        unusableFiles.append(try UnusableFile(file.name, error))
+      }
+    }
     if let pattern {
       if let path = assignFields(by: pattern, paths: entries.map(Self.path)) {
         throw HeatsweepError("--pattern: \(quoted(pattern.text)) does not match the end of \(quoted(path))")
@@ -121,6 +133,7 @@ package struct ImageList {
     let folder = path.hasSuffix("/") ? path : path + "/"
     let manifest = try DatasetManifest(unlabeledImagesIn: path)
     omissions += manifest.omissionNotes
+    unusableFiles += manifest.unusableFiles
     entries += manifest.entries.map { listed in
       var entry = listed
       entry.name = folder + listed.name
@@ -155,7 +168,12 @@ package struct ImageList {
       }
 
       var entry = Self.entry(located(cell(imageColumn) ?? ""))
-      entry.pixels = try PixelSource(seriesIn: entry.name) ?? entry.pixels
+      do {
+        entry.pixels = try PixelSource(seriesIn: entry.name) ?? entry.pixels
+      } catch {
+        unusableFiles.append(try UnusableFile(entry.name, error))
+        continue
+      }
       entry.mask = cell(maskColumn).map { .pixels(Self.source(located($0))) }
       entry.patient = cell(patientColumn).map(Patient.named) ?? entry.patient
       entry.view = cell(viewColumn)
@@ -190,6 +208,7 @@ package struct ImageList {
       masks = try stack(source, name: names.masks ?? "masks", allowsColor: false)
       guard masks?.count == images.count else {
         throw DatasetError(entry.location, expected: "\(images.count) masks", found: "\(masks?.count ?? 1)")
+          .caused(by: .maskSize)
       }
     }
     return (0..<images.count).map { index in

@@ -13,20 +13,18 @@ extension DatasetSettings {
       Result { try slices(of: masked[index], maskClass) }
     }
     var entries: [ManifestEntry] = []
-    var damaged: [ManifestEntry] = []
+    var labeled = manifest
     for (entry, result) in zip(masked, results) {
       do {
         entries += try result.get()
-      } catch let error as DatasetError where error.damagedFile != nil && skipsDamagedFiles {
-        damaged.append(entry)
+      } catch {
+        labeled.unusableFiles.append(try UnusableFile(entry.name, error))
       }
     }
-    var labeled = manifest
     labeled.entries = entries.filter { !$0.label.isEmpty }
     let omissions = [
       ("images without a mask, which would define their class", manifest.entries.filter { $0.mask == nil }),
       ("images whose masks have several values, since an image has one class", entries.filter(\.label.isEmpty)),
-      ("images or masks that cannot be read", damaged),
     ]
     for (reason, omitted) in omissions where !omitted.isEmpty {
       labeled.notes.append(.omission("Left out \(reason): \(omitted.count), such as \(quoted(omitted[0].name))."))
@@ -38,6 +36,7 @@ extension DatasetSettings {
   private func slices(of entry: ManifestEntry, _ maskClass: MaskClass) throws -> [ManifestEntry] {
     // The image is not reduced, since a small mark could vanish from its mask.
     let stack = try StackReader.read(entry, maskValues: maskValues)
+    try stack.checkSlice(of: entry)
     var masks = stack.masks ?? []
     var histogram = MaskHistogram()
     histogram.add(stack)

@@ -85,6 +85,7 @@ struct MaskColors {
       let colors = Self.colors(of: mask)
       guard !areSoft || colors.allSatisfy(\.isGray) else {
         throw DatasetError(location, expected: "gray values, since `soft_masks` is set", found: "colors")
+          .caused(by: .unsupportedMask)
       }
       return values(of: colors, isCompressed: mask.isJPEG, remarks: &remarks)
     }

@@ -12,13 +12,14 @@ extension PixelStack {
     if let masks = segmentation.masks(on: dicomFrames, rows: size.rows, columns: size.columns) { return masks }
     guard let (masks, maskGrid) = segmentation.volume, let grid else {
       throw DatasetError(location, "the DICOM segmentation refers to other images, or states no positions")
+        .caused(by: .maskPosition)
     }
     return try place(masks, from: maskGrid, to: grid, location)
   }
 
   mutating func masks(of volume: PixelStack, _ colors: MaskColors, _ location: String) throws -> [[UInt8]] {
     guard volume.channels == 1 else {
-      throw DatasetError(location, expected: "a series of gray masks", found: "colors")
+      throw DatasetError(location, expected: "a series of gray masks", found: "colors").caused(by: .unsupportedMask)
     }
     let masks = try colors.values(of: volume.slices, width: volume.size.columns) { "\(location): slice \($0)" }
     if let maskGrid = volume.grid, let grid, Self.arePositionsKnown(maskGrid, masks, grid) {
@@ -29,6 +30,7 @@ extension PixelStack {
     hasConsistentMaskPosition = grid == nil && volume.grid == nil && haveOneFormat
     guard volume.size == fullSize else {
       throw DatasetError(location, expected: "a mask of the image's size, \(fullSize)", found: "\(volume.size)")
+        .caused(by: .maskSize)
     }
     return masks
   }
@@ -60,7 +62,8 @@ extension PixelStack {
         """
         the marked region is entirely outside of the image: the mask begins at \(origins[0]) mm, and the image at \
         \(origins[1]) mm. If they belong together voxel by voxel, save the mask with the image's affine
-        """)
+        """
+      ).caused(by: .maskPosition)
     }
     return maskGrid.resample(masks, to: grid)
   }

@@ -40,14 +40,20 @@ extension PixelStack {
       var combined: [[UInt8]] = []
       for file in files {
         let masks = try readMasks(file, colors, location)
+        try checkCount(of: masks, location)
         combined = combined.isEmpty ? masks : zip(combined, masks).map { zip($0, $1).map { max($0, $1) } }
       }
       masks = combined
     case .shapes(let shapes): masks = [try drawMask(shapes, location)]
+    case .unusable(let error): throw error
     }
-    guard masks?.count == slices.count else {
-      throw DatasetError(location, expected: "\(slices.count) masks, one per slice", found: "\(masks?.count ?? 0)")
-    }
+    try checkCount(of: masks ?? [], location)
+  }
+
+  private func checkCount(of masks: [[UInt8]], _ location: String) throws {
+    guard masks.count != slices.count else { return }
+    throw DatasetError(location, expected: "\(slices.count) masks, one per slice", found: "\(masks.count)")
+      .caused(by: .maskSize)
   }
 
   private mutating func drawMask(_ shapes: [MaskShape], _ location: String) throws -> [UInt8] {
@@ -65,12 +71,17 @@ extension PixelStack {
         throw DatasetError(
           location, expected: "annotations of an image of \(imageSize)",
           found:
-            "the size \(size). Correct it in the annotations, or remove it if coordinates are in pixels of the image")
+            "the size \(size). Correct it in the annotations, or remove it if coordinates are in pixels of the image"
+        ).caused(by: .maskSize)
       }
       if shape.outline.exceeds(shape.imageSize ?? imageSize) { maskRemarks.insert(.exceedsImage) }
     }
     var mask = [UInt8](repeating: 0, count: size.rows * size.columns)
     draw(shapes, on: &mask, size, imageSize: imageSize)
+    if size != imageSize {
+      let inside = shapes.filter { !$0.outline.exceeds($0.imageSize ?? imageSize) }
+      noteLoss(from: inside.map(\.value), to: mask)
+    }
     return mask
   }
 
@@ -101,6 +112,7 @@ extension PixelStack {
       let array = try withErrorLocation(location) { try NumPyArray(contentsOf: url) }
       guard !array.isString, array.shape.count == 2, !array.shape.contains(0) else {
         throw DatasetError(location, expected: "a numeric array, rows x columns", found: array.contents)
+          .caused(by: .unsupportedMask)
       }
       let size = PixelSize(rows: array.shape[0], columns: array.shape[1])
       let numbers = try withErrorLocation(location) { try StackReader.numbers(array) }
@@ -137,10 +149,25 @@ extension PixelStack {
           advice = ". If masks are cropped to their objects, set `annotations` instead, such as to a file of COCO"
         }
         throw DatasetError(location, expected: "a mask of the image's size, \(fullSize)", found: "\(fileSize)\(advice)")
+          .caused(by: .maskSize)
       }
       maskRemarks.insert(.resized)
     }
     // The image may have been reduced while it was decoded.
-    return NearestResize.resize(mask, from: maskSize, to: size)
+    let scaled = NearestResize.resize(mask, from: maskSize, to: size)
+    if maskSize != size { noteLoss(from: mask, to: scaled) }
+    return scaled
+  }
+
+  private mutating func noteLoss(from values: [UInt8], to scaled: [UInt8]) {
+    guard !isVolume else { return }
+    var isLost = [Bool](repeating: false, count: 256)
+    for value in values {
+      isLost[Int(value)] = true
+    }
+    for value in scaled {
+      isLost[Int(value)] = false
+    }
+    lostMaskValues.formUnion((0...UInt8.max).filter { isLost[Int($0)] })
   }
 }

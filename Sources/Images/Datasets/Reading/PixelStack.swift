@@ -53,15 +53,16 @@ struct PixelStack {
 
   var maskRemarks: Set<MaskRemark> = []
 
-  /// The reason why the mask of a new image was left out; `nil` if it was not.
-  var maskProblem: String?
+  /// The values that the mask of a single image lost when it was scaled to `size`.
+  var lostMaskValues: Set<UInt8> = []
 
   static func validate(_ values: [Float], width: Int, channels: Int, location: String) throws {
     guard let index = values.firstIndex(where: { !$0.isFinite }) else { return }
     let pixel = index / channels
     throw DatasetError(
       location, expected: "finite intensities",
-      found: "\(values[index]) at row \(pixel / width), column \(pixel % width) (from 0)")
+      found: "\(values[index]) at row \(pixel / width), column \(pixel % width) (from 0)"
+    ).caused(by: .invalidIntensities)
   }
 
   /// Reading files that store scaled numbers can give 1.0000153 for 1.
@@ -74,7 +75,8 @@ struct PixelStack {
         let advice = mayBeWeight ? ". If the values are weights, set `soft_masks: true`" : ""
         throw DatasetError(
           location, expected: "mask values, integers from 0 to 255",
-          found: "\(value) at row \(index / width), column \(index % width) (from 0)\(advice)")
+          found: "\(value) at row \(index / width), column \(index % width) (from 0)\(advice)"
+        ).caused(by: .invalidMaskValues)
       }
       return maskValue
     }
@@ -85,11 +87,17 @@ struct PixelStack {
 enum StackReader {
   /// Reads an image, or all slices of a volume, with masks. To save time, photographs are decoded at a reduced size if
   /// it is larger than `target`.
+  /// - Throws: `DatasetError`, with a `defect` if the entry's files are at fault.
   static func read(
     _ entry: ManifestEntry, reducingTo target: PixelSize? = nil, maskValues: MaskValues = MaskValues()
   ) throws -> PixelStack {
     var stack = try pixels(entry, reducingTo: target)
-    if let mask = entry.mask { try stack.readMasks(mask, maskValues, location: entry.location) }
+    guard let mask = entry.mask else { return stack }
+    do {
+      try stack.readMasks(mask, maskValues, location: entry.location)
+    } catch let error as DatasetError {
+      throw error.defect.map { error.caused(by: $0.inMask) } ?? error
+    }
     return stack
   }
 
@@ -102,7 +110,8 @@ enum StackReader {
       }
       guard image.dicom?.kind != .segmentation else {
         throw DatasetError(
-          location, "the file is a DICOM segmentation, not an image. Name it as the mask of its series")
+          location, "the file is a DICOM segmentation, not an image. Name it as the mask of its series"
+        ).caused(by: .unsupportedFile)
       }
       return try stack([image], location)
     case .series(let urls): return try series(urls, location)
@@ -113,7 +122,8 @@ enum StackReader {
       guard !array.isString, shape.count == 2 || hasChannels, !shape.contains(0) else {
         throw DatasetError(
           location, expected: "a numeric array, rows x columns or rows x columns x 1 or 3, in \(quoted(entry.name))",
-          found: array.contents)
+          found: array.contents
+        ).caused(by: .unsupportedFile)
       }
       let values = try withErrorLocation(location) { try numbers(array) }
       let size = PixelSize(rows: shape[0], columns: shape[1])
@@ -133,7 +143,9 @@ enum StackReader {
   static func stack(_ images: [DecodedImage], _ location: String) throws -> PixelStack {
     let image = images[0]
     let formats = Set(images.map { [$0.height, $0.width, $0.channels, $0.whiteLevel] })
-    guard formats.count == 1 else { throw DatasetError(location, "the slices of the series differ in size or color") }
+    guard formats.count == 1 else {
+      throw DatasetError(location, "the slices of the series differ in size or color").caused(by: .unsupportedFile)
+    }
     let bitDepth: PixelStack.BitDepth =
       switch image.whiteLevel {
       case 255: .uint8
@@ -161,6 +173,7 @@ enum StackReader {
     let sides = 1...PixelSize.maxSourceSide
     guard sides.contains(size.rows), sides.contains(size.columns) else {
       throw DatasetError(location, expected: "1 to \(PixelSize.maxSourceSide) rows and columns", found: "\(size)")
+        .caused(by: .unsupportedFile)
     }
     // Files with a known bit depth contain integers, which are finite.
     for (index, slice) in slices.enumerated() where bitDepth == .unknown {
@@ -176,7 +189,8 @@ enum StackReader {
     guard volume.frameCount == 1, volume.sliceCount >= 1 else {
       throw DatasetError(
         location, expected: "a volume with one time frame in \(quoted(url.lastPathComponent))",
-        found: "\(volume.frameCount) frames of \(volume.sliceCount) slices")
+        found: "\(volume.frameCount) frames of \(volume.sliceCount) slices"
+      ).caused(by: .unsupportedFile)
     }
     let slices = (0..<volume.sliceCount).map { volume.slice($0, frame: 0) }
     let size = PixelSize(rows: volume.height, columns: volume.width)

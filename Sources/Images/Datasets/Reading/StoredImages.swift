@@ -17,8 +17,13 @@ struct StoredImages {
   var masks = MaskHistogram()
   var maskEncoding = MaskEncoding.labels
 
-  /// The errors that occurred while image files were read.
-  var damagedFiles: [DatasetError] = []
+  /// The entries from which the images were read.
+  var entries: [ManifestEntry] = []
+
+  /// The other entries, and the images that the manifest already knew to be unusable.
+  var unusable: [UnusableFile] = []
+
+  var unusableFiles: UnusableFiles { UnusableFiles(unusable, usableCount: entries.count) }
 
   mutating func append(_ other: StoredImages) {
     if !other.samples.isEmpty { format = other.format }
@@ -26,18 +31,8 @@ struct StoredImages {
     unselectedSlices += other.unselectedSlices
     files += other.files
     masks.add(other.masks)
-  }
-
-  /// The paths of files that cannot be read.
-  func damagedPaths(from first: Int = 0) -> String {
-    damagedFiles.dropFirst(first).prefix(100).compactMap(\.damagedFile).joined(separator: ", ")
-  }
-
-  /// The error about all files that cannot be read; `nil` if there are none.
-  var damageError: DatasetError? {
-    guard let first = damagedFiles.first else { return nil }
-    let others = damagedFiles.count > 1 ? ". Others that cannot be read: \(damagedPaths(from: 1))" : ""
-    return DatasetError(first.location, "\(first.problem)\(others). To leave such files out, add --skip-damaged")
+    entries += other.entries
+    unusable += other.unusable
   }
 
   var minIntensity: Float { files.reduce(.infinity) { min($0, $1.minIntensity) } }
@@ -54,6 +49,9 @@ struct Sample {
   var maskPosition: Int?
 
   var maskContent: MaskContent
+
+  /// The step of the preparation that removed all that the mask marks; `nil` if none did.
+  var maskLoss: MaskLoss?
 
   /// The fraction of the image that the relevant region covers, 0 to 1.
   var insideFraction: Double

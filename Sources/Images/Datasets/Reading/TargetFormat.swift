@@ -51,24 +51,17 @@ struct TargetFormat: Sendable {
     return StoredFormat(size: size, channels: format.channels, bits: format.bits, location: "the training images")
   }
 
-  /// Reads an image, without its mask if only that cannot be read and the model does not need it.
+  /// Reads an image, which must have a mask if the model needs one.
   func readStack(_ entry: ManifestEntry) throws -> PixelStack {
     guard entry.mask != nil || !settings.needsMasks else {
       throw DatasetError(
         entry.location,
         """
         no mask, which the model needs because of `crop: {center: mask}`; add --mask, or a table with the column `mask`
-        """)
+        """
+      ).caused(by: .missingMask)
     }
-    do {
-      return try settings.readStack(entry)
-    } catch let error where entry.mask != nil && !settings.needsMasks {
-      var image = entry
-      image.mask = nil
-      var stack = try settings.readStack(image)
-      stack.maskProblem = "\(error)"
-      return stack
-    }
+    return try settings.readStack(entry)
   }
 
   /// Returns the masks of a file with the values of the training masks.

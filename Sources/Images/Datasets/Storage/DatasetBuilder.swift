@@ -145,6 +145,7 @@ struct DatasetBuilder {
       foldCount: images.samples.lazy.compactMap(\.fold).max().map { $0 + 1 }, properties: properties.results(),
       warnings: [])
     if properties.classCount < classes.count { summary.propertyClassCount = properties.classCount }
+    summary.unusableFiles = images.unusableFiles
     summary.layout = manifest.layout
     summary.labels = manifest.labelSpellings
     summary.maskValues = MaskValueArea.all(in: images, settings)

@@ -56,6 +56,7 @@ private struct DatasetKeyHash {
     if let site = entry.site { add("site \(site)") }
     switch entry.mask {
     case nil: add("no mask")
+    case .unusable(let error): add("unusable mask \(error)")
     case .pixels(let pixels): add(pixels)
     case .files(let files):
       for file in files {

@@ -42,7 +42,7 @@ package final class DatasetStore: Sendable {
 
   /// Returns the dataset with these settings, which is prepared if necessary.
   /// - Parameter progress: receives a line from time to time. Its errors stop the preparation.
-  /// - Throws: `DatasetError`, and the errors of `progress`.
+  /// - Throws: `DatasetError`, `UnusableFiles`, and the errors of `progress`.
   package func dataset(
     _ settings: DatasetSettings, seed: UInt64, progress: (String) throws -> Void
   ) throws -> PreparedDataset {

@@ -2,21 +2,46 @@ import Foundation
 
 /// A problem with a file, in one line: `FILE: REASON`.
 package struct ImageFileError: Error, CustomStringConvertible, Equatable, Sendable {
+  package enum Cause: Sendable {
+    /// The file does not exist, or is a link to a file that does not.
+    case missing
+
+    /// The file is damaged, or may not be read.
+    case damaged
+
+    /// The file may be intact, but is of a kind that cannot be read.
+    case unsupported
+
+    /// The program that decodes the file cannot run, which says nothing about the file.
+    case decoder
+  }
+
   /// The file's path; for an array in an archive, `PATH: NAME`.
   package let file: String
 
   package let reason: String
 
-  /// Whether the file is damaged. Otherwise, it may be intact, but is of a kind that cannot be read.
-  package let isDamaged: Bool
+  package let cause: Cause
 
-  package init(file: String, reason: String, isDamaged: Bool = true) {
-    self.isDamaged = isDamaged
+  package init(file: String, reason: String, cause: Cause = .damaged) {
+    self.cause = cause
     self.file = file
     self.reason = reason
   }
 
   package var description: String { "\(file): \(reason)".inOneLine }
+}
+
+extension ImageFileError {
+  /// - Parameter code: the `errno` of looking for the file.
+  fileprivate init(opening url: URL, code: Int32) {
+    let isMissing = code == ENOENT || code == ENOTDIR
+    var reason = "cannot be opened: \(String(cString: strerror(code)))"
+    if isMissing, let target = try? FileManager.default.destinationOfSymbolicLink(atPath: url.path) {
+      reason = "the link `\(url.lastPathComponent)` leads to `\(target)`, which does not exist"
+    }
+    self.init(file: url.path, reason: reason, cause: isMissing ? .missing : .damaged)
+  }
 }
 
 extension String {
@@ -64,7 +89,7 @@ struct FileBytes: Sendable {
     }
 
     var status = stat()
-    guard stat(path, &status) == 0 else { throw failure("cannot be opened: \(String(cString: strerror(errno)))") }
+    guard stat(path, &status) == 0 else { throw ImageFileError(opening: url, code: errno) }
     // Pipes and devices may have no end.
     let fileType = status.st_mode & S_IFMT
     guard fileType == S_IFREG else {
@@ -88,7 +113,7 @@ struct FileBytes: Sendable {
 
   /// The error for a file that may be intact, but is of a kind that cannot be read.
   func unsupported(_ reason: String) -> ImageFileError {
-    ImageFileError(file: file, reason: reason, isDamaged: false)
+    ImageFileError(file: file, reason: reason, cause: .unsupported)
   }
 
   /// Shares the memory of the whole; `file` replaces its name in errors.

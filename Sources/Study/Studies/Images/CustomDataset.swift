@@ -47,7 +47,8 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   /// - Parameters:
   ///   - remoteData: returns the file of the dataset; `nil` if this machine has the study's files.
   ///   - progress: receives a line from time to time. If it throws an error, the preparation stops.
-  /// - Throws: `DatasetError`; `ImageError` if the images have changed since the study began; errors of `remoteData`.
+  /// - Throws: `DatasetError` or `UnusableFiles`; `ImageError` if the images have changed since the study began; errors
+  ///   of `remoteData`.
   package func load(
     from store: DatasetStore, remoteData: () throws -> RemoteData?, progress: (String) throws -> Void
   ) throws -> PreparedDataset {

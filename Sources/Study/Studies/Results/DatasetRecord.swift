@@ -1,3 +1,4 @@
+import DatasetSources
 import Datasets
 import Images
 
@@ -10,6 +11,9 @@ package struct DatasetRecord: Codable, Sendable, Equatable {
   package var grouping: String?
 
   package var warnings: [DatasetWarning]
+
+  /// The files that `--skip-damaged` has left out.
+  package var unusableFiles = UnusableFiles()
 
   /// The test images of each fold of a cross-validation, or of the only split.
   package var folds: [TestImages]
@@ -65,9 +69,11 @@ extension Study {
       }
       let weightsClasses = experiment.arms.allSatisfy { $0.classWeights != .equal }
       let warnings = prepared.summary.warnings.filter { !(weightsClasses && $0.isSolvedByClassWeights) }
-      return DatasetRecord(
+      var record = DatasetRecord(
         experiment: experiment.name, grouping: prepared.summary.grouping, warnings: warnings,
         folds: folds)
+      record.unusableFiles = prepared.summary.unusableFiles
+      return record
     }
   }
 }

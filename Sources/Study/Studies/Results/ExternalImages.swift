@@ -10,11 +10,14 @@ package struct ExternalImages {
   /// A sentence for each reason for which images were left out or are no evidence.
   package private(set) var omissions: [String]
 
+  /// The files that were left out, which one of the `omissions` counts.
+  package let unusableFiles: UnusableFiles
+
   private let fingerprints: [UInt64]
   private var excluded: Set<Int> = []
 
   /// Reads the images, and compares them with the images of the experiment.
-  /// - Throws: `DatasetError` if there are no images of the classes, or if none can be read.
+  /// - Throws: `DatasetError` if there are no images of the classes; `UnusableFiles` unless they may be left out.
   package init(
     _ dataset: ExternalDataset, for experiment: Experiment, datasets: DatasetStore, warn: (String) -> Void
   ) throws {
@@ -34,15 +37,13 @@ package struct ExternalImages {
     let list = try ImageList(dataset, for: preprocessing, warn: warn)
     let new = try preprocessing.read(list, progress: progress)
     let images = new.images
-    if images.count == 0, let error = new.errors.first { throw error }
+    try new.unusableFiles.check(skipping: dataset.skipsDamagedFiles)
     if let first = new.warnings.first { warn(first) }
     if new.warnings.count > 1 { warn("\(dataset.path): \(new.warnings.count - 1) more images have such problems") }
     self.images = images
-    omissions = list.omissions
+    unusableFiles = new.unusableFiles
+    omissions = list.omissions + [new.unusableFiles.summary].compactMap(\.self)
     fingerprints = (0..<images.count).map { images.isBlank($0) ? 0 : images.fingerprint(of: $0) }
-    if let error = new.errors.first {
-      omissions.append("Left out \(new.errors.count.counted("file")) that cannot be used, such as \(error).")
-    }
     var seen: Set<UInt64> = [0]
     let repeated = fingerprints.indices.filter { !seen.insert(fingerprints[$0]).inserted && fingerprints[$0] != 0 }
     exclude(repeated, because: "they repeat other images of this test set")

@@ -32,6 +32,9 @@ package struct ExternalTest: Codable, Sendable, Equatable {
   /// A sentence for each reason for which images were left out or are no evidence.
   package var omissions: [String] = []
 
+  /// A line for each file that `--skip-damaged` has left out, with its problem.
+  package var unusableFiles: [String] = []
+
   /// The predictions of an experiment's models.
   package struct Predictions: Codable, Sendable, Equatable {
     package var images: TestImages

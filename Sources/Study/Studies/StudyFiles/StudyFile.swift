@@ -55,7 +55,7 @@ package struct StudyFile {
 
   /// Returns the study with the formats and digests of its images and weights, and with the defaults that depend on
   /// them. Reading images can take minutes.
-  /// - Parameter skipsDamagedFiles: whether image files that cannot be read are left out.
+  /// - Parameter skipsDamagedFiles: whether `UnusableFiles` are left out, also of external test sets.
   /// - Throws: `StudyFileError` if a setting does not fit the files; `DatasetError`.
   package func resolved(with datasets: DatasetStore, skippingDamagedFiles skipsDamagedFiles: Bool = false) throws
     -> Study
@@ -177,7 +177,11 @@ extension Study {
     published = try publishedItems.map { try PublishedComparison($0, in: experiments) }
     if let field = fields["external"] {
       let items = field.node.list == nil ? [field] : try field.items(expected: "folders of images")
-      external = try items.map { try ExternalDataset($0, directory: files?.directory) }
+      external = try items.map { item in
+        var dataset = try ExternalDataset(item, directory: files?.directory)
+        dataset.skipsDamagedFiles = files?.skipsDamagedFiles == true
+        return dataset
+      }
     }
     if let subset = fields["subset"] { try applySubset(subset) }
   }

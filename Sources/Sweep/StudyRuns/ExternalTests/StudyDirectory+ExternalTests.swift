@@ -68,6 +68,9 @@ extension StudyDirectory {
     for omission in test.omissions {
       warn("\(dataset.path): \(omission)")
     }
+    for line in test.unusableFiles {
+      warn("left out \(line)")
+    }
     try store(test, warn: warn)
   }
 
@@ -127,5 +130,6 @@ extension ExternalTest {
     add(stored, of: work.experiment, records: work.records)
     let sentences = work.external.omissions + [work.models.viewWarning(for: images)].compactMap(\.self)
     omissions = (omissions + sentences).uniqued()
+    unusableFiles = (unusableFiles + work.external.unusableFiles.lines).uniqued()
   }
 }

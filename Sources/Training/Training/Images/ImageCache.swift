@@ -57,7 +57,7 @@ package final class ImageCache: Sendable {
     if case .custom(let dataset) = source.imageSource {
       do {
         return ImageSets(try dataset.load(from: datasets, remoteData: remoteData, progress: progress), source)
-      } catch let error as DatasetError {
+      } catch let error where error is DatasetError || error is UnusableFiles {
         throw ImageError("\(error)")
       }
     }

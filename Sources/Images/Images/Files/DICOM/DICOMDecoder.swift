@@ -35,14 +35,15 @@ package final class DICOMDecoder: Sendable {
     do {
       process = try startDecoding(path, includesPixels: includesPixels)
     } catch {
-      throw ImageFileError(file: path, reason: "\(error)")
+      throw ImageFileError(file: path, reason: "\(error)", cause: .decoder)
     }
     guard let answer = process.receiveAnswer() else {
       // For a damaged file, the exit code is 1, or 0 after a signal. Higher codes mean that the program cannot run.
       let exitCode = process.end()
       if exitCode <= 1 { throw ImageFileError(file: path, reason: "the DICOM file is damaged: the decoder crashed") }
       throw ImageFileError(
-        file: path, reason: "`\(program)` failed with exit code \(exitCode); run it in a terminal to see the reason")
+        file: path, reason: "`\(program)` failed with exit code \(exitCode); run it in a terminal to see the reason",
+        cause: .decoder)
     }
     idle.withLock { $0[includesPixels, default: []].append(process) }
     return answer
