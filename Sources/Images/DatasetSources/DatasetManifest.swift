@@ -18,6 +18,9 @@ package struct DatasetManifest {
   /// Remarks for the user, such as unused columns.
   package var notes: [ManifestNote] = []
 
+  /// The images that rows of a table name, but that are absent.
+  package var absentFiles: [UnusableFile] = []
+
   /// The one of `notes` that counts the rows of a table whose images are absent; `nil` if there are none.
   package var absenceNote: String?
 
@@ -27,6 +30,10 @@ package struct DatasetManifest {
   /// All spellings in the column of labels, including the labels of images that are left out; empty without such a
   /// column.
   package var labelSpellings: [LabelSpelling] = []
+
+  /// The images that are known to be unusable before their pixels are read, and have no entry. A file that is missing,
+  /// damaged or of an unknown format can also get an ordinary entry, since reading it shows that.
+  package var unusableFiles: [UnusableFile] = []
 
   /// The `notes` that count images that were not listed.
   package var omissionNotes: [String] {

@@ -163,8 +163,7 @@ extension DatasetSettings {
       throw DatasetError(source.path, "the dataset has groups of its own; remove them, or `counterexamples`")
     }
     let names = Set(classes ?? manifest.entries.map(\.label))
-    let added = try ImageLister(.folder(folder)).manifest().entries
-      .filter { classes == nil || names.contains($0.label) }
+    let added = try ImageLister(.folder(folder)).manifest().entries.filter { classes == nil || names.contains($0.label) }
     let counts = Dictionary(grouping: added, by: \.label).mapValues(\.count)
     // Each fold of a cross-validation tests some of them.
     guard Set(counts.keys) == names, counts.values.allSatisfy({ $0 >= SplitFractions.minFolds }) else {

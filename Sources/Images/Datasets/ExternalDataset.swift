@@ -18,6 +18,9 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
   /// Whether files are classified although they cannot be made like the training files: `--allow-mismatch`.
   package var allowsMismatch = false
 
+  /// Whether `UnusableFiles` are left out: the option `--skip-damaged`.
+  package var skipsDamagedFiles = false
+
   package init(path: String) {
     self.path = path
   }
@@ -30,7 +33,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
       return
     }
     let sources = ["images", "folder", "table"]
-    let fields = try field.fields(known: sources + ["masks", "patients"] + DatasetLayout.tableFields.names)
+    let fields = try field.fields(known: sources + ["masks", "patients", "allow_mismatch"] + DatasetLayout.tableFields.names)
     guard sources.contains(where: { fields[$0] != nil }) else {
       throw field.error("missing field `images`, `folder` or `table`")
     }
@@ -38,6 +41,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     self.init(path: source.path)
     if source.layout != .table(path) { layout = source.layout }
     patients = try PatientRule(fields["patients"])
+    allowsMismatch = try fields["allow_mismatch"]?.bool() ?? false
     if let masks = fields["masks"], !masks.isPattern, masks.node.text != MaskSearch.automatic.rawValue {
       maskFolder = try masks.path(directory, expected: "a folder of masks", kind: .directory)
     }

@@ -31,6 +31,7 @@ struct TestCommand: ParsableCommand {
   @Argument(help: .value("folder", "Folder of new images, or a table."), completion: .directory) var folder: String
   @OptionGroup var patterns: PatternOptions
   @OptionGroup var mismatch: MismatchOption
+  @OptionGroup var skip: SkipOption
   @OptionGroup var hosts: HostOptions
   @OptionGroup var keys: KeysOption
 
@@ -41,6 +42,7 @@ struct TestCommand: ParsableCommand {
   private var dataset: ExternalDataset {
     var dataset = patterns.dataset(at: folder)
     dataset.allowsMismatch = mismatch.isAllowed
+    dataset.skipsDamagedFiles = skip.skipDamaged
     return dataset
   }
 
@@ -80,7 +82,9 @@ struct TestCommand: ParsableCommand {
   private func printMetrics(of pipeline: Pipeline) throws {
     let external = try ExternalImages(
       dataset, preprocessing: pipeline.preprocessing, progress: { _ in }, warn: { Logger.console.warning("\($0)") })
-    for line in pipeline.warnings + external.omissions.map({ "\(folder): \($0)" }) {
+    let omissions =
+      external.omissions.map { "\(folder): \($0)" } + external.unusableFiles.lines.map { "left out \($0)" }
+    for line in pipeline.warnings + omissions {
       Logger.console.warning("\(line)")
     }
     let images = external.images.subset(external.evidence)

@@ -16,6 +16,8 @@ extension ImageLister {
     }
     var manifest = DatasetManifest(entries: entries, randomSplits: [], notes: notes)
     manifest.absenceNote = absenceNote
+    manifest.absentFiles = absentFiles
+    manifest.unusableFiles = unusableFiles
     manifest.classOrder = layout.isACDC ? ACDC.diagnoses : layout.labelRule.singleLabel.map(SeveralLabels.classes)
     if !layout.images.isEmpty, !layout.isFolder, !layout.isACDC { manifest.layout = description.joined(separator: "\n") }
     if let name = table?.patientCandidate, let index = table?.table.columns.firstIndex(of: name) {
@@ -64,23 +66,24 @@ extension ImageLister {
   /// Returns the boxes or the mask that the table has, or else the masks that patterns have found.
   private func mask(of record: Record, finder: inout TableFileFinder) throws -> MaskSource? {
     let image = record.scan.pixels
-    let expected = image.isVolume ? "a volume like the image" : "an image file like the image"
-    guard let table, table.namesFiles, !record.rows.isEmpty, layout.masks == nil else {
-      guard let mask = record.masks.first(where: { !$0.canBeMask(of: image) }) else { return MaskSource(record.masks) }
-      throw DatasetError(
-        "\(location(of: record)): mask", expected: expected, found: quoted(mask.files.first?.lastPathComponent ?? ""))
-    }
+    let paired = MaskSource(record.masks, of: image, location: location(of: record))
+    guard let table, table.namesFiles, !record.rows.isEmpty, layout.masks == nil else { return paired }
     let shapes = try record.rows.compactMap { try box(in: $0, of: table, isVolume: image.isVolume) }
     guard shapes.isEmpty else { return .shapes(shapes) }
-    guard let path = record["mask"] else { return MaskSource(record.masks) }
+    guard let path = record["mask"] else { return paired }
     let location = location(of: record, field: "mask")
-    guard let mask = try finder.scan(path, role: .mask, location: location)?.pixels else {
-      throw finder.folder.missingFileError(path, location: location)
+    do {
+      guard let mask = try finder.scan(path, role: .mask, location: location)?.pixels else {
+        throw finder.folder.missingFileError(path, location: location)
+      }
+      // If there is no file at the mask's path, a file with the same name is used, which can be the image.
+      guard mask != image else {
+        throw error(in: "mask", of: record, expected: "another file than the image").caused(by: .missingMask)
+      }
+      return MaskSource([mask], of: image, location: location)
+    } catch let error as DatasetError where error.defect != nil {
+      return .unusable(error)
     }
-    // If there is no file at the mask's path, a file with the same name is used, which can be the image.
-    guard mask != image else { throw error(in: "mask", of: record, expected: "another file than the image") }
-    guard mask.canBeMask(of: image) else { throw error(in: "mask", of: record, expected: expected) }
-    return .pixels(mask)
   }
 
   private func box(in row: CSVTable.Row, of table: FieldTable, isVolume: Bool) throws -> MaskShape? {

@@ -4,10 +4,10 @@ import Foundation
 /// Joins the table to the images.
 extension ImageLister {
   mutating func join(_ table: FieldTable) throws {
-    let rowsByImage = table.namesFiles ? try findImages(of: table) : [:]
+    var usedLines: Set<Int> = []
+    let rowsByImage = table.namesFiles ? try findImages(of: table, unusableLines: &usedLines) : [:]
     var joined: [Record] = []
     var unlisted: [String] = []
-    var usedLines: Set<Int> = []
     for record in records {
       let rows = table.namesFiles ? rowsByImage[record.scan.pixels] ?? [] : table.rows(for: record.values)
       usedLines.formUnion(rows.map(\.line))
@@ -22,9 +22,11 @@ extension ImageLister {
     }
     let absent = table.table.rows.filter { !usedLines.contains($0.line) }
     guard !usedLines.isEmpty else { throw disagreement(with: table) }
+    if joined.isEmpty { try UnusableFiles(unusableFiles).check(skipping: false) }
     records = joined
     noteSharedRows()
     note("Left out images that have no row in the table", unlisted)
+    absentFiles = try absent.map { try UnusableFile(table.name(of: $0), missingFileError(of: $0, in: table)) }
     if let first = absent.first {
       let note = """
         Left out \(absent.count) of \(table.table.rows.count.counted("row")) of the table, whose images are absent, such \
@@ -42,16 +44,21 @@ extension ImageLister {
   }
 
   /// Returns the rows of each file that the table names. Without patterns, these files become the images.
-  private mutating func findImages(of table: FieldTable) throws -> [PixelSource: [CSVTable.Row]] {
+  private mutating func findImages(of table: FieldTable, unusableLines: inout Set<Int>) throws -> [PixelSource: [CSVTable.Row]] {
     if !layout.images.isEmpty { finder.restrict(toImages: records.map(\.scan.path)) }
     var rowsByImage: [PixelSource: [CSVTable.Row]] = [:]
     for row in table.table.rows {
       let cell = table.values(of: row)["image"] ?? ""
-      guard let scan = try finder.scan(cell, role: .image, location: table.location(of: row, field: "image")) else {
-        continue
+      do {
+        guard let scan = try finder.scan(cell, role: .image, location: table.location(of: row, field: "image")) else {
+          continue
+        }
+        if layout.images.isEmpty, rowsByImage[scan.pixels] == nil { records.append(Record(scan: scan)) }
+        rowsByImage[scan.pixels, default: []].append(row)
+      } catch {
+        unusableFiles.append(try UnusableFile(cell, error))
+        unusableLines.insert(row.line)
       }
-      if layout.images.isEmpty, rowsByImage[scan.pixels] == nil { records.append(Record(scan: scan)) }
-      rowsByImage[scan.pixels, default: []].append(row)
     }
     if layout.images.isEmpty { notes += finder.seriesNotes.map(\.text).uniqued().map(ManifestNote.omission) }
     return rowsByImage
@@ -97,12 +104,14 @@ extension ImageLister {
     }
   }
 
+  private func missingFileError(of row: CSVTable.Row, in table: FieldTable) -> DatasetError {
+    finder.folder.missingFileError(table.name(of: row), location: table.location(of: row, field: "image"))
+  }
+
   /// The error for a table of which no row belongs to an image.
   private func disagreement(with table: FieldTable) -> DatasetError {
     guard let row = table.table.rows.first else { return DatasetError(table.table.file, "the table has no rows") }
-    guard let field = table.sharedFields.first else {
-      return finder.folder.missingFileError(table.name(of: row), location: table.location(of: row, field: "image"))
-    }
+    guard let field = table.sharedFields.first else { return missingFileError(of: row, in: table) }
     return DatasetError(
       table.table.file,
       """

@@ -21,6 +21,8 @@ package struct ImageLister {
   var records: [Record] = []
   var notes: [ManifestNote] = []
   var absenceNote: String?
+  var absentFiles: [UnusableFile] = []
+  var unusableFiles: [UnusableFile] = []
 
   /// Finds the files that the table names.
   var finder: TableFileFinder
@@ -170,10 +172,12 @@ extension ImageLister {
     throw DatasetError(layout.root, "`images`: \(texts) matches no \(scope); \(example)")
   }
 
-  /// Returns `nil` if the file is no image.
+  /// Returns `nil` if the file is no image. Broken links and unsupported formats are named when they are read.
   private func pixels(ofMatch path: String) throws -> PixelSource? {
-    if let problem = ImageFileName.unsupportedFormatProblem(path) { throw DatasetError(layout.root, problem) }
-    guard PixelSource(file: finder.folder.url.appending(path: path, directoryHint: .notDirectory)) != nil else { return nil }
-    return PixelSource(file: try finder.folder.file(path, location: "\(layout.root)/\(path)"))
+    let url = finder.folder.url.appending(path: path, directoryHint: .notDirectory).standardizedFileURL
+    let pixels = PixelSource(file: url) ?? ImageFileName.unsupportedFormatProblem(path).map { _ in .image(url) }
+    // This rejects links that lead out of the folder.
+    if pixels != nil, !layout.followsLinks { _ = try finder.folder.existingFile(path, location: url.path) }
+    return pixels
   }
 }

@@ -52,8 +52,8 @@ struct TableFileFinder {
     }
     guard let file = try file(path, role: role, location: location) else { return nil }
     guard let pixels = PixelSource(file: file.url) else {
-      if let problem = ImageFileName.unsupportedFormatProblem(file.path) { throw DatasetError(location, problem) }
-      throw DatasetError(location, expected: "a \(ImageFileName.formats) file", found: quoted(path))
+      let problem = ImageFileName.unsupportedFormatProblem(file.path) ?? "expected a \(ImageFileName.formats) file, found \(quoted(path))"
+      throw DatasetError(location, problem).caused(by: .unsupportedFile)
     }
     return Scans.Scan(pixels: pixels, paths: [file.path], name: file.path)
   }

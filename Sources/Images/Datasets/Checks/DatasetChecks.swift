@@ -31,10 +31,9 @@ final class DatasetChecks {
   /// Runs all checks, and returns the warnings in the order in which users see them.
   func run() -> [DatasetWarning] {
     let checks = [
-      checkClassSizes, checkDuplicates, checkMaskCoverage, checkMissingMasks, checkVolumes, checkHeaders,
-      checkIntensities, checkCrop, checkPatients, checkPatientFields, checkProperties, checkMaskValues,
-      checkMaskChanges, checkMaskEncoding, checkIgnoredBoxes,
-      checkLabels, checkFoldCount, checkSites, checkConventions,
+      checkClassSizes, checkDuplicates, checkMaskLosses, checkMaskCoverage, checkMissingMasks, checkVolumes,
+      checkHeaders, checkIntensities, checkCrop, checkPatients, checkPatientFields, checkProperties, checkMaskValues,
+      checkMaskChanges, checkMaskEncoding, checkIgnoredBoxes, checkLabels, checkFoldCount, checkSites, checkConventions,
     ]
     for check in checks {
       check()
@@ -65,7 +64,8 @@ extension DatasetChecks {
       "a position in space while the mask has none, or vice versa: their voxels are matched in file order. Check the "
         + "pictures in the report.")
     if settings.slices == .masked {
-      let withRegion = Set(samples.filter { $0.maskPosition != nil }.map { ObjectIdentifier($0.file) })
+      let withRegion = Set(
+        samples.filter { $0.maskPosition != nil || $0.maskLoss != nil }.map { ObjectIdentifier($0.file) })
       let count = files.count { !withRegion.contains(ObjectIdentifier($0)) }
       warn(count, "volume has", "volumes have", "no region to select slices by: models learn from the middle slice.")
     }

@@ -11,8 +11,8 @@ package struct ImageList {
   /// A sentence for each reason for which images were not listed, with their number.
   package private(set) var omissions: [String] = []
 
-  /// Whether a table names images that are absent.
-  package private(set) var lacksImages = false
+  /// The images that are known to be unusable without reading them. They have no entry, and are in no chunk.
+  package private(set) var unusableFiles: [UnusableFile] = []
 
   /// Whether the entries have their true classes.
   let hasLabels: Bool
@@ -82,7 +82,15 @@ package struct ImageList {
       entries[index].mask = .pixels(PixelSource(file: mask) ?? .image(mask))
     }
     let arrayNames = preprocessing.settings.source.arrayNames
-    entries = try entries.flatMap { try Self.images(in: $0, arrayNames) }
+    let files = entries
+    entries = []
+    for file in files {
+      do {
+        entries += try Self.images(in: file, arrayNames)
+      } catch {
+        unusableFiles.append(try UnusableFile(file.name, error))
+      }
+    }
     try requirePatients(patients, preprocessing.format.patients, location: paths.prefix(3).joined(separator: ", "))
   }
 
@@ -134,8 +142,9 @@ package struct ImageList {
   /// - Parameter folder: the folder in which the names of the images begin, if they are to include it.
   private mutating func add(_ manifest: DatasetManifest, in folder: String = "") {
     let prefix = folder.isEmpty || folder.hasSuffix("/") ? folder : folder + "/"
-    omissions += manifest.omissionNotes
-    lacksImages = lacksImages || manifest.absenceNote != nil
+    // A dataset may be a part of what its table lists, but each row of a table of new images asks for a prediction.
+    omissions += manifest.omissionNotes.filter { hasLabels || $0 != manifest.absenceNote }
+    unusableFiles += manifest.unusableFiles + (hasLabels ? [] : manifest.absentFiles)
     entries += manifest.entries.map { listed in
       var entry = listed
       if !listed.name.hasPrefix("/") { entry.name = prefix + listed.name }
@@ -167,6 +176,7 @@ package struct ImageList {
       masks = try stack(source, name: names.masks ?? "masks", allowsColor: false)
       guard masks?.count == images.count else {
         throw DatasetError(entry.location, expected: "\(images.count) masks", found: "\(masks?.count ?? 1)")
+          .caused(by: .maskSize)
       }
     }
     return (0..<images.count).map { index in

@@ -68,31 +68,23 @@ struct TargetFormat: Sendable {
     let conversion = FileConversion(of: file, to: fingerprint, settings)
     let mismatches = conversion.remarks.filter(\.isMismatch).map(\.text)
     guard mismatches.isEmpty || allowsMismatch else {
-      throw DatasetError(
-        location,
-        "\(mismatches.joined(separator: "; ")). To classify it anyway, give `predict` or `test` --allow-mismatch")
+      let problem = "\(mismatches.joined(separator: "; ")). To classify it anyway, give `predict` or `test` --allow-mismatch"
+      throw DatasetError(location, problem).caused(by: .mismatch)
     }
     return conversion
   }
 
-  /// Reads an image, without its mask if only that cannot be read and the model does not need it.
+  /// Reads an image, which must have a mask if the model needs one.
   func readStack(_ entry: ManifestEntry) throws -> PixelStack {
     guard entry.mask != nil || !settings.needsMasks else {
       throw DatasetError(
         entry.location,
         """
         no mask, which the model needs because of `crop: {center: mask}`; add --mask, or a table with the column `mask`
-        """)
+        """
+      ).caused(by: .missingMask)
     }
-    do {
-      return try settings.readStack(entry)
-    } catch let error where entry.mask != nil && !settings.needsMasks {
-      var image = entry
-      image.mask = nil
-      var stack = try settings.readStack(image)
-      stack.maskProblem = "\(error)"
-      return stack
-    }
+    return try settings.readStack(entry)
   }
 
   /// Returns the masks of a file with the values of the training masks.

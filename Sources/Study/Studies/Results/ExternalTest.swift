@@ -33,6 +33,9 @@ package struct ExternalTest: Codable, Sendable, Equatable {
   /// mislead.
   package var omissions: [String] = []
 
+  /// A line for each file that `--skip-damaged` has left out, with its problem.
+  package var unusableFiles: [String] = []
+
   /// The predictions of an experiment's models.
   package struct Predictions: Codable, Sendable, Equatable {
     package var images: TestImages

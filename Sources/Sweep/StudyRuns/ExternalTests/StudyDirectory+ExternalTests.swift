@@ -75,6 +75,9 @@ extension StudyDirectory {
     for omission in test.omissions {
       warn("\(dataset.path): \(omission)")
     }
+    for line in test.unusableFiles {
+      warn("left out \(line)")
+    }
     try store(test, warn: warn)
   }
 
@@ -136,5 +139,6 @@ extension ExternalTest {
     let warnings = [work.models.viewWarning(for: images), stored.isUnfamiliarSet ? Familiarity.testSetWarning : nil]
     let sentences = work.external.omissions + warnings.compactMap(\.self)
     omissions = (omissions + sentences).uniqued()
+    unusableFiles = (unusableFiles + work.external.unusableFiles.lines).uniqued()
   }
 }
