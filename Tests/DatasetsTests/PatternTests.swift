@@ -118,7 +118,9 @@ import Testing
         #expect(Set(images.viewNames) == ["rest"])
       }
       let pattern = try WildcardPattern("{patient}.png")
-      let error = message { _ = try ImageList(paths: [path + "/a.jpg"], patients: .patterns([pattern]), for: preprocessing) }
+      let error = message {
+        _ = try ImageList(paths: [path + "/a.jpg"], patients: .patterns([pattern]), for: preprocessing)
+      }
       #expect(error?.contains("the pattern `{patient}.png` does not match") == true)
     }
   }

@@ -57,7 +57,8 @@ struct PatientStudy {
       height: Self.side, width: Self.side, classes: Self.classes,
       segments: shape.hasMasks ? [Segment(value: 1, name: "lesion", region: .inside)] : [])
     var dataset = CustomDataset(
-      settings: DatasetSettings(source: .files(.folder("scans"))), seed: 1, format: format, counts: counts[0], digest: "")
+      settings: DatasetSettings(source: .files(.folder("scans"))), seed: 1, format: format, counts: counts[0],
+      digest: "")
     dataset.foldCounts = shape.foldCount == nil ? nil : counts
     dataset.settings.folds = shape.foldCount.map { shape.foldsAreSites ? .sites : .random($0) }
     let arms = shape.skills.indices.map { number in

@@ -152,7 +152,8 @@ extension DatasetSettings {
     guard let pattern = patients.patterns.first, let first = others.first else { return }
     guard others.count < manifest.entries.count else {
       throw DatasetError(
-        source.path, "`patients`: \(quoted(pattern.text)) does not match the end of \(quoted(first.path)), or of any path")
+        source.path,
+        "`patients`: \(quoted(pattern.text)) does not match the end of \(quoted(first.path)), or of any path")
     }
     manifest.notes.append(
       "Images that `patients` does not match each count as a patient: \(others.count), such as \(quoted(first.name)).")
@@ -163,7 +164,9 @@ extension DatasetSettings {
       throw DatasetError(source.path, "the dataset has groups of its own; remove them, or `counterexamples`")
     }
     let names = Set(classes ?? manifest.entries.map(\.label))
-    let added = try ImageLister(.folder(folder)).manifest().entries.filter { classes == nil || names.contains($0.label) }
+    let added = try ImageLister(.folder(folder)).manifest().entries.filter {
+      classes == nil || names.contains($0.label)
+    }
     let counts = Dictionary(grouping: added, by: \.label).mapValues(\.count)
     // Each fold of a cross-validation tests some of them.
     guard Set(counts.keys) == names, counts.values.allSatisfy({ $0 >= SplitFractions.minFolds }) else {

@@ -33,7 +33,8 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
       return
     }
     let sources = ["images", "folder", "table"]
-    let fields = try field.fields(known: sources + ["masks", "patients", "allow_mismatch"] + DatasetLayout.tableFields.names)
+    let fields = try field.fields(
+      known: sources + ["masks", "patients", "allow_mismatch"] + DatasetLayout.tableFields.names)
     guard sources.contains(where: { fields[$0] != nil }) else {
       throw field.error("missing field `images`, `folder` or `table`")
     }
@@ -85,13 +86,16 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
       }
     }
     let proposed = Result {
-      guard var layout = try LayoutProposal(folder: path).settings.source.layout else { throw missingClassesError(model) }
+      guard var layout = try LayoutProposal(folder: path).settings.source.layout else {
+        throw missingClassesError(model)
+      }
       if let table = layout.table?.path, layout.images.isEmpty { layout = model.layout(ofTable: table) }
       return try manifest(layout, for: model)
     }
     // Images of a single class have a layout that is never proposed.
     let classFolders = [try? DatasetLayout(proposingClassFoldersIn: path), .folder(path)].compactMap(\.self)
-    return try (try? proposed.get()) ?? classFolders.lazy.compactMap { try? manifest($0, for: model) }.first ?? proposed.get()
+    return try (try? proposed.get()) ?? classFolders.lazy.compactMap { try? manifest($0, for: model) }.first
+      ?? proposed.get()
   }
 
   private func manifest(_ stated: DatasetLayout, for model: Preprocessing) throws -> DatasetManifest {
@@ -114,6 +118,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
   }
 
   private func missingClassesError(_ model: Preprocessing) -> DatasetError {
-    DatasetError(path, "no images of the classes \(model.format.classes.prefix(20).map(quoted).joined(separator: ", "))")
+    DatasetError(
+      path, "no images of the classes \(model.format.classes.prefix(20).map(quoted).joined(separator: ", "))")
   }
 }

@@ -22,7 +22,9 @@ package struct LayoutProposal {
     let table = Result { try Self.table(in: folder).map { try Self(addingMasksTo: $0, folder: folder) } }
     self = try Self.best(for: folder, table: table)
     // The table may have other classes than the folders, or the patients.
-    if case .failure(let error) = table, settings.source.layout?.table == nil { notes.append("no table is used: \(error)") }
+    if case .failure(let error) = table, settings.source.layout?.table == nil {
+      notes.append("no table is used: \(error)")
+    }
     addAnnotations(in: folder)
   }
 
@@ -91,7 +93,9 @@ extension LayoutProposal {
     }
     guard proposal.hasClass, let manifest = try? DatasetSettings(source: .files(proposal.layout)).manifest() else {
       if let listed = try? table.get() { return listed }
-      guard let unlabeled = try? ImageLister(proposal.layout).manifest() else { return try table.get() ?? classFolders() }
+      guard let unlabeled = try? ImageLister(proposal.layout).manifest() else {
+        return try table.get() ?? classFolders()
+      }
       // The study file gets the patterns, and reading it lists what could be the class.
       let open = Self(proposal.layout, unlabeled)
       guard !proposal.doubtsFolders, proposal.layout.table == nil else { return open }
@@ -106,7 +110,8 @@ extension LayoutProposal {
     do {
       let other = try (try? table.get()) ?? classFolders()
       return !other.takesStraysForClasses(beside: manifest) && other.isBetter(than: patterns) ? other : patterns
-    } catch let error as DatasetError where !error.lacksClasses && proposal.layout.images[0].text.hasPrefix("{label}/") {
+    } catch let error as DatasetError where !error.lacksClasses && proposal.layout.images[0].text.hasPrefix("{label}/")
+    {
       // If the patterns also take the outermost folders for the classes, the objections to these apply to both.
       throw error
     } catch {
@@ -160,7 +165,9 @@ extension LayoutProposal {
 /// Finds masks and annotations.
 extension LayoutProposal {
   /// The names of folders and files that often have the masks of the images beside them.
-  private static let maskNames = ["masks", "SegmentationClass", "labels", "annotations", "annotations.json", "annotations.xml"]
+  private static let maskNames = [
+    "masks", "SegmentationClass", "labels", "annotations", "annotations.json", "annotations.xml",
+  ]
 
   /// Lists the images and, unless they have masks already, adds the first masks or annotations that fit them.
   private init(addingMasksTo layout: DatasetLayout, folder: String) throws {

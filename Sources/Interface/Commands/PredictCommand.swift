@@ -176,7 +176,9 @@ struct PredictCommand: ParsableCommand {
     guard list.count + unusable.files.count > 0 else {
       throw HeatsweepError("\(images.joined(separator: ", ")): contains no images")
     }
-    if list.patientCount > 0 { Logger.console.info("\(list.count.counted("file")) of \(list.patientCount.counted("patient"))") }
+    if list.patientCount > 0 {
+      Logger.console.info("\(list.count.counted("file")) of \(list.patientCount.counted("patient"))")
+    }
     if !usesMasks(predictor.pipeline) { list.removeMasks() }
     var rows: [PredictionTable.Row] = []
     var warnings: [String] = []

@@ -98,7 +98,8 @@ extension DatasetLayout {
       // The class comes last, where it is easy to find.
       let columns = table.columns.sorted { ($0.key == "label" ? 1 : 0, $0.key) < ($1.key == "label" ? 1 : 0, $1.key) }
       let mapping = YAMLValue.mapping(columns.map { (name: $0.key, value: .text($0.value)) })
-      return [.field(prefix + "table", .text(path(file)))] + (columns.isEmpty ? [] : [.field(prefix + "columns", mapping)])
+      return [.field(prefix + "table", .text(path(file)))]
+        + (columns.isEmpty ? [] : [.field(prefix + "columns", mapping)])
     }
 
     guard !isFolder else { return [.field("folder", .text(path(root)))] }
@@ -107,7 +108,8 @@ extension DatasetLayout {
       masks.map { .field("masks", .text($0.text)) },
     ]
     return (images.isEmpty ? [] : patterns.compactMap(\.self)) + fields(of: table, prefix: "")
-      + fields(of: maskTable, prefix: "mask_") + (maskClass.map { [.field("label_from_mask", .text($0.rawValue))] } ?? [])
+      + fields(of: maskTable, prefix: "mask_")
+      + (maskClass.map { [.field("label_from_mask", .text($0.rawValue))] } ?? [])
   }
 
   /// The lines of a study file that describe patterns and tables, for messages.

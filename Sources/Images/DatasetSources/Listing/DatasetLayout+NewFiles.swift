@@ -36,13 +36,15 @@ extension DatasetLayout {
   }
 
   /// Returns how many folders lie before the file's name, beside those of some components, in the paths of the images.
-  private static func spannedFolderCounts(of components: [[WildcardPattern.Part]], in entries: [ManifestEntry]) -> [Int] {
+  private static func spannedFolderCounts(of components: [[WildcardPattern.Part]], in entries: [ManifestEntry]) -> [Int]
+  {
     var remaining = entries
     return (0...maxSpannedFolders).filter { count in
       let values = pattern(components, spanning: count).values(atEndOf: remaining.map(\.path))
       let others = zip(remaining, values).filter { entry, values in
         guard let values else { return true }
-        return values["patient"] ?? entry.patient.name != entry.patient.name || values["view"] ?? entry.view != entry.view
+        return values["patient"] ?? entry.patient.name != entry.patient.name
+          || values["view"] ?? entry.view != entry.view
       }
       defer { remaining = others.map(\.0) }
       return others.count < remaining.count
@@ -55,7 +57,9 @@ extension DatasetLayout {
   }
 
   /// Removes a field from the parts of a name, with the separator before or else after it.
-  private static func removing(_ field: WildcardPattern.Part, from parts: [WildcardPattern.Part]) -> [WildcardPattern.Part] {
+  private static func removing(_ field: WildcardPattern.Part, from parts: [WildcardPattern.Part]) -> [WildcardPattern
+    .Part]
+  {
     guard let index = parts.firstIndex(of: field) else { return parts }
     var parts = parts
     if index > 0, case .literal(let text) = parts[index - 1], text.last?.isLetter == false {

@@ -100,10 +100,13 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
 /// The shorthand of study files.
 extension DatasetLayout {
   /// A field that matches only the names of splits.
-  static let splitField = WildcardPattern.Part.field("split", constraint: "(?i:train(?:ing)?|val(?:id|idation)?|test(?:ing)?)")
+  static let splitField = WildcardPattern.Part.field(
+    "split", constraint: "(?i:train(?:ing)?|val(?:id|idation)?|test(?:ing)?)")
 
-  private static let folderPatterns = [[splitField, .field("label")], [.field("label"), splitField], [.field("label")]]
-    .map { folders in WildcardPattern(parts: folders.flatMap { [$0, .literal("/")] } + [.anything]) }
+  private static let folderPatterns = [
+    [splitField, .field("label")], [.field("label"), splitField], [.field("label")],
+  ]
+  .map { folders in WildcardPattern(parts: folders.flatMap { [$0, .literal("/")] } + [.anything]) }
 
   /// A folder per class, which may be in the folders of the splits or contain them.
   package static func folder(_ path: String) -> DatasetLayout {

@@ -48,19 +48,25 @@ struct FieldTable {
     findColumn(named: "phase", for: "view") { DatasetSplit(name: $0) == nil }
     let shared = pathFields.filter { columns[$0] != nil }
     let hasFileNames = table.rows.first.map { Self.isData([values(of: $0)["image"] ?? ""]) } ?? false
-    guard columns["image"] == nil || shared.contains("image") || (!shared.isEmpty && stated["image"] == nil && !hasFileNames)
+    guard
+      columns["image"] == nil || shared.contains("image")
+        || (!shared.isEmpty && stated["image"] == nil && !hasFileNames)
     else { return }
     sharedFields = shared
-    columns = columns.filter { shared.contains($0.key) || !otherFields.contains($0.key) || !Self.fileFields.contains($0.key) }
+    columns = columns.filter {
+      shared.contains($0.key) || !otherFields.contains($0.key) || !Self.fileFields.contains($0.key)
+    }
     for row in table.rows where !shared.isEmpty {
       rowsByKey[key(values(of: row)), default: []].append(row)
     }
   }
 
   /// Gives a field without a column the unused one with a name, if any of its cells meets a condition.
-  private mutating func findColumn(named name: String, for field: String, where fits: (String) -> Bool = { _ in true }) {
+  private mutating func findColumn(named name: String, for field: String, where fits: (String) -> Bool = { _ in true })
+  {
     guard columns[field] == nil, let index = TableColumns.index(of: name, among: table.columns),
-      !columns.values.contains(index), table.rows.isEmpty || table.rows.contains(where: { fits(trimmed($0.cells[index])) })
+      !columns.values.contains(index),
+      table.rows.isEmpty || table.rows.contains(where: { fits(trimmed($0.cells[index])) })
     else { return }
     columns[field] = index
   }

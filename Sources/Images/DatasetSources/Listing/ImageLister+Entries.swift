@@ -19,7 +19,9 @@ extension ImageLister {
     manifest.absentFiles = absentFiles
     manifest.unusableFiles = unusableFiles
     manifest.classOrder = layout.isACDC ? ACDC.diagnoses : layout.labelRule.singleLabel.map(SeveralLabels.classes)
-    if !layout.images.isEmpty, !layout.isFolder, !layout.isACDC { manifest.layout = description.joined(separator: "\n") }
+    if !layout.images.isEmpty, !layout.isFolder, !layout.isACDC {
+      manifest.layout = description.joined(separator: "\n")
+    }
     if let name = table?.patientCandidate, let index = table?.table.columns.firstIndex(of: name) {
       let cells = records.compactMap { $0.rows.first?.cells[index] }
       if Set(cells).count < cells.count { manifest.suspectedPatientColumn = name }
@@ -104,7 +106,8 @@ extension ImageLister {
 
   /// Returns the cell or the part of the path from which a field comes or, without a field, what lists the image.
   private func location(of record: Record, field: String = "") -> String {
-    if let table, let row = record.rows.first, layout.images.isEmpty || (table.columns[field] != nil && !layout.isACDC) {
+    if let table, let row = record.rows.first, layout.images.isEmpty || (table.columns[field] != nil && !layout.isACDC)
+    {
       return table.location(of: row, field: field)
     }
     let path = layout.root.isEmpty ? record.scan.name : "\(layout.root)/\(record.scan.name)"

@@ -12,7 +12,8 @@ extension ImageLister {
     let masks = MaskFinder.masks(among: records.map(\.scan.file) + otherFiles, classes: classes)
     records.removeAll { masks.paths.contains($0.scan.name) }
     guard layout.recognizesMasks else {
-      note("Ignored files that seem to be masks, for which `masks` has no pattern", masks.paths.sorted(), areImages: false)
+      note(
+        "Ignored files that seem to be masks, for which `masks` has no pattern", masks.paths.sorted(), areImages: false)
       return masks.paths
     }
     for index in records.indices where records[index].masks.isEmpty {

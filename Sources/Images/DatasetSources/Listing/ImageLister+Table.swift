@@ -29,14 +29,15 @@ extension ImageLister {
     absentFiles = try absent.map { try UnusableFile(table.name(of: $0), missingFileError(of: $0, in: table)) }
     if let first = absent.first {
       let note = """
-        Left out \(absent.count) of \(table.table.rows.count.counted("row")) of the table, whose images are absent, such \
-        as \(quoted(table.name(of: first))) in line \(first.line).
+        Left out \(absent.count) of \(table.table.rows.count.counted("row")) of the table, whose images are absent, \
+        such as \(quoted(table.name(of: first))) in line \(first.line).
         """
       absenceNote = note
       notes.append(.omission(note))
     }
     if !table.unusedColumns.isEmpty {
-      notes.append("Unused columns of the table: \(TableColumns.list(table.unusedColumns.map { table.table.columns[$0] })).")
+      notes.append(
+        "Unused columns of the table: \(TableColumns.list(table.unusedColumns.map { table.table.columns[$0] })).")
     }
     if table.table.encoding == .windows1252 {
       notes.append("The table is not in UTF-8. It was read as \(table.table.encoding.rawValue).")
@@ -44,7 +45,9 @@ extension ImageLister {
   }
 
   /// Returns the rows of each file that the table names. Without patterns, these files become the images.
-  private mutating func findImages(of table: FieldTable, unusableLines: inout Set<Int>) throws -> [PixelSource: [CSVTable.Row]] {
+  private mutating func findImages(of table: FieldTable, unusableLines: inout Set<Int>) throws -> [PixelSource:
+    [CSVTable.Row]]
+  {
     if !layout.images.isEmpty { finder.restrict(toImages: records.map(\.scan.path)) }
     var rowsByImage: [PixelSource: [CSVTable.Row]] = [:]
     for row in table.table.rows {

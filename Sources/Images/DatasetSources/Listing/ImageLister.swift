@@ -60,7 +60,8 @@ package struct ImageLister {
     }
     if let table { try join(table) }
     guard records.count <= DatasetManifest.maxImages else {
-      throw DatasetError(layout.path, expected: "at most \(DatasetManifest.maxImages) images", found: "\(records.count)")
+      throw DatasetError(
+        layout.path, expected: "at most \(DatasetManifest.maxImages) images", found: "\(records.count)")
     }
   }
 
@@ -161,12 +162,15 @@ extension ImageLister {
     }
     note("Ignored files that are not images", others, areImages: false)
     note("Ignored empty folders", layout.hasClassFolders ? trees[0].emptyFolders : [], areImages: false)
-    let example = (unmatched.first ?? paths.first).map { "there are paths such as \(quoted($0))" } ?? "there are no files"
+    let example =
+      (unmatched.first ?? paths.first).map { "there are paths such as \(quoted($0))" } ?? "there are no files"
     if let masks = layout.masks, !layout.isACDC, !matches.contains(where: \.isMask) {
       throw DatasetError(layout.root, "`masks`: \(quoted(masks.text)) matches no file; \(example)")
     }
     guard matches.allSatisfy(\.isMask) else { return (matches, unmatched) }
-    if layout.isFolder { throw layout.classFolderError(found: unmatched.isEmpty ? "no images" : "images outside of folders") }
+    if layout.isFolder {
+      throw layout.classFolderError(found: unmatched.isEmpty ? "no images" : "images outside of folders")
+    }
     let scope = layout.masks == nil ? "file" : "file that `masks` does not match"
     let texts = layout.images.map { quoted($0.text) }.list("or")
     throw DatasetError(layout.root, "`images`: \(texts) matches no \(scope); \(example)")

@@ -52,7 +52,9 @@ struct TableFileFinder {
     }
     guard let file = try file(path, role: role, location: location) else { return nil }
     guard let pixels = PixelSource(file: file.url) else {
-      let problem = ImageFileName.unsupportedFormatProblem(file.path) ?? "expected a \(ImageFileName.formats) file, found \(quoted(path))"
+      let problem =
+        ImageFileName.unsupportedFormatProblem(file.path)
+        ?? "expected a \(ImageFileName.formats) file, found \(quoted(path))"
       throw DatasetError(location, problem).caused(by: .unsupportedFile)
     }
     return Scans.Scan(pixels: pixels, paths: [file.path], name: file.path)
@@ -61,7 +63,8 @@ struct TableFileFinder {
   /// Finds a file, and its path relative to the folder; `nil` if it is absent.
   private mutating func file(_ path: String, role: Role, location: String) throws -> (url: URL, path: String)? {
     let relativePath = folder.relativePath(path)
-    // Below `root`, a path such as `../scans/1.png` may also be found by its last folders, like one from another computer.
+    // Below `root`, a path such as `../scans/1.png` may also be found by its last folders, like one from another
+    // computer.
     let leadsUp = folder.followsLinks && relativePath.hasPrefix("../")
     let isForeign = !leadsUp && relativePath.hasPrefix("/") && DatasetFolder.resolve(path) == nil
     if !isForeign, !isFolderOfCase(relativePath), let url = try folder.existingFile(path, location: location) {

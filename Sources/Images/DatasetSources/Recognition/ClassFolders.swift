@@ -2,8 +2,8 @@ import Foundation
 import Images
 
 extension DatasetLayout {
-  /// Proposes a layout with a folder per class, whatever these contain. It allows for folders around all others, and for
-  /// folders of splits and of patients. It has no `{label}` if no level of folders remains for the classes.
+  /// Proposes a layout with a folder per class, whatever these contain. It allows for folders around all others, and
+  /// for folders of splits and of patients. It has no `{label}` if no level of folders remains for the classes.
   package init(proposingClassFoldersIn root: String) throws {
     let url = URL(fileURLWithPath: root)
     let scans = Scans(try FileTree(below: url).visibleFiles, in: url).images
@@ -25,7 +25,8 @@ extension DatasetLayout {
       } else if names.count == 1 {
         parts.append(.literal(String(name)))
       } else {
-        parts.append(.field(!parts.contains(.field("patient")) && Self.containClassFolders(paths) ? "patient" : "label"))
+        parts.append(
+          .field(!parts.contains(.field("patient")) && Self.containClassFolders(paths) ? "patient" : "label"))
       }
       paths = paths.filter { $0.first.map(names.contains) ?? false }.map { $0.dropFirst() }
     }
@@ -76,10 +77,13 @@ extension DatasetSettings {
   /// - Throws: `DatasetError` if the folders of the classes seem to be something else.
   package func checkClassFolders(_ manifest: DatasetManifest) throws {
     guard let layout = source.layout, layout.hasClassFolders else { return }
-    let entries = manifest.entries.filter { counterexampleFolder == nil || $0.group != CounterexampleGroup.counterexamples.name }
+    let entries = manifest.entries.filter {
+      counterexampleFolder == nil || $0.group != CounterexampleGroup.counterexamples.name
+    }
     let names = Set(entries.map(\.label))
     guard names.count > 1 else {
-      let advice = entries.contains { $0.mask != nil } ? " (if the masks are a class, list all classes in `classes`)" : ""
+      let advice =
+        entries.contains { $0.mask != nil } ? " (if the masks are a class, list all classes in `classes`)" : ""
       throw layout.classFolderError(found: names.first.map { "only \(quoted($0))\(advice)" } ?? "no images")
     }
     if let problem = Self.problem(withClassFolders: names, of: entries) {
@@ -88,7 +92,8 @@ extension DatasetSettings {
         "\(problem). Describe the paths in `images` or, if these folders are the classes, list them in `classes`"
       ).lackingClasses
     }
-    let series = entries.filter { $0.pixels.isVolume && $0.name.split(separator: "/").last == $0.label[...] }.map(\.name)
+    let series = entries.filter { $0.pixels.isVolume && $0.name.split(separator: "/").last == $0.label[...] }.map(
+      \.name)
     guard let name = series.min() else { return }
     let error = DatasetError(
       layout.root,

@@ -110,8 +110,8 @@ extension DatasetChecks {
     warn(
       isSerious: true,
       """
-      A part of the paths seems to be the patient: it has \(finder.description). \(count) of them are in several splits, \
-      so that accuracy on new patients may be far lower. If it is the patient, set `\(line)` in `data`\
+      A part of the paths seems to be the patient: it has \(finder.description). \(count) of them are in several \
+      splits, so that accuracy on new patients may be far lower. If it is the patient, set `\(line)` in `data`\
       \(areSplitsGiven ? ", and describe the images without their splits" : ""); otherwise, set `patients: none`.
       """, testSetBias: "test images seem to show patients that models were trained on")
   }

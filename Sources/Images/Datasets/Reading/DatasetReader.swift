@@ -173,7 +173,8 @@ extension DatasetReader {
     }
     return StoredImages(
       format: format ?? StoredFormat(), samples: samples, unselectedSlices: unselectedSlices, files: [file],
-      remarks: (stack.remarks + conversion.remarks).map { $0.about(first.name) }, masks: masks, entries: usable, unusable: unusable)
+      remarks: (stack.remarks + conversion.remarks).map { $0.about(first.name) }, masks: masks, entries: usable,
+      unusable: unusable)
   }
 
   /// The masks of a stack with the ignored boxes. If masks mark the irrelevant region, images without one are relevant.

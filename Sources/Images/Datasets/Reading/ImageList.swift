@@ -157,7 +157,8 @@ package struct ImageList {
   private mutating func requirePatients(_ rule: PatientRule, _ needs: PatientFormat, location: String) throws {
     guard rule != .eachFile, let first = entries.first else { return }
     if let pattern = rule.patterns.first, !entries.contains(where: { $0.patient.isNamed || $0.view != nil }) {
-      throw DatasetError(location, "the pattern \(quoted(pattern.text)) does not match the end of \(quoted(first.path))")
+      throw DatasetError(
+        location, "the pattern \(quoted(pattern.text)) does not match the end of \(quoted(first.path))")
     }
     if let problem = needs.problem(with: entries) { throw DatasetError(location, problem) }
     let strays = entries.filter { !$0.patient.isNamed }

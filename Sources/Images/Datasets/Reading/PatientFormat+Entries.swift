@@ -14,7 +14,8 @@ extension PatientFormat {
     // The slices of a single volume belong together without a name.
     let hasSeveralFiles = 2 * Set(entries.map(\.pixels)).count >= 3 * patients.count
     isRequired =
-      hasSeveralFiles && patients.count >= Self.minPatientCount && patients.allSatisfy { Set($0.map(\.label)).count == 1 }
+      hasSeveralFiles && patients.count >= Self.minPatientCount
+      && patients.allSatisfy { Set($0.map(\.label)).count == 1 }
     let names = Set(entries.compactMap(\.view)).sorted()
     if isRequired, (2...Self.maxViewCount).contains(names.count) { views = names }
   }

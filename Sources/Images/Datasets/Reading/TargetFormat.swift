@@ -68,7 +68,8 @@ struct TargetFormat: Sendable {
     let conversion = FileConversion(of: file, to: fingerprint, settings)
     let mismatches = conversion.remarks.filter(\.isMismatch).map(\.text)
     guard mismatches.isEmpty || allowsMismatch else {
-      let problem = "\(mismatches.joined(separator: "; ")). To classify it anyway, give `predict` or `test` --allow-mismatch"
+      let problem =
+        "\(mismatches.joined(separator: "; ")). To classify it anyway, give `predict` or `test` --allow-mismatch"
       throw DatasetError(location, problem).caused(by: .mismatch)
     }
     return conversion

@@ -147,8 +147,8 @@ package struct PatientFinder: Sendable {
     return similarity { Array(0..<$0) } > mean + minScore * max(deviation, 0.1)
   }
 
-  /// Returns the brightness of 8 x 8 parts of an image or of a middle slice, with mean 0 and length 1; `nil` if the file
-  /// cannot be read, which the study reports.
+  /// Returns the brightness of 8 x 8 parts of an image or of a middle slice, with mean 0 and length 1; `nil` if the
+  /// file cannot be read, which the study reports.
   private static func descriptor(of entry: ManifestEntry) -> SIMD64<Float>? {
     var entry = entry
     entry.mask = nil
@@ -161,7 +161,8 @@ package struct PatientFinder: Sendable {
     var counts = SIMD64<Float>.zero
     for row in 0..<stack.size.rows {
       for column in 0..<8 {
-        let values = slice[(row * rowLength + column * rowLength / 8)..<(row * rowLength + (column + 1) * rowLength / 8)]
+        let values = slice[
+          (row * rowLength + column * rowLength / 8)..<(row * rowLength + (column + 1) * rowLength / 8)]
         sums[8 * row / stack.size.rows * 8 + column] += values.reduce(0, +)
         counts[8 * row / stack.size.rows * 8 + column] += Float(values.count)
       }

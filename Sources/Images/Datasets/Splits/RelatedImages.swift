@@ -7,8 +7,8 @@ struct RelatedImages {
   /// The index of the first sample that each sample duplicates; `nil` if there is none.
   let originals: [Int?]
 
-  /// The identifier of the patient in each sample's DICOM file; empty if the files do not group the samples. Identifiers
-  /// must not be displayed.
+  /// The identifier of the patient in each sample's DICOM file; empty if the files do not group the samples.
+  /// Identifiers must not be displayed.
   private let identifiers: [String?]
 
   /// The index of the first sample to which each sample is related, directly or through others.
@@ -44,8 +44,8 @@ struct RelatedImages {
     groups = samples.indices.map { sets.representative(of: $0) }
   }
 
-  /// The patients or else the studies that DICOM files state, if they have several images. Anonymized files can all have
-  /// the same patient, or none.
+  /// The patients or else the studies that DICOM files state, if they have several images. Anonymized files can all
+  /// have the same patient, or none.
   private static func identifiers(of samples: [Sample]) -> [String?] {
     for identifier in [\FileOrigin.patient, \.study] {
       let keys = samples.map { $0.file.stack.origin[keyPath: identifier] }.map { $0.isEmpty ? nil : $0 }
@@ -126,7 +126,8 @@ struct RelatedImages {
         patients that they were trained on, and accuracy on new ones may be far lower.
         """)
     } else if isRandom {
-      grouping = "All images of a patient are in the same split: \(splits.count) patients, by the DICOM files. \(Self.remedy)"
+      grouping =
+        "All images of a patient are in the same split: \(splits.count) patients, by the DICOM files. \(Self.remedy)"
     }
   }
 
