@@ -189,7 +189,7 @@ import Testing
       ]
       for (fileExtension, file) in files {
         let new = try model.read(file, fileExtension)
-        #expect(new.slices == [expected], "\(fileExtension): \(new.errors)")
+        #expect(new.slices == [expected], "\(fileExtension): \(new.unusableFiles)")
       }
       #expect(model.preprocessing.intensityExpression.hasSuffix("[0, 400], [-1, 1])"))
     }

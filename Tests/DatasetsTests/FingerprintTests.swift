@@ -59,7 +59,7 @@ import Testing
     try withModel(trainedOn: [twin], "npy", "intensities: {range: [-160, 240]}") { model in
       for file in [twin, Self.floats { 20 * $0 - 1824 }, Self.floats { _ in 0 }] {
         let new = try model.read(file, "npy")
-        #expect(new.images.count == 1, "\(new.errors)")
+        #expect(new.images.count == 1, "\(new.unusableFiles)")
       }
       for file in [Self.floats { 10 * $0 - 376 }, Self.floats { $0 / 100 - 1 }] {
         let refusal = try model.read(file, "npy").refusal

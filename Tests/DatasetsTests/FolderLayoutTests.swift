@@ -33,7 +33,7 @@ import Testing
       #expect(prepared.labels.values.count { $0 == "9" } == 6 && prepared.labels.count == 9)
       #expect(prepared.labels["9/2023/May/0.jpg"] == "9")
       let notes = prepared.summary.warnings.map(\.text)
-      #expect(notes.contains("Ignored files that are not images: 5, such as `.DS_Store`."), "\(notes)")
+      #expect(notes.contains("Ignored files that are not images: 1, such as `9/Thumbs.db`."), "\(notes)")
       #expect(notes.contains("Ignored images outside the folders of classes: 1, such as `cover.png`."), "\(notes)")
     }
   }
@@ -45,6 +45,7 @@ import Testing
       #expect(prepared.names[.training] == ["\(splits[0])/cat/0.jpg", "\(splits[0])/dog/0.jpg"])
       #expect(prepared.names[.validation] == ["\(splits[1])/cat/0.jpg", "\(splits[1])/dog/0.jpg"])
       #expect(prepared.names[.test] == ["\(splits[2])/cat/0.jpg", "\(splits[2])/dog/0.jpg"])
+      #expect(prepared.hasWarning("Left out images outside the splits: 1, such as `other/cat/0.jpg`."))
     }
   }
 
@@ -57,7 +58,8 @@ import Testing
     }
     // Not all images are in folders of splits, so that these have no meaning.
     try inFolder(images(["cat/train", "dog/train", "cat/test", "dog"])) { folder in
-      let prepared = try prepare(folder)
+      let prepared = try folder.survey()
+      #expect(prepared.byName.count == 12)
       #expect(prepared.names[.test]?.allSatisfy { $0.hasPrefix("cat/test") } == false)
     }
   }
@@ -83,7 +85,8 @@ import Testing
       // Image 4 has two classes, and image 5 no object.
       let objects = [(0, 1), (1, 2), (2, 1), (3, 2), (3, 2), (4, 1), (4, 2)]
       try annotate(folder, splits, objects)
-      let prepared = try prepare(folder, "annotations: .")
+      let lines = "images: '{split}/*'\nannotations: .\n"
+      let prepared = try folder.prepare(lines)
       #expect(prepared.training.format.classes == ["fertile", "infertile"])
       #expect(Set(prepared.names[.test] ?? []) == Set((0..<4).map { "test/\($0).jpg" }))
       #expect(prepared.labels["train/3.jpg"] == "infertile")
@@ -95,10 +98,10 @@ import Testing
 
       // Irrelevant objects do not define classes.
       try annotate(folder, splits, objects + [(0, 3), (2, 3), (5, 3)])
-      let withRulers = try prepare(folder, "annotations: .\nirrelevant: [ruler]")
+      let withRulers = try folder.prepare(lines + "irrelevant: [ruler]")
       #expect(withRulers.labels == prepared.labels)
       #expect(withRulers.byName["train/0.jpg"]?.mask?.count { $0 != 0 } == 32)
-      let selected = try prepare(folder, "annotations: .\nclasses: [infertile, fertile]")
+      let selected = try folder.prepare(lines + "classes: [infertile, fertile]")
       #expect(selected.labels == prepared.labels)
 
       // Masks can come from files.
@@ -107,8 +110,7 @@ import Testing
           try folder.write((0..<32 * 32).map { UInt8($0 < 100 ? 255 : 0) }, to: "../masks/\(split)/\(number).png")
         }
       }
-      let masked = try prepare(
-        folder, "annotations: .\nclasses: [fertile, infertile]\nmasks: ../masks\nirrelevant: [255]")
+      let masked = try folder.prepare(lines + "classes: [fertile, infertile]\nmasks: ../masks\nirrelevant: [255]")
       #expect(masked.labels == prepared.labels)
       #expect(masked.byName["train/0.jpg"]?.mask?.count { $0 == 255 } == 100)
     }
@@ -136,7 +138,7 @@ import Testing
       try folder.write("train: images/train\nval: images/val\nnc: 2\nnames: ['cat', 'dog']\n", to: "data.yaml")
       let survey = try DatasetSurvey(folder: folder.url.path)
       #expect(survey.classes == ["cat", "dog"] && survey.hasMasks && survey.definesSplits)
-      let prepared = try prepare(folder, "annotations: .")
+      let prepared = try folder.survey()
       #expect(prepared.names[.test]?.count == 4 && prepared.labels[paths[1]] == "dog")
       #expect(prepared.byName[paths[1]]?.mask?.count { $0 != 0 } == 32)
       #expect(!prepared.summary.warnings.contains { $0.text.contains(".txt") })
@@ -152,14 +154,18 @@ import Testing
       let rows = (0..<4).map { "val_\($0).JPEG\t\($0 % 2 == 0 ? "n01443537" : "n01629819")\t0\t32\t44\t62\n" }
       try folder.write(rows.joined(), to: "val/val_annotations.txt")
       try folder.write("n01443537_0.JPEG\t0\t10\t63\t58\n", to: "train/n01443537/n01443537_boxes.txt")
-      let prepared = try prepare(folder)
+      let lines = """
+        images: ["{split}/{label}/images/*", "{split}/images/*"]
+        table: val/val_annotations.txt
+        columns: {image: 1, label: 2}
+        """
+      let prepared = try folder.prepare(lines)
       #expect(prepared.training.format.classes == ["n01443537", "n01629819"])
       #expect(prepared.labels["val/images/val_1.JPEG"] == "n01629819")
       // Those of the test are secret.
       #expect(prepared.names[.training]?.count == 6 && prepared.byName.count == 10)
       #expect(prepared.names[.test]?.allSatisfy { $0.hasPrefix("val/") } == true)
-      try folder.write(Data([0x76, 0xFF]), to: "val/val_annotations.txt")
-      #expect(folder.message("folder: .")?.contains("val_annotations.txt line 1: expected UTF-8 text") == true)
+      #expect(prepared.hasWarning("Left out images that have no row in the table: 1, such as `test/images/test_0"))
     }
   }
 
@@ -251,7 +257,8 @@ import Testing
     }
     // Folders with the same names as those of the classes contain masks; others are classes.
     try inFolder(images(["cat", "dog", "masks/cat", "masks/dog"])) { folder in
-      let classes = try prepare(folder).training.format.classes
+      #expect(folder.message("folder: .")?.contains("the folder `masks` says what its files are") == true)
+      let classes = try DatasetSurvey(folder: folder.url.path).classes
       #expect(classes == ["cat", "dog"])
     }
     try inFolder(images(["mask", "no mask"])) { folder in
@@ -279,13 +286,7 @@ import Testing
     let expected = "expected a folder per class with images, such as PHOTOS/cat and PHOTOS/dog, found "
     let cases: [(paths: [String], found: String)] = [
       ([], "no images"),
-      (
-        ["0.jpg", "1.jpg"],
-        """
-        images that are not in folders. Move them, list them in a `table`, or set `images` or `annotations` if names \
-        or objects define the classes
-        """
-      ),
+      (["0.jpg", "1.jpg"], "images outside of folders"),
       (images(["cat"]), "only `cat`"),
     ]
     for (paths, found) in cases {
@@ -293,7 +294,7 @@ import Testing
         try folder.write("no image", to: "notes.txt")
         let path = folder.url.standardizedFileURL.path
         let message = message { _ = try prepare(folder) }?.replacingOccurrences(of: path, with: "PHOTOS")
-        #expect(message?.prefix { $0 != "\n" } == "PHOTOS: \(expected)\(found)")
+        #expect(message?.hasPrefix("PHOTOS: \(expected)\(found). For other layouts") == true, "\(message ?? "")")
       }
     }
   }

@@ -38,6 +38,11 @@ struct ImageFolder {
     try settings(yaml, in: url).prepare(seed: 1)
   }
 
+  /// The images as `heatsweep check FOLDER` reads them.
+  func survey() throws -> PreparedDataset {
+    try DatasetSurvey(folder: url.path).settings.prepare(seed: 1)
+  }
+
   /// The error of preparing the images, without the folder.
   func message(_ yaml: String) -> String? {
     DatasetsTests.message { _ = try prepare(yaml) }?

@@ -102,7 +102,9 @@ private struct Expected: Decodable {
     let yaml = "acdc: acdc\nspacing: 1\ncrop: {size: [30, 28], center: mask}\nsize: [34, 32]"
     let prepared = try settings(yaml).prepare(seed: 1)
     let expected: [Expected] = try Golden.json("acdc")
-    let images = prepared.byName
+    // Python names the images without their folders.
+    let images = Dictionary(
+      uniqueKeysWithValues: prepared.byName.map { (String($0.dropFirst("patient001/".count)), $1) })
     for image in expected {
       try image.check(images)
     }
@@ -144,7 +146,7 @@ private struct Expected: Decodable {
       let prepared = try settings(yaml).prepare(seed: 1)
       #expect(prepared.summary.splits.map(\.patientCount) == [5, 5, 5])
       for name in prepared.test.names {
-        #expect(Int(name.dropFirst(7).prefix(3)).map { $0 % 3 == 0 } == true, "\(name)")
+        #expect(Int(name.dropFirst("testing/patient".count).prefix(3)).map { $0 % 3 == 0 } == true, "\(name)")
       }
       #expect(try settings(yaml + "\nsplit: {training: 0.5, validation: 0.5}").prepare(seed: 1).test.count > 0)
       let fractions = "\nsplit: {training: 0.5, validation: 0.3, test: 0.2}"

@@ -79,7 +79,7 @@ struct LesionFolder {
 
   /// The images as `heatsweep check FOLDER` reads them.
   func survey() throws -> PreparedDataset {
-    try DatasetSurvey(folder: url.path).settings.prepare(seed: 1)
+    try folder.survey()
   }
 
   /// The lines of the error of `heatsweep check FOLDER`.

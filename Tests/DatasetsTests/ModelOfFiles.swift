@@ -49,7 +49,7 @@ extension NewImages {
 
   /// The errors; empty unless they name the option that overrides them, and all files are left out.
   var refusal: String {
-    let text = errors.map { "\($0)" }.joined(separator: "\n")
+    let text = unusableFiles.lines.joined(separator: "\n")
     return images.count == 0 && text.contains("--allow-mismatch") ? text : ""
   }
 }

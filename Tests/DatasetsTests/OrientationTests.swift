@@ -104,7 +104,7 @@ import Testing
           // Slices keep their numbers.
           let hasReversedSlices = zip(axes, isReversed).contains { $0 == 2 && $1 }
           let isEqual = new.slices == (hasReversedSlices ? twin.reversed() : twin)
-          #expect(isEqual && new.warnings == [], "\(axes) \(isReversed): \(new.errors)")
+          #expect(isEqual && new.warnings == [], "\(axes) \(isReversed): \(new.unusableFiles)")
           #expect(new.remarks.count == (axes[2] == 2 ? 0 : 1))
         }
       }

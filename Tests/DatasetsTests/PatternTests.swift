@@ -164,6 +164,33 @@ import Testing
     }
   }
 
+  /// As in BUS-UCLM.
+  @Test func `table is joined on the name of the file, whose fields mean something else`() throws {
+    try LesionFolder.with { set in
+      for counter in ["000", "001"] {
+        try set.write(images: "images/abN_\(counter).png", masks: "masks/abN_\(counter).png")
+      }
+      let others = LesionFolder.numbers.map { LesionFolder.path("abN_001.png;normal", $0) }
+      try set.writeTable(header: "Image;Label", row: "abN_000.png;C", more: others, to: "list.csv")
+      let prepared = try set.folder.prepare(
+        "images: images/{patient}_{id}.png\nmasks: masks/{patient}_{id}.png\ntable: list.csv")
+      #expect(prepared.summary.splits.reduce(0) { $0 + $1.patientCount } == 12)
+      #expect(
+        prepared.labels["images/ab101_000.png"] == "malignant" && prepared.labels["images/ab101_001.png"] == "normal")
+      #expect(prepared.byName["images/ab101_001.png"]?.mask == LesionFolder.mask(1))
+    }
+  }
+
+  @Test func `equal names are one patient in any folder, but a whole name is not proposed as one`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "a/patientN.png", masks: "a/patientN_mask.png")
+      #expect(try DatasetSurvey(folder: set.url.path).settings.source.layout?.images[0].text == "a/{id}.png")
+      try set.write(images: "b/patientN.png")
+      let summary = try set.folder.prepare("images: '{label}/{patient}.png'").summary
+      #expect(summary.splits.reduce(0) { $0 + $1.patientCount } == 12)
+    }
+  }
+
   @Test func `splits come from the paths`() throws {
     try LesionFolder.with { set in
       for number in LesionFolder.numbers {

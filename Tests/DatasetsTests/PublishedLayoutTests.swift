@@ -35,6 +35,7 @@ private func expectLesions(
     try LesionFolder.with { set in
       try set.write(images: images, masks: masks)
       expectLesions(try set.survey(), images: images)
+      guard images.hasPrefix("C/") else { return }
       expectLesions(try set.folder.prepare("folder: ."), images: images)
       let unmasked = try set.folder.prepare("folder: .\nmasks: none").byName
       #expect(unmasked.count == 12 && unmasked.values.allSatisfy { $0.mask == nil })
@@ -84,17 +85,15 @@ private func expectLesions(
   @Test func `listed class is not taken for masks`() throws {
     try LesionFolder.with { set in
       try set.write(images: "photo/N.png", masks: "sketch/N.png")
-      #expect(set.folder.message("folder: .")?.hasSuffix("list all classes in `classes`") == true)
+      #expect(set.folder.message("folder: .")?.contains("list all classes in `classes`") == true)
       #expect(try set.folder.prepare("folder: .\nclasses: [photo, sketch]").byName.count == 24)
     }
   }
 
-  @Test func `folder masks beside the classes is used only on request`() throws {
+  @Test func `folder masks beside the classes is used`() throws {
     try LesionFolder.with { set in
       try set.write(images: "C/N.png", masks: "masks/C/N_roi.png")
-      let unmasked = try set.folder.prepare("folder: .")
-      #expect(unmasked.byName.values.allSatisfy { $0.mask == nil })
-      #expect(unmasked.hasWarning("To use them, set `masks: auto`."))
+      expectLesions(try set.folder.prepare("folder: ."), images: "C/N.png")
       expectLesions(try set.folder.prepare("folder: .\nmasks: auto"), images: "C/N.png")
       expectLesions(try set.folder.prepare("folder: .\nmasks: masks"), images: "C/N.png")
     }

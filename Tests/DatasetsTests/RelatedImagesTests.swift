@@ -37,9 +37,11 @@ import Testing
   }
 
   /// Prepares images of 12 patients with 6 images each.
-  /// - Parameter path: the path of an image, given its class, the number of its patient and its own number.
+  /// - Parameters:
+  ///   - yaml: the fields of `data` beside `folder`; `nil` for those that are proposed.
+  ///   - path: the path of an image, given its class, the number of its patient and its own number.
   private func preparePatients(
-    _ yaml: String = "", _ path: (_ label: String, _ patient: Int, _ image: Int) -> String
+    _ yaml: String? = nil, _ path: (_ label: String, _ patient: Int, _ image: Int) -> String
   ) throws -> PreparedDataset {
     var prepared: PreparedDataset?
     try inTemporaryDirectory { url in
@@ -51,9 +53,14 @@ import Testing
             in: folder)
         }
       }
-      prepared = try folder.prepare("folder: .\n\(yaml)")
+      prepared = try yaml.map { try folder.prepare("folder: .\n\($0)") } ?? folder.survey()
     }
     return try #require(prepared)
+  }
+
+  /// A name of four letters, as in BUS-UCLM.
+  private static func letters(_ patient: Int) -> String {
+    "A\(Array("ABCDEFGHIJKL")[patient])XY"
   }
 
   /// The number of patients with images in several splits.
@@ -62,7 +69,7 @@ import Testing
     return splits.values.count { $0.count > 1 }
   }
 
-  @Test func `patients are recognized by names and kept in one split`() throws {
+  @Test func `patients are proposed by any field of the paths, and kept in one split`() throws {
     func number(_ value: Int) -> String {
       value < 10 ? "0\(value)" : "\(value)"
     }
@@ -71,9 +78,12 @@ import Testing
       { "\($0)/patient\(number($1))/\($2).png" }, { "\($0)/p\(number($1))_00\($2).png" },
       { "\($0)/000034\(number($1))_00\($2).png" }, { "\($0)/scan-\($2)-subject-\($1).png" },
       { "\($0)/\(number($1))/\($2).png" }, { "patient\(number($1))/\($0)/\($2).png" },
+      { "\($0)/\(Self.letters($1))_\(7 * $2 + $1).png" }, { "\($0)/\($2 + 4)-\(Self.letters($1)).png" },
+      { "\($0)/\(Self.letters($1))\($2 + 4).png" },
+      { $1 < 6 ? "\($0)/person\($1)_virus_\($2).png" : "\($0)/IM-\(number($1))-000\($2).png" },
     ]
     for path in paths {
-      let prepared = try preparePatients("", path)
+      let prepared = try preparePatients(nil, path)
       #expect(prepared.summary.classes == ["a", "b"])
       var patients: [String: String] = [:]
       for patient in 0..<12 {
@@ -83,14 +93,30 @@ import Testing
       }
       let example = path("a", 0, 0)
       #expect(dividedCount(prepared) { patients[$0] ?? "" } == 0, "\(example)")
-      #expect(prepared.summary.grouping?.contains("in the same split: 12 ") == true, "\(example)")
+      #expect(Set(prepared.sets.all.patientNames).count == 12, "\(example)")
       #expect(prepared.summary.warnings.filter(\.canOverturnConclusion).count <= 1, "\(example)")
     }
   }
 
-  @Test func `field patients turns the recognition off`() throws {
+  @Test func `study file without the patients gets a warning with the line that names them`() throws {
+    let path = { (label: String, patient: Int, image: Int) in "\(label)/\(Self.letters(patient))_\(image + 4).png" }
+    let line = #"patients: "{patient}_*.*""#
+    let serious = try preparePatients("", path).summary.warnings.filter(\.canOverturnConclusion).map(\.text)
+    #expect(serious.contains { $0.contains("12 values such as `AAXY`") && $0.contains(line) }, "\(serious)")
+    let named = try preparePatients(line, path)
+    #expect(dividedCount(named) { String($0.prefix(6)) } == 0 && !named.hasWarning("seems to be the patient"))
+    let error = message { _ = try preparePatients("patients: '{patient}-*'", path) }
+    #expect(error?.contains("`patients`: `{patient}-*` does not match the end of `a/AAXY_4.png`") == true)
+  }
+
+  @Test func `words of any length are not proposed as patients, but cause a warning`() throws {
+    let prepared = try preparePatients { "\($0)/\(String(repeating: "x", count: $1 + 1))_\($2 + 4).png" }
+    #expect(prepared.sets.all.patientNames == [] && prepared.hasWarning("seems to be the patient"))
+  }
+
+  @Test func `field patients turns the check off`() throws {
     let separate = try preparePatients("patients: none") { "\($0)/patient\($1)/\($2).png" }
-    #expect(separate.summary.grouping == nil)
+    #expect(!separate.hasWarning("seems to be the patient"))
     #expect(dividedCount(separate) { String($0.dropLast(6)) } > 0)
   }
 
@@ -99,7 +125,7 @@ import Testing
       "\(["train", "val", "test"][image % 3])/\(label)/patient\(patient)_\(image).png"
     }
     let serious = prepared.summary.warnings.filter(\.canOverturnConclusion).map(\.text)
-    #expect(serious.contains { $0.hasPrefix("12 of 12 patients are in several splits") }, "\(serious)")
+    #expect(serious.contains { $0.contains("12 of them are in several splits") }, "\(serious)")
   }
 
   @Test func `folders of patients are no classes`() throws {
@@ -156,14 +182,16 @@ import Testing
   }
 
   @Test func `numbers of independent images are no patients`() throws {
-    for path in ["cat.%d.jpg", "10300235%d_a%d.jpg", "IMG_%d.jpg", "1_%d.jpg"] {
+    for path in ["cat.%d.jpg", "10300235%d_a%d.jpg", "IMG_%d.jpg", "1_%d.jpg", "%r_%d.jpg"] {
       try inTemporaryDirectory { url in
         let folder = try ImageFolder(url, [])
         for number in 0..<60 {
-          let name = path.replacing("%d", with: "\(number / 2 + 100)")
+          let name = path.replacing("%d", with: "\(number / 2 + 100)").replacing("%r", with: "\(number % 7)")
           try write(texture(number), to: "\(["cat", "dog"][number % 2])/\(name)", in: folder)
         }
-        let summary = try folder.prepare("folder: .").summary
+        let prepared = try folder.survey()
+        let summary = prepared.summary
+        #expect(prepared.sets.all.patientNames == [], "\(path)")
         // The dataset is small.
         let warnings = summary.warnings.filter { !$0.text.hasPrefix("Few images in test") }
         #expect(summary.grouping == nil && warnings.isEmpty, "\(path): \(summary.warnings.map(\.text))")

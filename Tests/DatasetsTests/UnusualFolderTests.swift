@@ -12,10 +12,6 @@ import Testing
     try inTemporaryDirectory { try body(ImageFolder($0.appending(path: "photos"), paths)) }
   }
 
-  private func classes(_ folder: ImageFolder) throws -> [String] {
-    try folder.prepare("folder: .").training.format.classes
-  }
-
   @Test(arguments: ["masks", "labels", "SegmentationClass"])
   func `folder of images beside one of masks contains the classes`(masks: String) throws {
     try inFolder(["images/cat", "images/dog"]) { folder in
@@ -24,8 +20,8 @@ import Testing
           try folder.write((0..<32 * 32).map { $0 < 100 ? 255 : 0 }, to: "\(masks)/\(name)/\(number).png")
         }
       }
-      #expect(try classes(folder) == ["cat", "dog"])
-      let masked = try folder.prepare("folder: .\nmasks: \(masks)")
+      #expect(folder.message("folder: .")?.contains("found only `images`") == true)
+      let masked = try folder.survey()
       #expect(masked.byName["images/cat/1.jpg"]?.mask?.count { $0 == 255 } == 100)
       let survey = try DatasetSurvey(folder: folder.url.path)
       #expect(survey.hasMasks && survey.classes == ["cat", "dog"])
@@ -68,10 +64,9 @@ import Testing
 
   @Test func `folders of classes in outer folders are noticed`() throws {
     try inFolder(["train/cat", "train/dog", "holdout/cat", "holdout/dog"]) { folder in
-      let problem =
-        "`holdout` and `train` contain the same folders, `cat` and `dog`. If these are the classes, "
-        + "name the outer folders "
-      #expect(folder.message("folder: .")?.contains(problem) == true)
+      let prepared = try folder.prepare("folder: .")
+      #expect(prepared.summary.classes == ["cat", "dog"])
+      #expect(prepared.hasWarning("Left out images outside the splits: 8, such as `holdout/cat/0.jpg`."))
     }
     try inFolder(["site1/cat", "site1/dog", "site2/cat", "site2/dog"]) { folder in
       let warnings = try folder.prepare("folder: .").summary.warnings.map(\.text)

@@ -79,17 +79,16 @@ extension EndToEndTests {
         external: new
         experiments:
           - name: scans
-            data: {folder: scans, split: {folds: 4}}
+            data: {folder: scans, patients: "{patient}/*", split: {folds: 4}}
             arms: [{name: plain}]
 
         """, to: "scans.yaml")
       let run = try sandbox.start(["run", "scans.yaml", "--workers", "2", "--output", "output"])
       #expect(try run.waitForExit() == 0, "\(run.errors)")
-      #expect(run.errors.contains("All images of a patient are in the same split: 18 patients"), "\(run.errors)")
       // The intervals over the patients contain chance level.
       let summary = run.output + run.errors
       #expect(summary.contains("The models are not clearly better than guessing: external AUROC"), "\(summary)")
-      #expect(summary.contains("“new”, for 6 independent cases"), "\(summary)")
+      #expect(summary.contains("“new”, for 6 patients"), "\(summary)")
       let images = try CSVTable(path: sandbox.file("images.csv").path)
       let bySet = try Dictionary(grouping: images.rows) { $0.cells[try images.index(ofColumn: "test_set")] }
       let files = try bySet["internal", default: []].map { $0.cells[try images.index(ofColumn: "file")] }
@@ -109,7 +108,7 @@ extension EndToEndTests {
       #expect(try Data(contentsOf: copy.file("report.html")) == report)
       #expect(String(decoding: report, as: UTF8.self).contains("<figure id=\"scans-maps\""))
 
-      let byPatient = try sandbox.run("predict", "output", "new", "--pattern", "{patient}/*", "--output", "new.csv")
+      let byPatient = try sandbox.run("predict", "output", "new", "--output", "new.csv")
       let table = try CSVTable(path: sandbox.root.appending(path: "new.csv").path)
       let columns = try ["patient", "patient_probability"].map(table.index(ofColumn:))
       #expect(Set(table.rows.map { row in columns.map { row.cells[$0] } }).count == 6, "\(byPatient.errors)")
@@ -125,7 +124,7 @@ extension EndToEndTests {
       #expect(try export.waitForExit() == 0, "\(export.errors)")
       let test = try sandbox.run("test", "best.onnx", "new")
       #expect(
-        test.output.contains("18 of a, 18 of b") && test.output.contains("sensitivity (b)"),
+        test.output.contains("patients: 3 of a, 3 of b") && test.output.contains("sensitivity (b)"),
         "\(test.output)\(test.errors)")
     }
 

@@ -109,16 +109,13 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
 
   private mutating func readMasks(_ fields: DocumentFields, directory: URL?) throws {
     guard let field = fields["masks"] else { return }
-    if field.isPattern {
-      if fields["annotations"] != nil { try field.reject("`annotations` already defines the masks") }
-      return
-    }
     maskSearch = field.node.text.flatMap(MaskSearch.init)
-    guard maskSearch != nil else {
-      maskFolder = try field.path(directory, expected: "a folder of masks", kind: .directory)
-      return
+    let isFolder = !field.isPattern && maskSearch == nil
+    // Beside patterns, annotations can define the classes, and a folder the masks.
+    if fields["annotations"] != nil, !isFolder || source.layout?.images.isEmpty != false {
+      try field.reject("`annotations` already defines the masks")
     }
-    if fields["annotations"] != nil { try field.reject("`annotations` already defines the masks") }
+    if isFolder { maskFolder = try field.path(directory, expected: "a folder of masks", kind: .directory) }
   }
 
   private func checkedResolution(_ field: DocumentField) throws -> Int {
@@ -150,7 +147,6 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
         try fields[name]?.reject("arrays have no volumes")
       }
       if fields["patients"]?.isPattern == true { try fields["patients"]?.reject("arrays have no paths") }
-      if fields["annotations"] != nil { try fields["masks"]?.reject("`annotations` already defines the masks") }
       return
     }
     guard !layout.isACDC else {
@@ -159,10 +155,6 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
       }
       try fields["counterexamples"]?.reject("the dataset's layout defines all images")
       return
-    }
-    // Beside patterns, annotations can define the classes, and files the masks.
-    if layout.images.isEmpty, fields["annotations"] != nil {
-      try fields["masks"]?.reject("`annotations` already defines the masks")
     }
     try fields["frames"]?.reject("only `acdc` has frames")
   }

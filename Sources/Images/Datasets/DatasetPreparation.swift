@@ -13,6 +13,7 @@ extension DatasetSettings {
   ) throws -> PreparedDataset {
     var settings = self
     var manifest = try manifest()
+    if manifest.entries.isEmpty { try UnusableFiles(manifest.unusableFiles).check(skipping: false) }
     try settings.applyAnnotations(to: &manifest)
     return try store.dataset(
       location: source.path, key: { settings.key(of: manifest, seed: seed, build: $0) }, progress: progress,

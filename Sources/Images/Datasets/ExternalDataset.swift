@@ -61,7 +61,8 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
 
   /// The classes that the dataset defines itself, for a network that names none.
   package func classes() throws -> [String] {
-    let stated = layout ?? (TableSuggestion.isTable(path) ? TableSuggestion.layout(ofTable: path) : nil)
+    var table = TableSuggestion.isTable(path) ? TableSuggestion(path: path) : nil
+    let stated = layout ?? table?.columns().map { .table(path, columns: $0) }
     let settings = try stated.map { DatasetSettings(source: .files($0)) } ?? DatasetSurvey(folder: path).settings
     return try settings.classNames(settings.manifest())
   }

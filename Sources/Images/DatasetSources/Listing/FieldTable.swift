@@ -47,18 +47,18 @@ struct FieldTable {
     // A column `phase` may also have the splits.
     findColumn(named: "phase", for: "view") { DatasetSplit(name: $0) == nil }
     let shared = pathFields.filter { columns[$0] != nil }
-    let hasFileNames = table.rows.first.map { Self.isData([values(of: $0)["image"] ?? ""]) } ?? false
-    guard
-      columns["image"] == nil || shared.contains("image")
-        || (!shared.isEmpty && stated["image"] == nil && !hasFileNames)
-    else { return }
+    guard !shared.isEmpty, !isJoinedOnFiles(shared: shared, isStated: stated["image"] != nil) else { return }
     sharedFields = shared
-    columns = columns.filter {
-      shared.contains($0.key) || !otherFields.contains($0.key) || !Self.fileFields.contains($0.key)
+    for field in Self.fileFields where otherFields.contains(field) && !shared.contains(field) {
+      columns[field] = nil
     }
-    for row in table.rows where !shared.isEmpty {
-      rowsByKey[key(values(of: row)), default: []].append(row)
-    }
+    rowsByKey = Dictionary(grouping: table.rows) { key(values(of: $0)) }
+  }
+
+  /// Whether the column `image` has precedence over shared fields. A column that only has this name may be a counter.
+  private func isJoinedOnFiles(shared: [String], isStated: Bool) -> Bool {
+    guard let index = columns["image"], !shared.contains("image") else { return false }
+    return isStated || Self.isData(table.rows.prefix(1).map { $0.cells[index] })
   }
 
   /// Gives a field without a column the unused one with a name, if any of its cells meets a condition.

@@ -70,9 +70,9 @@ extension ImageLister {
     FieldValues(values: records.map { $0.values[field] })
   }
 
-  /// Whether a field or the masks define the classes.
+  /// Whether a field or the masks define the classes, or all images are unusable.
   var hasClasses: Bool {
-    records.contains { layout.maskClass == nil ? $0.values["label"] != nil : !$0.masks.isEmpty }
+    records.isEmpty || records.contains { layout.maskClass == nil ? $0.values["label"] != nil : !$0.masks.isEmpty }
   }
 
   /// Every field and column that can be the class, each with the layout in which it is.

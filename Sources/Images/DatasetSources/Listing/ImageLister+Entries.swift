@@ -10,9 +10,7 @@ extension ImageLister {
     let splits = DatasetSplit.splits(named: Set(records.compactMap { $0.values["split"] }))
     let endings = patientPatterns.firstValues(atEndOf: records.map(\.scan.path))
     let entries = try zip(records, endings).map { record, ending in
-      var entry = try entry(record, splits, mask: mask(of: record, finder: &finder))
-      (entry.patient, entry.view) = Self.patient(of: record, ending: ending ?? [:])
-      return entry
+      try entry(record, ending: ending ?? [:], splits, mask: mask(of: record, finder: &finder))
     }
     var manifest = DatasetManifest(entries: entries, randomSplits: [], notes: notes)
     manifest.absenceNote = absenceNote
@@ -27,9 +25,8 @@ extension ImageLister {
       if Set(cells).count < cells.count { manifest.suspectedPatientColumn = name }
     }
     // Beside patterns, masks have been recognized already, since they had to be told from the images.
-    if layout.recognizesMasks, layout.images.isEmpty, entries.allSatisfy({ $0.mask == nil }) {
-      try manifest.findMasks(in: finder.folder.url.path).add(to: &manifest)
-    }
+    let searches = layout.recognizesMasks && layout.images.isEmpty && entries.allSatisfy { $0.mask == nil }
+    (searches ? try manifest.findMasks(in: finder.folder.url.path) : recognizedMasks).add(to: &manifest)
     return manifest
   }
 
@@ -40,7 +37,9 @@ extension ImageLister {
     return (name.map(Patient.named) ?? .unknown(file: record.scan.name), record["view"] ?? ending["view"])
   }
 
-  private func entry(_ record: Record, _ splits: [String: DatasetSplit], mask: MaskSource?) throws -> ManifestEntry {
+  private func entry(_ record: Record, ending: [String: String], _ splits: [String: DatasetSplit], mask: MaskSource?)
+    throws -> ManifestEntry
+  {
     let split = record["split"].flatMap { splits[$0] }
     guard split != nil || record.values["split"] == nil else {
       throw error(in: "split", of: record, expected: DatasetSplit.expectedNames)
@@ -54,10 +53,11 @@ extension ImageLister {
       slice = number
     }
     let labels = [record["label"] ?? ""] + record.rows.compactMap { table?.values(of: $0)["label"] }
+    let (patient, view) = Self.patient(of: record, ending: ending)
     var entry = ManifestEntry(
       pixels: record.scan.pixels, mask: mask, slice: slice,
       label: try layout.labelRule.className(labels: labels, location: location(of: record, field: "label")),
-      patient: .unknown(file: record.scan.name), split: split, group: record["group"], location: location(of: record),
+      patient: patient, split: split, group: record["group"], view: view, location: location(of: record),
       name: record.scan.name)
     entry.path = record.scan.path
     entry.site = record["site"]

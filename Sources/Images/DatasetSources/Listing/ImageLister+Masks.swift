@@ -11,16 +11,12 @@ extension ImageLister {
     let otherFiles = layout.recognizesMasks ? MaskFinder.files(others, in: finder.folder.url) : []
     let masks = MaskFinder.masks(among: records.map(\.scan.file) + otherFiles, classes: classes)
     records.removeAll { masks.paths.contains($0.scan.name) }
-    guard layout.recognizesMasks else {
-      note(
-        "Ignored files that seem to be masks, for which `masks` has no pattern", masks.paths.sorted(), areImages: false)
-      return masks.paths
+    if layout.recognizesMasks {
+      recognizedMasks = masks
+      note("Ignored masks that belong to no single image", masks.unpairedPaths.sorted(), areImages: false)
+    } else {
+      note("Ignored files that seem to be masks, which `masks` does not name", masks.paths.sorted(), areImages: false)
     }
-    for index in records.indices where records[index].masks.isEmpty {
-      records[index].masks = masks.masks(of: records[index].scan.pixels).map(\.source)
-    }
-    notes += [masks.note].compactMap(\.self)
-    note("Ignored masks that belong to no single image", masks.unpairedPaths.sorted(), areImages: false)
     return masks.paths
   }
 

@@ -22,7 +22,6 @@ extension ImageLister {
     }
     let absent = table.table.rows.filter { !usedLines.contains($0.line) }
     guard !usedLines.isEmpty else { throw disagreement(with: table) }
-    if joined.isEmpty { try UnusableFiles(unusableFiles).check(skipping: false) }
     records = joined
     noteSharedRows()
     note("Left out images that have no row in the table", unlisted)

@@ -20,6 +20,7 @@ package struct ImageLister {
   let table: FieldTable?
   var records: [Record] = []
   var notes: [ManifestNote] = []
+  var recognizedMasks = FoundMasks()
   var absenceNote: String?
   var absentFiles: [UnusableFile] = []
   var unusableFiles: [UnusableFile] = []

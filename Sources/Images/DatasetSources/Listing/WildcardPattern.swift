@@ -7,13 +7,13 @@ import Foundation
 /// has the same value. `*` matches anything, and a final `.*` ignores the extension of an image file.
 /// `{{` and `}}` stand for braces.
 package struct WildcardPattern: Sendable, Equatable {
-  enum Part: Equatable {
+  package enum Part: Equatable, Sendable {
     case literal(String)
     case field(String, constraint: String? = nil)
     case anything
 
     /// The name of a field; `nil` for other parts.
-    var name: String? { if case .field(let name, _) = self { name } else { nil } }
+    package var name: String? { if case .field(let name, _) = self { name } else { nil } }
   }
 
   /// A reason why a text is no pattern.
@@ -24,7 +24,7 @@ package struct WildcardPattern: Sendable, Equatable {
   let parts: [Part]
 
   /// Joins adjacent literals, and adjacent `*`.
-  init(parts: [Part]) {
+  package init(parts: [Part]) {
     var joined: [Part] = []
     for part in parts {
       switch (joined.last, part) {
@@ -75,10 +75,10 @@ package struct WildcardPattern: Sendable, Equatable {
   }
 
   /// The names of the fields, in the order of their first occurrence.
-  var fields: [String] { parts.compactMap(\.name).uniqued() }
+  package var fields: [String] { parts.compactMap(\.name).uniqued() }
 
   /// The parts of each folder, and those of the name.
-  var components: [[Part]] {
+  package var components: [[Part]] {
     var components: [[Part]] = [[]]
     for part in parts {
       guard case .literal(let text) = part else {
@@ -94,7 +94,7 @@ package struct WildcardPattern: Sendable, Equatable {
   }
 
   /// The pattern with `.*` in place of the extension of an image file.
-  var withAnyExtension: WildcardPattern {
+  package var withAnyExtension: WildcardPattern {
     guard case .literal(let text)? = parts.last, ImageFileName(text).fileExtension != nil else { return self }
     return WildcardPattern(parts: parts.dropLast() + [.literal(ImageFileName(text).stem + "."), .anything])
   }

@@ -36,8 +36,7 @@ extension DatasetLayout {
     self = .folder(root)
     // Only some images are in folders such as `test`, which then are no splits.
     let hasStraySplits = !parts.contains(Self.splitField) && inner.contains { $0 != nil }
-    if !parts.isEmpty, !images.contains(pattern) || hasStraySplits { images = [pattern] }
-    if parts.isEmpty, !scans.isEmpty { images = [pattern] }
+    if !scans.isEmpty, !images.contains(pattern) || hasStraySplits { images = [pattern] }
   }
 
   /// Whether some folders are those of splits. A single name of a split among others is probably a class.

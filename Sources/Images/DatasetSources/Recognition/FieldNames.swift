@@ -7,8 +7,6 @@ struct FieldNames {
   private static let minPatients = 5
 
   private static let maxViews = 8
-  static let sliceWords = ["slice", "slc", "frame", "z"]
-  static let siteWords = ["site", "center", "centre", "hospital", "institution", "clinic"]
 
   private let fields: [PathTemplate.Field]
   private let hasVolumes: Bool
@@ -89,7 +87,7 @@ struct FieldNames {
   }
 
   private func isSite(_ index: Int) -> Bool {
-    Self.siteWords.contains(word(before: index))
+    PatientWords.sites.contains(word(before: index))
   }
 
   private func isPatient(_ index: Int) -> Bool {
@@ -103,7 +101,7 @@ struct FieldNames {
     guard values.allSatisfy({ $0.contains(where: \.isNumber) }) else { return hasVolumes && values.count == pathCount }
     guard fields[index].isInFolder else {
       let later = fields.indices[(index + 1)...]
-      return later.contains { Self.sliceWords.contains(word(before: $0)) || isView($0, of: index) }
+      return later.contains { PatientWords.slices.contains(word(before: $0)) || isView($0, of: index) }
     }
     // Classes can have numbers, too, as in ImageNet. But they have many images, and rarely masks.
     let hasSeveralNumbers = values.allSatisfy { $0.split { !$0.isNumber }.count > 1 }
@@ -130,7 +128,7 @@ struct FieldNames {
     guard !hasVolumes, !fields[index].isInFolder, fields[index].values.allSatisfy({ UInt($0) != nil }) else {
       return false
     }
-    if Self.sliceWords.contains(word(before: index)) { return true }
+    if PatientWords.slices.contains(word(before: index)) { return true }
     guard let patient = patientField else { return false }
     return pairCount(patient, index) > 2 * Set(fields[patient].values).count
   }

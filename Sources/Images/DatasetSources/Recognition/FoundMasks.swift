@@ -31,17 +31,6 @@ struct FoundMasks {
     masksByImage[image] ?? []
   }
 
-  /// Says which files are the masks of images; `nil` if none are.
-  var note: ManifestNote? {
-    let paired = masksByImage.values.joined().map(\.path)
-    let examples = Dictionary(grouping: paired) { seriesByPath[$0] ?? 0 }.sorted { $0.key < $1.key }
-    guard !examples.isEmpty else { return nil }
-    let names = examples.prefix(3).map { quoted($0.value.min() ?? "") }.list("and")
-    let unitedCount = masksByImage.values.count { $0.count > 1 }
-    let united = unitedCount > 0 ? " Several masks of an image are united, in \(unitedCount.counted("case"))." : ""
-    return "Files such as \(names) are read as masks.\(united)"
-  }
-
   /// Gives their masks to the images that have none yet, and notes which files these are.
   /// - Returns: whether any image got a mask.
   @discardableResult
@@ -52,8 +41,12 @@ struct FoundMasks {
     for index in indices {
       manifest.entries[index].mask = MaskSource(masks(of: manifest.entries[index].pixels).map(\.source))
     }
-    guard !indices.isEmpty, let note else { return false }
-    manifest.notes.append(note)
+    guard !indices.isEmpty else { return false }
+    let series = Dictionary(grouping: masksByImage.values.joined().map(\.path)) { seriesByPath[$0] ?? 0 }
+    let names = series.sorted { $0.key < $1.key }.prefix(3).map { quoted($0.value.min() ?? "") }.list("and")
+    let unitedCount = masksByImage.values.count { $0.count > 1 }
+    let united = unitedCount > 0 ? " Several masks of an image are united, in \(unitedCount.counted("case"))." : ""
+    manifest.notes.append("Files such as \(names) are read as masks.\(united)")
     return true
   }
 }

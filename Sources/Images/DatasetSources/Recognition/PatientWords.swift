@@ -1,17 +1,22 @@
 /// The words that announce the number of a patient or of a series of images, as in `patient07` and `video_3`.
-enum PatientWords {
+package enum PatientWords {
   /// The words for people.
   static let people: Set = [
     "patient", "pat", "pt", "subject", "subj", "sub", "person", "participant", "donor", "volunteer", "case",
   ]
 
-  static let all = people.union([
+  package static let all = people.union([
     "animal", "mouse", "rat", "specimen", "biopsy", "study", "session", "video", "vid", "clip", "movie", "series",
     "sequence", "seq", "slide", "track",
   ])
 
+  /// The words for numbers that are no patients.
+  package static let slices = ["slice", "slc", "frame", "z"]
+
+  package static let sites = ["site", "center", "centre", "hospital", "institution", "clinic"]
+
   /// Returns the last word before the first number in a text, in lower case: `case` for `CT_Case_07`.
-  static func wordBeforeNumber(in text: some StringProtocol) -> String {
+  package static func wordBeforeNumber(in text: some StringProtocol) -> String {
     guard text.contains(where: \.isNumber) else { return "" }
     return text.prefix { !$0.isNumber }.split { !$0.isLetter }.last?.lowercased() ?? ""
   }

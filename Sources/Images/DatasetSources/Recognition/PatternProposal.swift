@@ -133,7 +133,7 @@ package struct PatternProposal {
     layout.table?.columns[name] = columns[key.column]
     let others = [
       "patient": TableColumns.suggestion(for: "patient", among: columns),
-      "site": columns.firstIndex { FieldNames.siteWords.contains($0.lowercased()) },
+      "site": columns.firstIndex { PatientWords.sites.contains($0.lowercased()) },
     ]
     for (field, index) in others where !pathFields.contains(field) && index != key.column {
       layout.table?.columns[field] = index.map { columns[$0] }

@@ -45,12 +45,6 @@ package struct TableSuggestion {
     return .table(path, columns: columns)
   }
 
-  /// The likely layout of any table that names files.
-  package static func layout(ofTable path: String) -> DatasetLayout {
-    var suggestion = TableSuggestion(path: path)
-    return .table(path, columns: suggestion?.columns() ?? [:])
-  }
-
   /// The cells of the first row.
   package var header: [String] { table.rows[0].cells.map(trimmed) }
 

@@ -1,14 +1,16 @@
+import DatasetSources
+import Documents
 import Foundation
 
 /// A folder or a part of the name in the paths of images, which could be their patient.
-package struct PathField {
+struct PathField {
   /// The pattern that finds the field, as `{patient}`, at the end of a path.
-  package let pattern: WildcardPattern
+  let pattern: WildcardPattern
 
   /// The value in each path; `nil` if the pattern does not match.
-  package let values: [String?]
+  let values: [String?]
 
-  package let distinctValues: Set<String>
+  let distinctValues: Set<String>
 
   /// The word before the field's number, such as `case` for `case_07` and `Case07`; empty if the paths differ in it.
   private let word: String
@@ -20,18 +22,18 @@ package struct PathField {
   private static let maxFolders = 3
 
   /// Whether a word such as `patient` or `video` says what the field is.
-  package var isAnnounced: Bool { PatientWords.all.contains(word) }
+  var isAnnounced: Bool { PatientWords.all.contains(word) }
 
   /// Whether a word such as `slice` or `site` says that the field is no patient.
-  package var hasOtherMeaning: Bool { (FieldNames.sliceWords + FieldNames.siteWords).contains(word) }
+  var hasOtherMeaning: Bool { (PatientWords.slices + PatientWords.sites).contains(word) }
 
   /// Whether the values have digits or a fixed length, unlike words.
-  package var hasIdentifiers: Bool {
+  var hasIdentifiers: Bool {
     Set(distinctValues.map(\.count)).count == 1 || distinctValues.allSatisfy { $0.contains(where: \.isNumber) }
   }
 
   /// Returns the fields with repeated values, from the outermost folder to the end of the name. The whole name is none.
-  package static func all(in paths: [String]) -> [PathField] {
+  static func all(in paths: [String]) -> [PathField] {
     let sample = paths.evenSample(of: 500)
     let stems = sample.map { ImageFileName(NSString(string: $0).lastPathComponent).stem }
     let patient = WildcardPattern.Part.field("patient")

@@ -1,29 +1,7 @@
+import DatasetSources
 import Documents
 import Foundation
 import Images
-
-/// An image, a volume or a listed slice that cannot be used.
-package struct UnusableFile: Codable, Sendable, Equatable {
-  /// The name of the image; see `ManifestEntry.name`.
-  package let name: String
-
-  package let defect: FileDefect
-
-  /// The location and the problem, in one line.
-  package let message: String
-
-  /// Records an error that is the fault of one image. This is the only place that decides which errors are.
-  /// - Throws: the error, unless it is a `DatasetError` with a `defect`.
-  package init(_ name: String, _ error: any Error) throws {
-    guard let known = error as? DatasetError, let defect = known.defect else { throw error }
-    self.name = DocumentField.sanitized(name.unicodeScalars)
-    self.defect = defect
-    message = "\(known.location): \(known.problem)"
-  }
-
-  /// The message, with the name in front if it has only the line of a table.
-  var line: String { message.contains(name) ? message : "\(name): \(message)" }
-}
 
 /// All images of a dataset, or of a list of new images, that cannot be used. Every command collects them while it reads
 /// all files, and then calls `check`, which throws this value or lets the command continue without them.
@@ -99,4 +77,49 @@ extension UnusableFiles: CustomStringConvertible, LocalizedError {
   }
 
   package var errorDescription: String? { description }
+}
+
+extension UnusableFile {
+  /// The message, with the name in front if it has only the line of a table.
+  fileprivate var line: String { message.contains(name) ? message : "\(name): \(message)" }
+}
+
+extension FileDefect {
+  /// A phrase that follows a number of images.
+  fileprivate var phrase: String {
+    switch self {
+    case .missingFile: "with a missing file"
+    case .damagedFile: "with a damaged or unreadable file"
+    case .unsupportedFile: "of an unsupported kind"
+    case .invalidIntensities: "with intensities that are not finite"
+    case .invalidSpacing: "with a spacing that cannot be resampled"
+    case .missingSlice: "with a slice number that the file does not have"
+    case .missingMask: "with a missing mask"
+    case .damagedMask: "with a damaged or unreadable mask"
+    case .unsupportedMask: "with a mask of an unsupported kind"
+    case .invalidMaskValues: "with invalid mask values"
+    case .maskSize: "with a mask of another size than the image"
+    case .maskPosition: "with a mask at another place than the image"
+    case .mismatch: "with a file unlike the training files"
+    }
+  }
+
+  /// The fix, as a clause.
+  fileprivate var remedy: String {
+    switch self {
+    case .missingFile: "restore the files, or correct their paths and links"
+    case .damagedFile: "copy or export the files again, and check their permissions"
+    case .unsupportedFile: "convert the files; `heatsweep check --help` lists the formats"
+    case .invalidIntensities: "replace NaN and infinite values"
+    case .invalidSpacing: "correct the spacing in the files, or change `spacing`"
+    case .missingSlice: "correct `slice`, which counts the slices of a volume from 0"
+    case .missingMask: "add the masks, or correct their paths and links"
+    case .damagedMask: "copy or export the masks again, and check their permissions"
+    case .unsupportedMask: "save each mask as a file of the same kind as its image"
+    case .invalidMaskValues: "save the masks with integers from 0 to 255"
+    case .maskSize: "check that each mask belongs to its image, and save it with the image's size"
+    case .maskPosition: "check that each mask belongs to its image, and save it with the image's position"
+    case .mismatch: "export the files as the training files were, or add --allow-mismatch"
+    }
+  }
 }

@@ -1,3 +1,4 @@
+import DatasetSources
 import Foundation
 
 extension DatasetLayout {
@@ -12,7 +13,7 @@ extension DatasetLayout {
   /// - Parameters:
   ///   - stated: the patterns of the field `patients`.
   ///   - entries: the images of this layout. Patterns that do not give their patients and views are omitted.
-  package func patternsForNewFiles(stated: [WildcardPattern], entries: [ManifestEntry]) -> [WildcardPattern] {
+  func patternsForNewFiles(stated: [WildcardPattern], entries: [ManifestEntry]) -> [WildcardPattern] {
     let sample = entries.evenSample(of: Self.sampleSize)
     let labels = Set(entries.map(\.label)).filter { !$0.contains("{") && !$0.contains("}") }.sorted()
     // A label in a path is told from a part of the patient's name by its spelling.

@@ -1,0 +1,54 @@
+import Documents
+
+/// An image, a volume or a listed slice that cannot be used.
+package struct UnusableFile: Codable, Sendable, Equatable {
+  /// The name of the image; see `ManifestEntry.name`.
+  package let name: String
+
+  package let defect: FileDefect
+
+  /// The location and the problem, in one line.
+  package let message: String
+
+  /// Records an error that is the fault of one image. This is the only place that decides which errors are.
+  /// - Throws: the error, unless it is a `DatasetError` with a `defect`.
+  package init(_ name: String, _ error: any Error) throws {
+    guard let known = error as? DatasetError, let defect = known.defect else { throw error }
+    self.name = DocumentField.sanitized(name.unicodeScalars)
+    self.defect = defect
+    message = "\(known.location): \(known.problem)"
+  }
+}
+
+/// The reason why one image or volume cannot be used, which says nothing about the others. Each can be left out.
+package enum FileDefect: String, Codable, Sendable, CaseIterable {
+  case missingFile
+  case damagedFile
+
+  /// The file may be intact, but has a format, shape or size that is not read.
+  case unsupportedFile
+
+  case invalidIntensities
+  case invalidSpacing
+  case missingSlice
+  case missingMask
+  case damagedMask
+  case unsupportedMask
+  case invalidMaskValues
+  case maskSize
+  case maskPosition
+
+  /// The file differs from the training files of a model in a way that cannot be undone.
+  case mismatch
+
+  /// The defect of an image whose mask is a file with this defect.
+  package var inMask: FileDefect {
+    switch self {
+    case .missingFile: .missingMask
+    case .damagedFile: .damagedMask
+    case .unsupportedFile: .unsupportedMask
+    case .invalidIntensities: .invalidMaskValues
+    default: self
+    }
+  }
+}

@@ -1,0 +1,110 @@
+import DatasetSources
+import Datasets
+import Foundation
+import Images
+import Testing
+
+/// The patients and views of new files come from the model's patterns, from a table or from an option.
+@Suite struct NewFileTests {
+  private static let patients = LesionFolder.numbers.map { LesionFolder.path("kN", $0) }
+
+  /// Runs `body` with an exported model of two views per patient. In `path`, `V` stands for the view.
+  private func withModel(
+    _ path: String, _ pattern: String, _ body: (LesionFolder, Preprocessing) throws -> Void
+  ) throws {
+    try LesionFolder.with { set in
+      try writeViews(to: "old/\(path)", in: set)
+      try body(set, ModelOfFiles("images: 'old/\(pattern)'", in: set.folder).preprocessing)
+    }
+  }
+
+  private func writeViews(to path: String, in set: LesionFolder) throws {
+    for view in ["a", "b"] {
+      try set.write(images: path.replacing("V", with: view))
+    }
+  }
+
+  private func read(
+    _ paths: [String], in set: LesionFolder, _ model: Preprocessing, _ rule: PatientRule = .unstated
+  ) throws -> (images: ImageDataset, omissions: [String]) {
+    let list = try ImageList(paths: paths.map { "\(set.url.path)/\($0)" }, patients: rule, for: model)
+    return (try model.read(list).images, list.omissions)
+  }
+
+  private func expectViews(_ images: ImageDataset, sourceLocation: SourceLocation = #_sourceLocation) {
+    let found = zip(images.patientNames, images.viewNames).map { "\($0) \($1)" }.sorted()
+    #expect(found == Self.patients.flatMap { ["\($0) a", "\($0) b"] }, sourceLocation: sourceLocation)
+  }
+
+  @Test(arguments: [
+    ("C/kN_V.png", "{label}/{patient}_{view}.png", ["kN_V.png", "C/kN_V.png", "2024/may/kN_V.bmp"]),
+    ("kN_C_V.png", "{patient}_{label}_{view}.png", ["kN_V.png", "kN_C_V.png"]),
+    ("kN/C/V.png", "{patient}/{label}/{view}.png", ["kN/V.png", "kN/C/V.png"]),
+    ("C/kN/V/scan/1.png", "{label}/{patient}/{view}/*", ["kN/V/scan/1.png", "batch/kN/V/x/1.png"]),
+  ])
+  func `files keep their patients and views with or without their labels`(
+    path: String, pattern: String, newPaths: [String]
+  ) throws {
+    try withModel(path, pattern) { set, model in
+      for (number, newPath) in newPaths.enumerated() {
+        try writeViews(to: "new\(number)/\(newPath)", in: set)
+        expectViews(try read(["new\(number)"], in: set, model).images)
+      }
+    }
+  }
+
+  @Test func `stray file is named, and the others keep their patients`() throws {
+    try withModel("C/kN_V.png", "{label}/{patient}_{view}.png") { set, model in
+      try set.write(images: "first/kN_a.png")
+      try set.write(images: "second/kN_b.png")
+      try set.writeImage(0, to: "first/overview.png")
+      let (images, omissions) = try read(["first", "second"], in: set, model)
+      expectViews(images)
+      #expect(omissions.count == 1 && omissions[0].hasPrefix("Left out 1 file without a patient, such as `"))
+    }
+  }
+
+  @Test func `model that cannot get its patients or views refuses the files, and says how to name them`() throws {
+    try withModel("C/kN_V.png", "{label}/{patient}_{view}.png") { set, model in
+      try writeViews(to: "new/C/V-kN.png", in: set)
+      let external = ExternalDataset(path: set.url.path + "/new")
+      let unnamed = message { _ = try read(["new"], in: set, model) } ?? ""
+      #expect(unnamed.contains("`benign/a-k100.png` has no patient") && unnamed.contains("--pattern"), "\(unnamed)")
+      #expect(message { _ = try ImageList(external, for: model) }?.contains("--pattern") == true)
+      let noViews = message { _ = try read(["new"], in: set, model, PatientRule("*-{patient}.*")) }
+      #expect(noViews?.contains("the model needs the views `a` and `b`") == true, "\(noViews ?? "")")
+
+      expectViews(try read(["new"], in: set, model, PatientRule("{view}-{patient}.*")).images)
+      var described = external
+      described.patients = try PatientRule("{view}-{patient}.*")
+      expectViews(try model.labeledImages(of: described))
+      let rows = LesionFolder.numbers.map { LesionFolder.path("C/b-kN.png,kN,b", $0) }
+      try set.writeTable(header: "image,patient,view", row: "C/a-kN.png,kN,a", more: rows, to: "new/list.csv")
+      expectViews(try read(["new/list.csv"], in: set, model).images)
+      #expect(try read(["new"], in: set, model, .eachFile).images.patientNames == [])
+      #expect(try read(["new/benign/a-k100.png"], in: set, model).images.count == 1)
+    }
+  }
+
+  @Test(arguments: ["{label}/{patient}.png", "{label}/{patient}/*"])
+  func `names of the folder and of those above it never make files one patient`(pattern: String) throws {
+    try LesionFolder.with { set in
+      try set.write(images: pattern.hasSuffix("*") ? "old/C/kN/1.png" : "old/C/kN.png")
+      let model = try ModelOfFiles("images: 'old/\(pattern)'", in: set.folder).preprocessing
+      for folder in ["study2", "patient7/three"] {
+        try set.write(images: "\(folder)/scan_N.png")
+        #expect(try read([folder], in: set, model).images.imagesByPatient.count == 12)
+      }
+    }
+  }
+
+  @Test func `row of a table whose image is absent is an unusable file`() throws {
+    try withModel("C/kN_V.png", "{label}/{patient}_{view}.png") { set, model in
+      let absolute = LesionFolder.numbers.map { set.url.path + LesionFolder.path("/old/C/kN_b.png", $0) }
+      try set.writeTable(header: "image", row: "../old/C/kN_a.png", more: absolute + ["gone.png"], to: "new/list.csv")
+      let list = try ImageList(paths: [set.url.path + "/new/list.csv"], for: model)
+      #expect(list.unusableFiles.map(\.name) == ["gone.png"] && list.omissions == [])
+      expectViews(try model.read(list).images)
+    }
+  }
+}
