@@ -201,11 +201,11 @@ require_pytorch() {
 }
 
 # Builds products of the package in .build/, and sets `products` to their directory. Only the modules that compute are optimized (see Package.swift),
-# and there is no debug information or index; backtraces still name functions.
+# and there is no debug information; backtraces still name functions.
 build() {
   scratch=$root/.build
   # Without optimization, the compiler would check each module twice, to write its interface early. SwiftPM does not use that.
-  build_with "-Xswiftc -Onone -Xswiftc -no-emit-module-separately-wmo -debug-info-format none --disable-index-store" "$@"
+  build_with "-Xswiftc -Onone -Xswiftc -no-emit-module-separately-wmo -debug-info-format none" "$@"
 }
 
 # Builds products with all modules optimized, for packages, installations and benchmarks. They have a folder of their own, since other flags would
