@@ -164,7 +164,9 @@ import Testing
     let path = "acdc/patient002/Info.cfg"
     #expect(try errorMessage(info: "ED: 1\nES: 9\nGroup: DCM\n") == nil)
     #expect(try errorMessage(info: "ED: 1\r\nES: 9\r\nGroup: DCM\r\n") == nil)
-    #expect(try errorMessage(info: "ED: 1\nES: 9\n") == "\(path): missing line `Group: ...`")
+    // Each class has only three patients, of whom these errors leave one out.
+    let tooFew = "has too few patients: 2"
+    #expect(try errorMessage(info: "ED: 1\nES: 9\n")?.contains(tooFew) == true)
     #expect(
       try errorMessage(info: "ED: 1\nES: 9\nGroup: XYZ\n")
         == "\(path) line 3: expected one of the groups NOR, MINF, DCM, HCM, RV, found `XYZ`")
@@ -176,12 +178,9 @@ import Testing
       try errorMessage(info: "Group: DCM\nED: 99999999999999999999\nES: 9\n")
         == "\(path) line 2: expected a frame number from 1 to 9999, found `99999999999999999999`")
     #expect(try errorMessage(info: "Group: DCM\nGroup: DCM\n") == "\(path) line 2: duplicate field `Group`")
+    #expect(try errorMessage(info: "Group: DCM\nED: 2\nES: 3\n")?.contains(tooFew) == true)
     #expect(
-      try errorMessage(info: "Group: DCM\nED: 2\nES: 9\n")
-        == "acdc/patient002/patient002_frame02.nii.gz: file not found; Info.cfg lists frame 2 as ED"
-    )
-    #expect(
-      try errorMessage(after: remove("patient002/Info.cfg"))?.hasPrefix("\(path): file not found: ") == true)
+      try errorMessage(after: remove("patient002/Info.cfg"))?.contains(tooFew) == true)
     #expect(
       try errorMessage { try Data([0x47, 0x0A, 0xFF]).write(to: $0.appendingPathComponent("patient002/Info.cfg")) }
         == "\(path) line 2: expected UTF-8 text, found invalid bytes; save the file as UTF-8")
@@ -192,14 +191,17 @@ import Testing
         }
       }
         == """
-        acdc: no patients found; expected directories patient001, patient002, ..., here or in training/ and testing/
+        acdc: no patients found; expected patient001/Info.cfg, patient002/Info.cfg, ..., here or in training/ and \
+        testing/
         """
     )
   }
 
   @Test func `folder of test patients that cannot be read is an error`() throws {
-    let problem = try errorMessage { try Data().write(to: $0.appendingPathComponent("testing")) }
-    #expect(problem == "acdc/testing: the folder cannot be read")
+    let problem = try errorMessage { folder in
+      try FileManager.default.createSymbolicLink(atPath: folder.path + "/testing", withDestinationPath: "/nowhere")
+    }
+    #expect(problem == "acdc: the link `testing` leads to `/nowhere`, which does not exist")
   }
 
   @Test func `invalid volumes are rejected`() throws {
@@ -257,14 +259,13 @@ import Testing
     #expect(
       try errorMessage(replacing("volume-mask.nii,2", "volume-mask.nii,-1"))
         == "images.csv line 11: column `slice`: expected a slice number from 0, found `-1`")
-    #expect(
-      try errorMessage(replacing("volume-mask.nii,2", "volume-mask.nii,"))
-        == "images.csv line 12: the image is already listed in line 11")
+    let repeated = try errorMessage(replacing("volume-mask.nii,2", "volume-mask.nii,"))
+    #expect(repeated?.hasSuffix("is already listed in line 11 with another `slice`") == true, "\(repeated ?? "")")
     #expect(
       try errorMessage(replacing("deep0-mask.png,", "deep0-mask.png,1"))
         == "images.csv line 2: the image is not a volume: remove 1 from the column `slice`")
     #expect(
       try errorMessage(replacing("b,volume-mask.nii", "b,deep0-mask.png"))
-        == "images.csv line 11: column `mask`: expected a volume like the image, found `deep0-mask.png`")
+        == "images.csv line 11: column `mask`: expected a volume as its mask, found `deep0-mask.png`")
   }
 }

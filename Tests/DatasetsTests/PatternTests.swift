@@ -411,8 +411,8 @@ import Testing
       #expect(try DatasetSurvey(folder: set.url.path).settings.annotations == set.url.path)
       #expect(choices(set).last == #"images: "{field1}/{label}_*.png""#)
       try set.folder.write("0 0.5 0.5 0.25 0.25\nwrong\n", to: "labels/\(LesionFolder.label(0))_0.txt")
-      let notes = try DatasetSurvey(folder: set.url.path).notes
-      #expect(notes.contains { $0.contains("line 2: expected a class number") }, "\(notes)")
+      let message = set.folder.message("images: 'images/{label}_*.png'\nannotations: labels")
+      #expect(message?.contains("line 2: expected a class number") == true, "\(message ?? "")")
     }
   }
 

@@ -162,8 +162,8 @@ import Testing
       #expect(images["stage_2_train_images/\(ids[0]).png"]?.mask == nil)
       #expect(try DatasetSurvey(folder: folder.url.path).hasMasks)
       try folder.write(header + rows.joined() + "\(ids[1]),2.0,3.0,10.0,5.0,0\n", to: "stage_2_train_labels.csv")
-      let problem = "stage_2_train_labels.csv line 14: the image is already listed in line 3 with another label"
-      #expect(folder.message(yaml)?.hasPrefix(problem) == true)
+      let problem = "line 14: `\(ids[1])` is already listed in line 3 with another `label`"
+      #expect(folder.message(yaml)?.contains(problem) == true)
     }
   }
 

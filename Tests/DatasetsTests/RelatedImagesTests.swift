@@ -2,6 +2,7 @@ import Datasets
 import Foundation
 import Images
 import Randomness
+import TestKit
 import Testing
 
 /// Images that belong together must be in the same split, whatever names they have.
@@ -10,25 +11,11 @@ import Testing
 
   /// A gray texture of random waves. Textures with the same patient have a wave in common.
   private func texture(_ number: Int, patient: Int? = nil) -> [Double] {
-    func waves(_ stream: String, _ number: Int, count: Int, maxFrequency: Double) -> [(Double, Double, Double)] {
-      var random = RandomGenerator(seed: RandomGenerator.derive(1, stream, "\(number)"))
-      return (0..<count).map { _ in
-        (random.uniform() * maxFrequency, random.uniform() * maxFrequency, random.uniform() * 6)
-      }
-    }
-
-    let common = patient.map { waves("patient", $0, count: 1, maxFrequency: 0.2) } ?? []
-    let own = waves("image", number, count: 12, maxFrequency: 0.9)
-    return (0..<Self.side * Self.side).map { pixel in
-      let row = Double(pixel / Self.side)
-      let column = Double(pixel % Self.side)
-
-      func value(_ waves: [(Double, Double, Double)]) -> Double {
-        waves.reduce(0) { $0 + sin($1.0 * row + $1.1 * column + $1.2) }
-      }
-
-      return 128 + 9 * value(own) + 35 * value(common)
-    }
+    let own = waves(
+      seed: RandomGenerator.derive(1, "image", "\(number)"), count: 12, maxFrequency: 0.9, side: Self.side)
+    let seed = RandomGenerator.derive(1, "patient", "\(patient ?? 0)")
+    let common = waves(seed: seed, count: patient == nil ? 0 : 1, maxFrequency: 0.2, side: Self.side)
+    return zip(own, common).map { 128 + 9 * $0 + 35 * $1 }
   }
 
   private func write(_ pixels: [Double], _ side: Int = side, to path: String, in folder: ImageFolder) throws {

@@ -96,7 +96,7 @@ private struct TableFolder {
         ),
         (
           changed("i1.npy", to: "i0.npy"),
-          "images.csv line 3: the image is already listed in line 2 with another label, but several labels per image "
+          "images.csv line 3: `i0.npy` is already listed in line 2 with another `label`, but several labels per image "
             + "are not supported. To train one label against its absence, set `single_label: b`"
         ),
         (
@@ -105,7 +105,7 @@ private struct TableFolder {
         ),
         (
           changed("i2.npy", to: "./i0.npy"),
-          "images.csv line 4: the image is already listed in line 2"
+          "images.csv line 4: `./i0.npy` is already listed in line 2 with another `mask`"
         ),
         (
           changed("i1.npy", to: "images.csv"),
@@ -342,7 +342,7 @@ private struct TableFolder {
       }
       #expect(
         folder.message(changed("m1.npy", to: "x.nii"))
-          == "images.csv line 3: column `mask`: expected an image file like the image, found `x.nii`")
+          == "images.csv line 3: column `mask`: expected an image file as its mask, found `x.nii`")
     }
   }
 }

@@ -33,11 +33,12 @@ import Testing
       try folder.write("8BPS", to: "cat/4.psd")
       #expect(folder.message("folder: .")?.contains("4.psd` is a file of the format PSD, which cannot be") == true)
       try folder.write("8BPS", to: "bird/1.PSD")
-      let problem = "`bird/1.PSD` is a file of the format PSD, which cannot be read. Convert such files to PNG"
+      let problem = "`1.PSD` is a file of the format PSD, which cannot be read. Convert such files to PNG"
       #expect(folder.message("folder: .")?.hasSuffix(problem) == true)
     }
     try inFolder([]) { folder in
       try folder.write("GIF89a", to: "cat/1.gif")
+      try folder.write("GIF89a", to: "dog/1.gif")
       #expect(folder.message("folder: .")?.contains("format GIF") == true)
     }
   }

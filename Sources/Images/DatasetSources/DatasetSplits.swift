@@ -104,7 +104,7 @@ extension DatasetManifest {
     var splits: [String: Set<DatasetSplit?>] = [:]
     for index in entries.indices {
       let entry = entries[index]
-      guard case .unknown(let file) = entry.patient, let name = file.split(separator: "/").last,
+      guard case .unknown(let file) = entry.patient, file.contains(".rf."), let name = file.split(separator: "/").last,
         let suffix = name.firstMatch(of: /\.rf\.\w+\.\w+$/)
       else { continue }
       let photograph = "\(entry.label)/\(name[..<suffix.range.lowerBound])"

@@ -26,10 +26,10 @@ package enum MaskSource: Hashable {
       self.init(files)
       return
     }
-    let error = DatasetError(
-      location, expected: image.isVolume ? "a volume as its mask" : "an image file as its mask",
-      found: quoted(other.files.first?.lastPathComponent ?? ""))
-    self = .unusable(error.caused(by: .unsupportedMask))
+    let name = other.files.first?.lastPathComponent ?? ""
+    let problem = "expected \(image.isVolume ? "a volume" : "an image file") as its mask, found \(quoted(name))"
+    self = .unusable(
+      DatasetError(location, ImageFileName.unsupportedFormatProblem(name) ?? problem).caused(by: .unsupportedMask))
   }
 }
 

@@ -46,16 +46,19 @@ package struct MaskValues: Codable, Sendable, Equatable {
 
   /// The region of each of the 256 mask values; `nil` for values without a region, such as the background.
   package var regions: [Region?] {
-    (0...255).map { index in
-      let value = UInt8(index)
-      if value == ignoredValue { return .marker }
-      if let name = valuesByRegionName.first(where: { $0.value.contains(value) })?.key { return .named(name) }
-      if marker.contains(value) { return .marker }
-      if marksIrrelevantRegion { return .inside }
-      if areSoft == true { return value >= ImageFormat.minSoftMaskValue ? .inside : nil }
-      let isRelevant = relevant?.contains(value) ?? (value != 0)
-      return isRelevant ? .inside : nil
+    let firstRelevant = marksIrrelevantRegion ? 0 : areSoft == true ? Int(ImageFormat.minSoftMaskValue) : 1
+    let listed = marksIrrelevantRegion || areSoft == true ? nil : relevant
+    var regions = [Region?](repeating: nil, count: listed == nil ? firstRelevant : 256)
+    regions += [Region?](repeating: .inside, count: 256 - regions.count)
+    // Later regions take precedence.
+    let named = namedRegions.map { ($0.values, Region.named($0.name)) }
+    for (values, region) in [(listed ?? [], .inside), (marker, .marker)] + named {
+      for value in values {
+        regions[Int(value)] = region
+      }
     }
+    if let ignoredValue { regions[Int(ignoredValue)] = .marker }
+    return regions
   }
 
   package static func defaults(for source: DatasetSource) -> MaskValues {

@@ -176,7 +176,7 @@ struct PredictCommand: ParsableCommand {
     guard list.count + unusable.files.count > 0 else {
       throw HeatsweepError("\(images.joined(separator: ", ")): contains no images")
     }
-    if list.patientCount > 0 {
+    if list.patientCount > 0, list.patientCount < list.count {
       Logger.console.info("\(list.count.counted("file")) of \(list.patientCount.counted("patient"))")
     }
     if !usesMasks(predictor.pipeline) { list.removeMasks() }

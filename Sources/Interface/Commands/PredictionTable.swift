@@ -145,7 +145,7 @@ struct PredictionTable {
     area == 0 ? "none found" : String(format: "%.1f %% of the image", area * 100)
   }
 
-  /// The table of the images and, if they are known, the table of the patients.
+  /// The table of the images and, if patients have several, the table of the patients.
   var text: String {
     func rounded(_ value: Double?) -> String? {
       value.map { String(format: "%.3f", $0) }
@@ -181,7 +181,7 @@ struct PredictionTable {
     }
     var header = ["patient", "predicted", "probability"] + (hasDisagreement ? ["disagreement"] : [])
     header += hasMarks ? ["images", "unfamiliar"] : ["images"]
-    let tables = [images] + (patients.isEmpty ? [] : [[header] + patients])
+    let tables = [images] + (patients.isEmpty || patients.count == rows.count ? [] : [[header] + patients])
     return tables.map { TextTable($0, textColumns: 2).description }.joined(separator: "\n\n")
   }
 }

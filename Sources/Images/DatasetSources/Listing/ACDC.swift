@@ -21,7 +21,7 @@ package enum ACDC {
   /// Returns a table with a row per patient and phase. Patients in a folder `testing` are the test set.
   static func table(in folder: DatasetFolder) throws -> CSVTable {
     var rows: [[String]] = []
-    for path in try FileTree(below: folder.url).visibleFiles {
+    for path in try FileTree(below: folder.url).visibleFiles where path.hasSuffix("/Info.cfg") {
       guard let match = path.wholeMatch(of: /(.*\/)?(patient[0-9]+)\/Info\.cfg/) else { continue }
       let info = try ACDCInfo(contentsOf: folder.file(path, location: "\(folder.url.path)/\(path)"))
       let split = match.1?.hasSuffix("testing/") == true ? "test" : "training"

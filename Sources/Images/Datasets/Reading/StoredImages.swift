@@ -196,7 +196,10 @@ extension MaskValues {
 
 extension Sample {
   /// The name of the file, without the slice.
-  var fileName: String { file.stack.isVolume ? name.replacing(/\ slice \d+$/, with: "") : name }
+  var fileName: String {
+    guard file.stack.isVolume, let ending = name.range(of: " slice ", options: .backwards) else { return name }
+    return String(name[..<ending.lowerBound])
+  }
 }
 
 extension [Sample] {
