@@ -84,7 +84,7 @@ import Testing
       for trial in (try? sweep.stored())?.trials ?? [] where trial.result != nil {
         let path = "\(trial.id)/weights"
         let weights = try? Data(contentsOf: sweep.directory.appending(path: "models/\(path)"))
-        #expect(try weights == #require(expected.files[path]), "\(fault), \(directory)")
+        #expect(weights != nil && weights == expected.files[path], "\(fault), \(directory)")
       }
       run = try start(sweep, directory)
       code = try run.exitCode()

@@ -98,6 +98,30 @@ import Testing
     }
   }
 
+  @Test func `pattern of the model that merges patients is refused, and an option has precedence over it`() throws {
+    try withModel("C/kN_V.png", "{label}/{patient}_*.png") { set, model in
+      try set.write(images: "new/C/scan_kN.png")
+      var external = ExternalDataset(path: set.url.path + "/new")
+      let errors = [
+        message { _ = try read(["new"], in: set, model) }, message { _ = try ImageList(external, for: model) },
+      ]
+      #expect(errors.allSatisfy { $0?.contains("12 files such as") == true }, "\(errors)")
+      external.patients = try PatientRule("*_{patient}.*")
+      #expect(try model.labeledImages(of: external).patientNames.sorted() == Self.patients)
+      external.patients = .eachFile
+      #expect(try ImageList(external, for: model).patientCount == 0)
+    }
+  }
+
+  @Test func `cells that stand for a missing value name no patient`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "N.png")
+      let rows = LesionFolder.numbers.map { LesionFolder.path("N.png,C,", $0) + ($0 < 4 ? "NA" : "p\($0)") }
+      try set.folder.write((["image,label,patient"] + rows).joined(separator: "\n"), to: "list.csv")
+      #expect(try set.folder.prepare("table: list.csv").hasWarning("Images without a patient each count as one: 4"))
+    }
+  }
+
   @Test func `row of a table whose image is absent is an unusable file`() throws {
     try withModel("C/kN_V.png", "{label}/{patient}_{view}.png") { set, model in
       let absolute = LesionFolder.numbers.map { set.url.path + LesionFolder.path("/old/C/kN_b.png", $0) }

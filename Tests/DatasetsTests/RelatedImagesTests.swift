@@ -66,7 +66,7 @@ import Testing
       { "\($0)/000034\(number($1))_00\($2).png" }, { "\($0)/scan-\($2)-subject-\($1).png" },
       { "\($0)/\(number($1))/\($2).png" }, { "patient\(number($1))/\($0)/\($2).png" },
       { "\($0)/\(Self.letters($1))_\(7 * $2 + $1).png" }, { "\($0)/\($2 + 4)-\(Self.letters($1)).png" },
-      { "\($0)/\(Self.letters($1))\($2 + 4).png" },
+      { "\($0)/\(Self.letters($1))\($2 + 4).png" }, { "\($0)/\(Self.letters($1))_video\($2 / 2)_\($2).png" },
       { $1 < 6 ? "\($0)/person\($1)_virus_\($2).png" : "\($0)/IM-\(number($1))-000\($2).png" },
     ]
     for path in paths {

@@ -75,8 +75,8 @@ private func sample(channels: Int = 1, bits: Int = 8, count: Int = 3) -> ImageDa
 
   /// Expected digests are from Python's hashlib and struct.
   @Test(arguments: [
-    (1, 8, "58d898521659b91f2d758166ff749bb9a99ac54609cb10adad8db2755ec1f088"),
-    (3, 16, "4f230bb0823692e2ef32b56068bc5ace1b1fec3198a96e5652060637e6ebe3df"),
+    (1, 8, "eebda4479abe1db09a89ab63f00a75d9c3c6d806915ac51e4a86a9d092b90758"),
+    (3, 16, "9b7d580b4c727e23ae3c662cb6a3f1e67ca3b62462e25f39a7502913a40c4fb0"),
   ])
   func `digest is the SHA-256 of format and data`(channels: Int, bits: Int, digest: String) {
     #expect(sample(channels: channels, bits: bits).digest == digest)

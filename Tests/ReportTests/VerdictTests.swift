@@ -231,7 +231,8 @@ private struct Table {
       let bySet = Dictionary(grouping: rows) { $0["test_set"] }.values.map { rows -> Double in
         let scores = ["benign", "malignant"].map { name in
           Dictionary(grouping: rows.filter { $0["class"] == name }) { $0["patient"] }.values.map { slices in
-            Self.mean(slices.compactMap { Double($0["probability_malignant"] ?? "") })
+            // A patient has the mean log-odds of its slices.
+            Self.mean(slices.compactMap { Double($0["probability_malignant"] ?? "") }.map { log($0 / (1 - $0)) })
           }
         }
 

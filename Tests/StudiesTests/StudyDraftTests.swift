@@ -215,7 +215,7 @@ import Testing
       try Data("file_name,target\nnone.png,a\n".utf8).write(to: photos.appending(path: "notes.csv"))
       let draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
       #expect(
-        draft.text.contains("\n      table: photos/list.csv\n      columns: {image: file_name, label: target} "),
+        draft.text.contains("\n      table: photos/list.csv\n      columns: {image: file_name, label: target}\n"),
         "\(draft.text)")
       #expect(try study(draft, directory).experiments[0].source.format.classes == ["new", "old"])
     }

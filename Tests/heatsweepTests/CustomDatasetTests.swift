@@ -281,7 +281,7 @@ extension EndToEndTests {
       ("3.png,3-mask.png,right,p3", "3.png,missing.png,right,p3", "missing.png"),
       ("image,mask,label", "picture,mask,label", "image"),
     ])
-    func `invalid table entry is a one-line error`(old: String, new: String, named: String) throws {
+    func `invalid table entry is an error that names it`(old: String, new: String, named: String) throws {
       try sandbox.writeFolder()
       let file = sandbox.root.appending(path: "folder/images.csv")
       let table = try String(contentsOf: file, encoding: .utf8)
@@ -295,7 +295,9 @@ extension EndToEndTests {
       for command in [["check", "folder.yaml"], ["run", "folder.yaml", "--output", "output"]] {
         let run = try sandbox.start(command)
         #expect(try run.waitForExit() == 1)
-        #expect(run.errorLines.count == 1, "\(run.errors)")
+        // Unusable files are listed, each on a line of its own.
+        let isAboutFiles = ["mask", "missing.png"].contains(named)
+        #expect(isAboutFiles ? run.errors.contains("--skip-damaged") : run.errorLines.count == 1, "\(run.errors)")
         #expect(run.errors.hasPrefix("Error: "), "\(run.errors)")
         #expect(run.errors.contains("images.csv") && run.errors.contains(named), "\(run.errors)")
       }

@@ -225,12 +225,6 @@ package enum ClassName {
       && name.unicodeScalars.allSatisfy { $0.properties.generalCategory != .control }
   }
 
-  /// Returns the only class whose name differs from a label at most in case; `nil` if there is none.
-  package static func matching(_ label: String, among classes: [String]) -> String? {
-    let matches = classes.filter { $0.lowercased() == label.lowercased() }
-    return matches.count == 1 ? matches[0] : matches.first { $0 == label }
-  }
-
   /// Returns the labels sorted numerically if all are integers, else as text.
   package static func sorted(_ labels: Set<String>) -> [String] {
     let numbered = labels.compactMap { label in Int(label).map { (number: $0, label: label) } }

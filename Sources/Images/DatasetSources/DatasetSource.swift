@@ -119,10 +119,12 @@ extension DatasetSettings {
 
   /// Lists the images that have a label, or all if masks define the classes.
   /// - Parameter patients: the patterns for images whose patient the layout does not name.
-  package func labeledImages(patients: [WildcardPattern]) throws -> DatasetManifest {
+  package func labeledImages(patients: [WildcardPattern], option: PatientRule = .unstated) throws -> DatasetManifest {
     var manifest =
       switch source {
-      case .files(let layout): try labeledImages(of: layout, patients: patients)
+      case .files(let layout):
+        try labeledImages(
+          of: ImageLister(layout, patients: patients, option: option, classes: classes ?? [], needsLabels: true))
       case .archive(let path, let names): try NumPyLayout.manifest(archive: path, names: names)
       case .arrays(let names): try NumPyLayout.manifest(files: names)
       }
@@ -130,8 +132,8 @@ extension DatasetSettings {
     return manifest
   }
 
-  private func labeledImages(of layout: DatasetLayout, patients: [WildcardPattern]) throws -> DatasetManifest {
-    let lister = try ImageLister(layout, patients: patients, classes: classes ?? [], needsLabels: true)
+  private func labeledImages(of lister: ImageLister) throws -> DatasetManifest {
+    let layout = lister.layout
     var manifest = try lister.manifest()
     try layout.labelRule.requireLabel(in: manifest.entries, location: layout.path)
     if layout.isACDC { manifest.entries.removeAll { entry in !phases.contains { $0.rawValue == entry.view } } }
@@ -146,17 +148,18 @@ extension DatasetSettings {
     return manifest
   }
 
-  /// Rejects patterns in `patients` that match no image, and counts the images that they do not match.
+  /// Rejects patterns in `patients` that match no image, and counts the images without a patient.
   private func checkPatientPatterns(_ manifest: inout DatasetManifest) throws {
     let others = manifest.entries.filter { !$0.patient.isNamed }
-    guard let pattern = patients.patterns.first, let first = others.first else { return }
+    guard let first = others.first else { return }
     guard others.count < manifest.entries.count else {
+      guard let pattern = patients.patterns.first else { return }
       throw DatasetError(
         source.path,
         "`patients`: \(quoted(pattern.text)) does not match the end of \(quoted(first.path)), or of any path")
     }
     manifest.notes.append(
-      "Images that `patients` does not match each count as a patient: \(others.count), such as \(quoted(first.name)).")
+      "Images without a patient each count as one: \(others.count), such as \(quoted(first.name)).")
   }
 
   private func addCounterexamples(in folder: String, to manifest: inout DatasetManifest) throws {

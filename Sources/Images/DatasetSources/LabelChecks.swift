@@ -8,7 +8,7 @@ extension DatasetSettings {
   private static let minMeasurements = 4
 
   /// The labels that stand for a missing value, in lower case.
-  private static let missingValues: Set = ["", "#n/a", "<na>", "n/a", "na", "nan", "null"]
+  static let missingValues: Set = ["", "#n/a", "<na>", "n/a", "na", "nan", "null"]
 
   /// - Throws: `DatasetError` for labels that list several classes, for misspelled labels, and for measurements.
   package func check(_ labels: Set<String>, _ manifest: DatasetManifest) throws {

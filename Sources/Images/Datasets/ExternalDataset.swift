@@ -81,7 +81,8 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     }
     if let layout { return try manifest(layout, for: model) }
     guard isFolder.boolValue else { return try manifest(model.layout(ofTable: path), for: model) }
-    if let trained = model.settings.source.layout, !trained.isFolder {
+    if var trained = model.settings.source.layout, !trained.isFolder {
+      trained.images = trained.images.map(\.withAnyExtension)
       for layout in [trained, trained.withoutMasks].map({ $0.moved(to: path) }) {
         if let manifest = try? manifest(layout, for: model) { return manifest }
       }
@@ -109,7 +110,8 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     settings.phases = training.phases
     settings.maskFolder = maskFolder
     if layout.maskClass != nil { settings.maskValues = training.maskValues }
-    var manifest = try settings.addingMaskClasses(to: settings.labeledImages(patients: model.patientPatterns(patients)))
+    var manifest = try settings.addingMaskClasses(
+      to: settings.labeledImages(patients: model.patientPatterns, option: patients))
     let labels = Set(manifest.entries.map(\.label))
     guard labels.contains(where: { ClassName.matching($0, among: model.format.classes) != nil }) else {
       throw missingClassesError(model)
@@ -121,5 +123,13 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
   private func missingClassesError(_ model: Preprocessing) -> DatasetError {
     DatasetError(
       path, "no images of the classes \(model.format.classes.prefix(20).map(quoted).joined(separator: ", "))")
+  }
+}
+
+extension ClassName {
+  /// Returns the only class whose name differs from a label at most in case; `nil` if there is none.
+  static func matching(_ label: String, among classes: [String]) -> String? {
+    let matches = classes.filter { $0.lowercased() == label.lowercased() }
+    return matches.count == 1 ? matches[0] : matches.first { $0 == label }
   }
 }

@@ -7,6 +7,9 @@ package struct PatientFormat: Codable, Sendable, Equatable {
   /// Whether models learn to classify a patient by several files together, so that new files need their patients.
   package var isRequired = false
 
+  /// The largest number of files of a patient; 0 if the dataset names no patients.
+  package var maxFileCount = 0
+
   /// The views that such models tell apart; empty if they treat all images of a patient alike.
   package var views: [String] = []
 

@@ -62,31 +62,6 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
   /// The fields of the paths that describe an image. Those of masks with a table only find their rows.
   var recordFields: [String] { maskTable == nil ? pathFields : imageFields }
 
-  /// Returns the same layout in another folder, with tables of the same names there.
-  package func moved(to folder: String) -> DatasetLayout {
-    func moved(_ table: TableSource) -> TableSource {
-      guard case .csv(let path) = table.file else { return table }
-      let isInside = path.hasPrefix(root + "/")
-      let name = isInside ? String(path.dropFirst(root.count + 1)) : NSString(string: path).lastPathComponent
-      return TableSource(.csv(folder.isEmpty ? name : "\(folder)/\(name)"), columns: table.columns)
-    }
-
-    var layout = self
-    layout.root = folder
-    layout.table = table.map(moved)
-    layout.maskTable = maskTable.map(moved)
-    return layout
-  }
-
-  /// The layout of the same images if their labels are not needed, so that any may be missing or invalid.
-  package var withoutLabels: DatasetLayout {
-    var layout = self
-    layout.table?.columns["label"] = nil
-    layout.table?.ignoredFields = ["label", "split"]
-    layout.labelRule = .name
-    return layout
-  }
-
   /// The layout without the patterns and tables of masks.
   package var withoutMasks: DatasetLayout {
     var layout = self
@@ -111,13 +86,6 @@ extension DatasetLayout {
   /// A folder per class, which may be in the folders of the splits or contain them.
   package static func folder(_ path: String) -> DatasetLayout {
     var layout = DatasetLayout(root: path, images: folderPatterns)
-    layout.recognizesMasks = true
-    return layout
-  }
-
-  /// All images below a folder, with the masks that are recognized among them.
-  package static func allImages(in path: String) -> DatasetLayout {
-    var layout = DatasetLayout(root: path, images: [WildcardPattern(parts: [.anything])])
     layout.recognizesMasks = true
     return layout
   }
@@ -162,7 +130,7 @@ package struct TableSource: Codable, Sendable, Equatable {
   package var columns: [String: String]
 
   /// The fields that are not read, even if a column has their name.
-  var ignoredFields: [String] = []
+  package var ignoredFields: [String] = []
 
   package init(_ file: File, columns: [String: String] = [:]) {
     self.file = file

@@ -32,9 +32,19 @@ extension ImageLister {
 
   /// Says who the patient of an image is, and in which view it shows them. Equal names are one patient in any folder.
   /// - Parameter ending: the fields that `patientPatterns` find at the end of the path.
-  private static func patient(of record: Record, ending: [String: String]) -> (patient: Patient, view: String?) {
-    let name = record["patient"] ?? ending["patient"]
-    return (name.map(Patient.named) ?? .unknown(file: record.scan.name), record["view"] ?? ending["view"])
+  private func patient(of record: Record, ending: [String: String]) -> (patient: Patient, view: String?) {
+    func value(_ field: String) -> String? {
+      guard table?.columns[field] == nil else {
+        return record[field].flatMap { DatasetSettings.missingValues.contains($0.lowercased()) ? nil : $0 }
+          ?? ending[field]
+      }
+      return option == .unstated ? record[field] ?? ending[field] : ending[field]
+    }
+
+    guard option != .eachFile, let name = value("patient") else {
+      return (.unknown(file: record.scan.name), value("view"))
+    }
+    return (.named(name), value("view"))
   }
 
   private func entry(_ record: Record, ending: [String: String], _ splits: [String: DatasetSplit], mask: MaskSource?)
@@ -53,7 +63,7 @@ extension ImageLister {
       slice = number
     }
     let labels = [record["label"] ?? ""] + record.rows.compactMap { table?.values(of: $0)["label"] }
-    let (patient, view) = Self.patient(of: record, ending: ending)
+    let (patient, view) = self.patient(of: record, ending: ending)
     var entry = ManifestEntry(
       pixels: record.scan.pixels, mask: mask, slice: slice,
       label: try layout.labelRule.className(labels: labels, location: location(of: record, field: "label")),

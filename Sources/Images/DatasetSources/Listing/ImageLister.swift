@@ -31,6 +31,9 @@ package struct ImageLister {
   /// The patterns that have patients and views at the ends of the paths, for images that lack these fields.
   let patientPatterns: [WildcardPattern]
 
+  /// What the user says about the patients of new images. It has precedence over the patterns of the layout.
+  let option: PatientRule
+
   /// Lists the images of a layout.
   /// - Parameters:
   ///   - files: the paths of the images, in place of those that the layout has. They may be absolute.
@@ -39,13 +42,15 @@ package struct ImageLister {
   ///   - needsLabels: whether a table that names the files must have labels.
   /// - Throws: `DatasetError` if the layout does not fit the files.
   package init(
-    _ layout: DatasetLayout, files: [String] = [], patients: [WildcardPattern] = [], classes: [String] = [],
+    _ layout: DatasetLayout, files: [String] = [], patients: [WildcardPattern] = [], option: PatientRule = .unstated,
+    classes: [String] = [],
     needsLabels: Bool = false
   ) throws {
     let advice = layout.images.isEmpty ? "To allow it, set `root` to the folder where the table's paths begin" : ""
     let folder = DatasetFolder(URL(fileURLWithPath: layout.root), followsLinks: layout.followsLinks, advice: advice)
     self.layout = layout
-    patientPatterns = patients
+    self.option = option
+    patientPatterns = option == .unstated ? patients : option.patterns
     finder = TableFileFinder(folder)
     table = try layout.table.map { source in
       let fileFields = layout.masks == nil ? FieldTable.fileFields : ["image"]

@@ -129,7 +129,7 @@ package struct WildcardPattern: Sendable, Equatable {
     let fields = fields
     let ignoresExtension = partsWithoutExtension != nil
     return paths.map { original in
-      let path = Self.composed(ignoresExtension ? String(ImageFileName(original).stem) : original)
+      let path = Self.composed(ignoresExtension ? Self.withoutExtension(original) : original)
       let text = NSString(string: path)
       let range = NSRange(location: 0, length: text.length)
       guard let match = expressions.lazy.compactMap({ $0.firstMatch(in: path, range: range) }).first else { return nil }
@@ -173,6 +173,13 @@ package struct WildcardPattern: Sendable, Equatable {
       }
     }
     return try? NSRegularExpression(pattern: "\\A\(pieces.joined())\\z")
+  }
+
+  /// Also removes the extension of a format that cannot be read, so that such a file matches and is reported.
+  private static func withoutExtension(_ path: String) -> String {
+    let stem = String(ImageFileName(path).stem)
+    return stem != path || ImageFileName.unsupportedFormatProblem(path) == nil
+      ? stem : NSString(string: path).deletingPathExtension
   }
 
   /// Returns the text with accents composed with their letters, since macOS stores accents as separate characters.

@@ -8,6 +8,38 @@ extension DatasetLayout {
   /// The maximum number of folders that a final `*` is expected to span.
   private static let maxSpannedFolders = 3
 
+  /// Returns the same layout in another folder, with tables of the same names there.
+  func moved(to folder: String) -> DatasetLayout {
+    func moved(_ table: TableSource) -> TableSource {
+      guard case .csv(let path) = table.file else { return table }
+      let isInside = path.hasPrefix(root + "/")
+      let name = isInside ? String(path.dropFirst(root.count + 1)) : NSString(string: path).lastPathComponent
+      return TableSource(.csv(folder.isEmpty ? name : "\(folder)/\(name)"), columns: table.columns)
+    }
+
+    var layout = self
+    layout.root = folder
+    layout.table = table.map(moved)
+    layout.maskTable = maskTable.map(moved)
+    return layout
+  }
+
+  /// The layout of the same images if their labels are not needed, so that any may be missing or invalid.
+  var withoutLabels: DatasetLayout {
+    var layout = self
+    layout.table?.columns["label"] = nil
+    layout.table?.ignoredFields = ["label", "split"]
+    layout.labelRule = .name
+    return layout
+  }
+
+  /// All images below a folder, with the masks that are recognized among them.
+  static func allImages(in path: String) -> DatasetLayout {
+    var layout = DatasetLayout(root: path, images: [WildcardPattern(parts: [.anything])])
+    layout.recognizesMasks = true
+    return layout
+  }
+
   /// Returns the patterns that find patients and views at the ends of the paths of new files, which are named like the
   /// images of this layout, but may be anywhere, lack their labels, and have other extensions.
   /// - Parameters:

@@ -78,7 +78,12 @@ package struct PatientFinder: Sendable {
   /// Returns the first field that a word announces, or else the first one that passes the tests.
   private static func bestField(in entries: [ManifestEntry]) -> (PathField, Evidence)? {
     let fields = PathField.all(in: entries.map(\.path)).filter { isRepeated($0, in: entries) }
-    if let field = fields.first(where: \.isAnnounced) { return (field, .word) }
+    for (index, field) in fields.enumerated() where field.isAnnounced {
+      // A number such as that of `video1` may start again for each value of an earlier field.
+      if fields[..<index].allSatisfy({ $0.distinctValues.count <= field.distinctValues.count }) {
+        return (field, .word)
+      }
+    }
     for field in fields where field.distinctValues.count >= minPatients && !field.hasOtherMeaning {
       let groups = Dictionary(grouping: zip(field.values, entries).filter { $0.0 != nil }, by: \.0)
         .sorted { $0.key ?? "" < $1.key ?? "" }.map { $0.value.map(\.1) }

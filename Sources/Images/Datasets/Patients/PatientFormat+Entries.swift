@@ -11,6 +11,7 @@ extension PatientFormat {
     let layout = settings.source.layout
     patterns = layout?.patternsForNewFiles(stated: settings.patients.patterns, entries: named).map(\.text) ?? []
     let patients = Dictionary(grouping: entries, by: \.patient).values
+    maxFileCount = patients.map { Set($0.map(\.pixels)).count }.max() ?? 0
     // The slices of a single volume belong together without a name.
     let hasSeveralFiles = 2 * Set(entries.map(\.pixels)).count >= 3 * patients.count
     isRequired =
@@ -45,10 +46,30 @@ extension PatientFormat {
 }
 
 extension Preprocessing {
-  /// Returns the patterns that find the patients of new images.
-  func patientPatterns(_ rule: PatientRule) -> [WildcardPattern] {
-    // A pattern that a damaged model file has finds nobody, which is an error if the model needs patients.
-    rule == .unstated ? format.patients.patterns.compactMap { try? WildcardPattern($0) } : rule.patterns
+  /// The patterns that find the patients of new images. One that is invalid, as in a damaged model file, finds nobody,
+  /// which is an error if the model needs patients.
+  var patientPatterns: [WildcardPattern] { format.patients.patterns.compactMap { try? WildcardPattern($0) } }
+
+  /// Says why the model's patterns seem to make one patient of several; `nil` if they do not.
+  func mergingProblem(in entries: [ManifestEntry]) -> String? {
+    let endings = patientPatterns.map { $0.values(atEndOf: entries.map(\.path)) }
+    let named = entries.indices.filter { index in
+      entries[index].patient.isNamed && endings.contains { $0[index]?["patient"] == entries[index].patient.name }
+    }
+    let byPatient = Dictionary(grouping: named.map { entries[$0] }) { $0.patient.name ?? "" }
+    // Few files that are all of one patient are more likely a mistake than one large patient among others.
+    let limit = format.patients.maxFileCount * (byPatient.count == 1 ? 1 : 2)
+    for (name, files) in byPatient.sorted(by: { $0.key < $1.key }) {
+      let count = Set(files.map(\.pixels)).count
+      guard count > limit || (count > 1 && ClassName.matching(name, among: format.classes) != nil) else { continue }
+      return """
+        by the model's pattern, \(count) files such as \(quoted(files[0].path)) are one patient, \(quoted(name)), \
+        which is unlikely: training patients have at most \(format.patients.maxFileCount.counted("file")). Describe \
+        the ends of the paths with --pattern, such as '\(format.patients.patterns.last ?? "")' if that is right, or \
+        add --pattern none
+        """
+    }
+    return nil
   }
 
   /// Returns the layout of a table of new images. Its columns have the names that those of the training images had,

@@ -46,7 +46,7 @@ package struct ImageList {
       }
     }
     entries.removeAll { !classes.contains($0.label) }
-    try requirePatients(dataset.patients, preprocessing.format.patients, location: dataset.path)
+    try requirePatients(dataset.patients, preprocessing, location: dataset.path)
   }
 
   /// Lists images without labels. Their names are their paths as given.
@@ -59,20 +59,22 @@ package struct ImageList {
     paths: [String], masks: [String] = [], patients: PatientRule = .unstated, for preprocessing: Preprocessing
   ) throws {
     hasLabels = false
-    let patterns = preprocessing.patientPatterns(patients)
+    let patterns = preprocessing.patientPatterns
     var rest = paths[...]
     while let path = rest.first {
       // Neighboring files are listed together, since they may be the slices of a volume.
       let files = Array(rest.prefix { !Self.isFolder($0) && !TableSuggestion.isTable($0) })
       rest = rest.dropFirst(max(files.count, 1))
       if !files.isEmpty {
-        add(try ImageLister(DatasetLayout(root: "", images: []), files: files, patients: patterns).manifest())
+        add(
+          try ImageLister(DatasetLayout(root: "", images: []), files: files, patients: patterns, option: patients)
+            .manifest())
       } else if Self.isFolder(path) {
-        add(try Self.manifest(ofFolder: path, patterns, preprocessing), in: path)
+        add(try Self.manifest(ofFolder: path, patients, preprocessing), in: path)
       } else {
         var layout = preprocessing.layout(ofTable: path)
         layout.followsLinks = true
-        add(try ImageLister(layout.withoutLabels, patients: patterns).manifest(), in: layout.root)
+        add(try ImageLister(layout.withoutLabels, patients: patterns, option: patients).manifest(), in: layout.root)
       }
     }
     guard masks.isEmpty || masks.count == entries.count else {
@@ -91,7 +93,7 @@ package struct ImageList {
         unusableFiles.append(try UnusableFile(file.name, error))
       }
     }
-    try requirePatients(patients, preprocessing.format.patients, location: paths.prefix(3).joined(separator: ", "))
+    try requirePatients(patients, preprocessing, location: paths.prefix(3).joined(separator: ", "))
   }
 
   private init(_ entries: [ManifestEntry], hasLabels: Bool) {
@@ -128,15 +130,16 @@ package struct ImageList {
 
   /// Lists all images below a folder or, if only a table has the patients that the model needs, those of that table.
   private static func manifest(
-    ofFolder path: String, _ patterns: [WildcardPattern], _ preprocessing: Preprocessing
+    ofFolder path: String, _ patients: PatientRule, _ preprocessing: Preprocessing
   ) throws -> DatasetManifest {
-    let all = try ImageLister(.allImages(in: path), patients: patterns).manifest()
+    let patterns = preprocessing.patientPatterns
+    let all = try ImageLister(.allImages(in: path), patients: patterns, option: patients).manifest()
     guard preprocessing.format.patients.problem(with: all.entries) != nil,
       let layout = preprocessing.settings.source.layout, layout.table != nil
     else { return all }
     // Without such a table, the error says how to name the patients.
     let moved = layout.moved(to: path).withoutMasks.withoutLabels
-    return (try? ImageLister(moved, patients: patterns).manifest()) ?? all
+    return (try? ImageLister(moved, patients: patterns, option: patients).manifest()) ?? all
   }
 
   /// - Parameter folder: the folder in which the names of the images begin, if they are to include it.
@@ -154,13 +157,16 @@ package struct ImageList {
   }
 
   /// Checks that the images have the patients and views that the model needs, and leaves out strays without a patient.
-  private mutating func requirePatients(_ rule: PatientRule, _ needs: PatientFormat, location: String) throws {
+  private mutating func requirePatients(_ rule: PatientRule, _ model: Preprocessing, location: String) throws {
     guard rule != .eachFile, let first = entries.first else { return }
     if let pattern = rule.patterns.first, !entries.contains(where: { $0.patient.isNamed || $0.view != nil }) {
       throw DatasetError(
         location, "the pattern \(quoted(pattern.text)) does not match the end of \(quoted(first.path))")
     }
-    if let problem = needs.problem(with: entries) { throw DatasetError(location, problem) }
+    let needs = model.format.patients
+    if let problem = needs.problem(with: entries) ?? (rule == .unstated ? model.mergingProblem(in: entries) : nil) {
+      throw DatasetError(location, problem)
+    }
     let strays = entries.filter { !$0.patient.isNamed }
     guard needs.isRequired || rule != .unstated, strays.count < entries.count, let stray = strays.first else { return }
     entries.removeAll { !$0.patient.isNamed }
