@@ -46,7 +46,8 @@ package struct DatasetSurvey: Sendable {
   package init(folder: String) throws {
     var proposal = try LayoutProposal(folder: folder)
     proposal.addPatients()
-    let (settings, manifest) = (proposal.settings, proposal.manifest)
+    let settings = proposal.settings
+    let manifest = proposal.manifest
     let hasClasses = manifest.entries.contains { !$0.label.isEmpty }
     var classes: [String] = []
     do {

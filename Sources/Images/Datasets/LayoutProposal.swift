@@ -4,7 +4,7 @@ import Foundation
 
 /// A description of a folder's images, classes, masks and patients, guessed from its files.
 ///
-/// This is the only place where they are guessed. A study file gets the result, and is then read as it is.
+/// A study file gets the result, and is then read as it is. Only `folder` and `masks: auto` recognize masks again.
 package struct LayoutProposal {
   package private(set) var settings: DatasetSettings
 

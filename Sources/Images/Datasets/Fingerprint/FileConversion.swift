@@ -101,7 +101,8 @@ struct FileConversion {
     let size = stack.fullSize
 
     func isUnusual(_ side: Int, among sides: ClosedRange<Int>) -> Bool {
-      let (lowest, highest) = (Double(sides.lowerBound), Double(sides.upperBound))
+      let lowest = Double(sides.lowerBound)
+      let highest = Double(sides.upperBound)
       return Double(side) < lowest / Self.maxSizeFactor || Double(side) > highest * Self.maxSizeFactor
     }
 

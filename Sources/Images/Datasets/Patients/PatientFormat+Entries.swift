@@ -46,8 +46,8 @@ extension PatientFormat {
 }
 
 extension Preprocessing {
-  /// The patterns that find the patients of new images. One that is invalid, as in a damaged model file, finds nobody,
-  /// which is an error if the model needs patients.
+  /// The patterns that find the patients of new images. One that is invalid, as in a damaged model file, finds no
+  /// patient, which is an error if the model needs patients.
   var patientPatterns: [WildcardPattern] { format.patients.patterns.compactMap { try? WildcardPattern($0) } }
 
   /// Says why the model's patterns seem to make one patient of several; `nil` if they do not.
