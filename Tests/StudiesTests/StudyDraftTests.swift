@@ -119,15 +119,28 @@ import Testing
     }
   }
 
-  @Test func `masks beside the images are used`() throws {
+  @Test(arguments: ["masks", "photos_masks"])
+  func `masks outside the folder are named, but not used`(name: String) throws {
+    try withPhotos { directory in
+      let photos = directory.appending(path: "photos")
+      let alone = try StudyDraft(folder: photos, directory: directory, options: Self.options)
+      let masks = directory.appending(path: name)
+      try write((0..<120 * 160).map { $0 < 5000 ? 255 : 0 }, to: masks.appending(path: "cat/0.png"))
+      let draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
+      #expect(draft.text == alone.text)
+      #expect(draft.notes.count == 1 && draft.notes[0].contains("add `masks: \(masks.path)`"), "\(draft.notes)")
+    }
+  }
+
+  @Test func `masks in the folder are used`() throws {
     try withPhotos { directory in
       for number in 0..<12 {
-        let path = "masks/\(number % 2 == 0 ? "cat" : "dog")/\(number).png"
+        let path = "photos/masks/\(number % 2 == 0 ? "cat" : "dog")/\(number).png"
         try write((0..<120 * 160).map { $0 < 5000 ? 255 : 0 }, to: directory.appending(path: path))
       }
       let draft = try StudyDraft(
         folder: directory.appending(path: "photos"), directory: directory, options: Self.options)
-      #expect(draft.text.contains("\n      masks: masks\n"), "\(draft.text)")
+      #expect(draft.text.contains(#"masks: "masks/{label}/{id}.png""#), "\(draft.text)")
       let study = try study(draft, directory)
       #expect(study.experiments[0].arms.map(\.name) == ["baseline", "recommended"])
       var frozen = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory)
@@ -199,7 +212,7 @@ import Testing
 
   @Test func `unusable annotations are reported`() throws {
     try withPhotos { directory in
-      try Data("{}".utf8).write(to: directory.appending(path: "annotations.json"))
+      try Data("{}".utf8).write(to: directory.appending(path: "photos/annotations.json"))
       let draft = try StudyDraft(
         folder: directory.appending(path: "photos"), directory: directory, options: Self.options)
       #expect(draft.notes.count == 1 && draft.notes[0].contains("annotations.json"), "\(draft.notes)")

@@ -26,6 +26,7 @@ package struct LayoutProposal {
       notes.append("no table is used: \(error)")
     }
     addAnnotations(in: folder)
+    if !hasMasks { notes += Self.notes(onMasksBeside: folder) }
   }
 
   private init(_ settings: DatasetSettings, _ manifest: DatasetManifest) {
@@ -164,7 +165,7 @@ extension LayoutProposal {
 
 /// Finds masks and annotations.
 extension LayoutProposal {
-  /// The names of folders and files that often have the masks of the images beside them.
+  /// The names of folders and files that often have the masks of a dataset.
   private static let maskNames = [
     "masks", "SegmentationClass", "labels", "annotations", "annotations.json", "annotations.xml",
   ]
@@ -226,11 +227,7 @@ extension LayoutProposal {
 
   /// Returns, for each existing folder or file that may contain masks, a copy of the settings that uses it.
   private static func settingsWithMasks(_ settings: DatasetSettings, folder: String) -> [DatasetSettings] {
-    let parent = URL(fileURLWithPath: folder).standardizedFileURL.deletingLastPathComponent().path
-    let paths =
-      maskNames.flatMap { ["\(folder)/\($0)", "\(parent)/\($0)"] }
-      + ["\(folder)_masks", "\(folder)-masks", "\(folder).json"]
-    let existing = paths.filter { FileManager.default.fileExists(atPath: $0) }
+    let existing = maskNames.map { "\(folder)/\($0)" }.filter { FileManager.default.fileExists(atPath: $0) }
     return (hasAnnotations(folder) ? existing + [folder] : existing).map { path in
       var candidate = settings
       // A folder such as `labels` contains masks or, for example, files of YOLO.
@@ -241,6 +238,19 @@ extension LayoutProposal {
         candidate.annotations = path
       }
       return candidate
+    }
+  }
+
+  /// Names what may be the masks outside the folder. They are not read, since they may belong to another dataset.
+  private static func notes(onMasksBeside folder: String) -> [String] {
+    let parent = NSString(string: folder).deletingLastPathComponent
+    let paths = maskNames.map { "\(parent)/\($0)" } + ["_masks", "-masks", ".json"].map { folder + $0 }
+    return paths.filter { FileManager.default.fileExists(atPath: $0) }.map { path in
+      let field = path.contains(/(?i)(masks|class)$/) ? "masks" : "annotations"
+      return """
+        \(path) is outside the folder, and is not used. If it marks these images, add \
+        `\(field): \(YAMLText.scalar(path))` to `data` in the study file
+        """
     }
   }
 

@@ -14,10 +14,22 @@ package struct PatientFormat: Codable, Sendable, Equatable {
   package var views: [String] = []
 
   /// The number of patients from which a classifier of patients can learn.
-  package static let minPatientCount = 10
+  private static let minPatientCount = 10
 
-  /// The number of views whose features a classifier of patients concatenates. A field with more values names no views.
+  /// The number of views whose features a classifier of patients concatenates.
   package static let maxViewCount = 8
 
   package init() {}
+
+  /// Whether there are enough patients, with enough images each, to train a classifier of patients.
+  package static func canLearn(from imageCount: Int, ofPatients patientCount: Int) -> Bool {
+    // With a second image of only a few patients, the classifier of images would just be trained again.
+    patientCount >= minPatientCount && 2 * imageCount >= 3 * patientCount
+  }
+
+  /// Returns the views that a classifier of patients tells apart, sorted; none if there is one name, or too many.
+  package static func views(among names: [String]) -> [String] {
+    let views = Set(names).subtracting([""]).sorted()
+    return (2...maxViewCount).contains(views.count) ? views : []
+  }
 }

@@ -24,9 +24,7 @@ struct PatientClassifier: Codable, Sendable {
 
   /// Whether the patients have several images, and are enough to learn from.
   static func isNeeded(for images: ImageDataset) -> Bool {
-    let count = images.imagesByPatient.count
-    // With a second image of only a few patients, the classifier of images would just be trained again.
-    return images.hasPatientClasses && count >= PatientFormat.minPatientCount && 2 * images.count >= 3 * count
+    images.hasPatientClasses && PatientFormat.canLearn(from: images.count, ofPatients: images.imagesByPatient.count)
   }
 
   /// Trains a classifier of patients. Returns `nil` if its input would be the logits of a single view, since the mean
@@ -36,8 +34,8 @@ struct PatientClassifier: Codable, Sendable {
     trainedOn images: ImageDataset, _ observations: [TrainedModel.Observation], branch: Int, takesLogits: Bool,
     classWeights: ClassWeights
   ) {
-    let names = Set(images.viewNames).subtracting([""]).sorted()
-    let views = (2...PatientFormat.maxViewCount).contains(names.count) ? names : [""]
+    let names = PatientFormat.views(among: images.viewNames)
+    let views = names.isEmpty ? [""] : names
     let takesLogits = takesLogits || observations[0].outputs[branch].headInput.isEmpty
     guard views.count > 1 || !takesLogits else { return nil }
     let patients = images.imagesByPatient
