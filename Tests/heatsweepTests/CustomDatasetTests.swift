@@ -203,6 +203,13 @@ extension EndToEndTests {
         #expect(try allowed.waitForExit() == 0 && allowed.errors.contains("has 16 bits"), "\(allowed.errors)")
       }
       #expect(sandbox.text("output/external.json").contains("Tested despite a mismatch"))
+
+      // The trials are finished, so that only the test set of the study file is classified.
+      try FileManager.default.removeItem(at: sandbox.file("external.json"))
+      let study = sandbox.text("folder.yaml") + "\nexternal: {table: deep.csv, allow_mismatch: true}\n"
+      try sandbox.write(study, to: "folder.yaml")
+      let run = try sandbox.succeed("run", "folder.yaml", "--workers", "1", "--output", "output")
+      #expect(run.errors.contains("Tested despite a mismatch"), "\(run.errors)")
     }
 
     @Test func `example study in the manual runs`() throws {

@@ -119,7 +119,11 @@ extension FileDefect {
     case .invalidMaskValues: "save the masks with integers from 0 to 255"
     case .maskSize: "check that each mask belongs to its image, and save it with the image's size"
     case .maskPosition: "check that each mask belongs to its image, and save it with the image's position"
-    case .mismatch: "export the files as the training files were, or add --allow-mismatch"
+    case .mismatch:
+      """
+      export the files as the training files were, or add --allow-mismatch; in a study file, give the item of \
+      `external` the field `allow_mismatch: true`
+      """
     }
   }
 }

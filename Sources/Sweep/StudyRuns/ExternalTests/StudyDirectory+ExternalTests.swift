@@ -37,16 +37,9 @@ extension StudyDirectory {
   /// The external test sets of the study file, and the others that some models have not been tested on.
   package var dueExternalTests: [ExternalDataset] {
     let trials = records.filter(\.isIncluded).map(\.trial)
-    let tests = externalTests
-    let incomplete = tests.filter { test in trials.contains { !test.hasResults(of: $0) } }
+    let incomplete = externalTests.filter { test in trials.contains { !test.hasResults(of: $0) } }
     let others = incomplete.map(\.dataset).filter { !study.external.contains(where: $0.hasSameImages) }
-    let listed = study.external.map { dataset in
-      // A study file cannot allow a mismatch, and must not undo that `heatsweep test` has allowed it.
-      var dataset = dataset
-      dataset.allowsMismatch = tests.contains { $0.dataset.allowsMismatch && $0.dataset.hasSameImages(as: dataset) }
-      return dataset
-    }
-    return listed + others
+    return study.external + others
   }
 
   /// Tests all models that are included in comparisons on other images. The results replace earlier ones on the same
