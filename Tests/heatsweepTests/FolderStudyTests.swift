@@ -103,6 +103,11 @@ extension EndToEndTests {
       try run()
       let errors = try sandbox.succeed("predict", "photos", "more").errors
       #expect(errors.contains("using the study photos in heatsweep-output-photos: "), "\(errors)")
+      try FileManager.default.createDirectory(
+        at: sandbox.root.appending(path: "heatsweep-output-photos-3"), withIntermediateDirectories: false)
+      try sandbox.write("no database", to: "heatsweep-output-photos-3/study.sqlite")
+      let warnings = try sandbox.succeed("export", "photos", "--output", "model.onnx").errors
+      #expect(warnings.contains("ignoring heatsweep-output-photos-3, which may be a later study"), "\(warnings)")
     }
 
     @Test func `failed download leaves no study file that lacks an arm`() throws {

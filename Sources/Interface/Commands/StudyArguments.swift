@@ -282,29 +282,44 @@ extension StudyDirectory {
   /// several if it was run with other options, and folders with the same name have studies such as `scans` and
   /// `scans-2`.
   private static func study(ofFolder path: String) throws -> StudyDirectory {
-    let folder = URL(filePath: path).resolvingSymlinksInPath().pathComponents
-    let name = StudyDraft.name(of: URL(filePath: path))
+    let folder = URL(filePath: path)
+    let name = StudyDraft.name(of: folder)
     let names = (try? FileManager.default.contentsOfDirectory(atPath: ".")) ?? []
     var studies: [StudyDirectory] = []
     for output in names.sorted().map({ URL(filePath: $0) }) where containsStudy(output) {
-      // Only the study that the folder's name stands for has to be readable.
-      let isNamesake = output.relativePath == defaultURL(study: name).relativePath
-      guard let results = isNamesake ? try StudyDirectory(output) : try? StudyDirectory(output) else { continue }
-      let sources = results.study.experiments.compactMap { $0.source.customDataset?.settings.source.path }
-      let isOfFolder = sources.map { URL(filePath: $0).resolvingSymlinksInPath() }.contains { source in
-        // A study of a subfolder is one of the folder only if it is named after the folder.
-        var isFolder: ObjCBool = false
-        let isFile = FileManager.default.fileExists(atPath: source.path, isDirectory: &isFolder) && !isFolder.boolValue
-        let root = source.pathComponents.dropLast(isFile ? 1 : 0)
-        return root.starts(with: folder)
-          && (root.count == folder.count || results.study.name.hasPrefix(name.prefix(30)))
+      do {
+        let results = try StudyDirectory(output)
+        if results.isStudy(of: folder) { studies.append(results) }
+      } catch {
+        if output.relativePath == defaultURL(study: name).relativePath { throw error }
+        // This may be a later study of the folder, or one of another folder.
+        guard output.relativePath.hasPrefix(defaultURL(study: Self.stem(ofName: name)).relativePath) else { continue }
+        Logger.console.warning("ignoring \(output.relativePath), which may be a later study of \(path): \(error)")
       }
-      if isOfFolder { studies.append(results) }
     }
     guard let last = studies.max(by: { $0.lastRunTime ?? 0 < $1.lastRunTime ?? 0 }) else {
       throw missingStudyError(path, in: "the current directory")
     }
     return last
+  }
+
+  /// Returns the beginning that the names of all studies of a folder have in common.
+  private static func stem(ofName name: String) -> String {
+    String(name.prefix(30))
+  }
+
+  /// Returns whether the images or their table are in a folder. A study of a subfolder is one of the folder only if it
+  /// is named after the folder.
+  private func isStudy(of folder: URL) -> Bool {
+    let components = folder.resolvingSymlinksInPath().pathComponents
+    let isNamesake = study.name.hasPrefix(Self.stem(ofName: StudyDraft.name(of: folder)))
+    return study.experiments.compactMap { $0.source.customDataset?.settings.source.path }.contains { path in
+      let source = URL(filePath: path).resolvingSymlinksInPath()
+      var isFolder: ObjCBool = false
+      let isFile = FileManager.default.fileExists(atPath: source.path, isDirectory: &isFolder) && !isFolder.boolValue
+      let root = source.pathComponents.dropLast(isFile ? 1 : 0)
+      return root.starts(with: components) && (root.count == components.count || isNamesake)
+    }
   }
 
   private static func missingStudyError(_ path: String, in place: String) -> HeatsweepError {
