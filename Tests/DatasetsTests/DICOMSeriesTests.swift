@@ -195,6 +195,23 @@ import Testing
     }
   }
 
+  @Test func `file without a position or a spacing is turned by its directions`() throws {
+    try withSeries { folder in
+      let model = try ModelOfFiles("images: '{label}/{patient}/*'\nslices: all", in: folder)
+      let file = try Data(contentsOf: Golden.url("series/IM1"))
+      let twin = try #require(try model.read(file, "dcm").slices.first)
+      let flipped = Array(stride(from: 28 * 31, through: 0, by: -31).map { twin[$0..<$0 + 31] }.joined())
+      try #require(flipped != twin)
+      // ImagePositionPatient and PixelSpacing become the elements after them, which are not read.
+      for (group, element) in [(UInt8(0x20), UInt8(0x32)), (0x28, 0x30)] {
+        let lacking = file.replacing(Data([group, 0, element, 0]), with: Data([group, 0, element + 1, 0]))
+        let upsideDown = lacking.replacing(Data("-1.0".utf8), with: Data("+1.0".utf8))
+        try #require(lacking != file && upsideDown != lacking)
+        #expect(try model.read(upsideDown, "dcm").slices == [flipped])
+      }
+    }
+  }
+
   @Test func `directions that contradict each other are named`() throws {
     let file = try Data(contentsOf: Golden.url("series/IM1"))
     let positionTag = Data([0x20, 0, 0x32, 0])

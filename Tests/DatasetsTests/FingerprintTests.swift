@@ -15,8 +15,10 @@ import Testing
   }
 
   /// Returns the gray image times a factor, as a PGM file of 16 bits.
-  private static func deep(times factor: Int) -> Data {
-    let values = gray.map { UInt16(Int($0) * factor).bigEndian }
+  /// - Parameter marker: the value of the first pixel; `nil` to leave it.
+  private static func deep(times factor: Int, plus offset: Int = 0, marker: UInt16? = nil) -> Data {
+    var values = gray.map { UInt16(Int($0) * factor + offset).bigEndian }
+    if let marker { values[0] = marker.bigEndian }
     return Data("P5 32 32 65535\n".utf8) + values.withUnsafeBytes { Data($0) }
   }
 
@@ -42,6 +44,60 @@ import Testing
       let allowed = try model.read(Self.deep(times: 16), "pgm", allowsMismatch: true)
       #expect(allowed.images.count == 1 && allowed.remarks.map(\.isMismatch) == [true])
       #expect(try model.read(Self.floats { $0 / 255 }, "npy").refusal != "")
+    }
+  }
+
+  @Test func `offset or white marker does not make 12 bits look like 16`() throws {
+    try withModel(trainedOn: [Self.png(Self.gray)], "png") { model in
+      let files = [
+        Self.deep(times: 16, plus: 32_768), Self.deep(times: 16, marker: 65_535),
+        Self.deep(times: 16, plus: 32_768, marker: 0),
+      ]
+      for file in files {
+        let refusal = try model.read(file, "pgm").refusal
+        #expect(refusal.contains("the file has 16 bits"), "\(refusal)")
+      }
+      #expect(try model.read(Self.deep(times: 256), "pgm").slices == [Self.gray])
+      #expect(try model.read(Self.deep(times: 257, plus: 1), "pgm").slices == [Self.gray])
+    }
+  }
+
+  @Test func `model of values with an offset refuses files without it`() throws {
+    let twin = Self.deep(times: 10, plus: 31_368)
+    try withModel(trainedOn: [twin], "pgm", "intensities: {range: [32608, 33008]}") { model in
+      let new = try model.read(twin, "pgm")
+      #expect(new.images.count == 1, "\(new.unusableFiles)")
+      #expect(try model.read(Self.deep(times: 10), "pgm").refusal.contains("values from 400 to 1650"))
+      #expect(try model.read(Self.png(Self.gray), "png").refusal.contains("the file has 8 bits"))
+    }
+  }
+
+  @Test func `single images and padding are named if volumes were scaled by their own values`() throws {
+    // Hounsfield units from -1000 to 250.
+    var volume = SmallVolume(extents: [32, 32, 1], values: Self.gray.map { 10 * Int16($0) - 1400 })
+    try withModel(trainedOn: [volume.file], "nii") { model in
+      #expect(try model.read(volume.file, "nii").remarks == [])
+      let single = try model.read(Self.floats { 10 * $0 - 1400 }, "npy")
+      #expect(single.images.count == 1 && single.remarks.lines.map { $0.contains("is a single image") } == [true])
+      volume.values.replaceSubrange(0..<64, with: repeatElement(-3024, count: 64))
+      let padded = try model.read(volume.file, "nii")
+      #expect(padded.images.count == 1 && padded.remarks.lines.map { $0.contains("padding below air") } == [true])
+    }
+  }
+
+  @Test func `window of a CT file is named if the training files had 8 bits`() throws {
+    try withModel(trainedOn: [Self.png(Self.gray)], "png") { model in
+      let new = try model.read(Data(contentsOf: Golden.url("series/IM1")), "dcm")
+      let text = "its own window, from 0 to 400, and the training files do not state theirs"
+      #expect(new.images.count == 1 && new.remarks.lines.map { $0.hasSuffix(text) } == [true], "\(new.remarks)")
+    }
+  }
+
+  @Test func `stretching is not reported for the size of all training files`() throws {
+    try withModel(trainedOn: [Self.png(Self.gray)], "png", "size: [32, 64]") { model in
+      #expect(try model.read(Self.png(Self.gray), "png").warnings == [])
+      let other = try model.read(Self.png(speckles(40 * 40), side: 40), "png")
+      #expect(other.warnings.map { $0.contains("stretched from 40 x 40") } == [true])
     }
   }
 

@@ -159,6 +159,36 @@ import Testing
     }
   }
 
+  @Test func `orientation is named if the training files do not tell theirs`() throws {
+    var (unstated, identity) = (Self.image, Self.image)
+    unstated.affine = nil
+    unstated.distances = [1.5, 1.25, 8]
+    identity.affine = [[1, 0, 0], [0, 1, 0], [0, 0, 1], .zero]
+    let cases: [(training: [SmallVolume], new: SmallVolume, text: String)] = [
+      ([unstated], Self.image, "is not turned (RAS), since no training file states an orientation"),
+      ([unstated, Self.image], Self.tilted(degrees: 90), "axial (RAS), as far as they state one"),
+      ([identity], identity.rearranged(axes: [1, 0, 2]), "is turned from ARS to axial (RAS), although"),
+    ]
+    for (training, volume, text) in cases {
+      try withModel(trainedOn: training.map(\.file), "nii", "slices: all") { model in
+        let new = try model.read(volume.file, "nii")
+        #expect(new.images.count == 3 && new.remarks.lines.map { $0.contains(text) } == [true], "\(new.remarks)")
+        #expect(try model.read(training[0].file, "nii").remarks == [])
+      }
+    }
+  }
+
+  @Test func `single slice in any voxel order is its twin`() throws {
+    let slice = SmallVolume(extents: [31, 29, 1], values: Array(Self.image.values[..<899]), affine: Self.affine)
+    try withModel(trainedOn: [slice.file], "nii") { model in
+      let twin = try model.read(slice.file, "nii").slices
+      for axes in [[0, 2, 1], [2, 0, 1], [2, 1, 0]] {
+        let new = try model.read(slice.rearranged(axes: axes).file, "nii")
+        #expect(new.slices == twin && new.images.count == 1 && new.remarks == [], "\(axes): \(new.unusableFiles)")
+      }
+    }
+  }
+
   /// The nearest anatomical plane is axial for some, and coronal for others.
   @Test func `oblique planes at a small angle are one plane`() throws {
     try withModel(trainedOn: [40, 50].map { Self.tilted(degrees: $0).file }, "nii", "slices: all") { model in

@@ -14,6 +14,9 @@ package struct DatasetFingerprint: Codable, Sendable, Equatable {
   /// Whether all files state their orientation.
   let isAlwaysOriented: Bool
 
+  /// Whether the transform of all files is the identity, so that their true orientation is unknown.
+  let hasOnlyIdentities: Bool
+
   /// The fractions of the pixels of a file that are not gray.
   let colorFractions: ClosedRange<Double>
 
@@ -31,6 +34,7 @@ package struct DatasetFingerprint: Codable, Sendable, Equatable {
     let stacks = images.files.map(\.stack)
     planes = images.planes
     isAlwaysOriented = stacks.allSatisfy { $0.orientation != nil }
+    hasOnlyIdentities = stacks.allSatisfy { $0.grid?.affine.isIdentity == true }
     colorFractions = images.files.map(\.colorFraction).bounds ?? 0...0
     intensities = IntensityProfile.all(of: images.files, settings)
     spacings = stacks.flatMap(\.distances).bounds
@@ -48,6 +52,12 @@ package struct DatasetFingerprint: Codable, Sendable, Equatable {
   var ctWindow: DisplayWindow? {
     guard let window = intensities.first(where: \.isCT)?.window, case .linear = window else { return nil }
     return window
+  }
+
+  /// The size of all files; `nil` if they differ.
+  var commonSize: PixelSize? {
+    guard rows.lowerBound == rows.upperBound, columns.lowerBound == columns.upperBound else { return nil }
+    return PixelSize(rows: rows.lowerBound, columns: columns.lowerBound)
   }
 
   var sizeText: String {

@@ -36,19 +36,37 @@ struct FileConversion {
 
   private mutating func comparePlanes(_ stack: PixelStack, _ fingerprint: DatasetFingerprint) {
     let planes = fingerprint.planes
-    // A training file without an orientation may have been in any plane.
-    guard fingerprint.isAlwaysOriented, !planes.orientations.isEmpty else { return }
     guard let orientation = stack.orientation else {
       // Exports of single slices never state one.
-      if stack.isVolume { remark(.orientation, "states no orientation, and is taken to be \(planes.text)") }
+      guard stack.isVolume, fingerprint.isAlwaysOriented else { return }
+      remark(.orientation, "states no orientation, and is taken to be \(planes.text)")
       return
     }
-    guard planes.turn(for: orientation) == nil else { return }
+    guard !planes.orientations.isEmpty else {
+      // DICOM files are stored as viewers show and export them, but NIfTI files in any order.
+      guard stack.dicomFrames.isEmpty else { return }
+      remark(.orientation, "is not turned (\(orientation.axisCodes)), since no training file states an orientation")
+      return
+    }
+    guard let turn = planes.turn(for: orientation) else {
+      let text = """
+        the slices are \(orientation.planeName) (\(orientation.axisCodes)), more than 45 degrees from the plane of the \
+        training files, \(planes.text)
+        """
+      // A training file without an orientation may have been in this plane, and so the file is not refused.
+      if fingerprint.isAlwaysOriented {
+        remark(.plane, text)
+      } else {
+        remark(.orientation, "\(text), as far as they state one")
+      }
+      return
+    }
+    guard turn.movesPixels, fingerprint.hasOnlyIdentities else { return }
     remark(
-      .plane,
+      .orientation,
       """
-      the slices are \(orientation.planeName) (\(orientation.axisCodes)), more than 45 degrees from the plane of the \
-      training files, \(planes.text)
+      is turned from \(orientation.axisCodes) to \(planes.text), although the transform of all training files is the \
+      identity, which programs write if they know no position
       """)
   }
 
@@ -73,11 +91,7 @@ struct FileConversion {
       case .mismatch(let reason): reasons.append(reason)
       case .scaling(let scaling):
         settings.intensities = scaling
-        if scaling == nil, profile.isCT, let window = profile.window,
-          let own = file.stack.displayWindows(settings)?.first(where: { $0 != window })
-        {
-          remark(.window, "is displayed in its own window, \(own), and all training files in another one, \(window)")
-        }
+        remarks += profile.doubts(about: file, settings)
         return
       }
     }

@@ -36,6 +36,9 @@ struct IntensityProfile: Codable, Sendable, Equatable {
   /// An intensity between air and tissue in Hounsfield units.
   private static let maxAirIntensity = -500.0
 
+  /// The distance below the lowest intensity of all files from which Hounsfield units are taken for padding.
+  private static let minPaddingDistance = 500.0
+
   let kind: Kind
 
   /// The lowest intensities of the files.
@@ -48,6 +51,9 @@ struct IntensityProfile: Codable, Sendable, Equatable {
   private let spans: ClosedRange<Double>?
 
   private let hasOnlyVolumes: Bool
+
+  /// Whether most files have a `SourceFile.whiteLevel`.
+  private let usesWholeDepth: Bool
 
   /// The window in which all files were displayed; `nil` if there are several or none. A table would be too large.
   let window: DisplayWindow?
@@ -70,6 +76,7 @@ struct IntensityProfile: Codable, Sendable, Equatable {
     maximum = files.map(\.intensities.upperBound).max() ?? 0
     spans = files.map(\.span).filter { $0 > 0 }.bounds
     hasOnlyVolumes = files.allSatisfy(\.stack.isVolume)
+    usesWholeDepth = 2 * files.count { $0.whiteLevel != nil } > files.count
     let windows = kind.scaling == .window ? files.flatMap { $0.stack.displayWindows(settings) ?? [] } : []
     if let first = windows.first, windows.allSatisfy({ $0 == first }) {
       window = if case .table = first { nil } else { first }
@@ -90,6 +97,36 @@ struct IntensityProfile: Codable, Sendable, Equatable {
     case .window: return windowConversion(of: file, settings)
     case .fixed: return fixedConversion(of: file, settings)
     }
+  }
+
+  /// Returns the reasons why a new file may get other gray levels than these files, although it is converted.
+  /// - Parameter settings: those with which the new file is prepared.
+  func doubts(about file: SourceFile, _ settings: DatasetSettings) -> [FileRemark] {
+    guard kind.scaling != .relative else { return doubtsAboutOwnScale(of: file) }
+    guard settings.intensities == nil, let own = file.stack.displayWindows(settings)?.first(where: { $0 != window })
+    else { return [] }
+    let text = "is displayed in its own window, \(own)"
+    if isCT, let window { return [FileRemark(.window, "\(text), and all training files in another one, \(window)")] }
+    // Other files are made to be seen in their window, but a CT file may state that of any tissue.
+    guard kind.scaling == .fixed, file.stack.isCT else { return [] }
+    return [FileRemark(.window, "\(text), and the training files do not state theirs")]
+  }
+
+  /// If each file is scaled by its own values, its gray levels depend on what else is in it.
+  private func doubtsAboutOwnScale(of file: SourceFile) -> [FileRemark] {
+    var remarks: [FileRemark] = []
+    if hasOnlyVolumes, !file.stack.isVolume {
+      let text = "is a single image and is scaled on its own, and the training files were scaled as whole volumes"
+      remarks.append(FileRemark(.singleImage, text))
+    }
+    if hasAir, file.intensities.lowerBound < minima.lowerBound - Self.minPaddingDistance {
+      let text = """
+        has \(file.text), and the training files have \(kind.depth.text(intensities)); padding below air changes all \
+        gray levels, unless the study has `intensities: {range: [LOW, HIGH]}`
+        """
+      remarks.append(FileRemark(.padding, text))
+    }
+    return remarks
   }
 
   private func windowConversion(of file: SourceFile, _ settings: DatasetSettings) -> Conversion {
@@ -129,11 +166,11 @@ struct IntensityProfile: Codable, Sendable, Equatable {
     return hasStatedRange && areComparable && hasSameScale(file) ? .scaling(scaling) : scaleMismatch(of: file)
   }
 
-  /// The intensity that the files' type defines as white; `nil` if there is none, or if they do not come near it.
+  /// The intensity that the files' type defines as white; `nil` if there is none, or if they use fewer bits.
   private var whiteLevel: Double? {
     switch kind.depth {
     case .uint8: 255
-    case .uint16: maximum > Double(PixelStack.maxDetectorValue) ? 65_535 : nil
+    case .uint16: usesWholeDepth ? 65_535 : nil
     case .unknown: nil
     }
   }
@@ -149,12 +186,16 @@ struct IntensityProfile: Codable, Sendable, Equatable {
     return file.span >= minSpan && file.span <= spans.upperBound * Self.maxSpanFactor && hasSameOffset(file)
   }
 
-  /// Returns `false` if one side has Hounsfield units, and the other has them shifted so that air is 0.
+  /// Whether all files seem to have Hounsfield units.
+  private var hasAir: Bool { minima.upperBound < Self.maxAirIntensity }
+
+  /// Returns `false` if the file has no intensity in the range of these files, or if one side has Hounsfield units, and
+  /// the other has them shifted so that air is 0.
   private func hasSameOffset(_ file: SourceFile) -> Bool {
     let minimum = file.intensities.lowerBound
-    let lacksAir = minima.upperBound < Self.maxAirIntensity && minimum >= 0
+    let lacksAir = hasAir && minimum >= 0
     let addsAir = minima.lowerBound >= 0 && minimum < Self.maxAirIntensity
-    return file.span == 0 || !(lacksAir || addsAir)
+    return file.span == 0 || (file.intensities.overlaps(intensities) && !lacksAir && !addsAir)
   }
 
   private func scaleMismatch(of file: SourceFile) -> Conversion {

@@ -136,8 +136,9 @@ package struct Preprocessing: Codable, Sendable {
 
   /// Warns if resizing to the training images' size stretches the image or enlarges it to more than double.
   private func sizeWarning(for stack: PixelStack, includesSmallImages: Bool) -> String? {
-    guard settings.crop == nil else { return nil }
     let size = stack.fullSize
+    // If all training files had this size, they were resized in the same way.
+    guard settings.crop == nil, fingerprint?.commonSize != size else { return nil }
     // The sides relative to the sides of the training images.
     let height = Double(size.rows) / Double(format.height)
     let width = Double(size.columns) / Double(format.width)

@@ -4,7 +4,8 @@ import Images
 /// A fact about a file that users should know, since it can change what a model sees.
 package struct FileRemark: Sendable, Equatable {
   enum Topic {
-    case header, maskHeader, slicing, orientation, plane, channels, color, intensities, window, spacing, size
+    case header, maskHeader, slicing, orientation, plane, channels, color, spacing, size
+    case intensities, window, singleImage, padding
   }
 
   let topic: Topic

@@ -21,6 +21,7 @@ extension PixelStack {
     slices = cut(slices)
     masks = masks.map(cut)
     grid = nil
+    guard count > 1 else { return }
     let axis = sliceAxis == 0 ? "first" : "second"
     remarks.append(
       FileRemark(.slicing, "slices are cut and numbered along the \(axis) axis, on which they are thickest"))

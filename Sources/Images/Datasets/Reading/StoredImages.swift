@@ -133,7 +133,7 @@ final class SourceFile: Sendable {
     self.stack = emptyStack
     pixelBytes = stack.slices.reduce(0) { $0 + $1.count * MemoryLayout<Float>.size }
     (minIntensity, maxIntensity) = IntensityWindow.bounds(stack)
-    whiteLevel = stack.whiteLevel(maxIntensity: maxIntensity)
+    whiteLevel = stack.whiteLevel
     colorFraction = stack.colorFraction(span: maxIntensity - minIntensity)
     // Larger images are never enlarged.
     let canBeEnlarged =
@@ -156,18 +156,32 @@ final class SourceFile: Sendable {
 }
 
 extension PixelStack {
-  /// The largest value of 14 bits. Detectors write their 10 to 14 bits into files of 16, and do not say so.
-  static let maxDetectorValue: Float = 16_383
+  /// The span of 14 bits. Detectors write their 10 to 14 bits into files of 16, and do not say so.
+  private static let maxDetectorSpan = 16_383
 
-  fileprivate func whiteLevel(maxIntensity: Float) -> Double? {
+  fileprivate var whiteLevel: Double? {
     switch bitDepth {
-    case .uint8: return 255
-    case .unknown: return hasByteValues ? 255 : nil
-    case .uint16:
-      if maxIntensity > Self.maxDetectorValue { return 65_535 }
-      // A dark image that was converted from 8 bits has only multiples of 257.
-      return slices.joined().allSatisfy { Int($0) % 257 == 0 } ? 65_535 : nil
+    case .uint8: 255
+    case .uint16: whiteLevelOf16Bits
+    case .unknown: hasByteValues ? 255 : nil
     }
+  }
+
+  /// The span decides, and not the maximum, since signed values are stored with an offset. Black and white do not
+  /// count, since padding and burned-in text have them at any depth.
+  private var whiteLevelOf16Bits: Double? {
+    var isPresent = [Bool](repeating: false, count: 1 << 16)
+    for slice in slices {
+      for value in slice {
+        isPresent[min(max(Int(value), 0), 65_535)] = true
+      }
+    }
+    let values = (1..<65_535).filter { isPresent[$0] }
+    // An image that was converted from 8 bits has only multiples of one of these factors, however faint it is.
+    for factor in [257, 256] where values.allSatisfy({ $0.isMultiple(of: factor) }) {
+      return Double(255 * factor)
+    }
+    return values[values.count - 1] - values[0] > Self.maxDetectorSpan ? 65_535 : nil
   }
 
   /// - Parameter span: the difference between the highest and the lowest intensity.

@@ -126,9 +126,12 @@ struct NIfTIHeader {
   var affine: VoxelAffine? { fields.sform_code > 0 ? sform : qform }
 
   /// The axis, 0 to 2 for i to k, along which the slices were acquired: k, unless the voxels are at least twice as long
-  /// along another axis as along the other two. Programs that reorient volumes change the order of their axes.
+  /// along another axis as along the other two, or a single slice lies across another axis. Programs that reorient
+  /// volumes change the order of their axes.
   func sliceAxis(_ extents: [Int]) -> Int {
-    guard affine != nil, extents.prefix(3).allSatisfy({ $0 > 1 }) else { return 2 }
+    guard affine != nil else { return 2 }
+    let flatAxes = (0..<3).filter { extents[$0] == 1 }
+    guard flatAxes.isEmpty else { return flatAxes.count == 1 ? flatAxes[0] : 2 }
     let distances = distances
     // The factor allows for rounding.
     return (0..<2).first { distances[$0] > 1.99 * max(distances[1 - $0], distances[2]) } ?? 2

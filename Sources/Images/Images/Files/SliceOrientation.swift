@@ -12,6 +12,9 @@ package struct SliceOrientation: Codable, Sendable, Equatable {
 
   private static let permutations = [[0, 1, 2], [1, 0, 2], [0, 2, 1], [2, 1, 0], [1, 2, 0], [2, 0, 1]]
 
+  /// The distance within which directions count as equal, since files round them.
+  private static let tolerance = 0.01
+
   /// Fails unless the first two steps span a plane.
   /// - Parameter steps: the vectors from a voxel to its neighbors in the next column, row and slice.
   init?(steps: [SIMD3<Double>]) {
@@ -22,12 +25,14 @@ package struct SliceOrientation: Codable, Sendable, Equatable {
     forward = normal / (normal.dot(steps[2]) < 0 ? -normal.length : normal.length)
   }
 
-  /// Fails unless all frames state their positions, and have the same directions.
+  /// Fails unless all frames state the same directions. Without positions, slices are taken to follow the normal.
   package init?(_ frames: [DICOMHeader.Frame]) {
-    let planes = frames.compactMap(\.plane)
-    guard let first = planes.first, planes.count == frames.count, planes.allSatisfy(first.hasSteps) else { return nil }
-    let step = planes.count > 1 ? planes[1].origin - first.origin : first.steps[2]
-    self.init(steps: [first.steps[0], first.steps[1], step])
+    let directions = frames.compactMap(\.directions)
+    guard let (right, down) = directions.first, directions.count == frames.count,
+      directions.allSatisfy({ ($0.right - right).length + ($0.down - down).length < Self.tolerance })
+    else { return nil }
+    let origins = frames.prefix(2).compactMap(\.plane?.origin)
+    self.init(steps: [right, down, origins.count == 2 ? origins[1] - origins[0] : right.cross(down)])
   }
 
   /// Fails if there are no orientations, or if their directions cancel each other.

@@ -38,6 +38,10 @@ package struct DICOMHeader: Sendable {
     /// mm.
     package let plane: VoxelAffine?
 
+    /// The directions from a column and from a row to the next one, in the space of `VoxelAffine`; `nil` if the file
+    /// states none. Some files have them without a position or a spacing.
+    let directions: (right: SIMD3<Double>, down: SIMD3<Double>)?
+
     let transform: GrayTransform
 
     /// The number of the segment that the frame shows, if the file is a segmentation.
@@ -114,7 +118,8 @@ package struct DICOMHeader: Sendable {
       guard let transform = GrayTransform(elements, frame: index) else { return nil }
       return Frame(
         id: FrameID(instance: elements.texts["SOPInstanceUID"] ?? "", index: index),
-        plane: hasPlanes ? Self.plane(elements, frame: index) : nil, transform: transform,
+        plane: hasPlanes ? Self.plane(elements, frame: index) : nil,
+        directions: Self.directions(elements, frame: index), transform: transform,
         segment: elements.group("SegmentIdentificationSequence", ofFrame: index).integer("ReferencedSegmentNumber"),
         source: Self.source(elements, frame: index))
     }
@@ -152,21 +157,28 @@ package struct DICOMHeader: Sendable {
     return FrameID(instance: instance, index: max(image.integer("ReferencedFrameNumber") ?? 1, 1) - 1)
   }
 
+  /// The signs that turn DICOM's coordinates, whose axes point to the patient's left and back, into `VoxelAffine`'s.
+  private static let axisSigns: SIMD3<Double> = [-1, -1, 1]
+
+  private static func directions(_ elements: DICOMElements, frame: Int) -> (right: SIMD3<Double>, down: SIMD3<Double>)?
+  {
+    guard let cosines = elements.group("PlaneOrientationSequence", ofFrame: frame).numbers["ImageOrientationPatient"],
+      cosines.count == 6
+    else { return nil }
+    return (SIMD3(cosines[..<3]) * axisSigns, SIMD3(cosines[3...]) * axisSigns)
+  }
+
   private static func plane(_ elements: DICOMElements, frame: Int) -> VoxelAffine? {
     let measures = elements.group("PixelMeasuresSequence", ofFrame: frame)
     guard let position = elements.group("PlanePositionSequence", ofFrame: frame).numbers["ImagePositionPatient"],
-      let cosines = elements.group("PlaneOrientationSequence", ofFrame: frame).numbers["ImageOrientationPatient"],
-      let spacing = measures.numbers["PixelSpacing"], position.count == 3, cosines.count == 6, spacing.count == 2
+      let (right, down) = directions(elements, frame: frame), let spacing = measures.numbers["PixelSpacing"],
+      position.count == 3, spacing.count == 2
     else { return nil }
-    // DICOM's axes point to the patient's left and back.
-    let flip: SIMD3<Double> = [-1, -1, 1]
-    let alongRow = SIMD3(cosines[..<3]) * flip
-    let alongColumn = SIMD3(cosines[3...]) * flip
     let distances = ["SpacingBetweenSlices", "SliceThickness"].compactMap(measures.number)
     let distance = distances.map(abs).first { $0 > 0 } ?? 1
     // The first spacing is that between rows.
     return VoxelAffine(
-      steps: [alongRow * spacing[1], alongColumn * spacing[0], alongRow.cross(alongColumn) * distance],
-      origin: SIMD3(position) * flip)
+      steps: [right * spacing[1], down * spacing[0], right.cross(down) * distance],
+      origin: SIMD3(position) * axisSigns)
   }
 }
