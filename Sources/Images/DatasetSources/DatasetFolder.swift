@@ -101,7 +101,7 @@ struct DatasetFolder {
         location, expected: "one DICOM series in \(quoted(path))",
         found: "\(volumes.count) series or images. Describe the files by a pattern in `images`")
     }
-    notes += scans.notes.filter(\.isOmission)
+    notes += scans.notes.filter { $0.kind == .omission }
     return volumes[0].pixels
   }
 

@@ -37,7 +37,7 @@ package struct DatasetManifest {
 
   /// The `notes` that count images that were not listed.
   package var omissionNotes: [String] {
-    notes.filter(\.isOmission).map(\.text)
+    notes.filter { $0.kind == .omission }.map(\.text)
   }
 
   /// The maximum number of images in a dataset. CelebA, a common dataset with shortcuts, has 202,599 images.

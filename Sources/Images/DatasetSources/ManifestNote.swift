@@ -1,13 +1,21 @@
 /// A remark for the user about the files of a dataset, as one or more sentences.
 package struct ManifestNote: Sendable, ExpressibleByStringInterpolation {
+  package enum Kind: Sendable {
+    case remark
+
+    /// Images are left out, which results on these files must mention.
+    case omission
+
+    /// Files are taken for masks, and therefore get no prediction.
+    case recognizedMasks
+  }
+
   package let text: String
+  package let kind: Kind
 
-  /// Whether the note counts images that are left out, which results on these files must mention.
-  package let isOmission: Bool
-
-  package init(_ text: String, isOmission: Bool = false) {
+  package init(_ text: String, kind: Kind = .remark) {
     self.text = text
-    self.isOmission = isOmission
+    self.kind = kind
   }
 
   package init(stringLiteral text: String) {
@@ -15,6 +23,6 @@ package struct ManifestNote: Sendable, ExpressibleByStringInterpolation {
   }
 
   package static func omission(_ text: String) -> ManifestNote {
-    ManifestNote(text, isOmission: true)
+    ManifestNote(text, kind: .omission)
   }
 }

@@ -13,9 +13,9 @@ extension ImageLister {
     records.removeAll { masks.paths.contains($0.scan.name) }
     if layout.recognizesMasks {
       recognizedMasks = masks
-      note("Ignored masks that belong to no single image", masks.unpairedPaths.sorted(), areImages: false)
+      note("Ignored masks that belong to no single image", masks.unpairedPaths.sorted(), kind: .recognizedMasks)
     } else {
-      note("Ignored files that seem to be masks, which `masks` does not name", masks.paths.sorted(), areImages: false)
+      note("Ignored files that seem to be masks, which `masks` does not name", masks.paths.sorted(), kind: .remark)
     }
     return masks.paths
   }
@@ -94,7 +94,7 @@ extension ImageLister {
     }
     note(
       "Ignored masks that have no row in their table",
-      masks.filter { table.rows(for: $0.values).isEmpty }.map(\.scan.name), areImages: false)
+      masks.filter { table.rows(for: $0.values).isEmpty }.map(\.scan.name), kind: .remark)
     return (joined, (fields + table.columns.keys.sorted()).uniqued())
   }
 }

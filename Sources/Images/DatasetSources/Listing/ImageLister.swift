@@ -72,9 +72,9 @@ package struct ImageLister {
   }
 
   /// Notes a number of files, unless it is 0.
-  mutating func note(_ text: String, _ names: [String], areImages: Bool = true) {
+  mutating func note(_ text: String, _ names: [String], kind: ManifestNote.Kind = .omission) {
     guard let first = names.first else { return }
-    notes.append(ManifestNote("\(text): \(names.count), such as \(quoted(first)).", isOmission: areImages))
+    notes.append(ManifestNote("\(text): \(names.count), such as \(quoted(first)).", kind: kind))
   }
 
   /// Adds files that the user has named. Those of an unknown type are left to the decoder, which names the problem.
@@ -166,8 +166,8 @@ extension ImageLister {
       }
       matches.append(Match(file: .init(path: path, pixels: pixels), values: values, isMask: maskValues[index] != nil))
     }
-    note("Ignored files that are not images", others, areImages: false)
-    note("Ignored empty folders", layout.hasClassFolders ? trees[0].emptyFolders : [], areImages: false)
+    note("Ignored files that are not images", others, kind: .remark)
+    note("Ignored empty folders", layout.hasClassFolders ? trees[0].emptyFolders : [], kind: .remark)
     let example =
       (unmatched.first ?? paths.first).map { "there are paths such as \(quoted($0))" } ?? "there are no files"
     if let masks = layout.masks, !layout.isACDC, !matches.contains(where: \.isMask) {

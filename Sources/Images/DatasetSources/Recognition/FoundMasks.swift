@@ -46,7 +46,7 @@ struct FoundMasks {
     let names = series.sorted { $0.key < $1.key }.prefix(3).map { quoted($0.value.min() ?? "") }.list("and")
     let unitedCount = masksByImage.values.count { $0.count > 1 }
     let united = unitedCount > 0 ? " Several masks of an image are united, in \(unitedCount.counted("case"))." : ""
-    manifest.notes.append("Files such as \(names) are read as masks.\(united)")
+    manifest.notes.append(ManifestNote("Files such as \(names) are read as masks.\(united)", kind: .recognizedMasks))
     return true
   }
 }

@@ -17,7 +17,7 @@ extension Preprocessing {
     // Few files that are all of one patient are more likely a mistake than one large patient among others.
     let limit = format.patients.maxFileCount * (byPatient.count == 1 ? 1 : 2)
     for (name, files) in byPatient.sorted(by: { $0.key < $1.key }) {
-      let count = Set(files.map(\.pixels)).count
+      let count = Set(files.map(\.path)).count
       guard count > limit || (count > 1 && ClassName.matching(name, among: format.classes) != nil) else { continue }
       return """
         by the model's pattern, \(count) files such as \(quoted(files[0].path)) are one patient, \(quoted(name)), \

@@ -147,6 +147,7 @@ package struct ImageList {
     let prefix = folder.isEmpty || folder.hasSuffix("/") ? folder : folder + "/"
     // A dataset may be a part of what its table lists, but each row of a table of new images asks for a prediction.
     omissions += manifest.omissionNotes.filter { hasLabels || $0 != manifest.absenceNote }
+    if !hasLabels { omissions += manifest.notes.filter { $0.kind == .recognizedMasks }.map(\.text) }
     unusableFiles += manifest.unusableFiles + (hasLabels ? [] : manifest.absentFiles)
     entries += manifest.entries.map { listed in
       var entry = listed
