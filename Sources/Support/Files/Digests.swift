@@ -12,9 +12,7 @@ package protocol HashFunction {
 }
 
 extension HashFunction {
-  package var hexDigest: String {
-    digest.map { byte in String(byte / 16, radix: 16) + String(byte % 16, radix: 16) }.joined()
-  }
+  package var hexDigest: String { digest.hexDigits }
 
   package mutating func update(_ text: String) {
     var text = text
@@ -26,6 +24,15 @@ extension HashFunction {
     for region in data.regions {
       region.withUnsafeBytes { update($0) }
     }
+  }
+}
+
+extension [UInt8] {
+  /// Two lowercase hexadecimal digits per byte.
+  package var hexDigits: String {
+    var digits = [UInt8](repeating: 0, count: 2 * count + 1)
+    sodium_bin2hex(&digits, digits.count, self, count)
+    return String(decoding: digits[..<(2 * count)], as: UTF8.self)
   }
 }
 

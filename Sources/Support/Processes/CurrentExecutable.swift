@@ -11,13 +11,13 @@ package enum CurrentExecutable {
     return link ?? CommandLine.arguments[0]
   }()
 
-  /// A digest of the program's file: coordinator and workers must be the same build to produce the same results.
+  /// A digest of the program: coordinator and workers must be the same build to produce the same results.
   package static func buildID(of program: String? = nil) throws -> String {
-    // The program is memory-mapped, since every worker computes this digest when it starts.
     guard let bytes = try? Data(contentsOf: URL(filePath: program ?? "/proc/self/exe"), options: .alwaysMapped) else {
       throw HeatsweepError("\(program ?? path): cannot read the program to identify its build")
     }
-    return blake2b(bytes)
+    // Hashing the file would take most of the time that a worker needs to start, and linkers usually have done it.
+    return ELFFile(bytes: bytes).buildID?.hexDigits ?? blake2b(bytes)
   }
 
   package static func siblingPath(_ name: String) -> String {

@@ -205,9 +205,12 @@ extension EndToEndTests {
     @Test func `study that another build resumes says so, and its results name their builds`() throws {
       let sandbox = try StudySandbox(study: SmallStudy.text(arms: ["{name: a}"]))
       try sandbox.succeed(SmallStudy.run + ["--trials", "1"])
-      // Bytes at the end of a program change its digest, but not its function.
+      // The linker's note with the build ID has the type 3 and the owner GNU. It does not affect the function.
+      var bytes = try Data(contentsOf: ProgramRun.program)
+      let note = try #require(bytes.firstRange(of: Data("\u{3}\0\0\0GNU\0".utf8)))
+      bytes[note.upperBound] ^= 1
       let copy = sandbox.root.appending(path: "heatsweep")
-      try (Data(contentsOf: ProgramRun.program) + [0]).write(to: copy)
+      try bytes.write(to: copy)
       try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: copy.path)
       let other = try ProgramRun(SmallStudy.run, in: sandbox.root, program: copy)
       #expect(try other.waitForExit() == 0, "\(other.errors)")
