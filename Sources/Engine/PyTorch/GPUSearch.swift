@@ -64,7 +64,9 @@ package enum GPUSearch {
       (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
     }
 
-    return names(devices).contains { $0.contains(/^(nvidia\d+|nvhost-gpu|kfd|dxg)$/) }
+    // Outside of the loop, since a literal is compiled whenever it is evaluated.
+    let deviceFile = /nvidia\d+|nvhost-gpu|kfd|dxg/
+    return names(devices).contains { $0.wholeMatch(of: deviceFile) != nil }
       || names("/sys/bus/pci/drivers/xe").contains { $0.contains(":") }
   }
 }

@@ -76,6 +76,12 @@ package struct ImageFormat: Codable, Sendable, Equatable {
     return isMember
   }
 
+  /// Returns the number of pixels of a region in a mask.
+  package func area(of region: Region, in mask: [UInt8]) -> Int {
+    let isMember = membership(of: region)
+    return mask.count { isMember[Int($0)] }
+  }
+
   /// The weight of each of the 256 mask values in the relevant region, from 0 to 1.
   package var maskWeights: [Float] {
     var weights = (0...255).map { hasSoftMasks ? Float($0) / 255 : 0 }

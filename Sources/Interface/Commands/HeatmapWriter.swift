@@ -24,19 +24,8 @@ struct HeatmapWriter {
   /// within 256 pixels.
   private static func overlay(_ map: Overlay, _ images: ImageDataset, _ index: Int) throws -> Data {
     let format = images.format
-    let pixels = ImageRenderer.blended(map, on: images.bytes(of: index), channels: format.channels)
     let scale = max(1, 256 / min(format.height, format.width))
-    let height = format.height * scale
-    let width = format.width * scale
-    var enlarged: [UInt8] = []
-    enlarged.reserveCapacity(height * width * 3)
-    for row in 0..<height {
-      for column in 0..<width {
-        let start = (row / scale * format.width + column / scale) * 3
-        enlarged += pixels[start..<start + 3]
-      }
-    }
-    return try PNGWriter.encode(enlarged, width: width, height: height, as: .rgb)
+    return try ImageRenderer.png(of: map, on: images.bytes(of: index), format, scale: scale)
   }
 
   /// A file name for an image. If characters are replaced or left out, a digest keeps the names of different images

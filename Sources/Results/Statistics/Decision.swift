@@ -36,6 +36,20 @@ package struct Decision: Sendable, Equatable {
     disagreement = (values.reduce(0) { $0 + ($1 - mean) * ($1 - mean) } / (count - 1)).squareRoot()
   }
 
+  /// Returns a classifier's decision on each observation.
+  /// - Parameter logits: observations x classes.
+  package static func all(logits: [Float], classCount: Int, operatingPoint: OperatingPoint) -> [Decision] {
+    stride(from: 0, to: logits.count, by: classCount).map {
+      Decision(logits: Array(logits[$0..<$0 + classCount]), operatingPoint: operatingPoint)
+    }
+  }
+
+  /// Returns the decision of several classifiers together on each observation.
+  /// - Parameter decisions: classifiers x observations, with at least one classifier.
+  package static func means(of decisions: [[Decision]]) -> [Decision] {
+    decisions[0].indices.map { observation in Decision(meanOf: decisions.map { $0[observation] }) }
+  }
+
   package var probabilities: [Float] { Statistics.probabilities(logits: logits) }
 
   package var classIndex: Int {

@@ -14,22 +14,25 @@ package struct LinearizedMetric: Sendable {
   }
 
   /// Creates the mean of the observations or, with strata such as classes, the mean of their means.
-  /// - Parameter observations: `nil` for those that do not count.
+  /// - Parameters:
+  ///   - observations: `nil` for those that do not count.
+  ///   - strata: for each observation, the number of its stratum, from 0.
   /// - Returns: `nil` if no observation counts.
   package init?(meanOf observations: [Double?], strata: [Int]? = nil) {
-    var totals: [Int: (sum: Double, count: Double)] = [:]
+    var totals = [(sum: Double, count: Double)](repeating: (0, 0), count: (strata?.max() ?? 0) + 1)
     for (index, observation) in observations.enumerated() {
       guard let observation else { continue }
       let stratum = strata?[index] ?? 0
-      totals[stratum, default: (0, 0)].sum += observation
-      totals[stratum, default: (0, 0)].count += 1
+      totals[stratum].sum += observation
+      totals[stratum].count += 1
     }
-    guard !totals.isEmpty else { return nil }
-    let stratumCount = Double(totals.count)
-    // The strata are sorted, since the order of a dictionary, and thus the rounding of a sum, changes from run to run.
-    value = totals.sorted { $0.key < $1.key }.reduce(0) { $0 + $1.value.sum / $1.value.count } / stratumCount
-    influences = observations.enumerated().map { index, observation in
-      guard let observation, let total = totals[strata?[index] ?? 0] else { return 0 }
+    let means = totals.filter { $0.count > 0 }.map { $0.sum / $0.count }
+    guard !means.isEmpty else { return nil }
+    let stratumCount = Double(means.count)
+    value = means.reduce(0, +) / stratumCount
+    influences = observations.enumerated().map { [totals] index, observation in
+      guard let observation else { return 0 }
+      let total = totals[strata?[index] ?? 0]
       return (observation - total.sum / total.count) / total.count / stratumCount
     }
   }

@@ -1,3 +1,5 @@
+import Foundation
+
 /// Writes comma-separated values (RFC 4180). `CSVTable` reads them back.
 package enum CSVWriter {
   /// The cells as a line, with a line feed at the end.
@@ -5,11 +7,11 @@ package enum CSVWriter {
     cells.map(encoded).joined(separator: ",") + "\n"
   }
 
-  /// The cell, in quotation marks if it contains a comma, quotation mark or line break.
+  /// The cell, in quotation marks if it contains a comma, quotation mark, line break or null character.
   private static func encoded(_ cell: String) -> String {
     let text = SpreadsheetText.escaped(cell)
     // Compares bytes, since CR LF is a single Character, as is a quotation mark with a combining mark.
-    guard text.utf8.contains(where: ",\"\r\n".utf8.contains) else { return text }
+    guard strcspn(text, ",\"\r\n") < text.utf8.count else { return text }
     let quote = UInt8(ascii: "\"")
     let bytes = text.utf8.flatMap { $0 == quote ? [quote, quote] : [$0] }
     return String(decoding: [quote] + bytes + [quote], as: UTF8.self)

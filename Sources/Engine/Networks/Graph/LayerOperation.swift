@@ -66,6 +66,8 @@ package enum OperationRegistry {
     Interpolation.self, Padding.self, WindowMask.self,
   ]
 
+  static let byName = Dictionary(uniqueKeysWithValues: all.map { (name(of: $0), $0) })
+
   static func name(of type: any LayerOperation.Type) -> String {
     String(describing: type)
   }

@@ -55,7 +55,7 @@ extension Network {
       aliases = try fields.decode([String].self, forKey: .aliases)
       inputs = try fields.decode([Int].self, forKey: .inputs)
       let typeName = try fields.decode(String.self, forKey: .operation)
-      guard let type = OperationRegistry.all.first(where: { OperationRegistry.name(of: $0) == typeName }) else {
+      guard let type = OperationRegistry.byName[typeName] else {
         throw DecodingError.dataCorruptedError(
           forKey: .operation, in: fields, debugDescription: "unknown operation \(typeName)")
       }

@@ -13,6 +13,13 @@ struct NumPyHeader {
   /// The maximum number of axes, which is numPy's own limit.
   private static let maxAxes = 64
 
+  /// The fields of the header, which is a Python dictionary. The patterns are kept, since compiling them takes longer
+  /// than reading a small array. Only patterns with closures are unsafe to share between threads.
+  nonisolated(unsafe) private static let fields = (
+    type: /['"]descr['"]\s*:\s*['"]([^'"]*)['"]/, order: /['"]fortran_order['"]\s*:\s*(True|False)/,
+    shape: /['"]shape['"]\s*:\s*\(([0-9L, ]*)\)/
+  )
+
   init(_ bytes: FileBytes) throws(ImageFileError) {
     guard bytes.hasBytes([0x93] + Array("NUMPY".utf8)) else {
       throw bytes.failure("expected a NumPy array, found other contents")
@@ -28,11 +35,10 @@ struct NumPyHeader {
     }
     start = textStart + length
     let text = String(decoding: try bytes.slice(textStart, count: length).data, as: UTF8.self)
-    // The header is a Python dictionary. Structured elements have a list of types.
-    guard let type = text.firstMatch(of: /['"]descr['"]\s*:\s*['"]([^'"]*)['"]/)?.1,
-      let order = text.firstMatch(of: /['"]fortran_order['"]\s*:\s*(True|False)/)?.1,
-      let sizes = text.firstMatch(of: /['"]shape['"]\s*:\s*\(([0-9L, ]*)\)/)?.1
+    guard let type = text.firstMatch(of: Self.fields.type)?.1, let order = text.firstMatch(of: Self.fields.order)?.1,
+      let sizes = text.firstMatch(of: Self.fields.shape)?.1
     else {
+      // Structured elements have a list of types.
       let isStructured = text.contains(/['"]descr['"]\s*:\s*[\[(]/)
       if isStructured { throw bytes.failure("structured elements are not supported") }
       throw bytes.failure("expected 'descr', 'fortran_order' and 'shape' in the NumPy header, found \(text.quoted)")

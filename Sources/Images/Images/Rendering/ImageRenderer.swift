@@ -8,20 +8,44 @@ package enum ImageRenderer {
   }
 
   package static func overlayDataURI(_ overlay: Overlay, on pixels: [UInt8], _ format: ImageFormat) throws -> String {
-    let pixels = blended(overlay, on: pixels, channels: format.channels)
-    return try dataURI(PNGWriter.encode(pixels, width: format.width, height: format.height, as: .rgb))
+    try dataURI(png(of: overlay, on: pixels, format))
   }
 
-  /// Returns the pixels with the overlay blended in, as RGB values, height x width x 3.
-  package static func blended(_ overlay: Overlay, on pixels: [UInt8], channels: Int) -> [UInt8] {
-    var blended: [UInt8] = []
-    for (index, color) in overlay.colors.enumerated() {
-      for (channel, level) in color.levels.enumerated() {
-        let imageLevel = pixels[index * channels + min(channel, channels - 1)]
-        blended.append(ColorMap.blend(imageLevel, level, color.opacity))
+  /// Returns an image with an overlay as a PNG file.
+  /// - Parameter scale: the side of the square that each pixel becomes.
+  package static func png(of overlay: Overlay, on pixels: [UInt8], _ format: ImageFormat, scale: Int = 1) throws -> Data
+  {
+    guard overlay.values.count == format.pixelsPerImage else {
+      throw ImageFileError(
+        file: "png", reason: "expected an overlay of \(format.pixelsPerImage) values, found \(overlay.values.count)")
+    }
+    let colors = blended(overlay, on: pixels, channels: format.channels)
+    let height = format.height * scale
+    let width = format.width * scale
+    var samples = [UInt8](repeating: 0, count: height * width * 3)
+    for row in 0..<height {
+      let firstColor = row / scale * format.width
+      for column in 0..<width {
+        let color = colors[firstColor + column / scale]
+        let start = (row * width + column) * 3
+        samples[start] = color.red
+        samples[start + 1] = color.green
+        samples[start + 2] = color.blue
       }
     }
-    return blended
+    return try PNGWriter.encode(samples, width: width, height: height, as: .rgb)
+  }
+
+  /// Returns the color of each pixel with the overlay blended in.
+  private static func blended(_ overlay: Overlay, on pixels: [UInt8], channels: Int) -> [RGB] {
+    overlay.colors.enumerated().map { index, overlaid in
+      func level(_ level: UInt8, channel: Int) -> UInt8 {
+        ColorMap.blend(pixels[index * channels + min(channel, channels - 1)], level, overlaid.opacity)
+      }
+
+      let color = overlaid.color
+      return RGB(level(color.red, channel: 0), level(color.green, channel: 1), level(color.blue, channel: 2))
+    }
   }
 
   private static func dataURI(_ png: Data) -> String {

@@ -133,10 +133,8 @@ struct HeatmapFigures {
     }
     let shortcut = experiment.source.description.shortcutRegion
     let rows = images.map { image -> [String] in
-      let isInside = image.format.membership(of: .inside)
-      let isShortcut = shortcut.map(image.format.membership)
-      let area = image.mask.count { isInside[Int($0)] }
-      let hasShortcut = image.mask.contains { isShortcut?[Int($0)] == true }
+      let area = image.format.area(of: .inside, in: image.mask)
+      let hasShortcut = shortcut.map { image.format.area(of: $0, in: image.mask) > 0 } ?? false
       return [image.className, "\(Double(area) / Double(image.mask.count))", "\(hasShortcut)"]
     }
     return experiment.figure(

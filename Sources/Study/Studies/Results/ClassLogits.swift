@@ -78,10 +78,12 @@ extension ClassLogits {
     guard let classCount = models.first?.logits.classCount,
       models.allSatisfy({ $0.logits.imageCount == trueClasses.count && $0.logits.classCount == classCount })
     else { return nil }
-    let points = models.map { $0.operatingPoint ?? OperatingPoint(classCount: classCount) }
-    let decisions = trueClasses.indices.map { image in
-      Decision(meanOf: zip(models, points).map { Decision(logits: Array($0.logits[image]), operatingPoint: $1) })
-    }
+    let decisions = Decision.means(
+      of: models.map { logits, point in
+        Decision.all(
+          logits: logits.values, classCount: classCount, operatingPoint: point ?? OperatingPoint(classCount: classCount)
+        )
+      })
     return ClassifierPredictions(decisions, trueClasses: trueClasses).map { ($0, decisions[0].operatingPoint) }
   }
 }

@@ -86,19 +86,15 @@ package struct Pipeline: Codable, Sendable {
   package func decisions(
     for images: ImageDataset, inspect: (ImageBatch, Range<Int>, [Decision]) throws -> Void = { _, _, _ in }
   ) throws -> Decisions {
-    func means(_ byModel: [[Decision]]) -> [Decision] {
-      byModel[0].indices.map { image in Decision(meanOf: byModel.map { $0[image] }) }
-    }
-
     var byImage: [Decision] = []
     var familiarities: [Familiarity] = []
     let all = try Predictions.all(of: models, for: BatchedImages(images)) { batch, range, byModel in
-      let decisions = means(byModel)
+      let decisions = Decision.means(of: byModel)
       byImage += decisions
       familiarities += try models[0].familiarities(in: batch)
       try inspect(batch, range, decisions)
     }
-    let byPatient = images.hasPatients ? means(all.map(\.patients)) : byImage
+    let byPatient = images.hasPatients ? Decision.means(of: all.map(\.patients)) : byImage
     return Decisions(images: byImage, patients: byPatient, familiarities: familiarities)
   }
 
