@@ -22,6 +22,12 @@ package struct Python: Sendable {
   private static let importCheck =
     "import importlib.util, sys; sys.exit(not all(map(importlib.util.find_spec, sys.argv[1:])))"
 
+  /// The variables with which Python keeps compiled modules, outside of the source directories. Compiling PyTorch takes
+  /// longer than importing it.
+  package static let bytecodeEnvironment = [
+    "PYTHONDONTWRITEBYTECODE": "", "PYTHONPYCACHEPREFIX": repositoryRoot.appending(path: ".build/bytecode").path,
+  ]
+
   /// The result of a script.
   package struct Outcome {
     /// The exit code.
@@ -45,11 +51,9 @@ package struct Python: Sendable {
     if let directory { process.currentDirectoryURL = directory }
     // Files instead of pipes: a full pipe would block the script.
     let files = FileManager.default.temporaryDirectory.appending(path: "python-\(UUID().uuidString)")
-    // Keeps compiled bytecode out of the source directories. PyTorch leaves caches in the temporary directory.
-    process.environment = ProcessInfo.processInfo.environment.merging([
-      "PYTHONDONTWRITEBYTECODE": "", "PYTHONPYCACHEPREFIX": repositoryRoot.appending(path: ".build/bytecode").path,
-      "TMPDIR": files.path,
-    ]) { $1 }
+    process.environment = ProcessInfo.processInfo.environment.merging(Self.bytecodeEnvironment) { $1 }
+    // PyTorch leaves caches in the temporary directory.
+    process.environment?["TMPDIR"] = files.path
     process.standardInput = FileHandle.nullDevice
     try FileManager.default.createDirectory(at: files, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: files) }

@@ -162,7 +162,7 @@ extension EndToEndTests {
     private func runWithProgram(_ script: String) throws -> String {
       let path = ProgramRun.program.deletingLastPathComponent().path
       let environment = [
-        "PYTHONPATH": repositoryRoot.appending(path: "scripts/python").path, "PYTHONDONTWRITEBYTECODE": "1",
+        "PYTHONPATH": repositoryRoot.appending(path: "scripts/python").path,
         "PATH": "\(path):\(ProcessInfo.processInfo.environment["PATH"] ?? "")",
       ]
       let run = try ProgramRun(
