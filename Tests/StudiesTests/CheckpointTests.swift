@@ -110,7 +110,7 @@ import Training
 
 /// Unusable checkpoints are renamed, and training resumes from an older one with the same result.
 @Suite struct CheckpointsTests {
-  private let trial = TrainingSamples.trial()
+  private let trial = TrainingSamples.trial(TrainingSamples.light())
   private let result: TrialResult
   private let weights: Data
 
@@ -166,7 +166,7 @@ import Training
 
   @Test func `checkpoint of another trial is renamed and not resumed`() throws {
     let directory = try TrialDirectory()
-    let other = TrainingSamples.trials([TrainingSamples.arm()], trials: 2)[1]
+    let other = TrainingSamples.trials([TrainingSamples.light()], trials: 2)[1]
     #expect(throws: TrialTrainer.Cancelled.self) { try directory.train(other, cancelAfter: 5) }
     try expectSame(directory, setAside: 2, steps: 8)
   }
@@ -179,7 +179,7 @@ import Training
     arm: Arm
   ) throws {
     let undisturbed = try TrialDirectory()
-    let trial = TrainingSamples.trial(arm)
+    let trial = TrainingSamples.trial(TrainingSamples.light(arm))
     let result = try undisturbed.train(trial)
     #expect(result.divergence == nil && result.epochs.count == 2)
     for interruptions in [[], [0], [3], [4], [2, 1, 3, 0]] {
@@ -199,7 +199,7 @@ import Training
   @Test func `training resumed from any checkpoint gives the same result`() throws {
     let undisturbed = try TrialDirectory()
     let disturbed = try TrialDirectory()
-    let trial = TrainingSamples.trial()
+    let trial = TrainingSamples.trial(TrainingSamples.light())
     let result = try undisturbed.train(trial, checkpointInterval: .zero)
     var seen: [String] = []
     for _ in 0..<20 where seen.count < 20 {
@@ -246,7 +246,7 @@ import Training
 
   @Test func `finished trial is not trained again`() throws {
     let directory = try TrialDirectory()
-    let trial = TrainingSamples.trial()
+    let trial = TrainingSamples.trial(TrainingSamples.light())
     let result = try directory.train(trial)
     let weights = try directory.weights()
     #expect(try directory.train(trial, cancelAfter: 0) == result)
@@ -254,7 +254,7 @@ import Training
   }
 
   @Test func `different trials give different results`() throws {
-    let trials = TrainingSamples.trials([TrainingSamples.arm()], trials: 2)
+    let trials = TrainingSamples.trials([TrainingSamples.light()], trials: 2)
     let first = try TrialDirectory()
     let second = try TrialDirectory()
     #expect(try first.train(trials[0]) != second.train(trials[1]))

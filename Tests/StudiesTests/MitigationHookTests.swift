@@ -18,7 +18,7 @@ import Training
   }
 
   private static func train(_ mitigations: [MitigationSettings]) throws -> (result: TrialResult, weights: Data) {
-    var arm = TrainingSamples.arm()
+    var arm = TrainingSamples.light()
     arm.mitigations = mitigations
     arm.lastLayerInit = .uniform
     let directory = try TrialDirectory()

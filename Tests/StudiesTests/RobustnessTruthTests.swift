@@ -136,6 +136,7 @@ import Training
         format: sets.training.format, counts: counts, digest: sets.digest))
     trial.experiment.images = counts
     trial.experiment.evaluation = EvaluationPlan(methods: [], slowMethodImages: 0)
+    trial.experiment.evaluation.skipsRobustness = true
     trial.arm.classificationLoss = .crossEntropy
     trial.arm.optimizer = .adam
     trial.arm.mitigation = mitigation

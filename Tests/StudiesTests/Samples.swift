@@ -139,6 +139,13 @@ enum TrainingSamples {
       learningRate: .grid([1e-3]), learningRateSchedule: schedule, epochs: epochs, batchSize: batch)
   }
 
+  /// Returns an arm with `Network.light`.
+  static func light(_ arm: Arm = arm()) -> Arm {
+    var arm = arm
+    arm.model = .described(Network.Description(.light))
+    return arm
+  }
+
   /// Both optimizers, with and without a mitigation, and with a schedule.
   static let arms = [OptimizerKind.adam, .sgd].flatMap { optimizer in
     [false, true].map {

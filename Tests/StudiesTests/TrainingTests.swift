@@ -89,9 +89,8 @@ import Training
 @Suite struct ScheduledTrainingTests {
   private func weights(_ schedule: LearningRateSchedule, learningRate: Double, batch: Int = 32) throws -> Data {
     let directory = try TrialDirectory()
-    try directory.train(
-      TrainingSamples.trial(
-        TrainingSamples.arm(schedule: schedule, epochs: 1, batch: batch), learningRate: learningRate))
+    let arm = TrainingSamples.light(TrainingSamples.arm(schedule: schedule, epochs: 1, batch: batch))
+    try directory.train(TrainingSamples.trial(arm, learningRate: learningRate))
     return try directory.weights()
   }
 
@@ -129,7 +128,7 @@ import Training
 /// All heatmap losses, layers and masks in short trainings.
 @Suite struct MitigationTrainingTests {
   private func trial(_ term: MitigationSettings) -> Trial {
-    var arm = TrainingSamples.arm(epochs: 1)
+    var arm = TrainingSamples.light(TrainingSamples.arm(epochs: 1))
     arm.classificationLoss = .meanSquaredError
     arm.mitigation = term
     return TrainingSamples.trial(arm)
@@ -159,7 +158,7 @@ import Training
     let plain = MitigationSettings(type: .energy, method: .hirescam, targetClass: .trueClass, weight: 1)
     var terms = [plain, plain, plain, plain]
     terms[1].method = .gradcam
-    terms[2].targetLayers = ["conv4", "conv5"]
+    terms[2].targetLayers = ["conv2", "conv3"]
     terms[3].targetClass = .predictedClass
     // `object` equals `inside` for these images.
     for mask in MaskKind.allCases where mask != .inside && mask != .object {
@@ -170,7 +169,7 @@ import Training
   }
 
   @Test func `training without a heatmap term has no gradient norms`() throws {
-    let result = try TrialDirectory().train(TrainingSamples.trial())
+    let result = try TrialDirectory().train(TrainingSamples.trial(TrainingSamples.light()))
     #expect(result.epochs.allSatisfy { $0.gradientNorms == nil })
   }
 

@@ -6,6 +6,21 @@ extension Network {
 
   package static let vgg16 = builtIn("vgg16")
 
+  /// The layers of a network for the same images that takes a tenth of the time of `compact`. For tests of what
+  /// surrounds the training, which do not depend on what a model learns.
+  package static let lightLayers = [
+    "conv 3x3x8 stride 3", "pool", "conv 3x3x16 padding 1", "pool", "conv 3x3x16 padding 1", "pool", "dense 16",
+    "dense 4",
+  ]
+
+  package static let light: Network = {
+    do {
+      return try sequential("layers", inputShape: compact.inputShape, layers: lightLayers)
+    } catch {
+      preconditionFailure("\(error)")
+    }
+  }()
+
   /// A built-in architecture. The input must be large enough for it.
   package static func builtIn(
     _ name: String, height: Int = 105, width: Int = 135, channels: Int = 1, classCount: Int = 4

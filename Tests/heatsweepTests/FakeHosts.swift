@@ -45,8 +45,11 @@ enum FakeHosts {
   /// - Parameters:
   ///   - hosts: the items of the list `hosts`.
   ///   - isIsolated: whether the hosts use the directory `host` of the sandbox instead of the shared one.
-  static func sandbox(hosts: String, isIsolated: Bool = false) throws -> (StudySandbox, [String: String]) {
-    let sandbox = try StudySandbox()
+  ///   - tinyStudy: the text of `tiny.yaml`.
+  static func sandbox(
+    hosts: String, isIsolated: Bool = false, tinyStudy: String = TinyStudy.text
+  ) throws -> (StudySandbox, [String: String]) {
+    let sandbox = try StudySandbox(tinyStudy: tinyStudy)
     let programs = sandbox.root.appending(path: "programs")
     try FileManager.default.createDirectory(at: programs, withIntermediateDirectories: true)
     // Compressing the program would take most of the time of these tests.

@@ -77,7 +77,7 @@ struct WorkerProcess {
 @Suite struct TrialMigrationTests {
   /// The trial of a killed worker is reassigned after its lease, that of a drained worker immediately.
   @Test(arguments: [SIGTERM, SIGKILL]) func `trial resumes on another machine`(signal: Int32) throws {
-    let sandbox = try StudySandbox()
+    let sandbox = try StudySandbox(tinyStudy: TinyStudy.firstRound)
     let coordinator = try startCoordinator(sandbox)
     let first = try startWorker("first", sandbox)
     let trial = try pauseWhileTraining(first, sandbox)
@@ -99,7 +99,7 @@ struct WorkerProcess {
   /// Ctrl-C also stops the workers; after SIGTERM, they wait for the next coordinator.
   @Test(arguments: [SIGINT, SIGTERM]) func `workers finish the study with a restarted coordinator`(signal: Int32) throws
   {
-    let sandbox = try StudySandbox()
+    let sandbox = try StudySandbox(tinyStudy: TinyStudy.firstRound)
     let first = try startCoordinator(sandbox)
     let worker = try startWorker("first", sandbox)
     _ = try pauseWhileTraining(worker, sandbox)
@@ -165,7 +165,7 @@ struct WorkerProcess {
 /// A database that was truncated after a crash.
 @Suite struct TruncatedDatabaseTests {
   @Test func `truncated database is rejected, and the study resumes from a copy`() throws {
-    let sandbox = try StudySandbox()
+    let sandbox = try StudySandbox(tinyStudy: TinyStudy.light)
     try killInTheMiddle(try sandbox.startStudy())
     let file = sandbox.file("study.sqlite")
     let log = sandbox.file("study.sqlite-wal")
@@ -245,7 +245,7 @@ extension EndToEndTests {
     @Test(arguments: [true, false]) func `damaged checkpoint is quarantined and the trial restarts from an older one`(
       isTruncated: Bool
     ) throws {
-      let sandbox = try StudySandbox()
+      let sandbox = try StudySandbox(tinyStudy: TinyStudy.light)
       let first = try sandbox.startStudy()
       let worker = try WorkerProcess.pausedWhileTraining(first, sandbox)
       let workers = WorkerProcess.all(of: first)

@@ -11,8 +11,8 @@ extension EndToEndTests {
     }
 
     @Test func `host is added during a study, after a mistake in the host file`() throws {
-      let (sandbox, environment) = try FakeHosts.sandbox(hosts: "  - {name: first, host: here}\n")
-      try sandbox.write(LabStudy.text, to: "tiny.yaml")
+      let (sandbox, environment) = try FakeHosts.sandbox(
+        hosts: "  - {name: first, host: here}\n", tinyStudy: TinyStudy.light)
       let run = try sandbox.start(FakeHosts.arguments, environment: environment)
       // The study cannot finish in the meantime.
       try sandbox.pausing(["first-1"]) {
@@ -29,7 +29,7 @@ extension EndToEndTests {
         #expect(run.errors.contains("host file: added second"))
       }
       #expect(try run.waitForExit() == 0, "\(run.errors)")
-      try LabStudy.expectMatchesReference(sandbox)
+      try sandbox.expectMatchesReference()
     }
 
     @Test func `removed host stops its worker and keeps no files of the study`() throws {
@@ -61,8 +61,8 @@ extension EndToEndTests {
     @Test func `workers run only at the given times, while nobody uses the host, and with low priority`() throws {
       let hour = Calendar.current.component(.hour, from: Date())
       let hours = "\((hour + 2) % 24):00-\((hour + 4) % 24):00"
-      let (sandbox, environment) = try FakeHosts.sandbox(hosts: "  - {host: here, hours: \"\(hours)\"}\n")
-      try sandbox.write(LabStudy.text, to: "tiny.yaml")
+      let (sandbox, environment) = try FakeHosts.sandbox(
+        hosts: "  - {host: here, hours: \"\(hours)\"}\n", tinyStudy: TinyStudy.light)
       let run = try sandbox.start(FakeHosts.arguments, environment: environment)
       try eventually("the host waits: \(run.errors)") { run.errors.contains("here: runs workers only at \(hours)") }
 
@@ -81,11 +81,11 @@ extension EndToEndTests {
       let kind = __priority_which_t(PRIO_PROCESS.rawValue)
       #expect(getpriority(kind, id_t(worker)) == min(19, getpriority(kind, 0) + 7))
       #expect(try run.waitForExit() == 0, "\(run.errors)")
-      try LabStudy.expectMatchesReference(sandbox)
+      try sandbox.expectMatchesReference()
     }
 
     @Test func `this machine can be a host without ssh`() throws {
-      let (sandbox, _) = try FakeHosts.sandbox(hosts: "  - local\n")
+      let (sandbox, _) = try FakeHosts.sandbox(hosts: "  - local\n", tinyStudy: TinyStudy.light)
       let run = try sandbox.start(FakeHosts.arguments)
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(run.errors.contains("local: finished 8 trials"))
@@ -93,12 +93,11 @@ extension EndToEndTests {
     }
 
     @Test func `study continues after its program was replaced by another build`() throws {
-      let sandbox = try StudySandbox()
-      try sandbox.write(LabStudy.text, to: "lab.yaml")
+      let sandbox = try StudySandbox(tinyStudy: TinyStudy.light)
       let program = sandbox.root.appending(path: "heatsweep")
       try FileManager.default.copyItem(at: ProgramRun.program, to: program)
       let run = try ProgramRun(
-        ["run", "lab.yaml", "--workers", "1", "--output", "output"], in: sandbox.root, program: program)
+        ["run", "tiny.yaml", "--workers", "1", "--output", "output"], in: sandbox.root, program: program)
       defer {
         if run.isRunning { run.signal(SIGKILL) }
       }
@@ -111,7 +110,7 @@ extension EndToEndTests {
       #expect(rename(replacement.path, program.path) == 0)
       kill(worker, SIGKILL)
       #expect(try run.waitForExit() == 0, "\(run.errors)")
-      try LabStudy.expectMatchesReference(sandbox)
+      try sandbox.expectMatchesReference()
     }
   }
 
@@ -124,7 +123,7 @@ extension EndToEndTests {
         name: growing
         seed: 3
         images: {training: 32, validation: 8, test: 4}
-        epochs: 3
+        epochs: 8
         batch_size: 8
         trials_per_arm: \(trials)
         min_validation_accuracy: 0
@@ -133,7 +132,7 @@ extension EndToEndTests {
         \(losses.prefix(arms).enumerated().map { "  - name: arm\($0)\n    classification_loss: \($1)\n" }.joined())
         experiments:
           - {name: size, scenario: size}
-
+        \(TinyStudy.lightModel)
         """
     }
 
@@ -152,6 +151,8 @@ extension EndToEndTests {
       #expect(try first.waitForExit() == 0, "\(first.errors)")
       #expect(Set(finishedTrials(first)).count == 4)
 
+      // The first host has received a compressed copy of the program.
+      try lab.disableCompression()
       let whole = Self.study(arms: 3, trials: 4)
       try sandbox.write(whole, to: "growing.yaml")
       let second = try sandbox.start(arguments, environment: lab.environment)

@@ -7,27 +7,17 @@ extension EndToEndTests {
   @Suite struct LaunchFailureTests {
     private static let arguments = FakeHosts.arguments
 
-    /// A single host needs no more trials to be busy while a test disturbs it.
-    private static let study = LabStudy.text.replacing("trials_per_arm: 2", with: "trials_per_arm: 1")
-
-    private static let reference = Result { try FinishedStudy(study).results }
-
-    /// Expects the results and the weights of an uninterrupted run of `study`.
-    private func expectMatchesReference(_ sandbox: StudySandbox, sourceLocation: SourceLocation = #_sourceLocation)
-      throws
-    {
-      try LabStudy.expect(
-        sandbox, matches: Self.reference.get(), trials: TinyStudy.keys.filter { $0.hasSuffix("00") },
-        sourceLocation: sourceLocation)
-    }
-
-    private func sandbox(hosts: String, isIsolated: Bool = false) throws -> (StudySandbox, [String: String]) {
-      try FakeHosts.sandbox(hosts: hosts, isIsolated: isIsolated)
+    /// A single host needs no more than the first trials to be busy while a test disturbs it.
+    private func sandbox(
+      hosts: String, isIsolated: Bool = false, tinyStudy: String = TinyStudy.firstRound
+    ) throws -> (StudySandbox, [String: String]) {
+      try FakeHosts.sandbox(hosts: hosts, isIsolated: isIsolated, tinyStudy: tinyStudy)
     }
 
     @Test func `failing hosts are reported while the others finish the study`() throws {
       let names = ["here", "noisy", "down", "refuses", "unknown", "old", "silent", "babbles"]
-      let (sandbox, environment) = try sandbox(hosts: names.map { "  - \($0)\n" }.joined())
+      // The study lasts until all hosts have been tried.
+      let (sandbox, environment) = try sandbox(hosts: names.map { "  - \($0)\n" }.joined(), tinyStudy: TinyStudy.text)
       // Other tests of this process use the same directory.
       let sweeps = FakeHosts.directory.appending(path: "sweeps").path
       let earlier = (try? FileManager.default.contentsOfDirectory(atPath: sweeps)) ?? []
@@ -61,7 +51,6 @@ extension EndToEndTests {
 
     @Test func `workers reconnect to a restarted launch`() throws {
       let (sandbox, environment) = try sandbox(hosts: "  - here\n")
-      try sandbox.write(Self.study, to: "tiny.yaml")
       let first = try sandbox.start(Self.arguments, environment: environment)
       try eventually("the worker trains: \(first.errors)") { sandbox.log("here-1").contains("starting ") }
       let process = try #require(sandbox.log("here-1").firstMatch(of: /process=(\d+)/).flatMap { pid_t($0.1) })
@@ -70,7 +59,7 @@ extension EndToEndTests {
       #expect(!WorkerProcess.hasEnded(process))
       let second = try sandbox.start(Self.arguments, environment: environment)
       #expect(try second.waitForExit() == 0, "\(second.errors)")
-      try expectMatchesReference(sandbox)
+      try sandbox.expectMatchesReference()
       // The worker process was not restarted, and exited at the end of the study.
       #expect(sandbox.log("here-1").components(separatedBy: "process=").count == 2, "\(sandbox.log("here-1"))")
       try eventually("the worker exits") { WorkerProcess.hasEnded(process) }
@@ -78,7 +67,6 @@ extension EndToEndTests {
 
     @Test func `launch of a copied directory has its own workers`() throws {
       let (sandbox, environment) = try sandbox(hosts: "  - here\n", isIsolated: true)
-      try sandbox.write(Self.study, to: "tiny.yaml")
       let first = try sandbox.start(Self.arguments, environment: environment)
       try eventually("the worker trains: \(first.errors)") { sandbox.log("here-1").contains("starting ") }
       try sandbox.pausing(["here-1"]) {
@@ -90,13 +78,12 @@ extension EndToEndTests {
         #expect(try second.waitForExit() == 130, "\(second.errors)")
       }
       #expect(try first.waitForExit() == 0, "\(first.errors)")
-      try expectMatchesReference(sandbox)
+      try sandbox.expectMatchesReference()
       #expect(sandbox.log("here-1").components(separatedBy: "process=").count == 2, "\(sandbox.log("here-1"))")
     }
 
     @Test func `agent finds workers that were started before the output directory was moved`() throws {
       let (sandbox, environment) = try sandbox(hosts: "  - here\n")
-      try sandbox.write(LabStudy.text, to: "tiny.yaml")
       let first = try sandbox.start(Self.arguments, environment: environment)
       try eventually("the worker trains: \(first.errors)") { sandbox.log("here-1").contains("starting ") }
       try sandbox.pausing(["here-1"]) {
@@ -121,7 +108,7 @@ extension EndToEndTests {
         try eventually("the next agent finds the worker: \(second.errors)") { connectionCount() > count }
       }
       #expect(try second.waitForExit() == 0, "\(second.errors)")
-      try LabStudy.expectMatchesReference(sandbox)
+      try sandbox.expectMatchesReference()
     }
 
     @Test func `damaged program copy on a host is replaced`() throws {
@@ -145,7 +132,6 @@ extension EndToEndTests {
 
     @Test func `program copy that is damaged during a study is replaced`() throws {
       let (sandbox, environment) = try sandbox(hosts: "  - here\n", isIsolated: true)
-      try sandbox.write(Self.study, to: "tiny.yaml")
       let run = try sandbox.start(Self.arguments, environment: environment)
       try eventually("the worker trains: \(run.errors)") { sandbox.log("here-1").contains("starting ") }
       let process = try #require(sandbox.log("here-1").firstMatch(of: /process=(\d+)/).flatMap { pid_t($0.1) })
@@ -160,12 +146,11 @@ extension EndToEndTests {
       ] {
         #expect(run.errors.contains(line), "\(run.errors)")
       }
-      try expectMatchesReference(sandbox)
+      try sandbox.expectMatchesReference()
     }
 
     @Test func `launch waits while the disks of all hosts are full`() throws {
       let (sandbox, environment) = try sandbox(hosts: "  - full\n")
-      try sandbox.write(Self.study, to: "tiny.yaml")
       try sandbox.write("", to: "disk-is-full")
       let run = try sandbox.start(Self.arguments, environment: environment)
       try eventually("the full disk is reported: \(run.errors)") {
@@ -175,7 +160,7 @@ extension EndToEndTests {
       // A new key causes an attempt at once.
       #expect(try sandbox.run("keys", "make", "full").waitForExit() == 0)
       #expect(try run.waitForExit() == 0, "\(run.errors)")
-      try expectMatchesReference(sandbox)
+      try sandbox.expectMatchesReference()
     }
 
     @Test func `killed launch leaves no copy of the program in the temporary folder`() throws {
@@ -190,8 +175,8 @@ extension EndToEndTests {
     }
 
     @Test func `worker whose process file cannot be written is started only once`() throws {
-      let (sandbox, environment) = try sandbox(hosts: "  - here\n")
-      try sandbox.write(Self.study, to: "tiny.yaml")
+      // The study lasts until the host is retried.
+      let (sandbox, environment) = try sandbox(hosts: "  - here\n", tinyStudy: TinyStudy.text)
       try FileManager.default.createDirectory(at: sandbox.output, withIntermediateDirectories: true)
       let sweep = String(UUID().uuidString.lowercased().prefix(13))
       try Data(#"{"sweepID":"\#(sweep)"}"#.utf8).write(to: sandbox.file("launch.json"))
@@ -207,7 +192,7 @@ extension EndToEndTests {
       try FileManager.default.removeItem(at: record)
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(sandbox.log("here-1").components(separatedBy: "process=").count == 2, "\(sandbox.log("here-1"))")
-      try expectMatchesReference(sandbox)
+      try sandbox.expectMatchesReference()
     }
 
     @Test func `all workers of a host use one key, which is not renewed after it was revoked`() throws {

@@ -159,25 +159,16 @@ final class NetworkLab {
   }
 }
 
-/// A study whose trials are long enough to interrupt them, with the results of an uninterrupted run.
+/// A study that lasts until several hosts have joined it, with the results of an uninterrupted run.
 enum LabStudy {
   static let text = TinyStudy.text.replacingOccurrences(of: "training: 16", with: "training: 32")
-
-  static let reference = Result { try FinishedStudy(text).results }
 
   /// Expects the results of the uninterrupted run, and weights of all trials.
   static func expectMatchesReference(_ sandbox: StudySandbox, sourceLocation: SourceLocation = #_sourceLocation) throws
   {
-    try expect(sandbox, matches: reference.get(), trials: TinyStudy.keys, sourceLocation: sourceLocation)
-  }
-
-  /// Expects some results, and the weights of some trials.
-  static func expect(
-    _ sandbox: StudySandbox, matches results: [[String]], trials: [String], sourceLocation: SourceLocation
-  ) throws {
     let table = try CSVTable(path: sandbox.file("results.csv").path)
-    #expect(reproducible(table) == results, sourceLocation: sourceLocation)
-    for key in trials {
+    #expect(try reproducible(table) == FinishedStudy.of(text).results, sourceLocation: sourceLocation)
+    for key in TinyStudy.keys {
       #expect(sandbox.exists("models/\(key)/weights.safetensors"), "\(key)", sourceLocation: sourceLocation)
     }
   }

@@ -74,25 +74,27 @@ extension EndToEndTests {
         arms: design.testedMitigations.map { "{name: \($0), mitigation: \($0)}" }.joined(separator: ", "),
         settings: design.settings)
       // The second trials of all arms have the same test images.
-      let patients = Set(try results(of: "\(design.mitigations[0])-01", in: "internal").map { $0["patient"] })
+      let trained = try sandbox.rows("output/images.csv")
+      let patients = Set(results(of: "\(design.mitigations[0])-01", in: "internal", trained).map { $0["patient"] })
       try design.scans.writeTable(
         listed.filter { patients.contains($0[2]) }, to: sandbox.root.appending(path: "scans/own.csv"),
         hasMasks: design.needsMasks)
       try sandbox.succeed("test", "output", "scans/own.csv")
       try sandbox.succeed("test", "output", "new/images.csv")
+      let tested = try sandbox.rows("output/images.csv")
       for arm in design.testedMitigations {
-        let own = try results(of: "\(arm)-01", in: "internal")
-        try expectEqual(try results(of: "\(arm)-01", in: "own"), own, "test, \(arm)")
+        let own = results(of: "\(arm)-01", in: "internal", tested)
+        try expectEqual(results(of: "\(arm)-01", in: "own", tested), own, "test, \(arm)")
         try expectAllAgree(["--trial", "scans-\(arm)-01"], on: "scans/own.csv", with: own)
-        let new = try results(of: "\(arm)-mean", in: "new")
+        let new = results(of: "\(arm)-mean", in: "new", tested)
         try expectAllAgree(["--arm", arm], on: "new/images.csv", with: new)
         // The new patients are like the training patients.
         #expect(2 * new.count { $0["unfamiliar"] == "false" } > new.count, "\(arm)")
       }
     }
 
-    private func results(of model: String, in testSet: String) throws -> [Row] {
-      try sandbox.rows("output/images.csv").filter {
+    private func results(of model: String, in testSet: String, _ rows: [Row]) -> [Row] {
+      rows.filter {
         $0["trial_id"] == "scans-\(model)" && $0["test_set"]?.contains(testSet) == true
           && $0["group"] != "counterexamples"
       }

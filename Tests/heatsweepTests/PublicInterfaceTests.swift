@@ -27,11 +27,11 @@ struct PublicInterfaceTests {
     guard text.contains("public ") || text.contains("open ") else { return [] }
     let lines = text.components(separatedBy: "\n")
     let isEnumeration = text.contains("public enum ")
+    let modifier =
+      /\s*(?:@\S+ |final |static |nonisolated )*(?:public|open) (?:\w+(?:\(set\))? )*(?:init|subscript|\w+ )/
     var declarations: [Declaration] = []
     for (index, line) in lines.enumerated() {
       let isCase = isEnumeration && line.hasPrefix("  case ")
-      let modifier =
-        /\s*(?:@\S+ |final |static |nonisolated )*(?:public|open) (?:\w+(?:\(set\))? )*(?:init|subscript|\w+ )/
       guard isCase || line.prefixMatch(of: modifier) != nil else { continue }
       var signature = ""
       for line in lines[index...] {

@@ -1,5 +1,7 @@
 import Documents
 import Foundation
+import Networks
+import Synchronization
 import TestKit
 import Testing
 
@@ -13,13 +15,16 @@ final class StudySandbox {
   /// The output directory, which does not exist initially.
   var output: URL { root.appending(path: "output") }
 
+  private let tinyStudy: String
   private var runs: [ProgramRun] = []
 
-  init() throws {
+  /// - Parameter tinyStudy: the text of `tiny.yaml`.
+  init(tinyStudy: String = TinyStudy.text) throws {
+    self.tinyStudy = tinyStudy
     // Private, as required for sockets.
     try FileManager.default.createDirectory(
       at: root, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
-    try write(TinyStudy.text, to: "tiny.yaml")
+    try write(tinyStudy, to: "tiny.yaml")
   }
 
   deinit {
@@ -72,11 +77,12 @@ final class StudySandbox {
     return Dictionary(uniqueKeysWithValues: rows)
   }
 
+  /// Expects the results and the weights of an uninterrupted run of the study with which the sandbox was created.
   func expectMatchesReference(sourceLocation: SourceLocation = #_sourceLocation) throws {
-    let undisturbed = try FinishedStudy.reference.get()
+    let undisturbed = try FinishedStudy.of(tinyStudy)
     let table = try CSVTable(path: file("results.csv").path)
     #expect(reproducible(table) == undisturbed.results, sourceLocation: sourceLocation)
-    for key in TinyStudy.keys {
+    for key in try results().keys {
       let path = "models/\(key)/weights.safetensors"
       #expect(try Data(contentsOf: file(path)) == undisturbed.files[path], "\(key)", sourceLocation: sourceLocation)
     }
@@ -120,12 +126,27 @@ enum TinyStudy {
         scenario: marker
 
     """
+
+  /// The same trials with a light network, in less than half of the time. More epochs keep the trials long enough to
+  /// interrupt them.
+  static let light = text.replacing("epochs: 3", with: "epochs: 8") + lightModel
+
+  /// The field of a study file that selects the light network.
+  static let lightModel = "model: {layers: [\(Network.lightLayers.joined(separator: ", "))]}\n"
+
+  /// The first trial of each arm, for tests that need long trials, but few.
+  static let firstRound = text.replacing("trials_per_arm: 2", with: "trials_per_arm: 1")
 }
 
 /// The output of an uninterrupted run of a study.
 struct FinishedStudy {
   /// The tiny study.
-  static let reference = Result { try FinishedStudy(TinyStudy.text) }
+  static let reference = Result { try of(TinyStudy.text) }
+
+  /// The studies that this process has read, by their text.
+  private static let known = Mutex<[String: FinishedStudy]>([:])
+
+  private let text: String
 
   /// The contents of all files by path.
   let files: [String: Data]
@@ -133,16 +154,24 @@ struct FinishedStudy {
   /// `results.csv` without columns that differ between runs.
   let results: [[String]]
 
-  /// Runs a study, unless a test process with the same `TEST_DIRECTORY` has done so.
-  init(_ text: String) throws {
+  /// Runs a study, unless this process or one with the same `TEST_DIRECTORY` has done so.
+  static func of(_ text: String) throws -> FinishedStudy {
+    try known.withLock { known in
+      let study = try known[text] ?? FinishedStudy(text)
+      known[text] = study
+      return study
+    }
+  }
+
+  private init(_ text: String) throws {
+    self.text = text
     let shared = ProcessInfo.processInfo.environment["TEST_DIRECTORY"].map { URL(filePath: $0) }
-    let sandbox = try StudySandbox()
+    let sandbox = try StudySandbox(tinyStudy: text)
     let output = (shared ?? sandbox.root).appending(path: "study-\(text.utf8.reduce(5381) { $0 &* 33 &+ Int($1) })")
     let lock = open(output.path + ".lock", O_CREAT | O_RDWR | O_CLOEXEC, 0o600)
     defer { close(lock) }
     try #require(flock(lock, LOCK_EX) == 0)
     if !FileManager.default.fileExists(atPath: output.path) {
-      try sandbox.write(text, to: "tiny.yaml")
       let run = try sandbox.startStudy()
       try #require(try run.waitForExit() == 0, "\(run.errors)")
       try FileManager.default.moveItem(at: sandbox.output, to: output)
@@ -157,7 +186,7 @@ struct FinishedStudy {
 
   /// A sandbox with a copy of the output.
   func sandbox() throws -> StudySandbox {
-    let sandbox = try StudySandbox()
+    let sandbox = try StudySandbox(tinyStudy: text)
     for (path, bytes) in files {
       let url = sandbox.file(path)
       try FileManager.default.createDirectory(at: url.deletingLastPathComponent(), withIntermediateDirectories: true)
@@ -189,7 +218,7 @@ final class ProgramRun {
       "TMPDIR": directory.path, "HEATSWEEP_CACHE": directory.appending(path: "cache").path,
       "XDG_CONFIG_HOME": directory.appending(path: "configuration").path,
       "XDG_STATE_HOME": directory.appending(path: "state").path,
-    ]) { $1 }.merging(environment) { $1 }
+    ]) { $1 }.merging(Python.bytecodeEnvironment) { $1 }.merging(environment) { $1 }
     process.standardInput = FileHandle.nullDevice
     try process.run(output: standardOutput, errors: standardError)
   }

@@ -19,7 +19,7 @@ extension EndToEndTests {
     }
 
     @Test func `trial of a killed worker resumes on another one`() throws {
-      let sandbox = try StudySandbox()
+      let sandbox = try StudySandbox(tinyStudy: TinyStudy.light)
       let run = try sandbox.startStudy()
       let worker = try WorkerProcess.pausedWhileTraining(run, sandbox)
       kill(worker.identifier, SIGKILL)
@@ -34,7 +34,7 @@ extension EndToEndTests {
     }
 
     @Test func `killed run resumes with the same command`() throws {
-      let sandbox = try StudySandbox()
+      let sandbox = try StudySandbox(tinyStudy: TinyStudy.light)
       let first = try sandbox.startStudy()
       let worker = try WorkerProcess.pausedWhileTraining(first, sandbox)
       let workers = WorkerProcess.all(of: first)
@@ -55,7 +55,7 @@ extension EndToEndTests {
     }
 
     @Test func `study stopped by Ctrl-C resumes from its output directory`() throws {
-      let sandbox = try StudySandbox()
+      let sandbox = try StudySandbox(tinyStudy: TinyStudy.light)
       let first = try sandbox.startStudy()
       let worker = try WorkerProcess.pausedWhileTraining(first, sandbox)
       first.signal(SIGINT)
@@ -90,6 +90,7 @@ extension EndToEndTests {
       batch_size: 8
       arms: [{name: paper, mitigation: {type: paper, weight: {low: 0.01, high: 10}}}]
       experiments: [{name: size, scenario: size}]
+      \(TinyStudy.lightModel)
       """
 
     @Test func `killed search resumes with the same hyperparameters`() throws {
@@ -131,14 +132,14 @@ extension EndToEndTests {
   /// Runs with `--trials` and `--images`.
   @Suite struct SubsetTests {
     @Test func `trials of a subset have the results of the full study`() throws {
-      let sandbox = try StudySandbox()
+      let sandbox = try StudySandbox(tinyStudy: TinyStudy.light)
       let run = try sandbox.run("run", "tiny.yaml", "--trials", "1", "--workers", "2", "--output", "output")
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(run.errors.contains("running a subset of the study: the first trial of each arm; 4 of 8 trials\n"))
       #expect(run.errors.contains(/subset finished: 4 of 8 trials in .*; the full study would take about \d/))
       let keys = TinyStudy.keys.filter { $0.hasSuffix("-00") }
       #expect(Set(try sandbox.results().keys) == Set(keys))
-      let reference = try FinishedStudy.reference.get()
+      let reference = try FinishedStudy.of(TinyStudy.light)
       for key in keys {
         let path = "models/\(key)/weights.safetensors"
         #expect(try Data(contentsOf: sandbox.file(path)) == reference.files[path], "\(key)")
@@ -149,7 +150,7 @@ extension EndToEndTests {
     }
 
     @Test func `subset resumes only with the same number of images`() throws {
-      let sandbox = try StudySandbox()
+      let sandbox = try StudySandbox(tinyStudy: TinyStudy.light)
       let arguments = ["run", "tiny.yaml", "--workers", "2", "--output", "output"]
       let limits = ["--trials", "1", "--images", "8"]
       #expect(try sandbox.start(arguments + limits).waitForExit() == 0)

@@ -23,8 +23,8 @@ extension EndToEndTests {
     }
 
     @Test func `merged shards equal the study run at once`() throws {
-      let reference = try FinishedStudy.reference.get()
-      let sandbox = try StudySandbox()
+      let reference = try FinishedStudy.of(TinyStudy.light)
+      let sandbox = try StudySandbox(tinyStudy: TinyStudy.light)
       for shard in ["1", "2"] {
         let run = try sandbox.succeed([
           "run", "tiny.yaml", "--workers", "2", "--shard", "\(shard)/2", "--output", shard,
