@@ -4,6 +4,7 @@ import Files
 import Foundation
 import Randomness
 import SQLite
+import TestKit
 import Testing
 
 /// A damaged `study.sqlite` is rejected with a single-line error and left unchanged, unless the damage does not affect
@@ -40,7 +41,7 @@ final class DamagedStoreTests {
         .failed(attempts[1], failures: 1, reason: "reason", domains: [], state: .backoff),
       ])
     }
-    // Small pages make the file small enough to test all truncations.
+    // Small pages make the file small enough to test all truncations with `--thorough`.
     let compactCopy = directory.appending(path: "compact").path
     let database = try Database(path: directory.appending(path: StudyStore.fileName).path)
     try database.execute("PRAGMA page_size = 512")
@@ -86,7 +87,9 @@ final class DamagedStoreTests {
   }
 
   @Test func `truncated file is rejected`() throws {
-    for length in 0..<originalBytes.count {
+    // Within the header, around the end of each page, and some lengths in between.
+    for length in 0..<originalBytes.count
+    where isThorough || length <= 100 || [511, 0, 1].contains(length % 512) || length.isMultiple(of: 13) {
       let isRejected = try isRejected(originalBytes.prefix(length), "truncated to \(length) bytes")
       #expect(isRejected, "truncated to \(length) bytes")
     }

@@ -114,7 +114,8 @@ import Testing
     }
     var random = RandomGenerator(seed: 1)
     var refused = 0
-    for _ in 0..<3000 {
+    let count = isThorough ? 3000 : 750
+    for _ in 0..<count {
       var damaged = data
       for _ in 0..<1 + random.uniform(below: 4) {
         damaged[random.uniform(below: damaged.count)] = UInt8(truncatingIfNeeded: random.next())
@@ -126,7 +127,7 @@ import Testing
         #expect(error.description.hasPrefix("damaged: ") && !error.description.contains("\n"))
       }
     }
-    #expect(refused > 100)
+    #expect(refused > count / 30)
   }
 }
 

@@ -188,7 +188,8 @@ import Testing
       let html = try String(contentsOf: directory.appendingPathComponent("report.html"), encoding: .utf8)
       let figures = directory.appendingPathComponent("figures")
       let names = try FileManager.default.contentsOfDirectory(atPath: figures.path)
-      #expect(names.count > 20 && names.count == 2 * (html.components(separatedBy: "<figure").count - 1))
+      let elements = html.components(separatedBy: "<figure").dropFirst()
+      #expect(names.count > 20 && names.count == 2 * elements.count)
       for name in names where name.hasSuffix(".svg") {
         let file = figures.appendingPathComponent(name)
         let svg = try String(contentsOf: file, encoding: .utf8)
@@ -197,7 +198,8 @@ import Testing
         let csv = try String(
           contentsOf: file.deletingPathExtension().appendingPathExtension("csv"), encoding: .utf8)
         #expect(csv.split(separator: "\n").count > 1, "\(name)")
-        #expect(html.contains("id=\"\(name.dropLast(4))\""))
+        let isShown = elements.contains { $0.hasPrefix(" id=\"\(name.dropLast(4))\"") }
+        #expect(isShown, "\(name)")
       }
     }
   }

@@ -2,6 +2,7 @@ import Documents
 import Foundation
 import Report
 import Studies
+import TestKit
 import Testing
 
 /// Verdicts about the user's own images.
@@ -107,12 +108,13 @@ import Testing
     return shape
   }
 
-  @Test(arguments: 0..<40) func `headline and captions agree with the data`(number: Int) throws {
+  @Test(arguments: 0..<(isThorough ? 40 : 16)) func `headline and captions agree with the data`(number: Int) throws {
     let shape = Self.shape(number)
     let (report, directory) = try PatientStudy(shape).write()
     defer { try? FileManager.default.removeItem(at: directory) }
     try checkVerdict(report, shape, directory)
-    try checkFigures(try report.html(), shape, directory)
+    try checkFigures(
+      try String(contentsOf: directory.appending(path: "report.html"), encoding: .utf8), shape, directory)
     #expect(report.caveats.count <= 3)
     #expect(report.summary().first == report.title)
   }

@@ -59,10 +59,12 @@ import Testing
       var gradient = weights
       for patient in patients {
         let sign: Float = patient.isMultiple(of: 2) ? 1 : -1
-        let odds = exp(sign * logit(features[patient], weights))
+        let values = features[patient]
+        let odds = exp(sign * logit(values, weights))
         loss += 0.01 * log(1 + odds)
+        let slope = 0.01 * sign * odds / (1 + odds)
         for index in gradient.indices {
-          gradient[index] += 0.01 * sign * odds / (1 + odds) * features[patient][index]
+          gradient[index] += slope * values[index]
         }
       }
       return (loss, gradient)

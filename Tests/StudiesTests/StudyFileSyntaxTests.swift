@@ -2,6 +2,7 @@ import Foundation
 import Randomness
 import Studies
 import StudyTestKit
+import TestKit
 import Testing
 
 /// Files that are not YAML, not text or not files.
@@ -122,7 +123,7 @@ import Testing
   @Test func `damaged study is valid or has an error in one line`() {
     var generator = RandomGenerator(seed: 3)
     let replacements = Array("{}[]:,-&*!|>'\"%@`#?~ \n\t0a\u{0}\u{85}\u{2028}\u{1F9E0}")
-    for _ in 0..<2000 {
+    for _ in 0..<(isThorough ? 2000 : 500) {
       var characters = Array(StudySamples.valid)
       for _ in 0..<3 {
         characters[generator.uniform(below: characters.count)] =

@@ -8,7 +8,17 @@ package func waves(seed: UInt64, count: Int, maxFrequency: Double, side: Int) ->
   let waves = (0..<count).map { _ in
     (rows: random.uniform() * maxFrequency, columns: random.uniform() * maxFrequency, phase: random.uniform() * 6)
   }
-  return (0..<side * side).map { pixel in
-    waves.reduce(0) { $0 + sin($1.rows * Double(pixel / side) + $1.columns * Double(pixel % side) + $1.phase) }
+  var pixels = [Double](repeating: 0, count: side * side)
+  for wave in waves {
+    // By the formula for the sine of a sum, a wave needs sines only per row and per column.
+    let columns = (0..<side).map { (sin: sin(wave.columns * Double($0)), cos: cos(wave.columns * Double($0))) }
+    for row in 0..<side {
+      let angle = wave.rows * Double(row) + wave.phase
+      let (sine, cosine) = (sin(angle), cos(angle))
+      for column in 0..<side {
+        pixels[row * side + column] += sine * columns[column].cos + cosine * columns[column].sin
+      }
+    }
   }
+  return pixels
 }
