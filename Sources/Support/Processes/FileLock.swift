@@ -17,12 +17,13 @@ package final class FileLock: Sendable {
     close(descriptor)
   }
 
-  /// Acquires the lock, and writes this process's ID to the file. Returns `nil` if another process holds the lock.
+  /// Acquires the lock, and writes this process's ID and host to the file. Returns `nil` if another process holds the
+  /// lock.
   package static func acquire(_ path: String) throws -> FileLock? {
     let file = try FileLock(path)
     guard tryLock(file.descriptor) else { return nil }
     ftruncate(file.descriptor, 0)
-    let text = "\(getpid())\n"
+    let text = "\(getpid())\n\(ProcessInfo.processInfo.hostName)\n"
     // If this fails, `holder` returns 0.
     _ = text.withCString { pwrite(file.descriptor, $0, strlen($0), 0) }
     return file
@@ -30,13 +31,23 @@ package final class FileLock: Sendable {
 
   /// The ID of the process that holds the lock, 0 if it is unknown, `nil` if the lock is free.
   package static func holder(_ path: String) -> pid_t? {
+    holderLines(path).map { $0.first.flatMap { pid_t($0) } ?? 0 }
+  }
+
+  /// Whether the lock is held by a process on another machine that shares the file system.
+  package static func isHeldOnOtherMachine(_ path: String) -> Bool {
+    holderLines(path)?.dropFirst().first.map { $0 != ProcessInfo.processInfo.hostName } ?? false
+  }
+
+  /// The lines that the holder has written; `nil` if the lock is free.
+  private static func holderLines(_ path: String) -> [Substring]? {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else { return nil }
     defer { close(descriptor) }
     var range = wholeFile
     guard fcntl(descriptor, getLock, &range) == 0, Int32(range.l_type) != F_UNLCK else { return nil }
     let text = (try? String(contentsOfFile: path, encoding: .utf8)) ?? ""
-    return pid_t(text.trimmingCharacters(in: .whitespacesAndNewlines)) ?? 0
+    return text.split(separator: "\n")
   }
 
   /// Waits for the lock, and holds it while `body` runs.

@@ -36,9 +36,11 @@ package struct StoredStudy: Sendable {
       throw HeatsweepError("\(directory.path): contains no study (no \(StudyStore.fileName))")
     }
     let isRunning = StudyStore.isLocked(directory)
+    let copy = try StoreCopy(ifNeededFor: directory)
+    defer { withExtendedLifetime(copy) {} }
     self = try withReadableErrors(path: path) {
-      guard StoreSchema.hasValidHeaderAndLength(path) else { throw Database.Failure.corrupted }
-      let database = try Database(reading: path)
+      guard StoreSchema.hasValidHeaderAndLength(copy?.path ?? path) else { throw Database.Failure.corrupted }
+      let database = try Database(reading: copy?.path ?? path)
       return try database.transaction {
         try StoreSchema.check(database, path: path)
         return try StoredStudy(database, isRunning: isRunning)
@@ -117,19 +119,30 @@ extension StoredTrial {
 
 /// Reads changes of a study's trials, even while a coordinator is running.
 package final class StudyReader {
+  private let directory: URL
   private let path: String
-  private let database: Database
+
+  /// The connection to the store itself; `nil` while a coordinator on another machine is using it.
+  private var connection: Database?
+
   private var lastChecksums: [Int: String] = [:]
 
   package init(directory: URL) throws {
+    self.directory = directory
     path = directory.appending(path: StudyStore.fileName).path
-    database = try withReadableErrors(path: path) { [path] in try Database(reading: path) }
+    guard !StudyStore.isLockedOnOtherMachine(directory) else { return }
+    connection = try withReadableErrors(path: path) { [path] in try Database(reading: path) }
   }
 
   /// Returns the trials that have changed, sorted by number. Throws `HeatsweepError` if the store cannot be read.
   package func changedTrials() throws -> [StoredTrial] {
-    try withReadableErrors(path: path) {
-      try database.transaction {
+    let copy = try StoreCopy(ifNeededFor: directory)
+    defer { withExtendedLifetime(copy) {} }
+    if copy != nil { connection = nil }
+    return try withReadableErrors(path: path) {
+      let database = try connection ?? Database(reading: copy?.path ?? path)
+      if copy == nil { connection = database }
+      return try database.transaction {
         var checksums = lastChecksums
         let trials = try database.rows(
           "SELECT number, checksum FROM trial WHERE number < (SELECT trials FROM study) ORDER BY number"
