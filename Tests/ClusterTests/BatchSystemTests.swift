@@ -93,6 +93,20 @@ import ZeroMQ
     #expect(try otherCoordinator.exitCode() == 130)
   }
 
+  @Test func `worker tries the next address if a name cannot be resolved`() throws {
+    let network = try FixtureNetwork(["plain"])
+    let key = try network.makeKey("outside")
+    // The coordinator would overwrite the file in its own directory.
+    let directory = network.sweep.root.appending(path: "addresses")
+    try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+    try Data("tcp://nowhere.invalid:5000\n\(network.endpoint)\n".utf8).write(to: directory.appending(path: "endpoint"))
+    let coordinator = try network.start()
+    let worker = try network.sweep.startWorker(directory.path, key: key)
+    #expect(try coordinator.exitCode() == 0)
+    #expect(try worker.exitCode() == 0)
+    #expect(worker.errors.contains("no answer from tcp://nowhere.invalid:5000; trying \(network.endpoint)"))
+  }
+
   @Test(arguments: [
     ("tcp://0.0.0.0:5000", "tcp://node:5000"), ("tcp://[::]:5000", "tcp://node:5000"),
     ("tcp://10.0.0.1:5000", "tcp://10.0.0.1:5000"), ("ipc:///tmp/socket", "ipc:///tmp/socket"),

@@ -2,7 +2,7 @@ import Foundation
 import TestKit
 import Testing
 
-/// A Slurm cluster with one node and five cores. The partition `lab` preempts jobs of `spare`.
+/// A Slurm cluster with one node and five cores, to which it binds jobs. The partition `lab` preempts jobs of `spare`.
 final class SlurmCluster {
   /// The reason why Slurm cannot be started, or `nil` if it can.
   static let unavailableReason: String? = {
@@ -21,16 +21,14 @@ final class SlurmCluster {
   /// The daemons exit when this pipe is closed, even if this process is killed.
   private let lifeline = Pipe()
 
+  /// The variables with which programs find this cluster.
   private let environment: [String: String]
 
   init(in sandbox: StudySandbox) throws {
     self.sandbox = sandbox
     let directory = sandbox.root.resolvingSymlinksInPath().appending(path: "slurm")
     try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
-    environment = ProcessInfo.processInfo.environment.merging([
-      "SLURM_CONF": directory.appending(path: "slurm.conf").path, "HEATSWEEP": ProgramRun.program.path,
-      "HEATSWEEP_CACHE": sandbox.root.appending(path: "cache").path, "TMPDIR": sandbox.root.path,
-    ]) { $1 }
+    environment = ["SLURM_CONF": directory.appending(path: "slurm.conf").path]
     let output = Pipe()
     daemons.executableURL = repositoryRoot.appending(path: "Tests/Fixtures/slurm-cluster")
     daemons.arguments = [directory.path]
@@ -46,40 +44,41 @@ final class SlurmCluster {
     daemons.waitUntilExit()
   }
 
-  /// Runs a command of this cluster in the sandbox.
-  /// - Returns: the exit code, and the output including errors.
-  func attempt(_ command: [String]) throws -> (code: Int32, output: String) {
-    let process = Process()
-    process.executableURL = URL(filePath: "/usr/bin/env")
-    process.arguments = command
-    process.currentDirectoryURL = sandbox.root
-    process.environment = environment
-    process.standardInput = FileHandle.nullDevice
-    let pipe = Pipe()
-    process.standardOutput = pipe
-    process.standardError = pipe
-    try process.run()
-    let output = String(decoding: pipe.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
-    process.waitUntilExit()
-    return (process.terminationStatus, output)
+  /// Runs a command of this cluster in the sandbox, and waits until it exits.
+  func attempt(_ command: [String]) throws -> ProgramRun {
+    let run = try ProgramRun(
+      command, in: sandbox.root, program: URL(filePath: "/usr/bin/env"), environment: environment)
+    try run.waitForExit()
+    return run
   }
 
   /// Runs a command that must succeed, and returns its output.
   @discardableResult func run(_ command: String..., sourceLocation: SourceLocation = #_sourceLocation) throws -> String
   {
-    let (code, output) = try attempt(command)
-    try #require(code == 0, "\(command): \(output)", sourceLocation: sourceLocation)
-    return output
+    let run = try attempt(command)
+    try #require(try run.waitForExit() == 0, "\(command): \(run.errors)", sourceLocation: sourceLocation)
+    return run.output
   }
 
-  /// Submits the tiny study, with the coordinator in `lab` and the workers in `spare`.
-  func submitStudy(workers: Int) throws -> SlurmStudy {
-    let line = try run(Self.submit, "tiny.yaml", "output", "\(workers)", "--time=10", "--", "--partition=spare")
-    let jobs = try #require(line.firstMatch(of: /coordinator: job (\d+); workers: array (\d+)\./), "\(line)")
+  /// Runs `heatsweep run`, which must submit a study.
+  /// - Parameter prefix: a command that runs the program.
+  func submit(_ arguments: [String], through prefix: [String] = []) throws -> SlurmStudy {
+    let run = try attempt(prefix + [Self.program, "run"] + arguments)
+    try #require(try run.waitForExit() == 0, "\(run.errors)")
+    let jobs = try #require(run.errors.firstMatch(of: /coordinator: job (\d+); workers: job (\d+)/), "\(run.errors)")
     return SlurmStudy(cluster: self, coordinator: String(jobs.1), array: String(jobs.2))
   }
 
-  static let submit = repositoryRoot.appending(path: "cluster/slurm/submit").path
+  func status(of directory: String = "output") throws -> String {
+    try run(Self.program, "status", directory)
+  }
+
+  /// Lets jobs of the default partition wait in the queue, or start.
+  func setPartition(isUp: Bool) throws {
+    try run("scontrol", "update", "PartitionName=lab", "State=\(isUp ? "UP" : "DOWN")")
+  }
+
+  static let program = ProgramRun.program.path
 }
 
 /// A study submitted to Slurm.
@@ -155,7 +154,7 @@ struct SlurmStudy {
 }
 
 extension EndToEndTests {
-  /// The batch files in `cluster/slurm` on a real Slurm cluster.
+  /// `heatsweep run --slurm` on a real Slurm cluster.
   @Suite(
     .integration(
       if: SlurmCluster.unavailableReason == nil, "no Slurm can be run here: \(SlurmCluster.unavailableReason ?? "")"))
@@ -164,12 +163,21 @@ extension EndToEndTests {
 
     private var sandbox: StudySandbox { cluster.sandbox }
 
+    private static let quick = SmallStudy.text(arms: ["{name: a}"], trials: 1)
+    private static let endless = SmallStudy.text(arms: [SmallStudy.endlessArm], trials: 1)
+    private static let arguments = ["small.yaml", "--output", "output", "--device", "cpu", "--slurm", "1"]
+
     init() throws {
       cluster = try SlurmCluster(in: StudySandbox())
     }
 
     @Test func `study with interrupted jobs has the reference results`() throws {
-      let study = try cluster.submitStudy(workers: 4)
+      let study = try cluster.submit([
+        "tiny.yaml", "--output", "output", "--device", "cpu", "--slurm", "4", "--coordinator-option=--time=10", "--",
+        "--partition=spare",
+      ])
+      #expect(try study.field("TimeLimit", ofJob: study.coordinator) == "00:10:00")
+      #expect(try study.field("Partition", ofJob: study.coordinator) == "lab")
       let workers = try study.workersPausedWhileTraining(workers: 4)
 
       // All five cores are in use, so a job in the other partition preempts one of the workers.
@@ -189,9 +197,9 @@ extension EndToEndTests {
         try eventually("worker \(worker) ends") { WorkerProcess.hasEnded(workers[worker]?.identifier ?? 0) }
       }
 
-      // Simulates the time limit of the coordinator, which restarts on another port.
+      // Simulates the time limit of the coordinator.
       try cluster.run("scancel", "--signal=TERM", study.coordinator)
-      try eventually("the coordinator stops") { study.coordinatorLog.contains("stopped; progress is saved") }
+      try eventually("the coordinator stops") { study.coordinatorLog.contains("stopped by Slurm") }
       kill(try #require(workers[steady]).identifier, SIGCONT)
       try eventually("the coordinator has resumed with its worker; it wrote: \(study.coordinatorLog)") {
         study.coordinatorLog.contains("resumed on its previous worker")
@@ -199,15 +207,10 @@ extension EndToEndTests {
       try study.waitForJobs()
 
       #expect(try String(contentsOf: sandbox.file("endpoint"), encoding: .utf8) == "complete\n")
-      #expect(study.workerLog(steady).matches(of: /connecting to/).count == 2, "\(study.workerLog(steady))")
-      for (worker, state, restarts) in [
-        (preempted, "COMPLETED", "1"), (requeued, "COMPLETED", "1"), (cancelled, "CANCELLED", "0"),
-        (steady, "COMPLETED", "0"),
-      ] {
-        let job = study.job(try #require(worker))
-        let end = try ["JobState", "Restarts"].map { try study.field($0, ofJob: job) }
+      for worker in workers.keys {
         // Slurm may restart a requeued job more than once.
-        #expect(end[0] == state && (end[1] == "0") == (restarts == "0"), "\(job): \(end)")
+        let wasRestarted = try study.field("Restarts", ofJob: study.job(worker)) != "0"
+        #expect(wasRestarted == (worker == preempted || worker == requeued), "\(worker)")
       }
       try sandbox.expectMatchesReference()
       let results = try sandbox.results()
@@ -220,63 +223,134 @@ extension EndToEndTests {
       }
     }
 
-    @Test func `cancelled study resumes when it is submitted again`() throws {
-      let first = try cluster.submitStudy(workers: 2)
-      let workers = try first.workersPausedWhileTraining(workers: 2)
-      try cluster.run("scancel", first.array)
-      for (worker, process) in workers {
-        try eventually("worker \(worker) ends") { WorkerProcess.hasEnded(process.identifier) }
-        #expect(first.workerLog(worker).contains("stopped trial"))
-      }
-      try cluster.run("scancel", first.coordinator)
-      try first.waitForJobs()
-      #expect(!sandbox.hasFinalReport)
-      let second = try cluster.submitStudy(workers: 3)
+    @Test func `study is watched, stopped, and resumed by its directory`() throws {
+      try sandbox.write(SmallStudy.text(arms: ["{name: a}", SmallStudy.endlessArm], trials: 1), to: "small.yaml")
+      let hook = ["--on-finish", "echo $HEATSWEEP_OUTCOME $MARK > outcome", "--prologue", "export MARK=loaded"]
+      let first = try cluster.submit(Self.arguments + hook + ["--", "--partition=spare", "--cpus-per-task=2"])
+      try sandbox.waitForTraining(of: "size-endless-00")
+      let status = try cluster.status()
+      #expect(status.hasPrefix("small: running, "), "\(status)")
+      #expect(status.contains("Slurm: coordinator, job \(first.coordinator): running on "), "\(status)")
+      #expect(status.contains("Slurm: workers, job \(first.array): 1 running\n"), "\(status)")
+      #expect(!ProcessList.all(whose: "cmdline", contains: "slurm.key\0--device\0cpu\0--threads\02\0").isEmpty)
+
+      #expect(try cluster.run(SlurmCluster.program, "stop", "output").hasPrefix("small: stopped, "))
+      #expect(try cluster.run("squeue", "--noheader") == "")
+      #expect(!sandbox.checkpoints("size-endless-00").isEmpty && sandbox.text("outcome") == "")
+
+      try sandbox.succeed(["cancel", "output", "--arm", "endless"])
+      let second = try cluster.submit(["output"])
+      #expect(try second.field("Partition", ofJob: second.job(1)) == "spare")
       try second.waitForJobs()
-      try sandbox.expectMatchesReference()
-      // A finished study is not repeated.
-      let table = try Data(contentsOf: sandbox.file("results.csv"))
-      let third = try cluster.submitStudy(workers: 1)
-      try third.waitForJobs()
-      #expect(third.coordinatorLog.contains("8 already finished"))
-      #expect(try third.field("JobState", ofJob: third.job(1)) == "COMPLETED")
-      #expect(try Data(contentsOf: sandbox.file("results.csv")) == table)
+      #expect(sandbox.text("outcome") == "incomplete loaded\n", "\(second.coordinatorLog)")
+    }
+
+    @Test func `queued study ignores edits of its file, and is not submitted twice`() throws {
+      try sandbox.write(Self.quick, to: "small.yaml")
+      try cluster.setPartition(isUp: false)
+      let stopped = try cluster.submit(Self.arguments)
+      #expect(try cluster.run(SlurmCluster.program, "stop", "output").hasPrefix("small: stopped, "))
+      #expect(try stopped.field("JobState", ofJob: stopped.coordinator) == "CANCELLED")
+
+      let study = try cluster.submit(["output"])
+      let status = try cluster.status()
+      #expect(status.hasPrefix("small: queued, 0/1 "), "\(status)")
+      #expect(status.contains("Slurm: coordinator, job \(study.coordinator): pending"), "\(status)")
+      try sandbox.write(Self.quick.replacing("name: a", with: "name: edited"), to: "small.yaml")
+      for arguments in [Self.arguments, ["output"], ["output", "--local"]] {
+        try expectSingleLineError(
+          try cluster.attempt([SlurmCluster.program, "run"] + arguments),
+          ["is in Slurm's queue already (job \(study.coordinator), pending)", "heatsweep stop"])
+      }
+      try cluster.setPartition(isUp: true)
+      try study.waitForJobs()
+      #expect(try sandbox.column("state") == ["size-a-00": "done"])
+    }
+
+    @Test func `workers outlast a requeue of the coordinator, but not its failure`() throws {
+      try sandbox.write(Self.endless, to: "small.yaml")
+      let study = try cluster.submit(Self.arguments + ["--prologue", "test ! -e refuse"])
+      try sandbox.waitForTraining(of: "size-endless-00")
+      try sandbox.write(Self.endless.replacing("epochs: 10000", with: "epochs: 1"), to: "small.yaml")
+      try cluster.run("scontrol", "requeue", study.coordinator)
+      try eventually("the coordinator is back; it wrote: \(study.coordinatorLog)") {
+        study.coordinatorLog.contains("resumed on its previous worker")
+      }
+
+      try sandbox.write("", to: "refuse")
+      try cluster.run("scontrol", "requeue", study.coordinator)
+      try study.waitForJobs()
+      #expect(try study.field("JobState", ofJob: study.job(1)) == "CANCELLED")
+      let status = try cluster.status()
+      #expect(status.hasPrefix("small: failed, "), "\(status)")
+      #expect(status.contains("exit code 1: --prologue: 'test ! -e refuse' has failed; see "), "\(status)")
+    }
+
+    @Test func `study fails if the jobs of all its workers do`() throws {
+      try sandbox.write(Self.quick, to: "small.yaml")
+      try cluster.submit(Self.arguments + ["--prologue", #"test -z "$SLURM_ARRAY_JOB_ID""#]).waitForJobs()
+      #expect(try cluster.status().contains("error: all jobs of the workers have ended; see their logs in "))
+    }
+
+    @Test func `study file with a typo is not submitted`() throws {
+      try sandbox.write(Self.quick.replacing("epochs", with: "epoch"), to: "small.yaml")
+      try expectSingleLineError(
+        try cluster.attempt([SlurmCluster.program, "run"] + Self.arguments), ["small.yaml:3: epoch: "])
+      #expect(try cluster.run("squeue", "--noheader", "--states=all") == "")
+    }
+
+    @Test func `study is submitted from a job step that is bound to other cores`() throws {
+      try sandbox.write(Self.quick, to: "small.yaml")
+      let shell = ["srun", "--cpu-bind=cores", "--cpus-per-task=2", "env"]
+      let variables = ["SBATCH_ARRAY_INX=1-3", "SBATCH_WAIT=1", "SRUN_CPUS_PER_TASK=9", "SQUEUE_STATES=failed"]
+      let study = try cluster.submit(Self.arguments, through: shell + variables)
+      try study.waitForJobs()
+      #expect(try sandbox.column("state") == ["size-a-00": "done"], "\(study.coordinatorLog)")
+    }
+
+    @Test func `output directory may have characters that Slurm and shells interpret`() throws {
+      try sandbox.write(Self.quick, to: "small.yaml")
+      let directory = #"100% of %j's \n $HOME"#
+      let study = try cluster.submit(["small.yaml", "--output", directory, "--device", "cpu", "--slurm", "1"])
+      try study.waitForJobs()
+      #expect(try cluster.status(of: directory).hasPrefix("small: complete, "))
+      #expect(sandbox.text("\(directory)/logs/coordinator-\(study.coordinator).log").contains("report: "))
+      #expect(sandbox.text("\(directory)/logs/worker-\(study.array)-1.log").contains("starting size-a-00"))
+    }
+
+    @Test func `workers reach a coordinator whose name cannot be resolved`() throws {
+      // In the jobs, heatsweep takes the node for another machine, whose name nobody knows.
+      try sandbox.write(
+        """
+        #define _GNU_SOURCE
+        #include <errno.h>
+        #include <string.h>
+        #include <sys/utsname.h>
+        int gethostname(char *name, size_t length) {
+          struct utsname system;
+          uname(&system);
+          strncpy(name, strcmp(program_invocation_short_name, "heatsweep") ? system.nodename : "node.invalid", length);
+          return 0;
+        }
+
+        """, to: "name.c")
+      try cluster.run("cc", "-shared", "-fPIC", "name.c", "-o", "name.so")
+      try sandbox.write(Self.endless, to: "small.yaml")
+      let options = ["--prologue", "export LD_PRELOAD=$PWD/name.so", "--advertise", "given.invalid"]
+      let study = try cluster.submit(Self.arguments + options)
+      try sandbox.waitForTraining(of: "size-endless-00")
+      let log = study.workerLog(1)
+      #expect(log.contains(/no answer from tcp:\/\/given\.invalid:\d+; trying tcp:\/\/node\.invalid:/), "\(log)")
+      #expect(try cluster.status().hasPrefix("small: running, "))
+      #expect(try cluster.run(SlurmCluster.program, "stop", "output").hasPrefix("small: stopped, "))
     }
 
     @Test func `coordinator is cancelled if the workers are rejected`() throws {
-      let (code, output) = try cluster.attempt(
-        [SlurmCluster.submit, "tiny.yaml", "output", "2", "--", "--partition=nowhere"])
-      #expect(code == 1)
-      #expect(
-        output.hasSuffix("submit: Slurm rejected the workers; cancelled the coordinator\n"), "\(output)")
-      try eventually("the queue is empty") { try cluster.run("squeue", "--noheader").isEmpty }
+      try sandbox.write(Self.quick, to: "small.yaml")
+      let run = try cluster.attempt([SlurmCluster.program, "run"] + Self.arguments + ["--", "--partition=nowhere"])
+      #expect(try run.waitForExit() == 1)
+      #expect(run.errors.contains("Error: cannot submit the workers: sbatch: invalid partition"), "\(run.errors)")
+      #expect(try cluster.run("squeue", "--noheader") == "")
     }
-  }
-}
-
-/// Errors of `cluster/slurm/submit` that do not need Slurm.
-@Suite struct SubmitErrorTests {
-  @Test(arguments: [
-    (["tiny.yaml", "output"], "usage: submit STUDY OUTPUT WORKERS [OPTION...] [-- OPTION...]"),
-    (["none.yaml", "output", "2"], "study file 'none.yaml' not found"),
-    (["tiny.yaml", "output", "two"], "expected a number of workers, found 'two'"),
-    (["tiny.yaml", "output", "0"], "expected a number of workers, found '0'"),
-    (["tiny.yaml", "output", "2"], "program 'no/heatsweep' not found; set HEATSWEEP to its path"),
-  ])
-  func `invalid argument is a one-line error`(arguments: [String], line: String) throws {
-    let sandbox = try StudySandbox()
-    let process = Process()
-    process.executableURL = URL(filePath: SlurmCluster.submit)
-    process.arguments = arguments
-    process.currentDirectoryURL = sandbox.root
-    process.environment = ProcessInfo.processInfo.environment.merging(["HEATSWEEP": "no/heatsweep"]) { $1 }
-    let pipe = Pipe()
-    process.standardError = pipe
-    try process.run()
-    let output = String(decoding: pipe.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
-    process.waitUntilExit()
-    #expect(process.terminationStatus == 1)
-    #expect(output == "submit: \(line)\n")
-    #expect(!FileManager.default.fileExists(atPath: sandbox.output.path))
   }
 }

@@ -64,7 +64,7 @@ extension EndToEndTests {
       #expect(try first.waitForExit() == 130)
       let line = try #require(first.errorLines.last)
       #expect(line.hasPrefix("stopped; progress is saved. To resume, run: "))
-      #expect(line.hasSuffix("run tiny.yaml --workers 2 --output output"))
+      #expect(line.hasSuffix("heatsweep run output"))
       #expect(!sandbox.hasFinalReport)
       // The study file is no longer needed.
       try FileManager.default.removeItem(at: sandbox.root.appending(path: "tiny.yaml"))

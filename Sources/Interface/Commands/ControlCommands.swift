@@ -11,8 +11,8 @@ struct StopCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "stop", abstract: "Stop a running study, so that it can be resumed.",
     discussion: """
-      Workers save checkpoints and exit, also on other hosts. To resume, run the command that started the study. If \
-      the coordinator has died, the workers that it has launched on hosts are stopped through ssh.
+      Workers save checkpoints and exit, also on other hosts, and Slurm jobs are cancelled. 'heatsweep run DIRECTORY' \
+      resumes the study. If the coordinator has died, the workers that it has launched on hosts are stopped through ssh.
 
       Example: heatsweep stop results --after-running
       """)
@@ -35,12 +35,25 @@ struct StopCommand: ParsableCommand {
     while StudyStore.isLocked(results.url) {
       usleep(50_000)
     }
+    try cancelSlurmJobs()
     print(try StudyDirectory.status(of: results.url).summaryLine)
   }
 
+  /// Returns whether the study had jobs in the queue.
+  @discardableResult private func cancelSlurmJobs() throws -> Bool {
+    let jobs = SlurmJobs(directory: results.url)
+    guard jobs.isSubmitted else { return false }
+    guard SlurmCommand.isInstalled else {
+      Logger.console.warning("this machine has no Slurm; to cancel jobs of the study, stop it on a login node")
+      return false
+    }
+    return try jobs.cancel()
+  }
+
   private func stopWithoutCoordinator() throws {
-    let status = try StudyDirectory.status(of: results.url)
-    guard status.state == .died || status.mayHaveWorkers else {
+    let hadJobs = try cancelSlurmJobs()
+    let status = try StatusReader(directory: results.url).status()
+    guard hadJobs || status.state == .died || status.mayHaveWorkers else {
       throw HeatsweepError(
         "\(results.directory): the study is not running (\(status.state.rawValue)); see 'heatsweep list'"
       )
@@ -133,6 +146,8 @@ struct LogsCommand: ParsableCommand {
     let chosen = try trial.map { try study.trial($0).trial }
     let path = chosen.map { logs.path(ofTrial: $0.id) } ?? logs.studyPath
     let reader = try StudyReader(directory: results.url)
+    let statusReader = StatusReader(directory: results.url)
+    let jobs = SlurmJobs(directory: results.url)
     var file: FileHandle?
     var isEnding = false
     while true {
@@ -141,7 +156,8 @@ struct LogsCommand: ParsableCommand {
       guard follow, !isEnding else { break }
       let hasTrialEnded = try reader.changedTrials().contains { $0.number == chosen?.number && $0.state.isFinal }
       // The last lines are written after the end is stored, so that the file is read once more.
-      isEnding = hasTrialEnded || !StudyStore.isLocked(results.url)
+      let isUnderway = try StudyStore.isLocked(results.url) || (jobs.isSubmitted && statusReader.status().isUnderway)
+      isEnding = hasTrialEnded || !isUnderway
       usleep(500_000)
     }
     guard file == nil else { return }
@@ -176,7 +192,7 @@ struct ListCommand: ParsableCommand {
         return nil
       }
     }
-    let entries = all.filter(\.status.isRunning) + all.filter { !$0.status.isRunning }
+    let entries = all.filter(\.status.isUnderway) + all.filter { !$0.status.isUnderway }
     if json {
       print(String(decoding: try entries.json(isPretty: true), as: UTF8.self))
       return

@@ -1,8 +1,6 @@
 import ArgumentParser
 import Cluster
-import Files
 import Foundation
-import ZeroMQ
 
 struct CoordinatorCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -10,7 +8,7 @@ struct CoordinatorCommand: ParsableCommand {
     discussion: """
       Start workers with 'heatsweep worker --connect ENDPOINT'. For tcp://, workers need a key (see 'heatsweep keys'). \
       For ipc://, the directory of the socket must be accessible to this user only. The file 'endpoint' in the output \
-      directory contains the coordinator's address.
+      directory contains the coordinator's addresses.
 
       After a crash or SIGTERM of the coordinator, workers continue training. Run the same command to resume the \
       study; the workers then reconnect. Ctrl-C stops the coordinator and the workers.
@@ -21,6 +19,8 @@ struct CoordinatorCommand: ParsableCommand {
   @OptionGroup(title: "Options for a folder of images") var draft: DraftOptions
 
   @Option(help: .value("endpoint", "Address to listen on: tcp://HOST:PORT or ipc://PATH.")) var bind: String
+
+  @OptionGroup var addresses: AdvertiseOption
 
   @Option(help: .value("directory", "Output directory."), completion: .directory) var output: String
 
@@ -38,19 +38,17 @@ struct CoordinatorCommand: ParsableCommand {
 
   func run() throws {
     try unattended.begin()
-    let endpoint = try Endpoint(bind)
-    if endpoint.usesNetwork, workers == 0, try options.keys.directory.list().isEmpty {
-      throw HeatsweepError(
-        """
-        \(endpoint): no worker can connect, since there are no keys in \(options.keys.directory.url.path); create one \
-        with 'heatsweep keys make NAME'
-        """)
-    }
+    // This command is `run --external-workers`, which is how its directory resumes it.
+    var launchOptions = try LaunchOptions.parse(["--external-workers"])
+    launchOptions.hosts.bind = bind
+    launchOptions.addresses = addresses
+    launchOptions.workers = workers == 0 ? nil : workers
+    launchOptions.sweep = options
+    launchOptions.unattended = unattended
+    let launch = try Launch(launchOptions)
     let studyRun = try study.load(
       subset, draft: draft.options, output: output, datasets: options.cache.makeDatasetStore())
-    try SweepSession(
-      studyRun: studyRun, endpoint: endpoint, workers: workers, options: options, unattended: unattended,
-      movesOldResults: study.isFolderOfImages
-    ).run()
+    try SlurmJobs(directory: studyRun.directory).requireEnded()
+    try SweepSession(studyRun: studyRun, launch: launch, movesOldResults: study.isFolderOfImages).run()
   }
 }

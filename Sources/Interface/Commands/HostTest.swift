@@ -37,7 +37,8 @@ struct HostTest {
   private func classify(_ run: ExternalRun) throws {
     var options = CoordinatorOptions(localWorkers: 0, workerCommand: [], build: try CurrentExecutable.buildID())
     options.keyDirectory = keys
-    options.resumeCommand = CurrentExecutable.commandInCurrentDirectory
+    options.resumeCommand =
+      "cd \(FileManager.default.currentDirectoryPath.shellWord) && \(CurrentExecutable.commandLine)"
     run.configure(&options)
     let launcher = try SSHLauncher(hostFile: hostFile, device: .cpu, directory: run.directory, keys: keys)
     let observers: [any StudyObserver] = [

@@ -38,7 +38,7 @@ struct StatusCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "status", abstract: "Show the progress of a study.",
     discussion: """
-      Shows trials by state, workers, remaining time, retries and failures.
+      Shows trials by state, workers, remaining time, retries and failures, and the study's jobs in Slurm's queue.
 
       Example: heatsweep status results --watch
       """)
@@ -50,8 +50,9 @@ struct StatusCommand: ParsableCommand {
   @Flag(help: "Update every second until the study ends.") var watch = false
 
   func run() throws {
+    let reader = StatusReader(directory: URL(filePath: source))
     guard watch else {
-      let status = try readStatus()
+      let status = try reader.status()
       if json {
         print(String(decoding: try status.json(isPretty: true), as: UTF8.self))
       } else {
@@ -60,22 +61,18 @@ struct StatusCommand: ParsableCommand {
       return
     }
     var statusWatch = StatusWatch(mode: json ? .json : nil)
-    try statusWatch.run(from: waitForFirstStatus(), readStatus)
-  }
-
-  private func readStatus() throws -> StudyStatus {
-    try StudyDirectory.status(of: URL(filePath: source))
+    try statusWatch.run(from: waitForFirstStatus(reader), reader.status)
   }
 
   /// Waits up to a minute for a coordinator that is just starting, at the same time as this command.
-  private func waitForFirstStatus() throws -> StudyStatus {
+  private func waitForFirstStatus(_ reader: StatusReader) throws -> StudyStatus {
     let directory = URL(filePath: source)
     let deadline = ContinuousClock.now + .seconds(60)
     var hasLogged = false
     while ContinuousClock.now < deadline {
       do {
-        let status = try readStatus()
-        if status.isRunning || status.isComplete { return status }
+        let status = try reader.status()
+        if status.isUnderway || status.isComplete { return status }
       } catch {
         // Tries again if the store does not exist yet, or if a coordinator has locked it and may still be creating its
         // tables.
@@ -85,6 +82,6 @@ struct StatusCommand: ParsableCommand {
       hasLogged = true
       usleep(200_000)
     }
-    return try readStatus()
+    return try reader.status()
   }
 }

@@ -25,9 +25,19 @@ struct ResumptionOptions: ParsableArguments {
 
   @Flag(help: "Retry the trials in the next run of the study instead of now.") var queueOnly = false
 
+  @Flag(help: "Train on this machine, instead of on the stored hosts or on Slurm.") var local = false
+
+  @Option(help: .value("option", "Switch off a stored option; repeatable. 'sbatch' is what followed --."))
+  var without: [LaunchSettings.Name] = []
+
+  /// The stored options that the command line switches off.
+  var removedOptions: [LaunchSettings.Name] { without + (local ? LaunchSettings.Name.launchers : []) }
+
   /// The name of one of the options that the command line has; `nil` if it has none.
   var givenOption: String? {
     if data != nil { return "--data" }
+    if local { return "--local" }
+    if !without.isEmpty { return "--without" }
     if retryFailed { return "--retry-failed" }
     return retry.isEmpty ? nil : "--retry"
   }

@@ -17,9 +17,9 @@ struct RootCommand: ParsableCommand {
         3    a study is incomplete: trials were cancelled, for example by max_time
         64   invalid command line
         75   a worker lost contact with its coordinator; restart the worker
-        130  stopped by Ctrl-C or 'heatsweep stop'; run the same command to resume
+        130  stopped by Ctrl-C or 'heatsweep stop'; 'heatsweep run DIRECTORY' resumes
       """,
-    subcommands: [HostAgentCommand.self, BundleCommand.self],
+    subcommands: [HostAgentCommand.self, BundleCommand.self, SlurmCoordinatorCommand.self],
     groupedSubcommands: [
       CommandGroup(name: "Training", subcommands: [CheckCommand.self, RunCommand.self, FetchCommand.self]),
       CommandGroup(

@@ -2,12 +2,13 @@ import ArgumentParser
 import Cluster
 import Files
 import Foundation
+import Logging
 import Studies
 import StudyRuns
 
 struct RunCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "run", abstract: "Run or resume a study, on this machine or on hosts.",
+    commandName: "run", abstract: "Run or resume a study, on this machine, on hosts or on Slurm.",
     discussion: """
       Trains and evaluates all trials, and writes the report. Ctrl-C stops the study; run the same command to resume \
       it. Closing the terminal does not stop it. If you add trials, arms or experiments to the study file and run the \
@@ -16,15 +17,21 @@ struct RunCommand: ParsableCommand {
       For a folder of images, heatsweep writes a study file and prints its path. The folder contains a folder per \
       class, or a table that lists the images.
 
-      For an output directory, heatsweep resumes the study with the copy of the study file that is stored there. \
-      Images and weights that were moved together with the directory are found, and compared with their digests.
+      For an output directory, heatsweep resumes the study that is stored there, with the options of its last \
+      launch; those that you give replace them. Hosts, Slurm's options and commands are reused only if you have \
+      stored them yourself. Images and weights that were moved together with the directory are found, and compared \
+      with their digests.
 
       With --hosts, heatsweep copies itself to each host and starts workers there. Hosts only need sshd and a login \
       with a key. Unreachable hosts are retried while the others train. The host file is read again when it changes, \
       so that hosts can be added, removed and changed during a study.
 
+      With --slurm, heatsweep checks and stores the study, submits its jobs, and returns. All nodes need this program, \
+      the images and the output directory at the same paths.
+
       Examples: heatsweep run photos
                 heatsweep run study.yaml --hosts hosts.yaml --web 8080
+                heatsweep run study.yaml --slurm 20 -- --partition=gpu --gpus=1
                 heatsweep run results --retry-failed
       """)
 
@@ -35,30 +42,20 @@ struct RunCommand: ParsableCommand {
 
   @OptionGroup var subset: SubsetOptions
 
-  @OptionGroup var unattended: UnattendedOptions
-
   @OptionGroup(title: "Options for a folder of images") var draft: DraftOptions
 
   @OptionGroup(title: "Options for an output directory") var resumption: ResumptionOptions
 
-  @OptionGroup var hosts: HostOptions
-
-  @Option(
-    help: .value(
-      "n",
-      """
-      Number of worker processes on this machine (default: GPUs times --workers-per-gpu, or CPU cores divided by \
-      --threads; with --hosts, none).
-      """))
-  var workers: Int?
-
-  @OptionGroup var options: SweepOptions
+  @OptionGroup var options: LaunchOptions
 
   func validate() throws {
-    if let workers { try requireOption("--workers", workers, in: (hosts.path == nil ? 1 : 0)...1024) }
     guard study.isOutputDirectory else {
+      try options.requireConsistent()
       guard let option = resumption.givenOption else { return }
       throw ValidationError("\(option) needs the output directory of a study, and \(study.study) is not one")
+    }
+    if resumption.local, let launcher = LaunchSettings(options).launcher {
+      throw ValidationError("expected either --local or \(launcher.spelling)")
     }
     guard output == nil, subset.isEmpty, draft.options == StudyDraft.Options(), !study.skip.skipDamaged else {
       throw ValidationError(
@@ -67,20 +64,29 @@ struct RunCommand: ParsableCommand {
   }
 
   func run() throws {
-    try unattended.begin()
-    let hostFile = try hosts.hostFile()
-    let endpoint = try hosts.endpoint()
-    let studyRun = try loadStudy()
+    try options.unattended.begin()
+    guard !resumption.queueOnly else {
+      try resumption.requeueTrials(in: loadStudy(options.sweep.cache).directory, named: study.study)
+      return
+    }
+    let launch =
+      study.isOutputDirectory
+      ? try Launch(resuming: URL(filePath: study.study), with: options, without: resumption.removedOptions)
+      : try Launch(options)
+    let studyRun = try loadStudy(launch.options.sweep.cache)
+    try SlurmJobs(directory: studyRun.directory).requireEnded()
     try resumption.requeueTrials(in: studyRun.directory, named: study.study)
-    guard !resumption.queueOnly else { return }
-    try SweepSession(
-      studyRun: studyRun, endpoint: endpoint, workers: workers ?? (hostFile == nil ? nil : 0), options: options,
-      hostFile: hostFile, unattended: unattended, movesOldResults: study.isFolderOfImages
-    ).run()
+    if study.isOutputDirectory { Logger.console.info("\(launch.resumptionLine)") }
+    let session = SweepSession(studyRun: studyRun, launch: launch, movesOldResults: study.isFolderOfImages)
+    if let count = launch.options.slurm.workerCount {
+      try session.submit(workerCount: count)
+    } else {
+      try session.run()
+    }
   }
 
-  private func loadStudy() throws -> StudyRun {
-    let datasets = options.cache.makeDatasetStore()
+  private func loadStudy(_ cache: CacheOptions) throws -> StudyRun {
+    let datasets = cache.makeDatasetStore()
     guard study.isOutputDirectory else {
       return try study.load(subset, draft: draft.options, output: output, datasets: datasets)
     }

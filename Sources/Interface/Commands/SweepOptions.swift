@@ -14,14 +14,14 @@ import ZeroMQ
 /// Options of all commands that run a study.
 struct SweepOptions: ParsableArguments {
   // Single-threaded workers give a sweep the highest throughput; more threads speed up a single model.
-  @Option(help: .value("n", "Threads per worker.")) var threads = 1
+  @Option(name: .customLong("threads"), help: .value("n", "Threads per worker (default: 1).")) var givenThreads: Int?
 
   @OptionGroup var device: DeviceOptions
 
   @Option(
     name: .customLong("workers-per-gpu"),
-    help: .value("n", "Default number of worker processes per GPU. Small models train faster if they share one."))
-  var workersPerGPU = 1
+    help: .value("n", "Worker processes per GPU (default: 1). Small models train faster if they share one."))
+  var givenWorkersPerGPU: Int?
 
   @OptionGroup var cache: CacheOptions
 
@@ -46,6 +46,10 @@ struct SweepOptions: ParsableArguments {
     name: .customLong("no-shared-features"),
     help: "Let each host compute all features of frozen layers itself. Faster if the network is slow.")
   var computesFeaturesPerHost = false
+
+  var threads: Int { givenThreads ?? 1 }
+
+  var workersPerGPU: Int { givenWorkersPerGPU ?? 1 }
 
   func validate() throws {
     try requireOption("--threads", threads, in: 1...1024)
@@ -105,11 +109,12 @@ struct HostOptions: ParsableArguments {
 
   @Option(
     help: .value(
-      "endpoint", "With --hosts, the address to listen on: tcp://HOST:PORT (default: all interfaces, any free port)."))
+      "endpoint",
+      "Address to listen on for workers of other machines: tcp://HOST:PORT (default: all interfaces, any free port)."))
   var bind: String?
 
   func validate() throws {
-    if path == nil, bind != nil { throw ValidationError("--bind requires --hosts") }
+    if path == "" { throw ValidationError("--hosts: expected the path of a host file") }
   }
 
   func hostFile() throws -> HostFile? {
@@ -144,8 +149,12 @@ struct CacheOptions: ParsableArguments {
   var cache: String?
 
   @Option(
-    help: .value("gigabytes", "Maximum size of the layer features in the cache, in GB; 0 disables the whole cache."))
-  var cacheLimit = 8.0
+    name: .customLong("cache-limit"),
+    help: .value(
+      "gigabytes", "Maximum size of the layer features in the cache, in GB (default: 8); 0 disables the whole cache."))
+  var givenLimit: Double?
+
+  var cacheLimit: Double { givenLimit ?? 8 }
 
   func validate() throws {
     guard (0...1_000_000).contains(cacheLimit) else {
@@ -221,20 +230,29 @@ extension DatasetStore {
 extension DeviceSetting: ExpressibleByArgument {}
 
 struct PythonOption: ParsableArguments {
-  @Option(help: .value("path", "Python interpreter that can import PyTorch, which GPUs need.")) var python = "python3"
+  @Option(
+    name: .customLong("python"),
+    help: .value("path", "Python interpreter that can import PyTorch, which GPUs need (default: python3)."))
+  var givenPython: String?
+
+  var python: String { givenPython ?? "python3" }
 }
 
 /// The device on which workers train.
 struct DeviceOptions: ParsableArguments {
   @Option(
-    help: ArgumentHelp(
+    name: .customLong("device"),
+    help: .value(
+      "device",
       """
-      Device to train on. auto: a GPU if there is one that PyTorch can use, otherwise the CPU. torch-cpu: PyTorch on \
-      the CPU, for tests. With --hosts, this applies to all hosts.
+      Device to train on. auto, the default: a GPU if there is one that PyTorch can use, otherwise the CPU. torch-cpu: \
+      PyTorch on the CPU, for tests. With --hosts or --slurm, this applies to all workers.
       """))
-  var device = DeviceSetting.auto
+  var givenDevice: DeviceSetting?
 
   @OptionGroup var pythonOption: PythonOption
+
+  var device: DeviceSetting { givenDevice ?? .auto }
 
   var python: String { pythonOption.python }
 

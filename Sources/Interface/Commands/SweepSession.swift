@@ -16,16 +16,7 @@ import ZeroMQ
 /// A run of a study from coordinator to report, shared by all commands that train models.
 struct SweepSession {
   let studyRun: StudyRun
-
-  /// The address to listen on; `nil` for a private endpoint that only local workers can use.
-  var endpoint: Endpoint?
-
-  /// The number of local workers; `nil` for the default, which depends on the device.
-  let workers: Int?
-
-  let options: SweepOptions
-  var hostFile: HostFile?
-  let unattended: UnattendedOptions
+  let launch: Launch
 
   /// Whether results of other images or settings are moved to another directory instead of causing an error. Folders of
   /// photographs grow.
@@ -37,7 +28,27 @@ struct SweepSession {
 
   private var logs: StudyLogs { StudyLogs(of: directory) }
 
+  var options: SweepOptions { launch.options.sweep }
+
+  private var unattended: UnattendedOptions { launch.options.unattended }
+
+  private var endpoint: Endpoint? { launch.endpoint }
+
+  private var hostFile: HostFile? { launch.hostFile }
+
   private var isDetached: Bool { unattended.detach }
+
+  private var resumeCommand: String { Launch.resumeCommand(for: directory) }
+
+  /// The commands for a study that runs without this terminal, as indented lines.
+  var controlHints: String {
+    let path = directory.relativePath.shellWord
+    return """
+        progress: heatsweep status \(path) --watch
+        messages: heatsweep logs \(path)
+        to stop:  heatsweep stop \(path)
+      """
+  }
 
   /// Runs the study and writes the report.
   /// - Throws: the `ExitCode` of the study's state, unless it is complete.
@@ -54,7 +65,7 @@ struct SweepSession {
     let webAddress = try options.web.map { try WebAddress($0) }
     let isFirstRun = try prepareDirectory()
     let device = try options.device.setting(for: study.device)
-    let localWorkers = try options.localWorkers(workers, on: device)
+    let localWorkers = try options.localWorkers(launch.localWorkers, on: device)
     let launcher = try hostFile.map {
       try SSHLauncher(hostFile: $0, device: device, directory: directory, keys: options.keys.directory)
     }
@@ -63,6 +74,11 @@ struct SweepSession {
     let coordinator = try makeCoordinator(localWorkers, launcher, dashboard, build: build)
     // Keeps the directory locked until the report is written.
     defer { withExtendedLifetime(coordinator) {} }
+    // The launch of a Slurm job was stored when it was submitted.
+    if !launch.usesSlurm {
+      try launch.store(in: directory)
+      try SlurmJobs(directory: directory).forget()
+    }
     if endpoint != nil { Logger.console.info("listening on \(coordinator.endpoint)") }
     if let url = try dashboard?.open() { Logger.console.info("dashboard: \(url)") }
     logSubset(workers: localWorkers.count)
@@ -93,25 +109,19 @@ struct SweepSession {
   }
 
   private func leaveTerminal() throws {
-    let path = directory.relativePath.shellWord
-    Logger.console.info(
-      """
-      running in the background as process \(getpid())
-        progress: heatsweep status \(path) --watch
-        messages: heatsweep logs \(path)
-        to stop:  heatsweep stop \(path)
-      """)
+    Logger.console.info("running in the background as process \(getpid())\n\(controlHints)")
     try BackgroundProcess.leaveTerminal(log: logs.studyPath)
   }
 
   private func announce(_ ending: StudyEnding) {
     logs.appendToStudy(ending.logLine)
-    if let command = unattended.onFinish { ending.run(command, study: study.name, directory: directory) }
+    guard let command = unattended.onFinish else { return }
+    ending.run(command, in: launch.hookDirectory, study: study.name, directory: directory)
   }
 
   /// Adapts the output directory if the study file was edited since the last run. Returns whether this is the first
   /// run.
-  private func prepareDirectory() throws -> Bool {
+  func prepareDirectory() throws -> Bool {
     try StudyDirectory.checkForUnrelatedFiles(in: directory)
     guard StudyDirectory.containsStudy(directory) else { return true }
     let lock = try StudyStore.lock(directory)
@@ -145,9 +155,11 @@ struct SweepSession {
   ) throws -> Coordinator {
     var coordinatorOptions = CoordinatorOptions(
       localWorkers: workers.count, workerCommand: workers.command, build: build)
-    coordinatorOptions.resumeCommand = CurrentExecutable.commandInCurrentDirectory
+    coordinatorOptions.advertisedAddresses = launch.advertisedAddresses
     coordinatorOptions.machineShare = workers.share
-    coordinatorOptions.keyDirectory = options.keys.directory
+    let jobs = launch.usesSlurm ? SlurmJobs(directory: directory) : nil
+    coordinatorOptions.keyDirectory = jobs?.keys ?? options.keys.directory
+    let remoteLauncher: (any Launcher)? = launcher ?? jobs.map(SlurmLauncher.init)
     try studyRun.configure(&coordinatorOptions)
     if !options.computesFeaturesPerHost {
       coordinatorOptions.fileSharing = studyRun.featureSharing(maxBytes: options.cache.maxFeatureBytes)
@@ -164,10 +176,10 @@ struct SweepSession {
       coordinatorOptions.endpoint = endpoint
       return try Coordinator(
         sweep: studyRun.sweep, directory: directory, options: coordinatorOptions, observers: observers,
-        launchers: launcher.map { [$0] } ?? [])
+        launchers: remoteLauncher.map { [$0] } ?? [])
     }
 
-    guard launcher != nil else { return try makeCoordinator(at: endpoint) }
+    guard remoteLauncher != nil else { return try makeCoordinator(at: endpoint) }
     return try Coordinator.listening(at: endpoint, for: directory, makeCoordinator)
   }
 
@@ -186,7 +198,7 @@ struct SweepSession {
     }
   }
 
-  private func logDeviceAndWarnings(_ workers: LocalWorkers, _ datasets: [DatasetRecord]) {
+  func logDeviceAndWarnings(_ workers: LocalWorkers, _ datasets: [DatasetRecord]) {
     var lines: [String] = []
     if let description = workers.deviceDescription { lines.append(description) }
     if let warning = study.powerWarning { lines.append(warning) }
@@ -207,7 +219,11 @@ struct SweepSession {
     }
     if let trials { return trials }
     dashboard?.finish(.stopped)
-    Logger.console.info("stopped; progress is saved. To resume, run: \(CurrentExecutable.commandLine)")
+    if launch.usesSlurm, coordinator.keepsExternalWorkers {
+      Logger.console.info("stopped by Slurm; progress is saved. Unless the job was cancelled, it is requeued")
+      throw ExitCode(EX_TEMPFAIL)
+    }
+    Logger.console.info("stopped; progress is saved. To resume, run: \(resumeCommand)")
     throw ExitCode(StudyState.stopped)
   }
 
@@ -224,7 +240,7 @@ struct SweepSession {
       do {
         try test(results, on: dataset)
       } catch is HostTest.Stopped {
-        Logger.console.warning("\(dataset.path): the test was stopped; to resume it, run the same command")
+        Logger.console.warning("\(dataset.path): the test was stopped; to resume it, run: \(resumeCommand)")
         break
       } catch {
         Logger.console.warning("\(error)")
@@ -270,7 +286,7 @@ struct SweepSession {
     for trial in trials where trial.state == .failed {
       Logger.console.info("\(trial.id) failed: \(trial.failureReason?.firstLine ?? "unknown reason")")
     }
-    if ending.state == .failed { Logger.console.info("to retry failed trials, run: \(CurrentExecutable.commandLine)") }
+    if ending.state == .failed { Logger.console.info("to retry failed trials, run: \(resumeCommand)") }
   }
 }
 
@@ -285,7 +301,7 @@ extension Coordinator {
     // 0 selects any free port.
     var port = 0
     if case .listening(let last)? = try? EndpointFile(directory: directory).read(),
-      case .tcp(_, let lastPort) = last.transport
+      case .tcp(_, let lastPort)? = last.last?.transport
     {
       port = lastPort
     }
@@ -294,13 +310,6 @@ extension Coordinator {
     } catch let error as ZeroMQError where error.kind == .portInUse {
       return try make(Endpoint(.tcp(host: "0.0.0.0", port: 0)))
     }
-  }
-}
-
-extension CurrentExecutable {
-  /// The command line, for a shell in any directory.
-  static var commandInCurrentDirectory: String {
-    "cd \(FileManager.default.currentDirectoryPath.shellWord) && \(commandLine)"
   }
 }
 

@@ -36,6 +36,7 @@ struct TestCommand: ParsableCommand {
   @OptionGroup var keys: KeysOption
 
   func validate() throws {
+    if hosts.path == nil, hosts.bind != nil { throw ValidationError("--bind requires --hosts") }
     if hosts.path == nil, keys.keys != nil { throw ValidationError("--keys requires --hosts") }
   }
 

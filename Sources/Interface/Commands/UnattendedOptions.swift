@@ -45,16 +45,18 @@ struct StudyEnding {
   var lossLine: String? { trials.losses.isEmpty ? nil : "\(state.rawValue): \(trials.summary)" }
 
   /// Waits for the command. Its failure is a warning, since the results are stored.
-  func run(_ command: String, study: String, directory: URL) {
+  /// - Parameter workingDirectory: `nil` for the current one. If it is gone, the command runs in the user's home: the
+  ///   current one may be someone else's, where its relative paths would name their files.
+  func run(_ command: String, in workingDirectory: String?, study: String, directory: URL) {
     let environment = [
       "HEATSWEEP_OUTCOME": state.rawValue, "HEATSWEEP_TRIALS": trials.summary, "HEATSWEEP_VERDICT": verdict,
       "HEATSWEEP_STUDY": study, "HEATSWEEP_OUTPUT": directory.absoluteURL.path,
     ]
     let input = [verdict] + (lossLine.map { [$0] } ?? [])
-    let script = #"printf '%s\n' "$2" | /bin/sh -c "$1""#
+    let script = #"test -z "$3" || cd "$3" || cd || exit; printf '%s\n' "$2" | /bin/sh -c "$1""#
     do {
       let process = try ChildProcess.spawn(
-        command: ["/bin/sh", "-c", script, "sh", command, input.joined(separator: "\n")],
+        command: ["/bin/sh", "-c", script, "sh", command, input.joined(separator: "\n"), workingDirectory ?? ""],
         streams: (input: STDIN_FILENO, output: STDOUT_FILENO, errors: STDERR_FILENO), environment: environment)
       let status = ChildProcess.wait(for: process)
       if status != .exited(0) { Logger.console.warning("--on-finish: the command ended with \(status.description)") }

@@ -46,6 +46,9 @@ struct WorkerCommand: ParsableCommand {
 
   @Flag(help: .hidden) var supervised = false
 
+  // `run --slurm` passes this flag. After SIGTERM, the exit code then tells the batch script to requeue the job.
+  @Flag(help: .hidden) var batchJob = false
+
   func validate() throws {
     try requireOption("--threads", threads, in: 1...1024)
     if let name {
@@ -80,7 +83,7 @@ struct WorkerCommand: ParsableCommand {
     // Not before the options have been checked, so that errors remain a single line.
     if let remark { log.info("\(remark)") }
     switch try worker.run() {
-    case .drained: return
+    case .drained: if batchJob, worker.wasTerminated { throw ExitCode(EX_TEMPFAIL) }
     case .rejected(let reason): throw HeatsweepError("rejected by \(connect): \(reason)")
     case .coordinatorLost:
       Logger.console.error("\(connect): lost contact with the coordinator")

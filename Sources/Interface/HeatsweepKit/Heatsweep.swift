@@ -40,11 +40,11 @@ public struct Heatsweep {
   ///   - study: the path of a study file, or of a folder of images.
   ///   - output: the path of the output directory.
   ///   - options: further options of the command, such as `["--workers", "2"]`.
-  /// - Returns: the results, even if some trials have failed.
+  /// - Returns: the results, even if some trials have failed. With `--slurm`, it returns once the jobs are submitted.
   /// - Throws: an error of one line if the options, the study file or its images are invalid, and an error that
   ///   `main` turns into the exit code 130 if the study is stopped.
   public func run(_ study: String, output: String, options: [String] = []) throws -> StudyResults {
-    try CommandLineInterface.runStudy(["run", "--output=\(output)"] + options + ["--", study])
+    try CommandLineInterface.runStudy(["run", Self.argument(study), "--output=\(output)"] + options)
     return try StudyResults(directory: output)
   }
 
@@ -56,8 +56,14 @@ public struct Heatsweep {
   ///   - options: further options of the command.
   /// - Throws: the same as ``run(_:output:options:)``.
   public func launch(_ study: String, hosts: String, output: String, options: [String] = []) throws -> StudyResults {
-    try CommandLineInterface.runStudy(["run", "--hosts=\(hosts)", "--output=\(output)"] + options + ["--", study])
+    try CommandLineInterface.runStudy(
+      ["run", Self.argument(study), "--hosts=\(hosts)", "--output=\(output)"] + options)
     return try StudyResults(directory: output)
+  }
+
+  /// Returns a path in a form that is not mistaken for an option. What follows `--` would go to `sbatch`.
+  private static func argument(_ path: String) -> String {
+    path.hasPrefix("-") ? "./\(path)" : path
   }
 
   private static func prepare(_ extensions: Extensions) {

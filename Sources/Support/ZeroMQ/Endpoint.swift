@@ -3,8 +3,8 @@ import Glibc
 
 /// A valid ZeroMQ endpoint. libzmq's own checks are incomplete: it interprets port 70000 as 4464, and truncates long
 /// paths.
-package struct Endpoint: Sendable, Equatable, CustomStringConvertible {
-  package enum Transport: Sendable, Equatable {
+package struct Endpoint: Sendable, Hashable, CustomStringConvertible {
+  package enum Transport: Sendable, Hashable {
     case ipc(path: String)
 
     /// `host` is a name, an address, an interface, or `*` for all interfaces. Port 0 stands for any free port.

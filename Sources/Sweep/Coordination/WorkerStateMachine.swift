@@ -116,6 +116,13 @@ package struct WorkerStateMachine: Sendable {
     return actions
   }
 
+  /// Greets the coordinator at once, since earlier messages went to another address.
+  package mutating func didChangeAddress(at now: Duration) -> [WorkerAction] {
+    guard !hasExited else { return [] }
+    helloAttempts = 0
+    return sendHello(at: now)
+  }
+
   package mutating func didProgress(
     _ attempt: TrialAttempt, fraction: Double, description: String, at now: Duration
   ) -> [WorkerAction] {

@@ -2,6 +2,8 @@ import Cluster
 import Documents
 
 extension StudyDirectory {
+  package static let launchFileName = "launch-options.json"
+
   /// The files and folders of an output directory, for the manual. A test compares them with the directory of a real
   /// study.
   package static let contents = [
@@ -28,12 +30,15 @@ extension StudyDirectory {
     FieldDefinition(
       StudyStore.fileName,
       """
-      The study file, and the state and result of each trial. Only programs on the coordinator's machine may open it.
+      The study file, and the state and result of each trial. While the study runs, other programs than heatsweep \
+      may open it only on the coordinator's machine.
       """),
     FieldDefinition("data", "Images, pretrained weights and shared features for workers on other machines."),
     FieldDefinition(ExternalRun.folderName, "The progress of each external test on other hosts, until it is finished."),
     FieldDefinition("study.lock", "Locked while a coordinator uses the directory."),
-    FieldDefinition("endpoint", "The address of the coordinator, for workers that share the directory."),
+    FieldDefinition(launchFileName, "How the study was last launched, for `heatsweep run DIRECTORY`."),
+    FieldDefinition(SlurmJobs.folderName, "The keys of the last Slurm jobs, and why the coordinator's has failed."),
+    FieldDefinition("endpoint", "The addresses of the coordinator, for workers that share the directory."),
     FieldDefinition("launch.json", "Identifies the workers of `heatsweep run --hosts`, so that they are found again."),
     FieldDefinition(LaunchedHosts.fileName, "The hosts on which workers may be running, for `heatsweep stop`."),
     FieldDefinition("web-token", "The token of the dashboard, if other machines may open it."),

@@ -74,6 +74,7 @@ package struct StudyDirectory: Sendable {
     // Files that may exist before the study's store is created.
     let studyFiles = [
       "study.lock", "logs", "endpoint", "launch.json", LaunchedHosts.fileName, "web-token", "keys", "lost+found",
+      SlurmJobs.folderName,
     ]
     let files = (try? FileManager.default.contentsOfDirectory(atPath: directory.path)) ?? []
     guard !containsStudy(directory),

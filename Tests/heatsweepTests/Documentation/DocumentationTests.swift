@@ -96,7 +96,9 @@ extension EndToEndTests {
       let commands = try rootCommand().subcommands ?? []
       let options = Dictionary(uniqueKeysWithValues: commands.map { ($0.commandName, Set($0.options)) })
       let missing = try #require(options["run"]).subtracting(options["coordinator"] ?? [])
-      #expect(missing == ["--hosts", "--data", "--retry", "--retry-failed", "--queue-only"])
+      let launchers: Set = ["--hosts", "--external-workers", "--slurm", "--coordinator-option", "--prologue"]
+      #expect(
+        missing == launchers.union(["--data", "--retry", "--retry-failed", "--queue-only", "--local", "--without"]))
     }
 
     @Test func `commands and their options exist`() throws {
@@ -111,7 +113,9 @@ extension EndToEndTests {
             command = try #require(subcommands.first { $0.commandName == name }, "\(page.path): \(line)")
             words.removeFirst()
           }
-          let unknown = words.filter { $0.hasPrefix("--") && !command.options.contains(String($0)) }
+          // What follows `--` is for sbatch.
+          let names = words.prefix { $0 != "--" }.map { $0.prefix { $0 != "=" } }
+          let unknown = names.filter { $0.hasPrefix("--") && !command.options.contains(String($0)) }
           #expect(unknown == [], "\(page.path): \(line)")
         }
       }

@@ -118,7 +118,7 @@ extension EndToEndTests {
       try study.waitForExit()
       let status = try sandbox.succeed(["status", "output"]).output
       #expect(status.hasPrefix("small: died, 0/1 trials finished\n"), "\(status)")
-      for text in ["the coordinator died", "heatsweep \(Self.launch.joined(separator: " "))", "'heatsweep stop' ends"] {
+      for text in ["the coordinator died", "heatsweep run output\n", "'heatsweep stop' ends"] {
         #expect(status.contains(text), "\(status)")
       }
       #expect(try sandbox.succeed(["list"]).output.contains(/\nsmall +died +0\/1\s/))

@@ -46,7 +46,7 @@ extension EndToEndTests {
       try expectSingleLineError(try sandbox.run("stop", "output"), ["output: the study is not running"])
 
       try sandbox.succeed(["cancel", "output", "--arm", "endless"])
-      try DetachedStudy(["run", "output"] + onFinish, in: sandbox).waitForExit()
+      try DetachedStudy(["run", "output"], in: sandbox).waitForExit()
       let lines = sandbox.text("verdict").split(separator: "\n")
       #expect(lines.dropFirst() == ["incomplete: 1/2 trials finished, 1 cancelled", "incomplete small"])
       #expect(try sandbox.succeed(["logs", "output"]).output.contains("incomplete: \(lines.first ?? "?")\n"))

@@ -33,6 +33,6 @@ def pth_to_safetensors():
 
 
 if __name__ == "__main__":
-    # The name in messages such as "to resume, run: heatsweep run study.yaml".
+    # The name in messages such as "to resume, run: heatsweep run results".
     sys.argv[0] = PROGRAM
     main()

@@ -8,6 +8,9 @@ import subprocess
 
 BUNDLED_PROGRAM = pathlib.Path(__file__).resolve().parent / "program" / "heatsweep"
 
+# The exit code of the program for each way in which a study ends. A negative one is a signal.
+EXIT_CODES = {"complete": 0, "failed": 1, "incomplete": 3, "stopped": 130, "died": -9}
+
 
 class Error(RuntimeError):
     """A command was refused, or a study has ended without being complete.
@@ -24,7 +27,8 @@ class Error(RuntimeError):
 
 def state_after(exit_code):
     """The state of a study whose program has ended with this code, which is negative for a signal."""
-    return {0: "complete", 3: "incomplete", 130: "stopped"}.get(exit_code, "died" if exit_code < 0 else "failed")
+    states = {code: state for state, code in EXIT_CODES.items()}
+    return states.get(exit_code, "died" if exit_code < 0 else "failed")
 
 
 def status(directory):

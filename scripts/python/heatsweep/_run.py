@@ -2,27 +2,29 @@
 
 import os
 import pathlib
+import shlex
 import signal
 import subprocess
 import sys
 import tempfile
 import time
 
-from ._program import Error, program, state_after
+from ._program import EXIT_CODES, Error, program, state_after, status
 from ._study import Study
 
 
-def start(study, output, **options):
+def start(study, output=None, **options):
     """Starts or resumes a study, and returns a `Run` at once.
 
-    study    the path of a study file or of a folder of images
-    output   the output directory
-    options  those of `heatsweep run`, such as workers=4, skip_damaged=True or hosts="hosts.yaml"
+    study    the path of a study file or of a folder of images; or an output directory, to resume its last launch
+    output   the output directory, unless `study` is one
+    options  those of `heatsweep run`, such as workers=4, skip_damaged=True or hosts="hosts.yaml". A list
+             repeats an option, and sbatch=["--partition=gpu"] is what follows `--`
     """
     return Run(study, output, options)
 
 
-def run(study, output, **options):
+def run(study, output=None, **options):
     """Runs a study as `start` does, prints its messages, and returns its results. An interrupt stops the study."""
     running = start(study, output, **options)
     try:
@@ -33,13 +35,18 @@ def run(study, output, **options):
 
 
 class Run:
-    """A study in a process of its own, which continues if Python exits."""
+    """A study in a process of its own or in Slurm jobs, which continues if Python exits."""
 
     def __init__(self, study, output, options):
         if options.get("detach"):
             raise ValueError("detach: the study runs in the background anyway; remove the option")
-        self.directory = pathlib.Path(output).absolute()
-        arguments = [program(), "run", *_arguments({**options, "output": output}), "--", os.fspath(study)]
+        if output is None and not (pathlib.Path(study) / "study.sqlite").exists():
+            raise ValueError(f"{study}: is not the output directory of a study; give one as the second argument")
+        self.directory = pathlib.Path(study if output is None else output).absolute()
+        path = os.fspath(study)
+        arguments = [program(), "run", f"./{path}" if path.startswith("-") else path]
+        arguments += _arguments({**options, "output": output})
+        self._slurm_answer = None
         # A file instead of a pipe, which would block the study when it is full.
         self._log = tempfile.TemporaryFile()
         self._printed_length = 0
@@ -48,12 +55,15 @@ class Run:
 
     @property
     def is_running(self):
-        return self._process.poll() is None
+        return self.state in ("queued", "running")
 
     @property
     def state(self):
-        """As in `heatsweep status`: "running", "complete", "incomplete", "failed", "stopped" or "died"."""
-        return "running" if self.is_running else state_after(self._process.returncode)
+        """As in `heatsweep status`: "queued", "running", "complete", "incomplete", "failed", "stopped" or "died"."""
+        if self._process.poll() is None:
+            return "running"
+        on_slurm = self._slurm_status()
+        return on_slurm["state"] if on_slurm else state_after(self._process.returncode)
 
     @property
     def messages(self):
@@ -79,6 +89,10 @@ class Run:
             if deadline is not None and time.monotonic() >= deadline:
                 raise TimeoutError(f"{self.directory}: the study is still running")
             time.sleep(0.1)
+        on_slurm = self._slurm_status()
+        if on_slurm and on_slurm["state"] != "complete":
+            message = on_slurm.get("error") or f"{self.directory}: {on_slurm['state']}"
+            raise Error(message, EXIT_CODES[on_slurm["state"]])
         if self._process.returncode != 0:
             raise Error(self._failure(), self._process.returncode)
         return Study(self.directory)
@@ -87,6 +101,23 @@ class Run:
         """Stops the study as Ctrl-C does, and waits until its workers have saved their checkpoints."""
         self._process.send_signal(signal.SIGINT)
         self._process.wait()
+        self._slurm_answer = None
+        if self.is_running:
+            subprocess.run([program(), "stop", self.directory], stdout=subprocess.DEVNULL, check=True)
+            self._slurm_answer = None
+
+    def _slurm_status(self):
+        """The status of a study that the program has submitted to Slurm; `None` for any other study."""
+        if self._process.returncode != 0 or not (self.directory / "slurm-jobs").exists():
+            return None
+        # Slurm's controller serves all users of a cluster, so it is asked only now and then.
+        if self._slurm_answer is None or time.monotonic() - self._slurm_answer[0] >= 10:
+            self._slurm_answer = (time.monotonic(), status(self.directory))
+        answer = self._slurm_answer[1]
+        # While Slurm does not answer, a study whose coordinator waits in the queue looks stopped.
+        if answer["state"] in ("stopped", "died") and answer.get("queue", {}).get("error"):
+            return {**answer, "state": "queued"}
+        return answer
 
     def _print_new_messages(self):
         messages = self.messages
@@ -103,9 +134,14 @@ class Run:
 
 
 def _arguments(options):
+    sbatch = options.pop("sbatch", None)
     for name, value in options.items():
         option = "--" + name.replace("_", "-")
         if value is True:
             yield option
+        elif isinstance(value, (list, tuple)):
+            yield from (f"{option}={item}" for item in value)
         elif value is not None and value is not False:
             yield f"{option}={value}"
+    if sbatch:
+        yield from ["--", *(shlex.split(sbatch) if isinstance(sbatch, str) else sbatch)]

@@ -5,7 +5,8 @@ import ZeroMQ
 /// The file `endpoint` in a study's directory, through which workers on a shared file system find the coordinator.
 package struct EndpointFile {
   package enum State: Equatable {
-    case listening(Endpoint)
+    /// At least one address, the preferred one first. The file has a line for each.
+    case listening([Endpoint])
 
     /// All trials are finished and the coordinator has stopped.
     case complete
@@ -20,22 +21,26 @@ package struct EndpointFile {
 
   package func write(_ state: State) throws {
     let text =
-      if case .listening(let endpoint) = state {
-        endpoint.description
+      if case .listening(let endpoints) = state {
+        endpoints.map(\.description).joined(separator: "\n")
       } else {
         Self.complete
       }
     try DurableFile.write(Data("\(text)\n".utf8), to: path)
   }
 
+  func remove() {
+    unlink(path)
+  }
+
   /// Returns the contents of the file; `nil` if the file is missing or temporarily unreadable. Throws `HeatsweepError`
   /// for invalid content.
   package func read() throws -> State? {
     guard let bytes = FileManager.default.contents(atPath: path) else { return nil }
-    let text = String(decoding: bytes.prefix(512), as: UTF8.self).trimmingCharacters(in: .whitespacesAndNewlines)
+    let text = String(decoding: bytes.prefix(65_536), as: UTF8.self).trimmingCharacters(in: .whitespacesAndNewlines)
     if text == Self.complete { return .complete }
     do {
-      return .listening(try Endpoint(text))
+      return .listening(try text.components(separatedBy: "\n").map { try Endpoint(String($0.prefix(512))) })
     } catch {
       throw HeatsweepError("\(path): \(error)")
     }

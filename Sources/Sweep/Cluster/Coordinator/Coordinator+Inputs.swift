@@ -93,7 +93,7 @@ extension Coordinator {
       signals.restore(SIGINT)
       notice("stopping; workers are saving checkpoints (press Ctrl-C again to exit immediately)")
       let reason = Self.stopReason
-      if number == SIGTERM, options.endpoint != nil, launchers.count == 1 {
+      if number == SIGTERM, options.endpoint != nil, launchers.allSatisfy(\.keepsWorkersOnTermination) {
         // A system such as Slurm may restart this process elsewhere, so other workers keep running.
         keepsExternalWorkers = true
         for identity in localWorkers {

@@ -41,7 +41,7 @@ package final class Coordinator {
   var isInterrupted = false
 
   /// Whether workers that were started by other processes wait for the next coordinator.
-  var keepsExternalWorkers = false
+  package internal(set) var keepsExternalWorkers = false
 
   /// The files of control requests whose effects are in `pendingActions`.
   var pendingRequestFiles: [String] = []
@@ -75,10 +75,7 @@ package final class Coordinator {
     outputDirectory = try OutputDirectory(directory)
     lock = try StudyStore.lock(directory)
     FaultPoint.directoryLocked.hit()
-    store = try StudyStore(directory: directory, sweep: sweep, maxPages: options.maxStorePages)
-    if let otherShards = options.otherShards { try store.leaveToOtherShards(otherShards) }
-    try store.requeueFailedTrials()
-    try store.requeueCancelledTrials(for: options.timeLimits)
+    store = try Self.openStore(of: sweep, in: directory, options)
     files = try FileTransfers(directory: directory, options: options)
 
     let usesNetwork = options.endpoint?.usesNetwork ?? false
@@ -107,6 +104,25 @@ package final class Coordinator {
     for launcher in self.launchers {
       try launcher.start(endpoint: socket.lastEndpoint)
     }
+  }
+
+  /// Stores a study for a coordinator that starts later, and that then needs nothing but the directory. Until then,
+  /// the study is stopped, however its last run has ended. The directory must be locked.
+  package static func store(_ sweep: Sweep, in directory: URL, options: CoordinatorOptions) throws {
+    let store = try openStore(of: sweep, in: directory, options)
+    var status = try StudyStatus(directory: directory) { _ in options.subset }
+    status.end()
+    try store.save(status: status.json())
+  }
+
+  /// Opens or creates the store, in which the trials that this run has to train are then pending.
+  private static func openStore(of sweep: Sweep, in directory: URL, _ options: CoordinatorOptions) throws -> StudyStore
+  {
+    let store = try StudyStore(directory: directory, sweep: sweep, maxPages: options.maxStorePages)
+    if let otherShards = options.otherShards { try store.leaveToOtherShards(otherShards) }
+    try store.requeueFailedTrials()
+    try store.requeueCancelledTrials(for: options.timeLimits)
+    return store
   }
 
   private static func openSocket(
@@ -170,7 +186,7 @@ package final class Coordinator {
       try drainLocalWorkers(error)
       throw error
     }
-    // The file is written at once, since the batch jobs of workers that have just exited requeue themselves otherwise.
+    // The file is written at once, since workers that start now would wait for a coordinator otherwise.
     if isComplete, options.endpoint != nil { try EndpointFile(directory: directory).write(.complete) }
     try publishEnd()
     guard isComplete else { return nil }
@@ -205,8 +221,9 @@ package final class Coordinator {
     try applyActions()
     try refreshDisplays()
     guard options.endpoint != nil else { return }
-    let advertised = try Endpoint(endpoint).advertised(host: ProcessInfo.processInfo.hostName)
-    try EndpointFile(directory: directory).write(.listening(advertised))
+    let addresses = try Endpoint(endpoint).addresses(
+      given: options.advertisedAddresses, host: ProcessInfo.processInfo.hostName, interfaces: NetworkInterface.all)
+    try EndpointFile(directory: directory).write(.listening(addresses))
   }
 
   private func makePoller(_ signals: SignalPipe) -> Poller {

@@ -7,6 +7,9 @@ package struct CoordinatorOptions: Sendable {
   /// The address to listen on; `nil` for a private socket that only local workers can use.
   package var endpoint: Endpoint?
 
+  /// The addresses that workers with access to the directory try first.
+  package var advertisedAddresses: [AdvertisedAddress] = []
+
   package var subset: String?
 
   /// The shell command that resumes the study, for its status.

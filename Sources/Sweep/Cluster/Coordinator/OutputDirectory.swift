@@ -35,8 +35,8 @@ final class OutputDirectory {
     }
     return HeatsweepError(
       """
-      \(path): the output directory was moved to \(newPath) during the study; nothing was lost. To resume, run the \
-      same command with --output \(newPath)
+      \(path): the output directory was moved to \(newPath) during the study; nothing was lost. To resume, run: \
+      heatsweep run \(newPath.shellWord)
       """)
   }
 }

@@ -10,6 +10,9 @@ package struct HostFile: Sendable {
 
   package let path: String
 
+  /// The contents of the file when it was first read.
+  package let initialText: String
+
   /// The version that was parsed last, valid or not.
   private var parsedVersion: FileVersion?
 
@@ -21,7 +24,8 @@ package struct HostFile: Sendable {
     // The version is determined before the file is read, so that a change in the meantime is noticed later.
     parsedVersion = FileVersion(path: path)
     checkedVersion = parsedVersion
-    hosts = try Self.load(path: path)
+    initialText = try Self.text(path: path)
+    hosts = try Self.parse(text: initialText, name: path)
   }
 
   /// Reads the file again if it has changed, and not since the last check, because an editor may still be writing it.
@@ -37,7 +41,11 @@ package struct HostFile: Sendable {
   }
 
   package static func load(path: String) throws -> [LaunchHost] {
-    try parse(text: DocumentFile.text(path: path, expected: "a host file", maxBytes: 262_144), name: path)
+    try parse(text: text(path: path), name: path)
+  }
+
+  private static func text(path: String) throws -> String {
+    try DocumentFile.text(path: path, expected: "a host file", maxBytes: 262_144)
   }
 
   package static func parse(text: String, name: String) throws -> [LaunchHost] {

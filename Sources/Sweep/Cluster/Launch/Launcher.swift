@@ -30,6 +30,9 @@ package protocol Launcher: AnyObject {
   var failure: String? { get }
 
   var hasWorkers: Bool { get }
+
+  /// Whether workers on other machines may wait for the next coordinator if this one gets SIGTERM.
+  var keepsWorkersOnTermination: Bool { get }
 }
 
 package enum LauncherEvent {
@@ -249,6 +252,8 @@ package final class LocalLauncher: Launcher {
   package var isRunning: Bool { slots.contains { $0.processID != nil } }
 
   package var hasWorkers: Bool { !slots.isEmpty }
+
+  package var keepsWorkersOnTermination: Bool { true }
 
   package var failure: String? {
     guard mayStart, hasWorkers, slots.allSatisfy({ $0.processID == nil && $0.nextStart == nil }) else { return nil }

@@ -80,6 +80,8 @@ package final class SSHLauncher: Launcher {
 
   package var hasWorkers: Bool { true }
 
+  package var keepsWorkersOnTermination: Bool { false }
+
   /// Whether each host has a connected worker, or has said why not.
   package var haveHostsAnswered: Bool {
     managedHosts.allSatisfy { $0.hasJoined || $0.hasComplained || $0.state.isHeldUp || $0.state.goal != .run }

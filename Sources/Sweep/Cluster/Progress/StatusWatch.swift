@@ -25,7 +25,7 @@ package struct StatusWatch {
     var status = first
     while true {
       try show(status)
-      guard status.isRunning else { return }
+      guard status.isUnderway else { return }
       sleep(1)
       status = try next()
     }
@@ -38,7 +38,7 @@ package struct StatusWatch {
     case .lines:
       // The state leaves out times, which always change.
       let workers = status.workers.count + status.omittedWorkers
-      let state = "\(status.isRunning) \(status.trials) \(status.incidents) \(workers)"
+      let state = "\(status.state) \(status.trials) \(status.incidents) \(workers)"
       if state != lastState { screen.write(status.summaryLine + "\n") }
       lastState = state
     }

@@ -1,5 +1,8 @@
 /// The state of a study. `status`, `list`, `--on-finish`, the live page and Python call it by the same name.
 package enum StudyState: String, Codable, Sendable, CaseIterable {
+  /// The coordinator is a job in Slurm's queue, and has not begun yet, or not again.
+  case queued
+
   case running
 
   /// Every trial has a result.
@@ -34,7 +37,7 @@ package enum StudyState: String, Codable, Sendable, CaseIterable {
   /// The exit code of the command that has run the study; `nil` if it has not exited by itself.
   package var exitCode: Int32? {
     switch self {
-    case .running, .died: nil
+    case .queued, .running, .died: nil
     case .complete: 0
     case .failed: 1
     case .incomplete: 3

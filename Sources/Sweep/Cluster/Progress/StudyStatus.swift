@@ -196,6 +196,9 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
   /// The hosts; `nil` if the coordinator launches no workers on hosts.
   package var hosts: [Host]?
 
+  /// The study's jobs in Slurm's queue; `nil` unless it was launched on Slurm. See `SlurmWatch`.
+  package var queue: SlurmQueue?
+
   /// The time at which the coordinator started.
   var startTime = 0.0
 
@@ -211,7 +214,11 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
     case study, subset, isRunning, generation, time, elapsedSeconds, trialsPerHour, secondsLeft, trials, workers
     case omittedWorkers, incidents, failures, omittedFailures, differences, hosts, state, error, resumeCommand
     case mayHaveWorkers
+    case queue
   }
+
+  /// Whether the study is running, or will be without the user's help.
+  package var isUnderway: Bool { isRunning || state == .queued }
 
   /// Whether no trial is left to run.
   package var isComplete: Bool { trials.finished == trials.planned }
@@ -251,6 +258,7 @@ extension StudyStatus {
     if let subset { lines.append("  subset: \(subset)") }
     if let count = trials.otherShards { lines.append("  in other shards: \(count.counted("trial"))") }
     lines += adviceLines
+    lines += queueLines
     if isRunning {
       lines.append("workers: \(workers.isEmpty ? "none" : "\(workers.count + omittedWorkers)")")
       lines += workerLines

@@ -50,18 +50,19 @@ package final class Worker {
   /// The output directory in which the endpoint is looked up; `nil` if the endpoint was given.
   private let studyDirectory: URL?
 
-  /// The address of the coordinator; `nil` until it is found in the study's directory.
-  private var endpoint: Endpoint?
+  /// The addresses of the coordinator; `nil` until they are found in the study's directory.
+  private var addresses: EndpointRotation?
+
+  private var endpoint: Endpoint? { addresses?.current }
 
   private var nextLookup: Duration = .zero
   private let socket: Socket
   private let monitor: SocketMonitor?
   private var handshakes = HandshakeMonitor()
 
-  /// The time at which the coordinator sent its last message, or the socket was reconnected.
-  private var lastActivity = Duration.zero
+  /// Whether a coordinator has answered, or the worker has said that none does.
+  private var hasExplainedSilence = false
 
-  private var hasReportedSilence = false
   private var logLimiter = LogRateLimiter()
   private var stateMachine: WorkerStateMachine
   private let stateMachineCalls: Mailbox<TrialSession.StateMachineCall>
@@ -73,6 +74,9 @@ package final class Worker {
   /// The file that records a crash; `nil` if a launcher reports the crashes of this process, or if no file can be
   /// created.
   private let crashLog: CrashLog?
+
+  /// Whether SIGTERM has asked the worker to exit.
+  package private(set) var wasTerminated = false
 
   private var exit: WorkerExit?
   private let start = ContinuousClock.now
@@ -112,7 +116,7 @@ package final class Worker {
     profile.instructionSet = options.instructionSet
     stateMachine = WorkerStateMachine(
       profile: profile, timing: options.timing, seed: UInt64.random(in: 0...UInt64.max), now: .zero)
-    if let endpoint { try connect(to: endpoint) }
+    if let endpoint { try connect(to: [endpoint]) }
   }
 
   package func run() throws -> WorkerExit {
@@ -170,6 +174,7 @@ package final class Worker {
     for number in signals.receiveSignals() {
       log.notice("stopping after signal \(number)")
       try perform(stateMachine.leave(.drained(reason: "signal \(number)"), at: now))
+      if number == SIGTERM { wasTerminated = true }
       // A second Ctrl-C exits immediately. A second SIGTERM does not, because Slurm may send several.
       if number == SIGINT { signals.restore(number) }
     }
@@ -180,24 +185,28 @@ package final class Worker {
     nextLookup = now + .seconds(1)
     switch try EndpointFile(directory: studyDirectory).read() {
     case .listening(let new):
-      guard new != endpoint else { return }
+      guard new != addresses?.endpoints else { return }
       try connect(to: new)
-      log.info("connecting to \(new)")
+      log.info("connecting to \(new.map(\.description).joined(separator: " or "))")
+      try perform(stateMachine.didChangeAddress(at: now))
     case .complete: exit = exit ?? .drained(reason: "the study is complete")
     case nil: break
     }
   }
 
-  private func connect(to new: Endpoint) throws {
-    try new.requirePrivate()
-    // Without a key file, throws an error that explains how to create one.
-    if new.usesNetwork { _ = try WorkerKey(file: options.keyFile, for: options.endpoint) }
-    guard new.usesNetwork == (monitor != nil) else {
-      throw HeatsweepError("\(new): local endpoints need no key; remove --key")
+  private func connect(to endpoints: [Endpoint]) throws {
+    for new in endpoints {
+      try new.requirePrivate()
+      // Without a key file, throws an error that explains how to create one.
+      if new.usesNetwork { _ = try WorkerKey(file: options.keyFile, for: options.endpoint) }
+      guard new.usesNetwork == (monitor != nil) else {
+        throw HeatsweepError("\(new): local endpoints need no key; remove --key")
+      }
     }
+    let rotation = EndpointRotation(endpoints, maxPatience: options.timing.leaseDuration / 2, at: now)
     if let endpoint { try socket.disconnect(endpoint.description) }
-    try socket.connect(new.description)
-    endpoint = new
+    try socket.connect(rotation.current.description)
+    addresses = rotation
     handshakes = HandshakeMonitor()
   }
 
@@ -216,8 +225,8 @@ package final class Worker {
   }
 
   private func reconnectIfSilent() throws {
-    if !hasReportedSilence, lastActivity == .zero, now >= .seconds(3) {
-      hasReportedSilence = true
+    if !hasExplainedSilence, now >= .seconds(3) {
+      hasExplainedSilence = true
       guard let endpoint else {
         log.warning("\(options.endpoint): no coordinator is running yet; waiting")
         return
@@ -229,18 +238,21 @@ package final class Worker {
           "cannot reach \(endpoint): \(error); retrying. Check that the coordinator is running, and the host and port")
       }
     }
-    if let endpoint, now - lastActivity >= options.timing.leaseDuration / 2 {
-      // libzmq does not reconnect after some errors.
-      lastActivity = now
-      try socket.disconnect(endpoint.description)
-      try socket.connect(endpoint.description)
-    }
+    guard let silent = endpoint, addresses?.advance(at: now) == true, let next = endpoint else { return }
+    // Even a single address is connected again, since libzmq does not reconnect after some errors.
+    try socket.disconnect(silent.description)
+    try socket.connect(next.description)
+    guard next != silent else { return }
+    warn("no answer from \(silent); trying \(next)")
+    handshakes = HandshakeMonitor()
+    try perform(stateMachine.didChangeAddress(at: now))
   }
 
   private func receive(_ message: ReceivedMessage) throws {
     // While the coordinator responds, its endpoint need not be looked up.
     nextLookup = now + options.timing.suspectTimeout
-    lastActivity = now
+    hasExplainedSilence = true
+    addresses?.didAnswer(at: now)
     try perform(stateMachine.receive(try MessageCodec.decodeCoordinatorMessage(message.frames), at: now))
   }
 

@@ -1,0 +1,103 @@
+import Cluster
+import Files
+import Foundation
+import Logging
+import ZeroMQ
+
+/// How a study is launched: its checked options, from a command line or from its output directory.
+struct Launch {
+  let options: LaunchOptions
+  let settings: LaunchSettings
+  let hostFile: HostFile?
+
+  /// The address to listen on; `nil` to leave it to the launcher.
+  let endpoint: Endpoint?
+
+  let advertisedAddresses: [AdvertisedAddress]
+
+  /// The directory in which `--on-finish` runs; `nil` for the current one.
+  var hookDirectory: String?
+
+  /// The number of workers on this machine; `nil` for the default, which depends on the device.
+  var localWorkers: Int? { options.workers ?? (settings.launcher == nil ? nil : 0) }
+
+  var usesSlurm: Bool { settings.launcher == .slurm }
+
+  /// The launch that a command line describes.
+  init(_ options: LaunchOptions) throws {
+    try self.init(options, LaunchSettings(options))
+  }
+
+  /// The last launch of an output directory, as a command line changes it.
+  /// - Parameter removed: the stored options that the command line switches off.
+  /// - Throws: `HeatsweepError` with the stored options if they may do harm, the user has not stored them, and the
+  ///   command line does not say where to train either.
+  init(resuming directory: URL, with given: LaunchOptions, without removed: [LaunchSettings.Name]) throws {
+    guard let stored = try StoredLaunch.read(in: directory) else {
+      try self.init(given)
+      return
+    }
+    let new = LaunchSettings(given)
+    var kept = stored.settings.remaining(beside: new, without: removed)
+    let risky = kept.filter { !$0.isHarmless }
+    if !risky.options.isEmpty, try !stored.isOwn(in: directory) {
+      let hosts = risky.contains(.hosts) ? stored.hostFileText.flatMap { try? HostFile.parse(text: $0, name: "") } : nil
+      let problem = """
+        \(directory.relativePath): was launched with \(risky.text)\
+        \(hosts.map { " (hosts: \($0.map(\.address).joined(separator: ", ")))" } ?? ""), but your home has no record \
+        that you stored these options for this directory and study
+        """
+      guard new.launcher != nil || LaunchSettings.Name.launchers.allSatisfy(removed.contains) else {
+        throw HeatsweepError(
+          "\(problem); check them, and give those that you want, with --local to train on this machine")
+      }
+      Logger.console.notice("\(problem); they are not used")
+      kept = kept.filter(\.isHarmless)
+    }
+    if let index = kept.options.firstIndex(where: { $0.name == .hosts }) {
+      kept.options[index].values = try kept.options[index].values.map(stored.hostFilePath)
+    }
+    let settings = LaunchSettings(options: kept.options + new.options)
+    var options = try settings.parsed()
+    options.unattended.detach = given.unattended.detach
+    try self.init(options, settings)
+    hookDirectory = kept[.onFinish]?.directory
+  }
+
+  private init(_ options: LaunchOptions, _ settings: LaunchSettings) throws {
+    try options.requireConsistent()
+    self.options = options
+    self.settings = settings
+    hostFile = try options.hosts.hostFile()
+    advertisedAddresses = try options.addresses.addresses()
+    guard options.hasExternalWorkers else {
+      endpoint = try options.hosts.endpoint()
+      return
+    }
+    endpoint = try options.hosts.bind.map { try Endpoint($0) }
+    let keys = options.sweep.keys.directory
+    if let endpoint, endpoint.usesNetwork, localWorkers == 0, try keys.list().isEmpty {
+      throw HeatsweepError(
+        """
+        \(endpoint): no worker can connect, since there are no keys in \(keys.url.path); create one with 'heatsweep \
+        keys make NAME'
+        """)
+    }
+  }
+
+  /// A line for the user who resumes a study by its directory.
+  var resumptionLine: String {
+    let place = settings.launcher == nil ? " on this machine" : ""
+    return "resuming\(place)" + (settings.options.isEmpty ? "" : " with \(settings.text)")
+  }
+
+  /// Stores the launch in an output directory, which must be locked and contain the study.
+  func store(in directory: URL) throws {
+    try StoredLaunch.write(settings, hostFileText: hostFile?.initialText, to: directory)
+  }
+
+  /// Returns the shell command that resumes the study of a directory.
+  static func resumeCommand(for directory: URL) -> String {
+    [CommandLine.arguments[0], "run", directory.relativePath].map(\.shellWord).joined(separator: " ")
+  }
+}

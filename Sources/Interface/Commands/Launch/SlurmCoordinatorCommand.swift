@@ -1,0 +1,38 @@
+import ArgumentParser
+import Cluster
+import Files
+import Foundation
+import StudyRuns
+
+/// `heatsweep slurm-coordinator`: the program of the job that `run --slurm` submits; not for manual use.
+struct SlurmCoordinatorCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "slurm-coordinator", abstract: "Coordinate a study that 'heatsweep run --slurm' has stored.",
+    shouldDisplay: false)
+
+  @OptionGroup var results: ResultsArgument
+
+  @Option(help: .value("directory", "Directory in which --on-finish runs.")) var hookDirectory: String?
+
+  @OptionGroup var options: LaunchOptions
+
+  func run() throws {
+    guard SlurmJobs(directory: results.url).isSubmitted else {
+      throw HeatsweepError("\(results.directory): was launched in another way since this job was submitted")
+    }
+    var launch = try Launch(options)
+    launch.hookDirectory = hookDirectory
+    let studyRun: StudyRun
+    do {
+      studyRun = try StudyRun(resuming: results.url, datasets: options.sweep.cache.makeDatasetStore())
+    } catch {
+      // Nobody watches a job start, and its node may lack files that the login node has.
+      if let command = options.unattended.onFinish, let status = try? StudyDirectory.status(of: results.url) {
+        StudyEnding(state: .failed, trials: status.trials, verdict: "\(error)")
+          .run(command, in: hookDirectory, study: status.study, directory: results.url)
+      }
+      throw error
+    }
+    try SweepSession(studyRun: studyRun, launch: launch).run()
+  }
+}
