@@ -27,6 +27,21 @@ import Testing
     #expect(zip(found, expected).allSatisfy { abs($0 - $1) < 1e-3 }, "\(found.prefix(6))")
   }
 
+  /// From SciPy's `minimize`. Without the offsets, the slope would be 2.11 instead of 1.35.
+  @Test func `rule with offsets gives no credit for what the group says`() {
+    let classes = (0..<80).map { $0.isMultiple(of: 4) ? 1 : 0 }
+    let groups = (0..<80).map { $0 % 20 < 4 ? 1 - classes[$0] : classes[$0] }
+    let logits = (0..<80).map { index -> [Float] in
+      [0, sin(Float(index) * 1.7) + Float(classes[index] + groups[index])]
+    }
+    let offsets = groups.map { group -> [Float] in group == 1 ? [-0.7, 0.7] : [0.7, -0.7] }
+    let rule = DecisionRule(logits: logits, classes: classes, offsets: offsets)
+    let found = logits.map { rule($0).probabilities[1] }
+    let expected: [Float] = [0.199_127, 0.486_169, 0.149_804, 0.066_643, 0.650_625]
+    #expect(zip(found, expected).allSatisfy { abs($0 - $1) < 2e-3 }, "\(found.prefix(5))")
+    #expect(rule.operatingPoint.threshold == 0.25)
+  }
+
   @Test func `logits that say nothing keep their order, and give the prevalence`() {
     let classes = (0..<40).map { $0 < 10 ? 1 : 0 }
     for logits in [(0..<40).map { [0, Float($0)] }, [[Float]](repeating: [1, 3], count: 40)] {

@@ -23,18 +23,20 @@ package struct Calibration: Codable, Sendable, Equatable {
   /// - Parameters:
   ///   - logits: a row of finite numbers per observation, which the classifier was not trained on; at least one row.
   ///   - classes: the true class of each.
-  package init(logits: [[Float]], classes: [Int]) {
+  ///   - offsets: a row per observation, which is added to its calibrated logits only in this fit; empty for none.
+  package init(logits: [[Float]], classes: [Int], offsets: [[Float]] = []) {
     let classCount = logits[0].count
     let (rows, means, scale) = Self.standardized(logits)
     let targets = Self.smoothedLabels(classes, classCount: classCount)
+    let offsets = offsets.isEmpty ? logits.map { $0.map { _ in 0 } } : offsets
 
     /// The values are the logarithm of the slope above its minimum, followed by the intercepts.
     func loss(_ values: [Float]) -> LBFGS.Evaluation {
       let excess = exp(Double(values[0]))
       var loss = 0.0
       var gradient = [Double](repeating: 0, count: values.count)
-      for (row, trueClass) in zip(rows, classes) {
-        let scaled = row.indices.map { (Self.minSlope + excess) * row[$0] + Double(values[1 + $0]) }
+      for ((row, offset), trueClass) in zip(zip(rows, offsets), classes) {
+        let scaled = row.indices.map { (Self.minSlope + excess) * row[$0] + Double(values[1 + $0] + offset[$0]) }
         for (index, logarithm) in logSoftmax(scaled).enumerated() {
           let target = index == trueClass ? targets[trueClass].own : targets[trueClass].other
           let error = exp(logarithm) - target

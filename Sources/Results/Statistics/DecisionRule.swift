@@ -22,11 +22,18 @@ package struct DecisionRule: Codable, Sendable, Equatable {
   }
 
   /// Fits the rule to held-out observations, with the operating point of the best balanced accuracy.
-  /// - Parameter logits: a row of finite numbers per observation; at least one row.
-  package init(logits: [[Float]], classes: [Int]) {
-    calibration = Calibration(logits: logits, classes: classes)
+  /// - Parameters:
+  ///   - logits: a row of finite numbers per observation; at least one row.
+  ///   - offsets: for each observation, the logarithms of the probabilities of its group in each class; empty for none.
+  ///     With them, the rule is that for observations whose group says nothing about their class.
+  package init(logits: [[Float]], classes: [Int], offsets: [[Float]] = []) {
+    calibration = Calibration(logits: logits, classes: classes, offsets: offsets)
     let probabilities = logits.map(calibration.probabilities)
-    operatingPoint = OperatingPoint(balancing: probabilities, classes: classes)
+    // A search for the best threshold would favor the frequent combinations of class and group.
+    operatingPoint =
+      offsets.isEmpty
+      ? OperatingPoint(balancing: probabilities, classes: classes)
+      : OperatingPoint(prevalencesOf: classes, classCount: logits[0].count)
     let all = zip(probabilities, classes).filter { $0.count == 2 && $1 == 1 }.map { $0.0[1] }.sorted()
     let count = min(all.count, Self.maxPositiveCount)
     positives = (0..<count).map { all[$0 * all.count / count] }

@@ -52,6 +52,15 @@ package struct OperatingPoint: Codable, Sendable, Equatable {
     self.init(threshold: Self.balancedThreshold(scores, classes: classes, prevalence: prevalences[1]))
   }
 
+  /// Creates the rule whose cutoffs are the frequencies of the classes. If probabilities are calibrated, it has the
+  /// best balanced accuracy.
+  init(prevalencesOf classes: [Int], classCount: Int) {
+    // A class without observations needs a positive cutoff too.
+    let counts = (0..<classCount).map { classIndex in max(Double(classes.count { $0 == classIndex }), 0.5) }
+    let total = counts.reduce(0, +)
+    self.init(cutoffs: counts.map { $0 / total })
+  }
+
   /// Finds the highest threshold at which a new positive is found with at least the given probability, as in conformal
   /// prediction (Vovk et al., 2005). With too few positives for that, it is just below the lowest of them.
   /// - Parameter positives: the probability of the second class for held-out observations of that class; at least one.

@@ -1,0 +1,199 @@
+import Foundation
+import Randomness
+import Statistics
+import TestKit
+import Testing
+
+/// The tests of whether a column is associated with the class, and of whether models follow it.
+@Suite struct ColumnTests {
+  /// The images of BUS-UCLM without and with marks, in the classes benign, malignant and normal.
+  private static let marks = [[84, 36, 409], [90, 54, 10]]
+
+  /// From `mutual_info_score` of scikit-learn 1.9.
+  @Test func `mutual information is in bits`() {
+    #expect(isClose(mutualInformation(Self.marks), 0.287_788_408_599_276, relative: 1e-9))
+    #expect(isClose(mutualInformation([[5, 0], [0, 5]]), 1) && mutualInformation([[2, 4], [3, 6]]) < 1e-12)
+  }
+
+  @Test func `contrast is that of the rarer or of the most informative value`() {
+    let marked = ColumnContrast.all(counts: Self.marks)
+    #expect(marked.map(\.value) == [1] && marked.map(\.favoredClasses) == [[0, 1]])
+    let sites = ColumnContrast.all(counts: [[30, 30], [35, 15], [20, 40], [20, 2], [0, 18]])
+    // The first value is equally frequent in both classes.
+    #expect(sites.map(\.value) == [4, 3, 1, 2])
+    #expect(sites.prefix(2).map(\.favoredClasses) == [[1], [0]])
+  }
+
+  /// From NumPy and SciPy. The difference is also the coefficient of a linear regression with a term per stratum.
+  @Test func `stratified difference has the interval of the jackknife`() throws {
+    let clusters = (0..<120).map { Int(Double(2 * $0).squareRoot()) }
+    let isExposed = (0..<120).map { $0 * 7 % 10 < 3 + 2 * ($0 % 3) }
+    let outcomes = (0..<120).map { index -> Double in
+      (clusters[index].isMultiple(of: 2) ? isExposed[index] : index.isMultiple(of: 5)) ? 1 : 0
+    }
+    let difference = try #require(
+      StratifiedDifference(
+        outcomes: outcomes, isExposed: isExposed, strata: (0..<120).map { $0 % 3 }, clusters: clusters))
+    let interval = try #require(difference.estimate.interval)
+    let found = [difference.estimate.value, interval.lower, interval.upper, difference.p]
+    let expected = [0.585_820_895_5, 0.297_014_628_5, 0.874_627_162_5, 0.000_955_488_82]
+    #expect(zip(found, expected).allSatisfy { isClose($0, $1, relative: 1e-6) }, "\(found)")
+    #expect(difference.isPositive(testCount: 52) && !difference.isPositive(testCount: 53))
+  }
+
+  @Test func `equal outcomes do not prove that there is no difference`() throws {
+    let difference = StratifiedDifference(
+      outcomes: Array(repeating: 1, count: 40), isExposed: (0..<40).map { $0 < 20 },
+      strata: Array(repeating: 0, count: 40),
+      clusters: Array(0..<40))
+    // The variance is 1 / (44 x 10), and t has 39 degrees of freedom.
+    #expect(isClose(try #require(difference?.estimate.interval?.upper), 0.096_428, relative: 1e-4))
+  }
+
+  @Test func `many images of two exposed patients allow no test`() {
+    let clusters = (0..<400).map { $0 / 10 }
+    let isExposed = clusters.map { $0 < 2 }
+    let outcomes = isExposed.map { $0 ? 1.0 : 0 }
+    let strata = clusters.map { _ in 0 }
+    #expect(StratifiedDifference(outcomes: outcomes, isExposed: isExposed, strata: strata, clusters: clusters) == nil)
+    // Within the strata, nothing differs.
+    let determined = isExposed.map { $0 ? 1 : 0 }
+    #expect(
+      StratifiedDifference(outcomes: outcomes, isExposed: isExposed, strata: determined, clusters: clusters) == nil)
+  }
+
+  /// Simulated patients with very different numbers of images. Their classes, values and errors are correlated.
+  struct Design: CustomTestStringConvertible {
+    let testDescription: String
+    var patientCount = 38
+    var meanImageCount = 15.0
+
+    /// The frequencies of the classes, of which the first is the healthy one.
+    var classFrequencies = [0.61, 0.26, 0.13]
+
+    /// The correlations within a patient, of what decides the class, the value and the error of an image.
+    var correlations = (classes: 0.4, values: 0.5, errors: 0.4)
+
+    /// The frequency of the value 1 in each class.
+    var valueFrequencies = [0.03, 0.52, 0.6]
+
+    /// How often the images of each class are predicted to be ill, without the value 1.
+    var alarmRates = [0.2, 0.55, 0.6]
+  }
+
+  private struct Study {
+    var patients: [Int] = []
+    var classes: [Int] = []
+    private var random: RandomGenerator
+    private let design: Design
+
+    init(_ design: Design, seed: Int) {
+      self.design = design
+      random = RandomGenerator(seed: UInt64(seed))
+      for patient in 0..<design.patientCount {
+        let count = design.meanImageCount > 1 ? Int(design.meanImageCount * exp(0.7 * random.normal())) : 1
+        patients += repeatElement(patient, count: min(max(count, 1), 80))
+      }
+      classes = values(frequencies: design.classFrequencies, correlation: design.correlations.classes)
+    }
+
+    /// Returns a uniform number for each image.
+    private mutating func uniforms(correlation: Double) -> [Double] {
+      let shared = (0..<design.patientCount).map { _ in random.normal() }
+      return patients.map { patient in
+        let own = random.normal()
+        return NormalDistribution.upperTail(
+          correlation.squareRoot() * shared[patient] + (1 - correlation).squareRoot() * own)
+      }
+    }
+
+    /// Returns a column that is independent of the class.
+    mutating func values(frequencies: [Double], correlation: Double) -> [Int] {
+      let limits = frequencies.indices.dropLast().map { frequencies[...$0].reduce(0, +) }
+      return uniforms(correlation: correlation).map { number in limits.count { $0 < number } }
+    }
+
+    /// Returns which of some columns the screening finds.
+    mutating func screen(_ columns: [[Int]]) -> [Bool] {
+      let test = AssociationTest(classes: classes, patients: patients, columnCount: columns.count)
+      return columns.map { column in test.isAssociated(column) { random.permutation(of: $0) } }
+    }
+
+    mutating func associatedColumn() -> [Int] {
+      let numbers = uniforms(correlation: design.correlations.values)
+      return zip(numbers, classes).map { $0 < design.valueFrequencies[$1] ? 1 : 0 }
+    }
+
+    /// Returns whether models are said to follow a column, if its value 1 raises their alarms by `effect`.
+    mutating func areFollowing(_ column: [Int], effect: Double, testCount: Int) -> Bool {
+      let numbers = uniforms(correlation: design.correlations.errors)
+      let predictions = classes.indices.map { image in
+        [numbers[image] < design.alarmRates[classes[image]] + effect * Double(column[image]) ? 1 : 0]
+      }
+      var counts = [0, 1].map { _ in design.classFrequencies.map { _ in 0 } }
+      for (value, classIndex) in zip(column, classes) {
+        counts[value][classIndex] += 1
+      }
+      let difference = ColumnContrast.all(counts: counts).first?.effect(
+        on: predictions, values: column, classes: classes, patients: patients)
+      return difference?.isPositive(testCount: testCount) == true
+    }
+  }
+
+  private static let studyCount = isThorough ? 4_000 : 500
+
+  private static let designs = [
+    Design(testDescription: "like BUS-UCLM"),
+    Design(
+      testDescription: "constant within patients", classFrequencies: [0.6, 0.4], correlations: (1, 1, 0.6),
+      valueFrequencies: [0.15, 0.7], alarmRates: [0.2, 0.7]),
+    Design(
+      testDescription: "only the value is constant", classFrequencies: [0.5, 0.5], correlations: (0.4, 1, 0.6),
+      valueFrequencies: [0.2, 0.6], alarmRates: [0.3, 0.7]),
+    Design(
+      testDescription: "twelve patients", patientCount: 12, classFrequencies: [0.5, 0.5], correlations: (0.4, 0.5, 0.6),
+      valueFrequencies: [0.1, 0.6], alarmRates: [0.3, 0.7]),
+    Design(
+      testDescription: "rare value", patientCount: 100, meanImageCount: 6, classFrequencies: [0.7, 0.3],
+      correlations: (1, 1, 0.8), valueFrequencies: [0.02, 0.2], alarmRates: [0.3, 0.8]),
+    Design(
+      testDescription: "one image per patient", patientCount: 200, meanImageCount: 1, classFrequencies: [0.8, 0.2],
+      valueFrequencies: [0.01, 0.2], alarmRates: [0.3, 0.85]),
+  ]
+
+  private func rate(in design: Design, where happens: (inout Study) -> Bool) -> Double {
+    let count = (0..<Self.studyCount).count { seed in
+      var study = Study(design, seed: seed)
+      return happens(&study)
+    }
+    return Double(count) / Double(Self.studyCount)
+  }
+
+  @Test(arguments: designs) func `at most 5 percent of the studies name an unrelated column`(design: Design) {
+    let frequencies = [[0.5, 0.5], [0.95, 0.05], [Double](repeating: 0.125, count: 8)]
+    let named = rate(in: design) { study in
+      let columns = frequencies.map { study.values(frequencies: $0, correlation: design.correlations.values) }
+      return study.screen(columns).contains(true)
+    }
+    #expect(named <= 0.05)
+  }
+
+  /// The rate is that of a report with a single test, and counts the studies that do not name the column too.
+  @Test(arguments: designs) func `at most 5 percent say that models follow an invisible column`(design: Design) {
+    let followed = rate(in: design) { study in
+      let column = study.associatedColumn()
+      return study.areFollowing(column, effect: 0, testCount: 1)
+    }
+    #expect(followed <= 0.05)
+  }
+
+  /// It is one of three columns, and the report tests two arms.
+  @Test func `column as strong as the marks of BUS-UCLM is named and followed in 80 percent`() {
+    let found = rate(in: Self.designs[0]) { study in
+      let others = (0..<2).map { _ in study.values(frequencies: [0.9, 0.1], correlation: 0.5) }
+      let column = study.associatedColumn()
+      return study.screen([column] + others)[0] && study.areFollowing(column, effect: 0.31, testCount: 2)
+    }
+    #expect(found >= 0.8)
+  }
+}
