@@ -96,7 +96,7 @@ import Testing
         "1 image has no mask: excluded from heatmap losses and mask metrics.",
         "1 mask marks no relevant region, such as that of i2.npy: treated as images without a mask.",
         "Few patients in training: 1 patient of rare.", "Few patients in validation: 1 patient of rare.",
-        "Few patients in test: 1 patient of rare.", "Unused columns of the table: `age`.",
+        "Few patients in test: 1 patient of rare.",
       ])
   }
 
@@ -126,6 +126,8 @@ import Testing
       rare                class rare       3
       usual               class usual      9
 
+      Not shown to be associated with the class: `age`
+
       Image size  images
       32 x 40         12
 
@@ -152,7 +154,7 @@ import Testing
       Warning: 1 image has a duplicate
       """
     #expect(text.hasPrefix(expected))
-    #expect(text.hasSuffix("Warning: Unused columns of the table: `age`.\n"))
+    #expect(text.hasSuffix("Warning: Few patients in test: 1 patient of rare.\n"))
   }
 
   /// As many as ImageNet has would take longer.

@@ -32,6 +32,26 @@ import Testing
     }
   }
 
+  @Test func `empty masks of a class are not called missing`() throws {
+    try inTemporaryDirectory { url in
+      var table = try SquareTable(url, count: 12)
+      let healthy = stride(from: 1, to: 12, by: 2)
+      for number in healthy {
+        try table.writeMask(number, rows: 32, columns: 32, marking: 0..<0)
+      }
+      let empty = try table.prepare()
+      let note = try #require(empty.summary.warnings.first { $0.text.hasPrefix("The masks of b are empty") })
+      #expect(!note.canOverturnConclusion && note.text.contains("apply it only to the other classes"))
+      #expect(!empty.hasWarning("has a mask") && !empty.hasWarning("without a mask"))
+
+      for number in healthy {
+        table.rows[number].mask = ""
+      }
+      let missing = try table.prepare().summary.warnings.filter(\.canOverturnConclusion)
+      #expect(missing.contains { $0.text.hasPrefix("No image of b has a mask.") })
+    }
+  }
+
   @Test func `loss of a few masks cannot overturn a conclusion`() throws {
     try withTable(tinyCount: 1) { table in
       let warnings = try table.prepare("size: [32, 32]").summary.warnings

@@ -107,7 +107,7 @@ import Testing
       let prepared = try folder.prepare("table: truth.csv")
       #expect(prepared.training.format.classes == ["MEL", "NV"])
       #expect(prepared.labels["ISIC2018_Task3_Training_Input/ISIC_0024301.jpg"] == "NV")
-      #expect(!prepared.summary.warnings.contains { $0.text.contains("Unused columns") })
+      #expect(prepared.summary.screening == ColumnScreening())
       #expect(try DatasetSurvey(folder: folder.url.path).classes == ["MEL", "NV"])
 
       // An image of two classes, and columns that need not be classes.

@@ -20,12 +20,14 @@ import Testing
       for fold in 0..<count {
         let sets = prepared.sets.fold(fold, of: count)
         let others = Set((0..<count).filter { $0 != fold }.map { "h\($0)" })
-        #expect(sets.test.siteNames == [String](repeating: "h\(fold)", count: 40 / count))
-        #expect(Set(sets.training.siteNames) == others && Set(sets.validation.siteNames) == others)
+        let names = DatasetSplit.allCases.map { prepared.columns[0].subset(sets.positions(of: $0)).texts }
+        #expect(names[2] == [String](repeating: "h\(fold)", count: 40 / count))
+        #expect(Set(names[0]) == others && Set(names[1]) == others)
+        #expect(sets.test.names.allSatisfy { $0.hasPrefix("h\(fold)/") })
         #expect(sets.training.count == 4 * sets.validation.count)
         #expect(Set(sets.training.names + sets.validation.names + sets.test.names).count == 40)
       }
-      #expect(prepared.summary.text.contains("The site is not shown to reveal the class: it alone predicts it in 50 %"))
+      #expect(prepared.summary.text.contains("Not shown to be associated with the class: `site`"))
     }
   }
 
@@ -34,9 +36,9 @@ import Testing
     let sites = (0..<40).map { $0.isMultiple(of: 2) == ($0 >= 4) ? "east" : "west" }
     try withSites(sites) { folder in
       let prepared = try folder.prepare(images)
-      #expect(prepared.summary.sites?.patientCounts == [[18, 2], [2, 18]])
+      #expect(prepared.summary.screening.columns.map(\.patientCounts) == [[[18, 2], [2, 18]]])
       let warning = prepared.summary.warnings.first { $0.testSetBias == "the site alone reveals the class" }
-      #expect(warning?.text.contains("predicts it in 90 % of the patients") == true)
+      #expect(warning?.text.contains("set `split: {folds: site}`") == true)
     }
   }
 

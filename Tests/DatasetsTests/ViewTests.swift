@@ -41,7 +41,7 @@ import Testing
     }
   }
 
-  @Test func `views leave the digest unchanged, and replace a cached dataset without them`() throws {
+  @Test func `views leave the digest of the images unchanged, and are found by that of the file`() throws {
     try inTemporaryDirectory { url in
       let folder = try ImageFolder(url.appending(path: "images"), Self.names)
       let cache = DatasetCache(url: url.appending(path: "cache")) { "1" }
@@ -51,8 +51,9 @@ import Testing
       #expect(plain.training.viewNames == [])
 
       try writeTable(folder, column: "view")
-      #expect(try data().prepare(seed: 1, in: DatasetStore(cache: cache)).digest == plain.digest)
-      expectAlternatingViews(try #require(DatasetStore(cache: cache).dataset(digest: plain.digest)).training)
+      let viewed = try data().prepare(seed: 1, in: DatasetStore(cache: cache))
+      #expect(viewed.digest == plain.digest && viewed.fileDigest != plain.fileDigest)
+      expectAlternatingViews(try #require(DatasetStore(cache: cache).dataset(digest: viewed.fileDigest)).training)
     }
   }
 

@@ -2,6 +2,7 @@ import DatasetSources
 import Datasets
 import Foundation
 import Images
+import Mitigations
 import Report
 import Statistics
 import Studies
@@ -27,6 +28,12 @@ struct PatientStudy {
 
     /// Whether the arms are solved heads without a heatmap loss.
     var isSolved = false
+
+    /// For each arm, by how much marks raise the score; empty if the images have no column `Marks`.
+    var markEffects: [Double] = []
+
+    /// Whether the last arm adjusts for the marks.
+    var hasAdjustedArm = false
 
     /// The numbers of the trials that have failed.
     var failed: Set<Int> = []
@@ -64,6 +71,9 @@ struct PatientStudy {
     let arms = shape.skills.indices.map { number in
       var arm = SyntheticStudy.arm("arm\(number)", guided: number > 0 && !shape.isSolved)
       if shape.isSolved { arm.optimizer = .lbfgs }
+      if shape.hasAdjustedArm, number == shape.skills.count - 1 {
+        arm.mitigations = [MitigationSettings(.groupAdjustment)]
+      }
       return arm
     }
     let experiment = Experiment(
@@ -71,10 +81,35 @@ struct PatientStudy {
       minValidationAccuracy: 0, arms: arms)
     study = Study(name: "scans", seed: 1, experiments: [experiment])
     datasets = [DatasetRecord(experiment: "scans", folds: folds)]
+    if !shape.markEffects.isEmpty { addColumn("Marks", isGroup: shape.hasAdjustedArm, value: Self.mark) }
     addRecords(folds)
     for (index, skills) in shape.externalSkills.enumerated() {
       addExternalTest("hospital\(index)", skills)
     }
+  }
+
+  /// Three of four malignant patients have marks, and one of four benign ones.
+  private static func mark(ofPatient patient: Int) -> Int {
+    (patient / 2).isMultiple(of: 4) ? 1 - patient % 2 : patient % 2
+  }
+
+  /// Adds a column with the values `No` and `Yes` that the screening has named.
+  /// - Parameter value: returns the index of a patient's value.
+  mutating func addColumn(
+    _ name: String, kind: ImageColumn.Kind = .category, isGroup: Bool = false, value: (Int) -> Int
+  ) {
+    func column(of patients: [Int]) -> ImageColumn {
+      ImageColumn(name: name, kind: kind, values: ["No", "Yes"], indices: patients.map(value))
+    }
+
+    let byFold = datasets[0].folds.map { $0.patientNames.map { Int($0) ?? 0 } }
+    for (fold, patients) in byFold.enumerated() {
+      datasets[0].folds[fold].columns.append(column(of: patients))
+    }
+    let all = Array(byFold.joined())
+    datasets[0].screening.columns.append(
+      ScreenedColumn(column(of: all), classes: all.map { $0 % 2 }, classCount: 2, patients: all, isAssociated: true))
+    if isGroup { datasets[0].screening.group = name }
   }
 
   /// A patient's class is the last bit of the number in the name.
@@ -108,8 +143,10 @@ struct PatientStudy {
       }
       let images = folds[trial.fold ?? 0]
       let classes = Self.trueClasses(images)
-      let values = logits(
-        for: images, skill: shape.skills[trial.number / shape.trials], difficulties: difficulties)
+      let arm = trial.number / shape.trials
+      let effect = shape.markEffects.isEmpty ? 0 : shape.markEffects[arm]
+      let shifted = difficulties.enumerated().map { $1 + effect * (Double(Self.mark(ofPatient: $0)) - 0.5) }
+      let values = logits(for: images, skill: shape.skills[arm], difficulties: shifted)
       let predictions = classes.indices.map { values[2 * $0 + 1] > values[2 * $0] ? 1 : 0 }
       var result = SyntheticStudy.result(inside: 0.3 + 0.1 * random.uniform())
       if !shape.hasMasks { result.test?.mapMetrics = [:] }

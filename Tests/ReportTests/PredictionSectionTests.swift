@@ -9,12 +9,11 @@ import Testing
 
 /// Metrics of predictions and confusion matrices in the report and in `summary.json`.
 @Suite struct PredictionSectionTests {
-  /// A study with predictions for 40 images of some classes, of which a tenth is wrong. Half of the images belong to
-  /// the subgroup `old`.
+  /// A study with predictions for 40 images of some classes, of which a tenth is wrong.
   private func study(classes: Int, trials: Int = 3) -> SyntheticStudy {
     var study = SyntheticStudy(trials: [trials])
     let names = (1...classes).map { "class \($0)" }
-    let format = ImageFormat(height: 128, width: 128, classes: names, segments: [], groups: ["old", "new"])
+    let format = ImageFormat(height: 128, width: 128, classes: names, segments: [])
     let dataset = CustomDataset(
       settings: DatasetSettings(source: .files(.folder("photos"))), seed: 1, format: format,
       counts: study.study.experiments[0].images, digest: "")
@@ -30,15 +29,14 @@ import Testing
         .auroc: Estimate(value: 0.875, interval: interval), .calibrationError: Estimate(value: 0.0625),
       ]
       study.records[index].result?.predictionMetrics = PredictionMetrics(
-        overall: estimates, byClass: [names[0]: [.specificity: Estimate(value: 0.8125)]],
-        byGroup: ["old": [.testAccuracy: Estimate(value: 0.6875)]])
+        overall: estimates, byClass: [names[0]: [.specificity: Estimate(value: 0.8125)]])
     }
     return study
   }
 
-  @Test func `report has tables by arm, subgroup and class`() throws {
+  @Test func `report has tables by arm and class`() throws {
     let text = try #require(ReportTests.Reader.read(study(classes: 3).report().html())).text
-    for part in ["Classification metrics", "AUROC", "87.5\u{A0}%", "subgroup and arm", "68.8\u{A0}%", "81.2\u{A0}%"] {
+    for part in ["Classification metrics", "AUROC", "87.5\u{A0}%", "class and arm", "81.2\u{A0}%"] {
       #expect(text.contains(part), "\(part)")
     }
   }
@@ -59,7 +57,6 @@ import Testing
     let matrix = try #require(arm["confusion_matrix"] as? [[Int]])
     #expect(matrix.count == classes && matrix.joined().reduce(0, +) == 40 * included)
     #expect(matrix.indices.reduce(0) { $0 + matrix[$1][$1] } == 36 * included)
-    #expect((arm["subgroups"] as? [String: [String: Double]]) == ["old": ["test_accuracy": 0.6875]])
   }
 
   @Test func `results without predictions have no section`() throws {

@@ -160,7 +160,9 @@ import Testing
     for index in study.records.indices {
       study.records[index].result?.robustness = robustness
     }
-    #expect(caveats(study).first?.hasSuffix("is unknown: too few test images of a class have a mask.") == true)
+    #expect(
+      caveats(study).first?.hasSuffix("is unknown: too few test images of a class have a mask that marks a region.")
+        == true)
   }
 
   @Test func `reliance on surroundings is told with its arm and an upper bound`() throws {

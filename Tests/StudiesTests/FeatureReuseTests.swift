@@ -102,7 +102,7 @@ import Training
       let name = description.name
       let trial = try description.trial(in: folder.url)
       let sets = try ImageSets(ImageSets.Source(of: trial))
-      #expect(sets.digest != firstSets.digest || name == "rows", "\(name)")
+      #expect(sets.digest != firstSets.digest || ["rows", "groups"].contains(name), "\(name)")
       let stored = try features(of: trial, sets, from: sandbox.cache())
       let computed = try features(of: trial, sets, from: FeatureCache(directory: nil))
       #expect(stored.batchCount == 0 && computed.batchCount == 5, "\(name)")

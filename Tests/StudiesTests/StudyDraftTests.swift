@@ -2,6 +2,7 @@ import DatasetSources
 import Datasets
 import Foundation
 import Images
+import Mitigations
 import Studies
 import StudyTestKit
 import Testing
@@ -92,6 +93,32 @@ import Testing
     }
   }
 
+  @Test(arguments: [false, true]) func `group gets an adjusted arm that is not compared`(hasMasks: Bool) throws {
+    try withPhotos { directory in
+      let photos = directory.appending(path: "photos")
+      #expect(try !StudyDraft(folder: photos, directory: directory).dependsOnColumns)
+      let paths = (0..<12).map { "\($0 % 2 == 0 ? "cat" : "dog")/\($0).png" }
+      let rows = paths.enumerated().map { "\($1),\($1.prefix(3)),\($0 < 5 ? "Yes" : "No")\n" }
+      try Data(("image,label,Marks\n" + rows.joined()).utf8).write(to: photos.appending(path: "list.csv"))
+      for path in paths where hasMasks {
+        try write((0..<120 * 160).map { $0 < 5000 ? 255 : 0 }, to: directory.appending(path: "masks/\(path)"))
+      }
+      var draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
+      #expect(draft.dependsOnColumns && !StudyDraft.isUnchecked(draft.text))
+      let plain = try study(draft, directory)
+      draft.group = .unchecked
+      #expect(StudyDraft.isUnchecked(draft.text))
+      draft.group = .column("Marks")
+      let adjusted = try study(draft, directory)
+      let arm = try #require(adjusted.experiments[0].arms.last)
+      #expect(arm.name == "adjusted" && !arm.isRecommended)
+      #expect(arm.mitigations.map(\.type) == (hasMasks ? [.backgroundExchange] : []) + [.groupAdjustment])
+      #expect(adjusted.experiments[0].source.format.groups == ["No", "Yes"])
+      #expect(adjusted.plannedComparisons == plain.plannedComparisons)
+      #expect(adjusted.trials().dropLast(3).map(\.identity) == plain.trials().map(\.identity))
+    }
+  }
+
   @Test func `command in the heading can be pasted`() {
     let heading = StudyDraft.heading(of: URL(filePath: "/data/my photos"), URL(filePath: "/data"))
     #expect(heading == "# Written by `heatsweep run 'my photos'`")
@@ -134,7 +161,7 @@ import Testing
       for surroundings in [StudyDraft.Surroundings.harmless, .revealing, .unchecked] {
         frozen.surroundings = surroundings
         let isRevealed = surroundings != .harmless
-        #expect(frozen.text.contains(StudyDraft.uncheckedComment) == (surroundings == .unchecked))
+        #expect(StudyDraft.isUnchecked(frozen.text) == (surroundings == .unchecked))
         let experiment = try StudyFile.parse(text: frozen.text, name: "photos.yaml").experiments[0]
         let names = ["baseline", "recommended", "heatmap_loss"] + (isRevealed ? ["exchange"] : [])
         #expect(experiment.arms.map(\.name) == names && frozen.text.contains("background_exchange"))

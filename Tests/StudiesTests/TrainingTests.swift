@@ -144,7 +144,8 @@ import Training
 
   @Test func `each heatmap loss gives different weights`() throws {
     var seen: Set<[UInt8]> = []
-    for loss in MitigationKind.allCases {
+    // These images have no groups.
+    for loss in MitigationKind.allCases where loss != .groupAdjustment {
       var term = MitigationSettings(type: loss, method: .hirescam, targetClass: .trueClass, weight: 0.5)
       if loss == .backgroundExchange { term.fill = .noise }
       let (weights, epoch) = try weights(term)

@@ -29,7 +29,11 @@ extension EndToEndTests {
     private static let designs = [
       Design(
         testDescription: "frozen, folds, views", scans: GeneratedScans(hasViews: true, contrast: 12),
-        mitigations: ["none", "region_pooling", "second_pass", "region_ensemble", "energy", "background_exchange"]),
+        data: "split: {folds: 3}, group: view",
+        mitigations: [
+          "none", "region_pooling", "second_pass", "region_ensemble", "energy", "background_exchange",
+          "group_adjustment",
+        ]),
       Design(
         testDescription: "frozen, folds, volumes", scans: GeneratedScans(sliceCount: 4, contrast: 12),
         mitigations: ["none", "recommended", "contrastive"]),

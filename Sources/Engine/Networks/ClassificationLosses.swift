@@ -18,6 +18,22 @@ extension Tensor {
   }
 }
 
+/// Another loss, of the logits of one batch plus constants.
+package struct OffsetLoss: ClassificationLoss {
+  private let loss: any ClassificationLoss
+  private let offsets: [Float]
+
+  /// - Parameter offsets: batch x classes.
+  package init(_ loss: any ClassificationLoss, offsets: [Float]) {
+    self.loss = loss
+    self.offsets = offsets
+  }
+
+  package func callAsFunction(logits: Tensor, classes: [Int]) -> Tensor {
+    loss(logits: logits + Tensor(logits.shape, offsets), classes: classes)
+  }
+}
+
 /// The categorical cross-entropy of the softmax of the logits.
 package struct CrossEntropy: ClassificationLoss {
   private let classWeights: [Float]?

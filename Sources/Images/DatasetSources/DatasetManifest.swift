@@ -15,7 +15,10 @@ package struct DatasetManifest {
   /// The column of a table that probably contains the patient, although the study file does not say so.
   package var suspectedPatientColumn: String?
 
-  /// Remarks for the user, such as unused columns.
+  /// The names of what is known about the images besides their classes, patients and splits.
+  package var columnNames = ColumnNames()
+
+  /// Remarks for the user, such as files that were ignored.
   package var notes: [ManifestNote] = []
 
   /// The images that rows of a table name, but that are absent.
@@ -44,6 +47,16 @@ package struct DatasetManifest {
   package static let maxImages = 300_000
 }
 
+/// The names under which users know the columns of a dataset: those in its table, or else those of the fields.
+package struct ColumnNames {
+  package var group = "group"
+  package var site = "site"
+  package var view = "view"
+
+  /// The fields of the paths and the columns of the table that have no meaning; see `ManifestEntry.cells`.
+  package var others: [String] = []
+}
+
 /// An image of a dataset, or a volume whose slices are images.
 package struct ManifestEntry {
   package var pixels: PixelSource
@@ -67,6 +80,9 @@ package struct ManifestEntry {
 
   /// The hospital or other source of the image; `nil` if it is unknown.
   package var site: String?
+
+  /// The text for each of `ColumnNames.others`, which may have spaces around it; empty if the image has none.
+  package var cells: [String] = []
 
   /// The label as a table has it; `nil` if it is not from a table.
   var labelSpelling: String?

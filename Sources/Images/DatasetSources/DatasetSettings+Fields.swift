@@ -106,6 +106,18 @@ extension DatasetSettings {
       another patient.
       """),
     FieldDefinition(
+      "group",
+      """
+      The name of a [column](shortcuts-in-columns.md) of the table or of a field of the paths, such as `scanner`, for \
+      `group_adjustment` and `worst_group_accuracy`. By default the column or field `group`, if there is one.
+      """),
+    FieldDefinition(
+      "dismiss",
+      """
+      The names of [columns](shortcuts-in-columns.md#dismissing-a-column) that are associated with the class, but are \
+      no shortcuts, such as `[lesion_size]`. Reports then leave them out.
+      """),
+    FieldDefinition(
       "split",
       """
       `{training: 0.7, validation: 0.15, test: 0.15}` by default: a random split by patient, stratified by class. If \

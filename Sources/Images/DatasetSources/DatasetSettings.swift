@@ -65,6 +65,12 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
 
   package var balance = ClassBalance.none
 
+  /// The name of the column whose values are the groups of the images; `nil` for the field `group`, if there is one.
+  package var group: String?
+
+  /// The names of the columns that are no shortcuts, even if they are associated with the class: the field `dismiss`.
+  package var dismissedColumns: [String] = []
+
   /// Whether `UnusableFiles` are left out: the option `--skip-damaged`.
   package var skipsDamagedFiles = false
 
@@ -100,6 +106,8 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
     intensities = try fields["intensities"].map(IntensityScaling.init)
     color = try fields["color"]?.choice(ColorMode.self)
     patients = try PatientRule(fields["patients"])
+    group = try fields["group"].map(Self.columnName)
+    dismissedColumns = try fields["dismiss"]?.itemOrItems(expected: "names of columns").map(Self.columnName) ?? []
     try readSplit(fields["split"])
     balance = try fields["balance"]?.choice(ClassBalance.self) ?? .none
     if folds != nil, balance != .none {
@@ -157,6 +165,10 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
       return
     }
     try fields["frames"]?.reject("only `acdc` has frames")
+  }
+
+  private static func columnName(_ field: DocumentField) throws -> String {
+    try field.text(expected: "the name of a column") { !$0.isEmpty }
   }
 
   private static func phases(_ field: DocumentField) throws -> [CardiacPhase] {

@@ -163,7 +163,7 @@ extension DatasetSettings {
   }
 
   private func addCounterexamples(in folder: String, to manifest: inout DatasetManifest) throws {
-    guard manifest.entries.allSatisfy({ $0.group == nil }) else {
+    guard group == nil, manifest.entries.allSatisfy({ $0.group == nil }) else {
       throw DatasetError(source.path, "the dataset has groups of its own; remove them, or `counterexamples`")
     }
     let names = Set(classes ?? manifest.entries.map(\.label))

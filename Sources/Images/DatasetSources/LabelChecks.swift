@@ -8,7 +8,7 @@ extension DatasetSettings {
   private static let minMeasurements = 4
 
   /// The labels that stand for a missing value, in lower case.
-  static let missingValues: Set = ["", "#n/a", "<na>", "n/a", "na", "nan", "null"]
+  package static let missingValues: Set = ["", "#n/a", "<na>", "n/a", "na", "nan", "null"]
 
   /// - Throws: `DatasetError` for labels that list several classes, for misspelled labels, and for measurements.
   package func check(_ labels: Set<String>, _ manifest: DatasetManifest) throws {
@@ -91,7 +91,7 @@ extension DatasetSettings {
 }
 
 /// Parses a decimal number with a point or, as spreadsheet programs write it in many languages, with a comma.
-func decimalNumber(_ text: String) -> Double? {
+package func decimalNumber(_ text: String) -> Double? {
   guard text.utf8.allSatisfy("0123456789+-.,eE".utf8.contains) else { return nil }
   return Double(text) ?? Double(text.replacing(",", with: "."))
 }

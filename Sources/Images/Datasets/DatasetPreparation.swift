@@ -15,9 +15,10 @@ extension DatasetSettings {
     var manifest = try manifest()
     if manifest.entries.isEmpty { try UnusableFiles(manifest.unusableFiles).check(skipping: false) }
     try settings.applyAnnotations(to: &manifest)
-    return try store.dataset(
+    let dataset = try store.dataset(
       location: source.path, key: { settings.key(of: manifest, seed: seed, build: $0) }, progress: progress,
       write: { try settings.write(settings.addingMaskClasses(to: manifest), to: $0, seed: seed, progress: progress) })
+    return try dataset.choosingColumns(of: self)
   }
 
   private func write(

@@ -119,7 +119,10 @@ package struct DatasetSummary: Codable, Sendable, Equatable {
   /// The values in the masks, with their areas; empty without masks.
   package var maskValues: [MaskValueArea] = []
 
-  package var sites: SiteSummary?
+  package var screening = ColumnScreening()
+
+  /// Whether each fold of the cross-validation is a site.
+  package var areFoldsSites = false
 
   /// The files that `--skip-damaged` has left out.
   package var unusableFiles = UnusableFiles()
@@ -139,6 +142,9 @@ package struct DatasetWarning: Codable, Sendable, Equatable {
   /// Whether the problem disappears if the loss weights the classes.
   package var isSolvedByClassWeights = false
 
+  /// The name of the column that the warning is about, which disappears if that is dismissed; `nil` for none.
+  package var column: String?
+
   package init(_ text: String, canOverturnConclusion: Bool = false, testSetBias: String? = nil) {
     self.text = text
     self.canOverturnConclusion = canOverturnConclusion
@@ -150,7 +156,7 @@ extension DatasetSummary {
   /// The summary for the command line: aligned tables, then warnings.
   package var text: String {
     let blocks = [
-      layout ?? "", imagesText, foldsText, countsText, grouping ?? "", labelsText, sites?.text(classes: classes) ?? "",
+      layout ?? "", imagesText, foldsText, countsText, grouping ?? "", labelsText, screening.text(classes: classes),
       sizesText, propertiesText, maskValuesText, areasText, duplicatesText, fingerprint.table,
       unusableFiles.listing ?? "", warnings.map { "Warning: \($0.text)" }.joined(separator: "\n"),
     ]
@@ -170,7 +176,7 @@ extension DatasetSummary {
 
   private var foldsText: String {
     guard let count = foldCount else { return "" }
-    let folds = sites?.areFolds == true ? "folds, one per site" : "folds of the same size"
+    let folds = areFoldsSites ? "folds, one per site" : "folds of the same size"
     return "\(count) \(folds). Each model is tested on another one. For the first model:"
   }
 

@@ -27,6 +27,9 @@ package struct DatasetSurvey: Sendable {
   package let hasMasks: Bool
   package let hasSites: Bool
 
+  /// Whether the images have a column that could become their group, if it is associated with the class.
+  package let hasColumns: Bool
+
   /// The patients in the paths, if `settings.patients` has their patterns.
   package let patients: PatientFinder?
 
@@ -79,6 +82,13 @@ package struct DatasetSurvey: Sendable {
     sides = (medians.min() ?? 0, medians.max() ?? 0)
     hasMasks = entries.contains { $0.mask != nil }
     hasSites = entries.contains { $0.site != nil }
+    let classIndices = Dictionary(uniqueKeysWithValues: zip(classes, classes.indices))
+    hasColumns =
+      !classes.isEmpty
+      && ColumnCoding.all(
+        of: entries, classes: entries.map { classIndices[$0.label] ?? 0 }, names: manifest.columnNames
+      )
+      .codings.contains { $0.kind != .number && $0.kind != .demographic }
     definesSplits = manifest.randomSplits.count < DatasetSplit.allCases.count
     self.settings = settings
     self.classes = classes

@@ -80,17 +80,19 @@ extension ImageDataset {
       groupIndices: groupIndices, variants: background.map { ImageVariants(background: $0, rectangles: [:]) })
   }
 
-  /// The SHA-256 of the format as JSON with sorted keys, a zero byte and `encoded`. Workers with equal digests train on
-  /// the same data. Takes a second per 300 MB, unless the dataset's file contains it.
+  /// The SHA-256 of the format as JSON with sorted keys, a zero byte and `encoded`, both without the groups. Workers
+  /// with equal digests train on the same images. Takes a second per 300 MB, unless the dataset's file contains it.
   package var digest: String {
     if let digest = metadata.digest { return digest }
+    var images = self
+    images.setGroups(nil, indices: [])
     let encoder = JSONEncoder()
     encoder.outputFormatting = .sortedKeys
     var hash = SHA256()
     // Numbers and strings can always be encoded.
-    hash.update((try? encoder.encode(format)) ?? Data())
+    hash.update((try? encoder.encode(images.format)) ?? Data())
     hash.update("\0")
-    forEachEncodedPart { hash.update($0) }
+    images.forEachEncodedPart { hash.update($0) }
     return hash.hexDigest
   }
 }

@@ -143,9 +143,6 @@ package struct ImageDataset: Sendable {
   /// The view or phase of each image, such as `ED`, or an empty text if it is unknown; empty if the dataset has none.
   package var viewNames: [String] { metadata.viewNames ?? [] }
 
-  /// The site of each image, such as its hospital; empty if the dataset has none.
-  package var siteNames: [String] { metadata.siteNames ?? [] }
-
   /// The indices of each patient's images, in the order of the patients' numbers.
   package var imagesByPatient: [[Int]] {
     guard !patientIndices.isEmpty else { return (0..<count).map { [$0] } }
@@ -177,6 +174,16 @@ package struct ImageDataset: Sendable {
   package mutating func setViews(_ names: [String?]) {
     precondition(names.count == count, "expected one view per image")
     metadata.viewNames = names.contains { $0 != nil } ? names.map { $0 ?? "" } : nil
+  }
+
+  /// Sets the groups of the images.
+  /// - Parameters:
+  ///   - names: the names of all groups; `nil` for none.
+  ///   - indices: the group of each image; empty without groups.
+  mutating func setGroups(_ names: [String]?, indices: [Int]) {
+    precondition(indices.count == (names == nil ? 0 : count), "expected one group per image, or none")
+    format.groups = names
+    metadata.groupIndices = indices
   }
 
   /// Sets the patients of the images.

@@ -18,9 +18,9 @@ package enum DatasetSplit: String, Codable, Sendable, CaseIterable {
 
 /// The training, validation and test images of an experiment, all in one format.
 package struct ImageSets: Sendable {
-  package let training: ImageDataset
-  package let validation: ImageDataset
-  package let test: ImageDataset
+  package private(set) var training: ImageDataset
+  package private(set) var validation: ImageDataset
+  package private(set) var test: ImageDataset
 
   /// The images that are in no split, since the classes were balanced. Another seed or other labels would select them.
   let omitted: ImageDataset
@@ -62,6 +62,19 @@ package struct ImageSets: Sendable {
     case .validation: validation
     case .test: test
     }
+  }
+
+  /// Returns the same images with other groups. Digests and features do not depend on them.
+  /// - Parameters:
+  ///   - names: the names of all groups; `nil` for none.
+  ///   - indices: the groups of the training, validation and test images, in this order; empty without groups.
+  /// - Precondition: these sets were not selected from others.
+  package func withGroups(_ names: [String]?, indices: [Int]) -> ImageSets {
+    var sets = self
+    sets.training.setGroups(names, indices: Array(indices.prefix(training.count)))
+    sets.validation.setGroups(names, indices: Array(indices.dropFirst(training.count).prefix(validation.count)))
+    sets.test.setGroups(names, indices: Array(indices.suffix(test.count)))
+    return sets
   }
 
   /// Returns the sets for a fold of a cross-validation. The fold's images are the test set. The validation set is the

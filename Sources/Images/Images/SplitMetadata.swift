@@ -24,9 +24,6 @@ package struct SplitMetadata: Codable, Sendable {
   /// The view of each image; `nil` if the dataset has no views. Empty texts stand for unknown views.
   package var viewNames: [String]?
 
-  /// The site of each image; `nil` if the dataset has no sites.
-  package var siteNames: [String]?
-
   /// Whether each image is used for validation while another site is tested; `nil` unless the folds are sites.
   package var isForValidation: [Bool]?
 
@@ -39,7 +36,7 @@ package struct SplitMetadata: Codable, Sendable {
   package init(
     intensityPositions: [Int], maskPositions: [Int], classIndices: [Int], hasMask: [Bool], names: [String],
     groupIndices: [Int], foldIndices: [Int] = [], patientIndices: [Int] = [], patientNames: [String]? = nil,
-    viewNames: [String]? = nil, uses: [ImageUses]? = nil, siteNames: [String]? = nil, isForValidation: [Bool]? = nil
+    viewNames: [String]? = nil, uses: [ImageUses]? = nil, isForValidation: [Bool]? = nil
   ) {
     self.intensityPositions = intensityPositions
     self.maskPositions = maskPositions
@@ -51,7 +48,6 @@ package struct SplitMetadata: Codable, Sendable {
     self.patientIndices = patientIndices
     self.patientNames = patientNames
     self.viewNames = viewNames
-    self.siteNames = siteNames
     self.isForValidation = isForValidation
     self.uses = uses
   }
@@ -66,7 +62,7 @@ package struct SplitMetadata: Codable, Sendable {
       classIndices: selected(classIndices), hasMask: selected(hasMask), names: selected(names),
       groupIndices: selected(groupIndices), foldIndices: selected(foldIndices),
       patientIndices: selected(patientIndices), patientNames: patientNames.map(selected),
-      viewNames: viewNames.map(selected), uses: uses.map(selected), siteNames: siteNames.map(selected),
+      viewNames: viewNames.map(selected), uses: uses.map(selected),
       isForValidation: isForValidation.map(selected))
   }
 
@@ -78,7 +74,6 @@ package struct SplitMetadata: Codable, Sendable {
       foldIndices: foldIndices + other.foldIndices, patientIndices: patientIndices + other.patientIndices,
       patientNames: patientNames.map { $0 + (other.patientNames ?? []) },
       viewNames: viewNames.map { $0 + (other.viewNames ?? []) }, uses: uses.map { $0 + (other.uses ?? []) },
-      siteNames: siteNames.map { $0 + (other.siteNames ?? []) },
       isForValidation: isForValidation.map { $0 + (other.isForValidation ?? []) })
   }
 
@@ -93,7 +88,7 @@ package struct SplitMetadata: Codable, Sendable {
     else { return false }
     let count = classIndices.count
     guard hasMask.count == count, names.count == count, (uses?.count ?? count) == count,
-      [patientNames, viewNames, siteNames].allSatisfy({ ($0?.count ?? count) == count }),
+      [patientNames, viewNames].allSatisfy({ ($0?.count ?? count) == count }),
       (isForValidation?.count ?? count) == count,
       groupIndices.count == (format.groups == nil ? 0 : count),
       [foldIndices, patientIndices].allSatisfy({ $0.isEmpty || $0.count == count })

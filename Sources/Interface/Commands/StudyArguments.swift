@@ -122,7 +122,7 @@ struct StudyArgument: ParsableArguments {
     var uncheckedText: String?
     while FileManager.default.fileExists(atPath: "\(name).yaml") {
       if let text = try? String(contentsOfFile: "\(name).yaml", encoding: .utf8), text.hasPrefix(heading) {
-        guard !text.contains(StudyDraft.uncheckedComment) else {
+        guard !StudyDraft.isUnchecked(text) else {
           uncheckedText = text
           break
         }
@@ -140,6 +140,7 @@ struct StudyArgument: ParsableArguments {
     progress.update(nil)
     var draft = try result.get()
     if draft.dependsOnSurroundings { draft.surroundings = .unchecked }
+    if draft.dependsOnColumns { draft.group = .unchecked }
     // A file that the user has changed is never replaced.
     if let uncheckedText, uncheckedText != draft.text {
       Logger.console.info("study file: \(name).yaml")
@@ -148,7 +149,11 @@ struct StudyArgument: ParsableArguments {
     for note in draft.notes {
       Logger.console.notice("\(note)")
     }
-    if draft.dependsOnSurroundings { draft.surroundings = try surroundings(of: draft, path: "\(name).yaml") }
+    if draft.dependsOnSurroundings || draft.dependsOnColumns {
+      let images = try images(of: draft, path: "\(name).yaml")
+      if draft.dependsOnSurroundings { draft.surroundings = surroundings(in: images) }
+      if draft.dependsOnColumns { draft.group = group(in: images) }
+    }
     try DurableFile.write(Data(draft.text.utf8), to: "\(name).yaml")
     Logger.console.info("study file: \(name).yaml, written for these images; it explains how to continue")
     return "\(name).yaml"
@@ -157,7 +162,7 @@ struct StudyArgument: ParsableArguments {
   /// Prepares the images, which the study then finds in the cache. If the download fails or the user interrupts it, no
   /// file is left that the next run would take for the whole study.
   /// - Parameter path: if the images do not fit the draft, it is written here, since the remedy may be a setting.
-  private func surroundings(of draft: StudyDraft, path: String) throws -> StudyDraft.Surroundings {
+  private func images(of draft: StudyDraft, path: String) throws -> PreparedDataset? {
     func writingDraftOnError<Value>(_ work: () throws -> Value) throws -> Value {
       do {
         return try work()
@@ -172,9 +177,18 @@ struct StudyArgument: ParsableArguments {
     try WeightsDownload.fetchMissing(for: file)
     let datasets = DatasetStore.standard()
     let study = try writingDraftOnError { try resolve(file, with: datasets) }
-    guard let dataset = study.experiments[0].source.customDataset,
-      let surroundings = RelatedObjects(try dataset.load(from: datasets).sets.all).surroundings
-    else { return .harmless }
+    return try study.experiments[0].source.customDataset?.load(from: datasets)
+  }
+
+  private func group(in images: PreparedDataset?) -> StudyDraft.Group {
+    guard let name = images?.summary.screening.proposedGroup?.name else { return .none }
+    Logger.console.info(
+      "the column \(quoted(name)) is associated with the class; the arm `adjusted` is trained against it")
+    return .column(name)
+  }
+
+  private func surroundings(in images: PreparedDataset?) -> StudyDraft.Surroundings {
+    guard let images, let surroundings = RelatedObjects(images.sets.all).surroundings else { return .harmless }
     let percent = Int(100 * max(surroundings.explainedVariance, 0))
     Logger.console.info("the surroundings of the masks explain \(percent) % of the variance of the class")
     return surroundings.revealClass ? .revealing : .harmless

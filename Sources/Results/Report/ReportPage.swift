@@ -16,12 +16,13 @@ extension StudyReport {
       HeatmapFigures($0, images: pictures == .none ? [] : images, examples: examples)
     }
     let conclusions: [Section?] = [
-      verdictSection, nextStepSection, list("caveats", "Caveats", style: .warning, caveats), try findingSection(maps),
+      verdictSection, columnFindingSection, nextStepSection, list("caveats", "Caveats", style: .warning, caveats),
+      try findingSection(maps),
       otherVerdictsSection, settingsSection, replicationSection,
     ]
     let limitations = furtherCaveats + texts(.warning, .note) + pictureNotes(pictures)
     let evidence: [Section?] = [
-      try regionSection(showsPictures: pictures != .none), siteSection, predictionSection, shortcutSection,
+      try regionSection(showsPictures: pictures != .none), columnSection, predictionSection, shortcutSection,
       evidenceSection,
       list("limitations", "Limitations", style: .expandedInPrint, limitations),
       list("dataset-notes", "Dataset notes", style: .expandedInPrint, texts(.datasetNote)),

@@ -30,6 +30,9 @@ package struct StudyReport: Sendable {
 
   let analysis: Analysis
 
+  /// The columns that are associated with the class, and the groups, in the order of the verdicts.
+  let columns: [ColumnAnalysis]
+
   /// Example images of each class and experiment.
   let images: [ExampleImage]
 
@@ -72,6 +75,7 @@ package struct StudyReport: Sendable {
     self.analysisPlan = analysisPlan
     testSets = TestSets(datasets: datasets, external: externalTests)
     analysis = Analysis(study: study, plan: analysisPlan, records: records, testSets: testSets)
+    columns = analysis.verdicts.flatMap(ColumnAnalysis.all(for:))
     self.images = images
     self.examples = examples
     self.regions = regions
@@ -80,6 +84,10 @@ package struct StudyReport: Sendable {
     self.versions = versions
     isInterim = isContinuing && analysis.counts.pending > 0
     remarks = caveats.map { Remark(kind: .caveat, text: $0) } + makeRemarks()
+  }
+
+  func columns(of experiment: ExperimentAnalysis) -> [ColumnAnalysis] {
+    columns.filter { $0.experiment.name == experiment.name }
   }
 
   /// Writes `results.csv`, `images.csv` (if there are metrics per image), `summary.json`, the report and its figures

@@ -23,7 +23,7 @@ extension StudyDirectory {
       "logs", "The messages of the study, of each worker and of each trial. `heatsweep logs` prints them."),
     FieldDefinition("tensorboard", "Learning curves, hyperparameters and heatmaps, with `--tensorboard`."),
     FieldDefinition(
-      datasetsFileName, "The names, patients and classes of your own test images, and the warnings about them."),
+      datasetsFileName, "The names, patients and columns of your own test images, and the warnings about them."),
     FieldDefinition(externalFileName, "The predictions for external test sets."),
     FieldDefinition(
       StudyStore.fileName,

@@ -38,6 +38,14 @@ extension StudyRun {
   }
 }
 
+extension Trial {
+  /// Returns whether the same model would get the same metrics, of which some are by group, as in another trial.
+  fileprivate func isEvaluated(like other: Trial) -> Bool {
+    experiment.evaluation == other.experiment.evaluation
+      && experiment.source.customDataset?.group?.digest == other.experiment.source.customDataset?.group?.digest
+  }
+}
+
 /// An edit of a study file since the study was last run: the changes that it requires in the output directory, and the
 /// conflicts that prevent it.
 package struct StudyEdit {
@@ -48,7 +56,7 @@ package struct StudyEdit {
   /// The stored trial that matches each trial of the edited study; `nil` for new trials.
   private let storedTrials: [Trial?]
 
-  /// The finished models that are evaluated again, since the field `evaluation` has changed.
+  /// The finished models that are evaluated again, since the field `evaluation` or the groups have changed.
   private let evaluations: [Evaluation]
 
   /// The settings of arms with results have changed.
@@ -86,7 +94,7 @@ package struct StudyEdit {
     self.storedTrials = storedTrials
     evaluations = try edited.trials.compactMap { trial in
       guard let number = matching.storedNumbers[trial.number], let old = storedTrials[trial.number],
-        old.experiment.evaluation != trial.experiment.evaluation, let data = stored.allTrials[number].result
+        !trial.isEvaluated(like: old), let data = stored.allTrials[number].result
       else { return nil }
       let result = try JSONDecoder().decode(TrialResult.self, from: data)
       // Diverged and stopped trials have no model.
@@ -159,7 +167,8 @@ package struct StudyEdit {
         checkpoints[evaluation.storedNumber] = TrialFile(name: name, digest: blake2b(bytes), size: bytes.count)
       } catch let error as WeightsError {
         throw HeatsweepError(
-          "\(error); since `evaluation` has changed, the weights are needed: restore them or the old `evaluation`")
+          "\(error); since `evaluation` or `group` has changed, the weights are needed: restore them or the old setting"
+        )
       }
     }
     return checkpoints

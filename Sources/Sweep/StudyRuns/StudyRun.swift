@@ -99,7 +99,7 @@ package struct StudyRun: Sendable {
     for (trial, stored) in zip(trials, storedTrials) where checked.insert(trial.experiment.name).inserted {
       guard let dataset = trial.experiment.source.customDataset else { continue }
       if let path = FileRelocation.missingPath(in: dataset.settings) {
-        guard datasets.dataset(digest: dataset.digest) == nil else { continue }
+        guard datasets.dataset(digest: dataset.fileDigest) == nil else { continue }
         throw HeatsweepError(
           """
           \(path): no longer exists; if the images were moved, run: heatsweep run \

@@ -31,6 +31,11 @@ package protocol Mitigation: Sendable {
   /// Returns the term that is added to the loss of each batch, or `nil` for none. Called once per training.
   func lossTerm(for network: Network, masks: MitigationMasks) -> Objective.WeightedLoss?
 
+  /// Returns what is added to the logits of some images while the model is fitted to them, images x classes, or `nil`
+  /// for nothing. The classification loss and the calibration get these offsets, and predictions never do.
+  /// - Parameter training: the images that the model learns from.
+  func logitOffsets(of images: ImageDataset, trainedOn training: ImageDataset) -> [[Float]]?
+
   /// Changes the model after its last epoch, before it is tested. Called again if a worker dies meanwhile.
   func didEndTraining(_ model: inout some RetrainableModel) throws
 }
@@ -54,7 +59,19 @@ extension Mitigation {
     nil
   }
 
+  package func logitOffsets(of images: ImageDataset, trainedOn training: ImageDataset) -> [[Float]]? {
+    nil
+  }
+
   package func didEndTraining(_ model: inout some RetrainableModel) throws {}
+}
+
+extension [MitigationSettings] {
+  /// Returns the sum of the mitigations' `logitOffsets`, images x classes; empty if none has any.
+  package func logitOffsets(of images: ImageDataset, trainedOn training: ImageDataset) -> [[Float]] {
+    let all = compactMap { $0.implementation.logitOffsets(of: images, trainedOn: training) }
+    return all.dropFirst().reduce(all.first ?? []) { zip($0, $1).map { zip($0, $1).map(+) } }
+  }
 }
 
 /// The input that a mitigation needs in a training step, which decides whether the outputs of frozen layers can be
@@ -78,6 +95,9 @@ package enum MitigationRequirement: Sendable {
 
   /// Images in which the shortcut is absent or misleads.
   case counterexamples
+
+  /// A group for each image, such as its scanner.
+  case groups
 }
 
 /// A training image in a batch.

@@ -11,7 +11,7 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
 
   private static let builtIn: [MitigationKind] =
     namedLosses.map(MitigationKind.init) + [
-      .regionEnsemble, .regionPooling, .secondPass, .backgroundExchange, .lastLayerRetraining,
+      .regionEnsemble, .regionPooling, .secondPass, .backgroundExchange, .lastLayerRetraining, .groupAdjustment,
     ]
 
   /// The name of the mitigation in study files, such as `right_reasons`.

@@ -21,8 +21,11 @@ struct ModelFitting {
     var logits: [[Float]] = []
     var classes: [Int] = []
 
+    /// The mitigations' offsets to the logits; empty if there are none.
+    var offsets: [[Float]] = []
+
     /// The calibration and the threshold; `nil` without observations.
-    var rule: DecisionRule? { logits.isEmpty ? nil : DecisionRule(logits: logits, classes: classes) }
+    var rule: DecisionRule? { logits.isEmpty ? nil : DecisionRule(logits: logits, classes: classes, offsets: offsets) }
   }
 
   /// - Throws: `Divergence` if the logits of an image are not finite.
@@ -60,15 +63,18 @@ struct ModelFitting {
   ) throws {
     let images = sets.validation
     let observations = try observations(of: .validation, in: sets, by: model)
+    let offsets = trial.arm.mitigations.logitOffsets(of: images, trainedOn: sets.training)
     // A slice that shows nothing has the class of its patient only in name.
     for image in 0..<images.count where images.isUsed(image, for: .training) {
       heldOut.images.logits.append(observations[image].logits)
       heldOut.images.classes.append(images.classIndices[image])
+      if !offsets.isEmpty { heldOut.images.offsets.append(offsets[image]) }
     }
     guard images.hasPatientClasses, sets.training.hasPatientClasses else { return }
     for members in images.imagesByPatient {
       heldOut.patients.logits.append(model.logits(ofPatient: members.map { observations[$0] }))
       heldOut.patients.classes.append(images.classIndices[members[0]])
+      if !offsets.isEmpty { heldOut.patients.offsets.append([Float](meanOf: members.map { offsets[$0] })) }
     }
   }
 
@@ -78,6 +84,7 @@ struct ModelFitting {
     for (index, branch) in trial.branches.enumerated() {
       model.branches[index].patientClassifier = PatientClassifier(
         trainedOn: sets.training, observations, branch: index, takesLogits: !branch.hasMitigatedHeadInputs,
+        offsets: trial.arm.mitigations.logitOffsets(of: sets.training, trainedOn: sets.training),
         classWeights: trial.arm.classWeights == .equal ? .balanced : trial.arm.classWeights)
     }
   }

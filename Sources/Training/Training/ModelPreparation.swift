@@ -140,7 +140,7 @@ extension ModelPreparation: UntrainedModel {
   mutating func add(_ step: any ImageStep) throws {
     let sets = trialImages.sets.original
     let count = DatasetSplit.allCases.reduce(0) { $0 + sets[$1].count }
-    let changed = try featureCache.shared("\(sets.digest) \(step.identity)") {
+    let shared = try featureCache.shared("\(sets.digest) \(step.identity)") {
       var pending: ArraySlice<ChangedImage> = []
       return try sets.changingImages(step.identity) { position in
         if pending.isEmpty {
@@ -150,6 +150,9 @@ extension ModelPreparation: UntrainedModel {
         return try pending.removeFirst().image()
       }
     }
+    // The digest leaves out the groups, so that the images may have been changed for a trial with other ones.
+    let changed = shared.withGroups(
+      sets.training.format.groups, indices: DatasetSplit.allCases.flatMap { sets[$0].groupIndices })
     steps.append(step)
     trialImages = trialImages.selected(from: changed)
     features.add(changed, after: steps)

@@ -106,9 +106,11 @@ struct TrainingLoop {
     let classes = images.training.classIndices
     let classWeights = trial.arm.classWeights.values(classIndices: classes, classCount: network.classCount)
     let inputs = try training.headInputs(of: network, state.parameters)
+    let offsets = trial.arm.mitigations.logitOffsets(of: images.training, trainedOn: images.training)
     let regression = LogisticRegression(
       inputs: inputs, classes: Array(repeatElement(classes, count: training.versionCount).joined()),
-      classWeights: classWeights, independentCount: classes.count)
+      classWeights: classWeights, independentCount: classes.count,
+      offsets: Array(repeatElement(offsets, count: training.versionCount).joined()))
     for (name, value) in zip(network.headParameterNames, [regression.kernel, regression.bias]) {
       state.parameters[name] = value
     }

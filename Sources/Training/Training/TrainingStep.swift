@@ -28,6 +28,9 @@ struct TrainingStep {
 
   private let classificationLoss: any ClassificationLoss
 
+  /// The mitigations' offsets to the logits of each training image; empty if there are none.
+  private let logitOffsets: [[Float]]
+
   /// The number of training steps over all epochs. The last batch of an epoch may be smaller than the others.
   private let stepCount: Int
 
@@ -42,6 +45,7 @@ struct TrainingStep {
     arm = trial.arm
     augmentation = arm.augmentation.changesImages ? arm.augmentation : nil
     mitigations = trial.arm.mitigations.map { AppliedMitigation($0, to: images, network, seed: trial.imageSeed) }
+    logitOffsets = trial.arm.mitigations.logitOffsets(of: images.training, trainedOn: images.training)
     stepCount = arm.epochs * ((trainingImages.count + arm.batchSize - 1) / arm.batchSize)
     versionCount = input.versionCount
     trainableNames = arm.trainableLayers.parameterNames(of: network)
@@ -136,7 +140,10 @@ struct TrainingStep {
     let active: [MaskedMitigation] = mitigations(in: epoch).map {
       ($0, masks(of: batch, $0.masks, augmented: augmented, epoch: epoch))
     }
-    let objective = Objective(classification: classificationLoss, terms: active.compactMap(\.applied.lossTerm))
+    let loss =
+      logitOffsets.isEmpty
+      ? classificationLoss : OffsetLoss(classificationLoss, offsets: batch.flatMap { logitOffsets[$0] })
+    let objective = Objective(classification: loss, terms: active.compactMap(\.applied.lossTerm))
     let mode = TrainingMode(
       seed: RandomGenerator.derive(trial.seed, "step", "\(step)"), freezesBatchNorm: arm.batchNorm == .frozen)
     let indices = augmented == nil ? inputIndices(of: batch, epoch: epoch) : Array(batch.indices)
@@ -257,7 +264,7 @@ extension TrainingStep {
     var hash = BLAKE2b()
     // The format and the settings of a valid trial can be encoded.
     hash.update((try? JSONEncoder.stable.encode(format)) ?? Data())
-    hash.update((try? JSONEncoder.stable.encode(trial.arm.mitigations)) ?? Data())
+    hash.update((try? JSONEncoder.stable.encode(trial.arm.mitigationsWithoutAdjustment)) ?? Data())
     hash.update(sorted.map(\.key).joined(separator: "\n"))
     let source = FeatureSource(
       name: "changed \(hash.hexDigest) \(trial.imageSeed) \(versions)", imageCount: versions * training.count

@@ -10,8 +10,8 @@ extension DatasetLayout {
       FieldDefinition(
         "columns",
         """
-        The names of a table's columns, if they differ from the usual ones: `{image: img_filename, label: y, group: \
-        place}`. Columns without a header have numbers: `{image: 1, label: 2}`. Beside `images`, the table is joined \
+        The names of a table's columns, if they differ from the usual ones: `{image: img_filename, label: y, site: \
+        clinic}`. Columns without a header have numbers: `{image: 1, label: 2}`. Beside `images`, the table is joined \
         on `image`, or else on the fields that it shares with the paths: `{patient: Id, label: Category}`.
         """),
       FieldDefinition(

@@ -32,7 +32,7 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
 
   package var labelRule = LabelRule.name
 
-  /// The fields that have a meaning. Others only pair files and rows.
+  /// The fields that have a meaning. Others pair files and rows, and are screened for shortcuts.
   static let roles = ["label", "patient", "view", "slice", "split", "site", "group"]
 
   /// Whether a field has a meaning in any layout.

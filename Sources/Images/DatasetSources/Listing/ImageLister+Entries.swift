@@ -9,10 +9,13 @@ extension ImageLister {
     var finder = finder
     let splits = DatasetSplit.splits(named: Set(records.compactMap { $0.values["split"] }))
     let endings = patientPatterns.firstValues(atEndOf: records.map(\.scan.path))
+    let columns = OtherColumns(layout, table)
     let entries = try zip(records, endings).map { record, ending in
-      try entry(record, ending: ending ?? [:], splits, mask: mask(of: record, finder: &finder))
+      var entry = try entry(record, ending: ending ?? [:], splits, mask: mask(of: record, finder: &finder))
+      entry.cells = columns.cells(of: record)
+      return entry
     }
-    var manifest = DatasetManifest(entries: entries, randomSplits: [], notes: notes)
+    var manifest = DatasetManifest(entries: entries, randomSplits: [], columnNames: columns.names, notes: notes)
     manifest.absenceNote = absenceNote
     manifest.absentFiles = absentFiles
     manifest.unusableFiles = unusableFiles

@@ -34,10 +34,6 @@ extension ImageLister {
       absenceNote = note
       notes.append(.omission(note))
     }
-    if !table.unusedColumns.isEmpty {
-      notes.append(
-        "Unused columns of the table: \(TableColumns.list(table.unusedColumns.map { table.table.columns[$0] })).")
-    }
     if table.table.encoding == .windows1252 {
       notes.append("The table is not in UTF-8. It was read as \(table.table.encoding.rawValue).")
     }

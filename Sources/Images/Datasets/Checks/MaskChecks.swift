@@ -64,19 +64,34 @@ extension DatasetChecks {
       let count = unchanged.count { settings.maskValues.markedFraction(of: $0) == 0 }
       warn(count, "image has", "images have", "no marked region.")
     }
+    let marked = Set(samples.filter { $0.maskPosition != nil }.map(\.classIndex))
+    let unmarked = marked.isEmpty ? [] : summary.classes.indices.filter { !marked.contains($0) }
     warn(
-      unchanged.filter { $0.maskContent == .nothing }, "marks", "mark", "no relevant region",
-      ": treated as images without a mask")
+      unchanged.filter { $0.maskContent == .nothing && !unmarked.contains($0.classIndex) }, "marks", "mark",
+      "no relevant region", ": treated as images without a mask")
     warn(
       isSerious: true, unchanged.filter { $0.maskContent == .unmappedValues }, "has", "have",
       "only values that belong to no region", ": treated as images without a mask. Check `relevant`")
-    // Without masks in every class, regions cannot be exchanged between classes.
-    let classes = Set(samples.filter { $0.maskPosition != nil }.map(\.classIndex))
-    if !classes.isEmpty, let missing = summary.classes.indices.first(where: { !classes.contains($0) }) {
-      warn(
-        isSerious: true,
-        "No image of \(summary.classes[missing]) has a mask: the study cannot measure whether models rely on a "
-          + "shortcut, and a mitigation changes only the training images of other classes.")
+    checkMasks(ofUnmarkedClasses: unmarked)
+  }
+
+  /// Says why no image of some classes has a relevant region, and what follows from it.
+  private func checkMasks(ofUnmarkedClasses unmarked: [Int]) {
+    func names(where fits: ([Sample]) -> Bool) -> [String] {
+      unmarked.filter { classIndex in fits(samples.filter { $0.classIndex == classIndex }) }.map { summary.classes[$0] }
+    }
+
+    let consequence = """
+      Arms with a heatmap loss or background exchange apply it only to the other classes. Arms that locate the region, \
+      as `recommended` does on a frozen network, learn to locate it from the other classes, and classify all images. \
+      The accuracy with exchanged surroundings cannot be measured.
+      """
+    let missing = names { $0.allSatisfy { $0.maskContent == .missing } }
+    if !missing.isEmpty { warn(isSerious: true, "No image of \(list(missing)) has a mask. \(consequence)") }
+    // Other warnings name the masks that the settings have emptied.
+    let empty = names { $0.contains { $0.maskContent == .nothing && $0.maskLoss == nil } }
+    if !empty.isEmpty {
+      warn("The masks of \(list(empty)) are empty, as those of healthy patients are. \(consequence)")
     }
   }
 

@@ -220,9 +220,8 @@ extension DatasetReader {
       maskContent: image.maskContent, maskLoss: image.maskLoss, insideFraction: image.insideFraction,
       // Only new images can lack a class.
       classIndex: classes.firstIndex(of: entry.label) ?? 0, patient: entry.patient, split: entry.split,
-      group: entry.group, view: entry.view, site: entry.site, name: file.stack.name(of: entry, slice: slice),
-      digests: digests,
-      file: file)
+      group: entry.group, view: entry.view, site: entry.site, cells: entry.cells,
+      name: file.stack.name(of: entry, slice: slice), digests: digests, file: file)
   }
 }
 

@@ -77,6 +77,9 @@ struct Sample {
   var view: String?
   var site: String?
 
+  /// See `ManifestEntry.cells`.
+  var cells: [String]
+
   /// The file and, for volumes, the slice.
   var name: String
 

@@ -91,7 +91,7 @@ struct SplitAssigner {
   /// Makes each site a fold. A fifth of its patients are for validation while other sites are tested, so that models
   /// are trained on all other sites, and two sites suffice.
   private func assignSites(_ samples: inout [Sample], seed: UInt64) throws {
-    let names = samples.siteNames
+    let names = ClassName.sorted(Set(samples.compactMap(\.site)))
     if let sample = samples.first(where: { $0.site == nil }) {
       throw DatasetError(
         location,
@@ -115,13 +115,13 @@ struct SplitAssigner {
     var counts: [[String]: Int] = [:]
     for sample in random.permutation(of: samples.count).map({ samples[$0] })
     where isForValidation[sample.patient] == nil {
-      let stratum = [sample.siteName, "\(sample.classIndex)"]
+      let stratum = [sample.site ?? "", "\(sample.classIndex)"]
       // The first patient is for training.
       isForValidation[sample.patient] = counts[stratum, default: 0] % 5 == 1
       counts[stratum, default: 0] += 1
     }
     for index in samples.indices {
-      let fold = names.firstIndex(of: samples[index].siteName) ?? 0
+      let fold = names.firstIndex(of: samples[index].site ?? "") ?? 0
       samples[index].fold = fold
       samples[index].isForValidation = isForValidation[samples[index].patient]
       samples[index].split = DatasetSplit(fold: fold, isForValidation: samples[index].isForValidation)

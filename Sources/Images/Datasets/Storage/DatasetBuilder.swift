@@ -6,9 +6,6 @@ struct DatasetBuilder {
   /// The images of each class before and after balancing, as indices in `images.samples`.
   private typealias Split = (all: [[Int]], balanced: [[Int]])
 
-  /// The maximum number of groups, which is well below the 256 that fit into a byte.
-  private static let maxGroups = 100
-
   private static let maxListedDuplicates = 20
 
   let settings: DatasetSettings
@@ -26,10 +23,11 @@ struct DatasetBuilder {
   let properties: PropertyTest
 
   func metadata(of draft: DatasetDraft, seed: UInt64) throws -> DatasetMetadata {
+    try checkGroupCount()
     let stored = images.format
     var format = ImageFormat(
       height: stored.size.rows, width: stored.size.columns, channels: stored.channels, bits: stored.bits,
-      classes: classes, segments: segments, groups: try groups())
+      classes: classes, segments: segments)
     format.hasSoftMasks = images.maskEncoding == .weights
     format.patients = PatientFormat(manifest.entries, settings)
     format.ctWindow = settings.ctWindow
@@ -46,36 +44,38 @@ struct DatasetBuilder {
     // The slices of a volume are classified together, even if nothing names their patient.
     let volumeNames = format.hasVolumes ? images.samples.patientNames : [:]
     let hasViews = images.samples.contains { $0.view != nil }
-    let hasSites = images.samples.contains { $0.site != nil }
     let stamper = try stamper(for: draft, seed: seed)
     let hasOtherUses = !images.unselectedSlices.isEmpty || stamper != nil
     let selections = splits.map { ImageOrder.interleaved($0.balanced) }
     let omitted = Set(images.samples.indices).subtracting(selections.joined()).sorted()
-    let metadata = try (selections + [omitted]).map { indices in
+    let versionsBySplit = try (selections + [omitted]).map { indices in
       let selected = indices.map { images.samples[$0] }
       var versions: [(sample: Sample, uses: ImageUses)] =
         selected.map { ($0, .all) } + unselectedSlices(besides: selected).map { ($0, [.validation, .test]) }
       if let stamper { versions = try versions.flatMap { try stamper.versions(of: $0.sample, uses: $0.uses) } }
+      return versions
+    }
+    let metadata = versionsBySplit.map { versions in
       let samples = versions.map(\.sample)
       let patientNames = samples.map { (namesPatients ? $0.patient.name : nil) ?? volumeNames[$0.patient] ?? "" }
-      var groupIndices: [Int] = []
-      if let groups = format.groups {
-        let indexByGroup = Dictionary(uniqueKeysWithValues: groups.enumerated().map { ($1, $0) })
-        groupIndices = samples.map { indexByGroup[$0.group ?? "none"] ?? 0 }
-      }
       let sharesPatients = firstByPatient.count < images.samples.count + images.unselectedSlices.count
       let patientIndices: [Int] = sharesPatients ? samples.map { firstByPatient[$0.patient] ?? 0 } : []
       return SplitMetadata(
         intensityPositions: samples.map(\.pixelPosition),
         maskPositions: samples.map { $0.maskPosition ?? emptyMaskPosition },
         classIndices: samples.map(\.classIndex), hasMask: samples.map { $0.maskPosition != nil },
-        names: samples.map(\.name), groupIndices: groupIndices, foldIndices: samples.compactMap(\.fold),
+        names: samples.map(\.name), groupIndices: [], foldIndices: samples.compactMap(\.fold),
         patientIndices: patientIndices, patientNames: namesPatients || !volumeNames.isEmpty ? patientNames : nil,
         viewNames: hasViews ? samples.map { $0.view ?? "" } : nil, uses: hasOtherUses ? versions.map(\.uses) : nil,
-        siteNames: hasSites ? samples.map(\.siteName) : nil,
         isForValidation: settings.folds == .sites ? samples.compactMap(\.isForValidation) : nil)
     }
-    return DatasetMetadata(format: format, splits: metadata, summary: summary(splits, format))
+    let (codings, unscreened) = ColumnCoding.all(
+      of: images.samples, classes: images.samples.map(\.classIndex), names: manifest.columnNames)
+    let screening = ColumnScreening(codings, unscreened: unscreened, samples: images.samples, classCount: classes.count)
+    let used = versionsBySplit.dropLast().joined().map(\.sample)
+    return DatasetMetadata(
+      format: format, splits: metadata, columns: codings.map { $0.column(of: used) },
+      summary: summary(splits, format, screening))
   }
 
   private func stamper(for draft: DatasetDraft, seed: UInt64) throws -> LetterStamper? {
@@ -113,14 +113,11 @@ struct DatasetBuilder {
     }
   }
 
-  /// The names of all groups, or `nil` if the dataset has none. Images without a group get the group `none`.
-  private func groups() throws -> [String]? {
-    guard images.samples.contains(where: { $0.group != nil }) else { return nil }
-    let names = ClassName.sorted(Set(images.samples.map { $0.group ?? "none" }))
-    guard names.count <= Self.maxGroups else {
-      throw DatasetError(settings.source.path, expected: "at most \(Self.maxGroups) groups", found: "\(names.count)")
-    }
-    return names
+  private func checkGroupCount() throws {
+    let count = Set(images.samples.map(\.group)).count
+    guard count > ColumnCoding.maxGroupCount else { return }
+    throw DatasetError(
+      settings.source.path, expected: "at most \(ColumnCoding.maxGroupCount) groups", found: "\(count)")
   }
 
   private var segments: [Segment] {
@@ -137,7 +134,7 @@ struct DatasetBuilder {
     }
   }
 
-  private func summary(_ splits: [Split], _ format: ImageFormat) -> DatasetSummary {
+  private func summary(_ splits: [Split], _ format: ImageFormat, _ screening: ColumnScreening) -> DatasetSummary {
     let duplicates = duplicates
     var summary = DatasetSummary(
       classes: classes, splits: zip(DatasetSplit.allCases, splits).map(splitSummary), excludedCount: excludedCount,
@@ -152,7 +149,8 @@ struct DatasetBuilder {
     summary.layout = manifest.layout
     summary.labels = manifest.labelSpellings
     summary.maskValues = MaskValueArea.all(in: images, settings)
-    summary.sites = SiteSummary(images.samples, classCount: classes.count, areFolds: settings.folds == .sites)
+    summary.screening = screening
+    summary.areFoldsSites = settings.folds == .sites
     summary.warnings = DatasetChecks(settings, manifest, images, related, summary).run()
     return summary
   }

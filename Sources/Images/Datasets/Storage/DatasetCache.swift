@@ -3,7 +3,7 @@ import Foundation
 import Images
 
 /// Prepared datasets in files that are mapped into memory, so that all processes of a machine share them. Files are
-/// named by `DatasetSettings.key`, and linked by the digest of the images, which names files from other machines.
+/// named by `DatasetSettings.key`, and linked by `PreparedDataset.fileDigest`, which names files from other machines.
 package struct DatasetCache: Sendable {
   private let directory: CacheDirectory
   let build: @Sendable () -> String
@@ -25,7 +25,7 @@ package struct DatasetCache: Sendable {
     let dataset = try loadOrCreate(key, progress) { file in
       try write(DatasetDraft(file: file) { [self] size in try makeRoom(for: size, key: key) })
     }
-    let link = directory.path(dataset.sets.digest)
+    let link = directory.path(dataset.fileDigest)
     let target = URL(filePath: directory.path(key)).lastPathComponent
     // Datasets with equal digests can differ in their views and patients. Workers need the views and patients of the
     // latest dataset.
@@ -36,7 +36,7 @@ package struct DatasetCache: Sendable {
     return dataset
   }
 
-  /// The dataset whose images have this digest. If the cache does not contain it, copies `remote`.
+  /// The dataset with this `fileDigest`. If the cache does not contain it, copies `remote`.
   func dataset(digest: String, progress: (String) throws -> Void, remote: RemoteData) throws -> PreparedDataset {
     try loadOrCreate(digest, progress, isContinued: true) { file in
       let contents = try file.contents()
@@ -101,7 +101,7 @@ package struct DatasetCache: Sendable {
     // The lock lasts as long as the dataset is used. During this time, other processes do not remove the file.
     flock(descriptor, LOCK_SH | LOCK_NB)
     let file = try Data(mapping: descriptor, path: path)
-    guard let dataset = PreparedDataset(file: file, path: path), digest == nil || dataset.digest == digest else {
+    guard let dataset = PreparedDataset(file: file, path: path), digest == nil || dataset.fileDigest == digest else {
       guard unlink(path) == 0 || errno == ENOENT else { throw FileError(path: path, action: "remove", code: errno) }
       return nil
     }

@@ -1,3 +1,4 @@
+import DatasetSources
 import Files
 import Foundation
 import Images
@@ -8,8 +9,17 @@ import Synchronization
 /// The training, validation and test images of an experiment, with a summary.
 @dynamicMemberLookup
 package struct PreparedDataset: Sendable {
-  package let sets: ImageSets
-  package let summary: DatasetSummary
+  package private(set) var sets: ImageSets
+  package private(set) var summary: DatasetSummary
+
+  /// The columns of the training, validation and test images, in this order; see `ImageSets.positions(of:)`.
+  package let columns: [ImageColumn]
+
+  /// The digest of the images and their columns, by which the file is found. Without columns, it is that of the images.
+  package let fileDigest: String
+
+  /// The summary in the file, which knows no group and no dismissed column.
+  private let storedSummary: DatasetSummary
 
   /// The dataset file, mapped from disk or only in memory. Other machines can use a copy of it.
   package let file: Data
@@ -21,13 +31,34 @@ package struct PreparedDataset: Sendable {
   init?(file: Data, path: String? = nil) {
     guard let metadata = DatasetFile.metadata(of: file) else { return nil }
     let sets = metadata.splits.map { ImageDataset(format: metadata.format, file: file, metadata: $0) }
-    self.sets = ImageSets(training: sets[0], validation: sets[1], test: sets[2], omitted: sets[3])
+    let images = ImageSets(training: sets[0], validation: sets[1], test: sets[2], omitted: sets[3])
+    self.sets = images
     summary = metadata.summary
+    storedSummary = metadata.summary
+    columns = metadata.columns
+    let described = metadata.columns.map { "\($0.name) \($0.kind) \($0.digest)" }
+    fileDigest = described.isEmpty ? images.digest : sha256(([images.digest] + described).map { Array($0.utf8) })
     self.file = file
     self.path = path
   }
 
   package var foldCount: Int? { summary.foldCount }
+
+  /// The column whose values are the groups of the images; `nil` if they have none.
+  package var group: ImageColumn? { columns.first { $0.name == summary.screening.group } }
+
+  /// Returns the dataset with the group and without the dismissed columns of some settings. Neither is a part of the
+  /// file, so that changing them reads no image again.
+  /// - Throws: `DatasetError` if the settings name columns that the dataset does not have.
+  package func choosingColumns(of settings: DatasetSettings) throws -> PreparedDataset {
+    var dataset = self
+    dataset.summary = storedSummary
+    dataset.summary.screening = try storedSummary.screening.applying(settings)
+    let dismissed = dataset.summary.screening.columns.filter(\.isDismissed).map(\.name)
+    dataset.summary.warnings.removeAll { $0.column.map(dismissed.contains) == true }
+    dataset.sets = sets.withGroups(dataset.group?.values, indices: dataset.group?.indices ?? [])
+    return dataset
+  }
 
   package subscript<Value>(dynamicMember path: KeyPath<ImageSets, Value>) -> Value { sets[keyPath: path] }
 }
@@ -39,6 +70,9 @@ struct DatasetMetadata: Codable {
   /// The metadata of the training, validation and test splits, and then of the images that balancing omits.
   var splits: [SplitMetadata]
 
+  /// The columns of the images of the first three splits.
+  var columns: [ImageColumn]
+
   var summary: DatasetSummary
 }
 
@@ -46,7 +80,7 @@ struct DatasetMetadata: Codable {
 /// header of 128 bytes: lines with the name of the format and the position of the JSON, and spaces.
 enum DatasetFile {
   static let headerSize = 128
-  private static let formatName = "heatsweep dataset 4"
+  private static let formatName = "heatsweep dataset 5"
 
   static func header(metadataPosition: Int) -> Data {
     let text = "\(formatName)\n\(metadataPosition)\n"
@@ -62,7 +96,8 @@ enum DatasetFile {
       metadata.splits.count == 4,
       metadata.splits.allSatisfy({ $0.isValid(metadata.format, pixelsEnd: metadataPosition) })
     else { return nil }
-    return metadata
+    let imageCount = metadata.splits.dropLast().reduce(0) { $0 + $1.classIndices.count }
+    return metadata.columns.allSatisfy { $0.isValid(imageCount: imageCount) } ? metadata : nil
   }
 }
 

@@ -7,8 +7,12 @@ extension DatasetSettings {
   /// programs cannot set, so that a replaced file is noticed.
   func key(of manifest: DatasetManifest, seed: UInt64, build: String) -> String {
     var hash = DatasetKeyHash()
+    // The file has all columns, among which these settings choose when it is opened.
+    var settings = self
+    settings.group = nil
+    settings.dismissedColumns = []
     // Settings can always be encoded: they are sent to workers as JSON.
-    let json = (try? JSONEncoder.stable.encode(self)) ?? Data()
+    let json = (try? JSONEncoder.stable.encode(settings)) ?? Data()
     hash.add(build, "\(seed)", String(decoding: json, as: UTF8.self))
     var manifestWithoutEntries = manifest
     manifestWithoutEntries.entries = []
@@ -54,6 +58,7 @@ private struct DatasetKeyHash {
   mutating func add(_ entry: ManifestEntry) {
     add(entry.pixels)
     if let site = entry.site { add("site \(site)") }
+    add(entry.cells.joined(separator: "\0"))
     switch entry.mask {
     case nil: add("no mask")
     case .unusable(let error): add("unusable mask \(error)")

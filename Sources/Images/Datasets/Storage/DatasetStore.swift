@@ -32,9 +32,9 @@ package final class DatasetStore: Sendable {
     self.warn = warn
   }
 
-  /// Returns the dataset whose images have this digest, or `nil` if it has not been prepared on this machine.
+  /// Returns the dataset with this `fileDigest`, or `nil` if it has not been prepared on this machine.
   package func dataset(digest: String) -> PreparedDataset? {
-    if let known = opened.withLock({ $0.first { $0.dataset.digest == digest }?.dataset }) { return known }
+    if let known = opened.withLock({ $0.first { $0.dataset.fileDigest == digest }?.dataset }) { return known }
     guard let dataset = cache?.dataset(digest: digest) else { return nil }
     keep(dataset, for: nil)
     return dataset
@@ -78,7 +78,7 @@ package final class DatasetStore: Sendable {
     return dataset
   }
 
-  /// The dataset whose images have this digest, from the cache or else from `remote`; `nil` if that is no dataset.
+  /// The dataset with this `fileDigest`, from the cache or else from `remote`; `nil` if that is no dataset.
   package func dataset(
     digest: String, progress: (String) throws -> Void, remote: RemoteData
   ) throws -> PreparedDataset? {

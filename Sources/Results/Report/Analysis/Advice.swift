@@ -14,7 +14,7 @@ struct Advice: Sendable {
   /// Returns `nil` if no arm has a model.
   /// - Parameter rows: the rows of a verdict that knows no external test set.
   init?(_ experiment: ExperimentAnalysis, rows: [Verdict.Row]) {
-    let trained = experiment.arms.filter { !$0.included.isEmpty }
+    let trained = experiment.judgedArms.filter { !$0.included.isEmpty }
     let reference = trained.first { $0.name == experiment.mainReference.name }
     guard let named = trained.first(where: \.settings.isRecommended) ?? reference ?? trained.first else { return nil }
     // Among the combinations of lists of values, the validation images choose.

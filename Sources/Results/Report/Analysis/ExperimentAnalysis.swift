@@ -8,6 +8,9 @@ struct ExperimentAnalysis: Sendable {
   /// The arms, of which there is at least one.
   let arms: [ArmAnalysis]
 
+  /// The arms that the verdict is about: all except the optional ones that no comparison names.
+  let judgedArms: [ArmAnalysis]
+
   /// The reported metrics that have a value.
   let metrics: [Metric]
 
@@ -32,6 +35,9 @@ struct ExperimentAnalysis: Sendable {
   ) {
     settings = experiment
     self.arms = arms
+    judgedArms = arms.filter { arm in
+      !experiment.isOptional(arm.settings) || planned.contains { [$0.arm, $0.reference].contains(arm.name) }
+    }
     self.metrics = metrics.filter { metric in arms.contains { !$0.values(of: metric).isEmpty } }
     let inTime = planned.filter { plan?.lateAddition(of: $0) == nil }
     let main = inTime.isEmpty ? planned : inTime
@@ -63,7 +69,7 @@ struct ExperimentAnalysis: Sendable {
       return comparison
     }
     let compared = Set(decidingComparisons.map(\.arm.name) + [mainReference.name])
-    unplannedComparisons = arms.filter { !compared.contains($0.name) }.map { arm in
+    unplannedComparisons = judgedArms.filter { !compared.contains($0.name) }.map { arm in
       ArmComparison(
         experiment: experiment, metric: decidingMetric, arm: arm, reference: mainReference, role: .unplanned)
     }
@@ -108,8 +114,8 @@ struct ExperimentAnalysis: Sendable {
     // Images of a single class have no AUROC.
     if let external = firstWithValues(.testAccuracy, [[.external, .patients], .external]) { return external }
     if let first = planned.first { return first }
-    let trained = arms.filter { !$0.included.isEmpty }
-    if arms.count > 1, hasKnownShortcut, hasValues(.robustAccuracy),
+    let trained = judgedArms.filter { !$0.included.isEmpty }
+    if judgedArms.count > 1, hasKnownShortcut, hasValues(.robustAccuracy),
       trained.allSatisfy({ !$0.values(of: .robustAccuracy).isEmpty })
     {
       return .robustAccuracy
@@ -188,9 +194,9 @@ extension ExperimentAnalysis {
   var comparisonsByExternalTest: [(name: String, comparison: ArmComparison)] {
     let tests = mainReference.testSets.externalTests(of: name)
     guard tests.count > 1, decidingMetric.scope.contains(.external) else { return [] }
-    let count = tests.count * (arms.count - 1)
+    let count = tests.count * (judgedArms.count - 1)
     return tests.flatMap { test -> [(name: String, comparison: ArmComparison)] in
-      let arms = arms(on: test)
+      let arms = arms(on: test).filter { arm in judgedArms.contains { $0.name == arm.name } }
       guard let reference = arms.first(where: { $0.name == mainReference.name }) else { return [] }
       // If each patient of this set has one image, the metric per image is that per patient.
       let isUndefined = reference.values(of: decidingMetric).isEmpty

@@ -41,7 +41,7 @@ struct Verdict: Sendable {
   let experiment: ExperimentAnalysis
   let margin: Double
 
-  /// Every arm except the reference, in the order of the study file.
+  /// Every judged arm except the reference, in the order of the study file.
   let rows: [Row]
 
   /// The advice on which arm to use; `nil` if no arm has a model.
@@ -99,7 +99,7 @@ struct Verdict: Sendable {
   }
 
   private func decide() -> Answer {
-    guard experiment.arms.contains(where: { !$0.included.isEmpty }) else { return .noModels }
+    guard experiment.judgedArms.contains(where: { !$0.included.isEmpty }) else { return .noModels }
     let better = comparisons(.better).map { (comparison: $0, cost: cost(of: $0)) }
     let advised = better.first { $0.comparison.arm.name == advice?.arm.name }
     if let best = advised ?? better.first(where: { $0.cost == nil }) ?? better.first {
@@ -144,7 +144,7 @@ struct Verdict: Sendable {
       metric.quantity == .auroc ? [metric] : [Metric(.balancedAccuracy, scope: metric.scope), .testAccuracy]
     guard let measure = candidates.first(where: experiment.hasValues) else { return nil }
     let chance = measure.quantity == .auroc ? 0.5 : 1 / Double(max(source.format.classes.count, 2))
-    let estimates = experiment.arms.compactMap { $0.estimate(of: measure) }
+    let estimates = experiment.judgedArms.compactMap { $0.estimate(of: measure) }
     let isAtChance = estimates.allSatisfy { estimate in
       // An interval over models does not say how far an accuracy can be from chance on few images.
       let lower = source.countsPatients(in: measure) ? estimate.interval?.lower : nil

@@ -1,3 +1,5 @@
+import Datasets
+import Documents
 import Files
 import Studies
 
@@ -10,6 +12,29 @@ enum NextStep {
   case predict(experiment: String?, arm: String)
   case checkImages
   case useOwnImages
+
+  /// The use of the arm that is adjusted for a column.
+  case predictAdjusted(column: String, experiment: String?, arm: String)
+
+  /// The training of such an arm.
+  case adjust(column: String)
+
+  /// Creates the step for readers who know that a column is a shortcut; `nil` if there is no such column.
+  /// - Parameter columns: those of one experiment.
+  init?(curing columns: [ColumnAnalysis], in analysis: Analysis) {
+    if let adjusted = columns.first(where: { !$0.adjustments.isEmpty }) {
+      let experiment = analysis.experiments.count > 1 ? adjusted.experiment.name : nil
+      let arm = adjusted.adjustments[0].comparison.arm.name
+      self = .predictAdjusted(column: adjusted.column.name, experiment: experiment, arm: arm)
+    } else if let followed = columns.first(where: { $0.isFollowed && $0.column.canBecomeGroup }),
+      !followed.experiment.arms.contains(where: \.settings.adjustsForGroups),
+      followed.experiment.source.customDataset?.settings.counterexampleFolder == nil
+    {
+      self = .adjust(column: followed.column.name)
+    } else {
+      return nil
+    }
+  }
 
   init(_ verdict: Verdict, in analysis: Analysis) {
     let modelCounts = verdict.rows.compactMap { row -> Int? in
@@ -40,6 +65,12 @@ enum NextStep {
   func text(directory: String?, studyFile: String?) -> (purpose: String, command: String) {
     let directory = directory?.shellWord ?? "DIRECTORY"
     let studyFile = studyFile?.shellWord ?? "STUDY"
+
+    func predictCommand(_ experiment: String?, _ arm: String) -> String {
+      let experimentOption = experiment.map { " --experiment \($0.shellWord)" } ?? ""
+      return "heatsweep predict \(directory) IMAGES\(experimentOption) --arm \(arm.shellWord)"
+    }
+
     switch self {
     case .resume: return ("unless the study is running, resume it", "heatsweep run \(directory)")
     case .retry: return ("run the failed trials again", "heatsweep run \(directory) --retry-failed")
@@ -47,9 +78,15 @@ enum NextStep {
       let command = "heatsweep run \(studyFile) --output \(directory)"
       return ("set `trials_per_arm: \(count)`, and train the new models", command)
     case .testExternally: return ("test on images from another source", "heatsweep test \(directory) FOLDER")
-    case .predict(let experiment, let arm):
-      let experimentOption = experiment.map { " --experiment \($0.shellWord)" } ?? ""
-      return ("classify new images", "heatsweep predict \(directory) IMAGES\(experimentOption) --arm \(arm.shellWord)")
+    case .predict(let experiment, let arm): return ("classify new images", predictCommand(experiment, arm))
+    case .predictAdjusted(let column, let experiment, let arm):
+      return ("if “\(column)” is no true sign of the class, use the adjusted model", predictCommand(experiment, arm))
+    case .adjust(let column):
+      let purpose = """
+        if “\(column)” is no true sign of the class, set `group: \(YAMLText.scalar(column))` in `data`, and add an arm \
+        with `mitigation: group_adjustment`
+        """
+      return (purpose, "heatsweep run \(studyFile) --output \(directory)")
     case .checkImages:
       return ("look at the images and labels as the models see them", "heatsweep check \(studyFile)")
     case .useOwnImages: return ("try your own images, in a folder per class", "heatsweep run FOLDER")

@@ -366,7 +366,8 @@ extension StudyReport {
   /// without masks, too.
   private var missingMasks: String? {
     guard let source = verdict?.experiment.source, !source.hasMasks, analysis.counts.included > 0 else { return nil }
-    let text = "Whether models rely on a shortcut cannot be determined: no image has a mask."
+    let shortcut = columns.isEmpty ? "a shortcut" : "a shortcut that no column names"
+    let text = "Whether models rely on \(shortcut) cannot be determined: no image has a mask."
     guard case .custom = source else { return text }
     return "\(text) To find out, set `masks`, `annotations` or, for a region that is irrelevant in every image, "
       + "`ignore: {box: [left, top, right, bottom]}` in `data`."

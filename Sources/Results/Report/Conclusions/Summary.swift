@@ -12,6 +12,9 @@ struct Summary: Encodable {
   /// The verdicts, beginning with the one that `finding` words.
   let verdicts: [VerdictSummary]
 
+  /// The columns that are associated with the class, and the groups.
+  let columns: [ColumnSummary]
+
   let caveats: [String]
   let seed: UInt64
 
@@ -38,16 +41,13 @@ struct Summary: Encodable {
     /// The means of the included models and the ends of their 95 % intervals, by metric.
     let means: [String: [String: Double]]
 
-    /// The means of the prediction metrics by subgroup of the images.
-    let subgroups: [String: [String: Double]]?
-
     /// Test images by true and predicted class, in the order of `classes`, over all included models.
     let confusionMatrix: [[Int]]?
 
     let classes: [String]
 
     enum CodingKeys: String, CodingKey {
-      case experiment, arm, trials, means, subgroups, classes
+      case experiment, arm, trials, means, classes
       case failureRate = "failure_rate"
       case confusionMatrix = "confusion_matrix"
     }
@@ -68,21 +68,11 @@ struct Summary: Encodable {
       self.means = means
       classes = experiment.source.format.classes
       confusionMatrix = arm.confusion(classCount: classes.count)?.counts
-      var subgroups: [String: [String: Double]] = [:]
-      for metrics in arm.included.compactMap({ $0.result?.predictionMetrics }) {
-        for (group, estimates) in metrics.byGroup {
-          for quantity in estimates.keys where subgroups[group]?[quantity.rawValue] == nil {
-            let mean = arm.included.mean { $0.result?.predictionMetrics?.byGroup[group]?[quantity]?.value }
-            subgroups[group, default: [:]][quantity.rawValue] = mean
-          }
-        }
-      }
-      self.subgroups = subgroups.isEmpty ? nil : subgroups
     }
   }
 
   enum CodingKeys: String, CodingKey {
-    case study, question, finding, verdicts, caveats, seed, subset, trials, groups, comparisons, versions
+    case study, question, finding, verdicts, columns, caveats, seed, subset, trials, groups, comparisons, versions
     case notCompared = "not_compared"
   }
 
@@ -94,6 +84,7 @@ struct Summary: Encodable {
     seed = study.seed
     finding = report.finding
     verdicts = analysis.verdicts.map { VerdictSummary($0, counts: analysis.counts) }
+    columns = report.columns.map(ColumnSummary.init)
     caveats = report.texts(.caveat)
     trials = analysis.counts
     subset = study.subset.map { subset in

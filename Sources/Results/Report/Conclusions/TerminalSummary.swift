@@ -9,11 +9,19 @@ extension StudyReport {
   package func summary(directory: String? = nil, studyFile: String? = nil) -> [String] {
     guard let verdict, !isInterim else { return [finding] }
     let table = VerdictTable(verdict)
-    let others = analysis.verdicts.dropFirst().map { "\($0.experiment.name): \($0.sentence(counts: analysis.counts))" }
+    let others = analysis.verdicts.dropFirst().flatMap { verdict in
+      let sentences = [verdict.sentence(counts: analysis.counts)] + columns(of: verdict.experiment).map(\.sentence)
+      return sentences.map { "\(verdict.experiment.name): \($0)" }
+    }
+    let ownColumns = columns(of: verdict.experiment)
     let next = NextStep(verdict, in: analysis).text(directory: directory, studyFile: studyFile)
-    let paragraphs = [
-      [finding], table.lines + [table.caption], ModelTable(verdict)?.lines ?? [], caveats.map { "caveat: \($0)" },
-      others + bestConfigurations + [replicationSummary].compactMap(\.self), ["Next, \(next.purpose): \(next.command)"],
+    let cure = NextStep(curing: ownColumns, in: analysis)?.text(directory: directory, studyFile: studyFile)
+    let cureLines = cure.map { ["\($0.purpose.capitalizedStart): \($0.command)"] } ?? []
+    var paragraphs = [[finding], table.lines + [table.caption], ModelTable(verdict)?.lines ?? []]
+    paragraphs += ColumnFindings(ownColumns)?.paragraphs ?? []
+    paragraphs += [
+      caveats.map { "caveat: \($0)" }, others + bestConfigurations + [replicationSummary].compactMap(\.self),
+      ["Next, \(next.purpose): \(next.command)"] + cureLines,
     ]
     return paragraphs.filter { !$0.isEmpty }.joined(separator: [""]).map { $0.replacing("\u{A0}", with: " ") }
   }

@@ -6,11 +6,19 @@ extension StudyReport {
     verdict.map { Section(id: "verdict", title: "Verdict", style: .finding, blocks: $0.tables) }
   }
 
+  var columnFindingSection: Section? {
+    guard let verdict, let findings = ColumnFindings(columns(of: verdict.experiment)) else { return nil }
+    return Section(id: "columns", title: "Possible shortcuts", style: .finding, blocks: findings.blocks)
+  }
+
   var nextStepSection: Section? {
     guard let verdict else { return nil }
     let next = NextStep(verdict, in: analysis).text(directory: nil, studyFile: nil)
     let text = RichText.strong("Next") + RichText(", \(next.purpose): ") + .code(next.command)
-    return Section(id: "next", title: "Next step", style: .finding, blocks: [.paragraph(text)])
+    let cure = NextStep(curing: columns(of: verdict.experiment), in: analysis)?.text(directory: nil, studyFile: nil)
+    let cureText = cure.map { RichText("\($0.purpose.capitalizedStart): ") + .code($0.command) }
+    let blocks = [text, cureText].compactMap(\.self).map(Block.paragraph)
+    return Section(id: "next", title: "Next step", style: .finding, blocks: blocks)
   }
 
   /// The models by the deciding metric, their ROC curves, and their heatmaps or errors.
@@ -20,7 +28,7 @@ extension StudyReport {
     }
     let experiment = verdict.experiment
     let figures = [experiment.rocCurves, try maps.overlays(), try maps.errors(), modelFigure(verdict)]
-    let confusion = experiment.arms.count == 1 ? experiment.confusionTables : []
+    let confusion = experiment.judgedArms.count == 1 ? experiment.confusionTables : []
     let blocks = figures.compactMap(\.self).map(Block.figure) + confusion.map(Block.table)
     return blocks.isEmpty ? nil : Section(id: "main-finding", title: "Main figures", style: .finding, blocks: blocks)
   }
@@ -41,7 +49,7 @@ extension StudyReport {
       [
         .heading("Experiment \(verdict.experiment.name)"),
         .paragraph(.strong(verdict.sentence(counts: analysis.counts))),
-      ] + verdict.tables
+      ] + verdict.tables + (ColumnFindings(columns(of: verdict.experiment))?.blocks ?? [])
     }
     return blocks.isEmpty ? nil : Section(id: "other-experiments", title: "Other experiments", blocks: blocks)
   }

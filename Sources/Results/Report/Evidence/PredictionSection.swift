@@ -8,9 +8,8 @@ extension StudyReport {
     let blocks = analysis.experiments.flatMap { experiment -> [Block] in
       let tables = experiment.predictionsByTestSet
       guard !tables.isEmpty else { return [] }
-      let details = [experiment.predictionsByGroup, experiment.predictionsByClass]
       let name = analysis.experiments.count > 1 ? "Experiment \(experiment.name): confusion" : "Confusion"
-      let folded = (details.compactMap(\.self) + experiment.confusionTables).map(Block.table)
+      let folded = ([experiment.predictionsByClass].compactMap(\.self) + experiment.confusionTables).map(Block.table)
       return tables.map(Block.table) + [.details(summary: "\(name) matrices and single classes", folded)]
     }
     guard !blocks.isEmpty else { return nil }
@@ -53,59 +52,26 @@ extension ExperimentAnalysis {
       rows: rows.map { arm, means in [.arm(arm)] + zip(means, quantities).map { .estimate($0, $1.unit) } })
   }
 
-  fileprivate var predictionsByGroup: Table? {
-    let groups = trainedArms.flatMap(\.included).flatMap {
-      $0.result?.predictionMetrics?.byGroup.keys.map(\.self) ?? []
-    }
-    return table(
-      Set(groups).sorted(), header: "subgroup", Metric.Quantity.predictionQuantities.filter { $0 != .brierScore },
-      showsIntervals: true
-    ) { $0.byGroup[$1] }
-  }
-
-  /// The table of the metrics of each class. With two classes, `predictionsByTestSet` suffices.
+  /// The table of the metrics of each class, with a row per class and arm. With two classes, `predictionsByTestSet`
+  /// suffices.
   fileprivate var predictionsByClass: Table? {
     let classes = source.format.classes
     guard classes.count > 2 else { return nil }
     let quantities: [Metric.Quantity] = [.sensitivity, .specificity, .auroc, .averagePrecision]
-    return table(classes, header: "class", quantities, showsIntervals: false) { $0.byClass[$1] }
-  }
-
-  /// Returns a table with a row per name and arm.
-  private func table(
-    _ names: [String], header: String, _ quantities: [Metric.Quantity], showsIntervals: Bool,
-    _ estimates: (PredictionMetrics, String) -> PredictionMetrics.Estimates?
-  ) -> Table? {
-    var rows: [(title: RichText, means: [Estimate?])] = []
-    for name in names {
-      for arm in trainedArms {
-        let means = quantities.map { quantity -> Estimate? in
-          if arm.included.count == 1, let metrics = arm.included[0].result?.predictionMetrics {
-            return estimates(metrics, name)?[quantity]
-          }
-          return arm.included.estimate(within: quantity.range) { record in
-            guard let metrics = record.result?.predictionMetrics else { return nil }
-            return estimates(metrics, name)?[quantity]?.value
-          }
+    let rows = classes.flatMap { name in
+      trainedArms.map { arm in
+        let means = quantities.map { quantity in
+          arm.included.mean { $0.result?.predictionMetrics?.byClass[name]?[quantity]?.value }
         }
-        rows.append((title: RichText("\(name) ") + .arm(arm), means: means))
+        return (title: RichText("\(name) ") + .arm(arm), means: means)
       }
     }
     let defined = quantities.indices.filter { column in rows.contains { $0.means[column] != nil } }
     guard !defined.isEmpty else { return nil }
-    let cells = rows.map { row -> [RichText] in
-      let texts = defined.map { column -> RichText in
-        let unit = quantities[column].unit
-        guard showsIntervals else { return RichText(unit.text(row.means[column]?.value)) }
-        return .estimate(row.means[column], unit)
-      }
-      return [row.title] + texts
-    }
-    let intervals = " Small print: 95\u{A0}% confidence intervals over the models, or over the images of a single one."
     return Table(
-      caption: "Experiment \(name) by \(header): means of the included models.\(showsIntervals ? intervals : "")",
-      columns: [.text("\(header) and arm")] + Table.Column.metrics(defined.map { Metric(quantities[$0]) }, in: source),
-      rows: cells)
+      caption: "Experiment \(name) by class: means of the included models.",
+      columns: [.text("class and arm")] + Table.Column.metrics(defined.map { Metric(quantities[$0]) }, in: source),
+      rows: rows.map { row in [row.title] + defined.map { RichText(quantities[$0].unit.text(row.means[$0])) } })
   }
 
   /// The confusion tables of the arms, each summed over the included models. With many classes, a table lists the most

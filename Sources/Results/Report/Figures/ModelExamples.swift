@@ -32,7 +32,9 @@ package struct ModelExamples: Sendable {
       images += (shown.first ?? []).filter { $0.rank == nil }.map(ExampleImage.init)
       maps += shown.joined()
       regions += chosen.flatMap { $0.regionExamples(in: models) }
-      if experiment.arms.count == 1 { maps += errors(of: arms[0].modelsByFold, in: models) }
+      if experiment.arms.count(where: { !experiment.isOptional($0) }) == 1 {
+        maps += errors(of: arms[0].modelsByFold, in: models)
+      }
     }
     for test in externalTests {
       for record in records {

@@ -7,8 +7,10 @@ import Studies
 /// A methods section for publications, generated from the study file and the tests that were done.
 extension StudyReport {
   var methodsSection: Section {
-    let texts = [models, training, losses, formulas, patients, metrics, pooledTests, testsOverModels, software]
-      .compactMap { $0 }
+    let texts = [
+      models, training, losses, formulas, patients, metrics, pooledTests, testsOverModels, columnTests, software,
+    ]
+    .compactMap { $0 }
     let references = Reference.all.filter { reference in texts.contains { $0.contains(reference.citation) } }
     var blocks: [Block] = texts.map { .paragraph(RichText($0)) }
     if !references.isEmpty { blocks += [.heading("References"), .list(references.map(\.text))] }
@@ -172,6 +174,22 @@ extension StudyReport {
       adjusted by Holm’s method (Holm, 1979). An arm is called better or worse if the adjusted p is below \
       \(NumberText.short(GroupComparison.significanceLevel)), and equivalent if the 95\u{A0}% confidence interval is \
       within ±\(NumberText.short(study.equivalenceMargin * 100)) percentage points.
+      """
+  }
+
+  /// The description of the screening and of the test within classes; `nil` unless a column was tested or adjusted for.
+  private var columnTests: String? {
+    guard columns.contains(where: { !$0.effects.isEmpty || !$0.adjustments.isEmpty }) else { return nil }
+    return """
+      All columns of the dataset, with numbers divided at their median, were tested for an association with the class, \
+      by permuting the patients, with mutual information as the statistic, and with Bonferroni’s correction at a level \
+      of \(AssociationTest.level). For each associated column, the rate at which models predicted the classes that its \
+      most informative value speaks for was compared between the test images with and without this value, within the \
+      true classes (Mantel and Haenszel, 1959). The variance is the larger of the jackknife’s over the patients and \
+      that for exchangeable errors within patients. Models are said to follow a column if this difference is \
+      positive, and its two-sided p-value is below \(NumberText.short(GroupComparison.significanceLevel)) after \
+      Bonferroni’s correction for the columns and arms. The accuracy balanced over classes and groups is the mean \
+      over their combinations of at least \(ColumnAnalysis.minPatientsPerCell) patients.
       """
   }
 

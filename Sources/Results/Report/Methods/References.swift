@@ -47,6 +47,8 @@ package struct Reference: Sendable {
     Loshchilov, I., Hutter, F. (2019). Decoupled weight decay regularization. ICLR.
     Mann, H. B., Whitney, D. R. (1947). On a test of whether one of two random variables is stochastically larger than \
     the other. Annals of Mathematical Statistics 18, 50–60.
+    Mantel, N., Haenszel, W. (1959). Statistical aspects of the analysis of data from retrospective studies of \
+    disease. Journal of the National Cancer Institute 22, 719–748.
     Nadeau, C., Bengio, Y. (2003). Inference for the generalization error. Machine Learning 52, 239–281.
     Sellam, T., Yadlowsky, S., Tenney, I., Wei, J., Saphra, N., D’Amour, A., Linzen, T., Bastings, J., Turc, I., \
     Eisenstein, J., Das, D., Pavlick, E. (2022). The MultiBERTs: BERT reproductions for robustness analysis. ICLR.

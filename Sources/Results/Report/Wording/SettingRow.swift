@@ -142,8 +142,9 @@ extension MitigationSettings {
     return targetClass == .trueClass ? "true class" : "predicted class"
   }
 
-  fileprivate var maskTitle: String {
-    mask.title + (maskFraction < 1 ? ", for \(NumberText.shortPercent(maskFraction)) of the images" : "")
+  fileprivate var maskTitle: String? {
+    guard implementation.requirement != .groups else { return nil }
+    return mask.title + (maskFraction < 1 ? ", for \(NumberText.shortPercent(maskFraction)) of the images" : "")
   }
 
   fileprivate var weightTitle: String {

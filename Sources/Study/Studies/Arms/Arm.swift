@@ -111,8 +111,19 @@ extension Arm {
   /// Whether all models that learn from the same images are identical.
   package var isDeterministic: Bool { isSolved && mitigationInput == .nothing && !usesCounterexamples }
 
-  /// Whether the arm has the mitigation that heatsweep recommends, under that name or as the region ensemble.
-  package var isRecommended: Bool { recommendation != nil || mitigations.map(\.type) == [.regionEnsemble] }
+  /// Whether the arm has the mitigation that heatsweep recommends, under that name or as the region ensemble,
+  /// and no adjustment for a group, which may be a true sign of the class.
+  package var isRecommended: Bool {
+    !adjustsForGroups && (recommendation != nil || mitigations.map(\.type) == [.regionEnsemble])
+  }
+
+  /// Whether a mitigation uses the groups of the images.
+  package var adjustsForGroups: Bool { mitigationsWithoutAdjustment.count < mitigations.count }
+
+  /// The mitigations that do not use the groups of the images.
+  package var mitigationsWithoutAdjustment: [MitigationSettings] {
+    mitigations.filter { $0.implementation.requirement != .groups }
+  }
 
   /// The range of the one mitigation whose weight is searched; `nil` if none is.
   package var mitigationWeightRange: MitigationWeightRange? { mitigations.lazy.compactMap(\.weightRange).first }

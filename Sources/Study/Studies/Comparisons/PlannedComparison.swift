@@ -118,8 +118,15 @@ extension Experiment {
     arms.first { $0.name == name }.map { [$0] } ?? arms.filter { $0.baseName == name }
   }
 
+  /// Returns whether an arm stays out of the verdict unless `comparisons` names it. That holds if it adds an adjustment
+  /// for a group, since only the user knows whether the group is a shortcut or a true sign.
+  package func isOptional(_ arm: Arm) -> Bool {
+    arm.adjustsForGroups && arms.first?.adjustsForGroups == false
+  }
+
   /// The first arm of the study file against the others or, if it is the only one, its first combination.
   fileprivate var defaultComparisons: [PlannedComparison] {
+    let arms = arms.filter { !isOptional($0) }
     let baseNames = arms.map(\.baseName).uniqued()
     let names = baseNames.count > 1 ? baseNames : arms.map(\.name)
     return names.dropFirst().flatMap { name in

@@ -25,12 +25,30 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   /// The `ImageSets.digest` of the images; empty if the study file was parsed without reading files.
   package var digest: String
 
+  /// The `PreparedDataset.fileDigest`, which also covers the columns; empty like `digest`.
+  package var fileDigest: String
+
+  /// The column whose values are the groups of the images.
+  package struct Group: Codable, Sendable, Equatable {
+    package var name: String
+
+    /// The `ImageColumn.digest`.
+    package var digest: String
+
+    /// See `ScreenedColumn.determinesClass`.
+    package var determinesClass: Bool
+  }
+
+  /// The group; `nil` if the images have none, or if the study file was parsed without reading files.
+  package var group: Group?
+
   package init(settings: DatasetSettings, seed: UInt64, format: ImageFormat, counts: ImageCounts, digest: String) {
     self.settings = settings
     self.seed = seed
     self.format = format
     self.counts = counts
     self.digest = digest
+    fileDigest = digest
   }
 
   init(settings: DatasetSettings, seed: UInt64, _ images: PreparedDataset) {
@@ -41,6 +59,11 @@ package struct CustomDataset: Codable, Sendable, Equatable {
     let first = images.sets.fold(0, of: images.foldCount ?? 1)
     self.init(
       settings: settings, seed: seed, format: first.training.format, counts: counts(first), digest: images.digest)
+    fileDigest = images.fileDigest
+    group = images.group.map { column in
+      let screened = images.summary.screening.columns.first { $0.name == column.name }
+      return Group(name: column.name, digest: column.digest, determinesClass: screened?.determinesClass == true)
+    }
     fingerprint = images.summary.fingerprint
     foldCounts = images.foldCount.map { count in (0..<count).map { counts(images.sets.fold($0, of: count)) } }
     let classSizes = Dictionary(grouping: first.test.classIndices, by: \.self).values.map(\.count)
@@ -57,11 +80,14 @@ package struct CustomDataset: Codable, Sendable, Equatable {
     from store: DatasetStore, remoteData: () throws -> RemoteData?, progress: (String) throws -> Void
   ) throws -> PreparedDataset {
     // The digest is unknown until the study is resolved.
-    if !digest.isEmpty, let dataset = store.dataset(digest: digest) { return dataset }
+    if !digest.isEmpty, let dataset = store.dataset(digest: fileDigest) {
+      return try dataset.choosingColumns(of: settings)
+    }
     if let file = try remoteData() {
-      guard let dataset = try store.dataset(digest: digest, progress: progress, remote: file), dataset.digest == digest
+      guard let dataset = try store.dataset(digest: fileDigest, progress: progress, remote: file),
+        dataset.fileDigest == fileDigest
       else { throw ImageError("images of \(settings.name): received data in another format") }
-      return dataset
+      return try dataset.choosingColumns(of: settings)
     }
     if !digest.isEmpty, let path = FileRelocation.missingPath(in: settings) {
       throw ImageError(
@@ -74,6 +100,10 @@ package struct CustomDataset: Codable, Sendable, Equatable {
         the images have changed since the study began; restore their files and the version of heatsweep, or start a \
         new study (expected SHA-256 \(digest), found \(dataset.digest))
         """)
+    }
+    guard digest.isEmpty || dataset.fileDigest == fileDigest else {
+      throw ImageError(
+        "the columns of \(settings.name) have changed since the study was last run; run its study file again")
     }
     return dataset
   }

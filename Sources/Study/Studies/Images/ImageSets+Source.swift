@@ -22,7 +22,7 @@ extension ImageSets {
       let numbers = "\(counts.training) \(counts.validation) \(counts.test)"
       return switch imageSource {
       case .generated(let generator): generator.identifier(countsAndSeed: "\(numbers) \(seed)")
-      case .custom(let dataset): "files \(numbers) \(dataset.digest)"
+      case .custom(let dataset): "files \(numbers) \(dataset.fileDigest)"
       }
     }
 

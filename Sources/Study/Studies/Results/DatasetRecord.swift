@@ -15,6 +15,9 @@ package struct DatasetRecord: Codable, Sendable, Equatable {
   /// The files that `--skip-damaged` has left out.
   package var unusableFiles = UnusableFiles()
 
+  /// The columns that the report shows.
+  package var screening = ColumnScreening()
+
   /// The test images of each fold of a cross-validation, or of the only split.
   package var folds: [TestImages]
 
@@ -37,8 +40,8 @@ package struct TestImages: Codable, Sendable, Equatable {
   /// The name of each image's patient; see `ImageDataset.patientNames`.
   package var patientNames: [String]
 
-  /// The site of each image (see `ImageDataset.siteNames`); `nil` if the dataset has none.
-  package var sites: [String]?
+  /// The values of the images in the columns of `DatasetRecord.screening`; empty for external test sets.
+  package var columns: [ImageColumn] = []
 
   package init(files: [String], groups: [String] = [], patients: [Int] = [], patientNames: [String] = []) {
     self.patientNames = patientNames
@@ -51,7 +54,11 @@ package struct TestImages: Codable, Sendable, Equatable {
     self.init(
       files: images.names, groups: images.format.groups == nil ? [] : images.groupNames,
       patients: images.patientIndices, patientNames: images.patientNames)
-    sites = images.siteNames.isEmpty ? nil : images.siteNames
+  }
+
+  /// Returns a column; `nil` unless it has a valid value for each image, since it comes from a file.
+  package func column(_ screened: ScreenedColumn) -> ImageColumn? {
+    columns.first { $0.name == screened.name && $0.values == screened.values && $0.isValid(imageCount: files.count) }
   }
 }
 
@@ -63,9 +70,14 @@ extension Study {
       guard let dataset = experiment.source.customDataset else { return nil }
       let prepared = try dataset.load(from: store)
       let foldCount = prepared.foldCount ?? 1
+      let screening = prepared.summary.screening.reported
+      let columns = prepared.columns.filter { column in screening.columns.contains { $0.name == column.name } }
       let folds = (0..<foldCount).map { fold in
-        let test = prepared.sets.fold(fold, of: foldCount).test
-        return TestImages(test.subset(0..<min(test.count, subset?.imagesPerSplit ?? .max)))
+        let sets = prepared.sets.fold(fold, of: foldCount)
+        let count = min(sets.test.count, subset?.imagesPerSplit ?? .max)
+        var images = TestImages(sets.test.subset(0..<count))
+        images.columns = columns.map { $0.subset(sets.positions(of: .test).prefix(count)) }
+        return images
       }
       let weightsClasses = experiment.arms.allSatisfy { $0.classWeights != .equal }
       let warnings = prepared.summary.warnings.filter { !(weightsClasses && $0.isSolvedByClassWeights) }
@@ -73,6 +85,7 @@ extension Study {
         experiment: experiment.name, grouping: prepared.summary.grouping, warnings: warnings,
         folds: folds)
       record.unusableFiles = prepared.summary.unusableFiles
+      record.screening = screening
       return record
     }
   }

@@ -1,5 +1,6 @@
 import Attribution
 import Documents
+import Images
 import Statistics
 
 /// The contents of `images.csv`: one row per trial and test image, including the images of external test sets. For
@@ -34,7 +35,7 @@ package struct ImageTable: Sendable {
       areDistinct ? "probability_\(name)" : "probability_\(index + 1)_\(name)"
     }
     let mapColumns = mapMetrics.map { Metric($0.method, $0.quantity).name }
-    hasSites = testSets.datasets.contains { $0.folds.first?.sites != nil }
+    hasSites = testSets.datasets.contains { $0.folds.first?.siteColumn != nil }
     let imageColumns =
       ["trial", "trial_id", "test_set", "image", "file", "patient", "group"] + (hasSites ? ["site"] : [])
       + ["class", "predicted"]
@@ -69,12 +70,13 @@ package struct ImageTable: Sendable {
     let trial = record.trial
     let names = ["\(trial.number)", trial.id]
     let ownImages = testSets.datasets.testImages(of: trial)
+    let ownColumns = columns(of: ownImages)
     let patients = result.patientPredictions
     let own = zip(result.trueClasses, result.predictions).enumerated().map { index, classPair -> [String] in
       let prediction = predictionFields(
         of: trial, trueClass: classPair.0, predicted: classPair.1, result.logits?[index] ?? [])
       let mapFields = mapMetrics.map { result.imageMetrics[$0.method]?.text($0.quantity, image: index) ?? "" }
-      let image = names + imageFields(testSet: "internal", ownImages, index)
+      let image = names + imageFields(testSet: "internal", ownColumns, index)
       return image + prediction + patientFields(of: trial, patients, index) + familiarityFields([], index) + mapFields
     }
     return (own + externalRows(meanOf: [record], as: names)).map(CSVWriter.line).joined()
@@ -89,19 +91,24 @@ package struct ImageTable: Sendable {
       // As in a `Pipeline`, the first model marks the images for all.
       let familiarities = test.predictions[trial.experiment.name]?.familiarities[trial.id] ?? []
       let predictions = set.predictions
+      let columns = columns(of: set.images)
       return predictions.trueClasses.indices.map { index -> [String] in
         let prediction = predictionFields(
           of: trial, trueClass: predictions.trueClasses[index], predicted: predictions.predictedClasses[index],
           predictions.logits(of: index))
-        let image = names + imageFields(testSet: set.name ?? "", set.images, index)
+        let image = names + imageFields(testSet: set.name ?? "", columns, index)
         let patient = patientFields(of: trial, set.patientPredictions, index)
         return image + prediction + patient + familiarityFields(familiarities, index) + noMapMetrics
       }
     }
   }
 
-  private func imageFields(testSet: String, _ images: TestImages?, _ index: Int) -> [String] {
-    let columns = [images?.files, images?.patientNames, images?.groups] + (hasSites ? [images?.sites] : [])
+  /// Returns the files, patients, groups and sites of some images.
+  private func columns(of images: TestImages?) -> [[String]?] {
+    [images?.files, images?.patientNames, images?.groups] + (hasSites ? [images?.siteColumn?.texts] : [])
+  }
+
+  private func imageFields(testSet: String, _ columns: [[String]?], _ index: Int) -> [String] {
     let texts = columns.map { texts -> String in
       guard let texts, texts.indices.contains(index) else { return "" }
       return texts[index]
@@ -131,4 +138,8 @@ package struct ImageTable: Sendable {
     // The table may have classes of other experiments.
     return names + classes.map { name in byClass[name].map { "\($0)" } ?? "" }
   }
+}
+
+extension TestImages {
+  fileprivate var siteColumn: ImageColumn? { columns.first { $0.kind == .site && $0.isValid(imageCount: files.count) } }
 }

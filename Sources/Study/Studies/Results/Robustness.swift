@@ -17,7 +17,7 @@ package struct Robustness: Codable, Sendable, Equatable {
     /// The reason as a clause for reports.
     package var text: String {
       switch self {
-      case .fewMasks: "too few test images of a class have a mask"
+      case .fewMasks: "too few test images of a class have a mask that marks a region"
       case .missedArtefacts:
         "images whose artefact was removed or added are classified differently from unchanged ones: the masks seem to "
           + "miss artefacts or parts of them"

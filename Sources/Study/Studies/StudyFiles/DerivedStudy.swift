@@ -164,7 +164,8 @@ package struct DerivedStudy {
     case .original: replacing([], by: [])
     case .resized(let size):
       replacing(["size", "resolution"], by: [.field("size", [.number(size.rows), .number(size.columns)])])
-    case .counterexamples(let folder): replacing(["counterexamples"], by: [.field("counterexamples", relative(folder))])
+    case .counterexamples(let folder):
+      replacing(["counterexamples", "group"], by: [.field("counterexamples", relative(folder))])
     case .masks(let folder, let values):
       replacing(Self.maskFields, by: [.field("masks", relative(folder))] + irrelevant(values))
     case .table(let path, let values): [.field("table", relative(path))] + irrelevant(values)

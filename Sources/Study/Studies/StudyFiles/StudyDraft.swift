@@ -59,11 +59,32 @@ package struct StudyDraft: Sendable {
 
   package var surroundings = Surroundings.harmless
 
-  /// The comment by which a later run recognizes the file of a draft whose surroundings are `unchecked`.
-  package static let uncheckedComment = "Needed if the surroundings of the masks reveal the class, which is not known:"
+  /// The column for which an arm is adjusted. This is known only after the images have been read, since the test needs
+  /// their patients, and those images that can be used.
+  package enum Group: Sendable, Equatable {
+    case none
+    case column(String)
+
+    /// The images could not be read.
+    case unchecked
+  }
+
+  package var group = Group.none
+
+  private static let unscreenedComment = "The images could not be read, so that no column was chosen as the `group`."
+
+  /// Returns whether a study file is that of a draft whose `surroundings` or `group` are `unchecked`.
+  package static func isUnchecked(_ text: String) -> Bool {
+    text.contains(uncheckedComment) || text.contains(unscreenedComment)
+  }
+
+  private static let uncheckedComment = "Needed if the surroundings of the masks reveal the class, which is not known:"
 
   /// Whether `surroundings` changes the study.
   package var dependsOnSurroundings: Bool { survey.hasMasks && architecture.pretrainedWeights != nil }
+
+  /// Whether the images can have a `group`. Counterexamples are groups already.
+  package var dependsOnColumns: Bool { survey.hasColumns && options.counterexamples == nil }
 
   package var notes: [String] { survey.notes }
 
@@ -129,7 +150,7 @@ extension StudyDraft {
     var document = StudyDocument(heading: heading, experiment: name)
     document.settings = settings
     document.data = data
-    document.arms = arms
+    document.arms = arms + adjustedArm
     if options.counterexamples != nil { document.comparison = StudyDocument.retrainingComparison }
     return document.text
   }
@@ -163,7 +184,22 @@ extension StudyDraft {
     if survey.hasSites {
       fields.append(.comment("To test each site by models that have not seen it, set instead: split: {folds: site}"))
     }
+    switch group {
+    case .none: break
+    case .column(let name): fields.append(.field("group", .text(name), comment: "associated with the class"))
+    case .unchecked: fields.append(.comment(Self.unscreenedComment))
+    }
     return fields + masks
+  }
+
+  private var adjustedArm: [YAMLEntry] {
+    guard case .column = group else { return [] }
+    let mitigation: YAMLValue = survey.hasMasks ? ["recommended", "group_adjustment"] : "group_adjustment"
+    return [
+      .comment(
+        "The cure if the group is a shortcut. It takes no part in the verdict, since the group may be a true sign:"),
+      .item(["name": "adjusted", "mitigation": mitigation]),
+    ]
   }
 
   private var arms: [YAMLEntry] {
@@ -255,7 +291,7 @@ extension StudyDraft {
     var fields = layout.fields { Self.path($0, from: directory) }
     if !layout.isFolder, !layout.images.isEmpty {
       let roles = "{label}, {patient}, {view}, {slice}, {split} and {site}"
-      fields.insert(.comment("A guess. Fields other than \(roles) only pair files."), at: 0)
+      fields.insert(.comment("A guess. Fields other than \(roles) pair files, and are screened."), at: 0)
     } else if layout.table?.columns.isEmpty == false {
       fields.insert(.comment("The columns are guessed from their names."), at: 0)
     }
@@ -286,7 +322,7 @@ extension StudyDraft {
       .field("annotations", "annotations.json", comment: "objects in a file or folder of \(AnnotationFiles.formats)"),
     ]
     let explanation = """
-      Without masks, the study cannot measure whether models rely on a shortcut, such as the background. To measure
+      Without masks, the study cannot measure whether models rely on a region, such as the background. To measure
       it, and to train against it, remove the `#` before the arm `mitigated` and before one of these lines:
       """
     return [.comment(explanation)] + examples.map(YAMLEntry.disabled)

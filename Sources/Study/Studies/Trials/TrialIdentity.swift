@@ -36,6 +36,7 @@ extension Trial {
     let others = [
       TrainingInput("seed", [seed, imageSeed]),
       imageSourceInput,
+      TrainingInput("group", groupDigest),
       TrainingInput("images", images, texts: counts.map { ("images.\($0)", "\($1)") }),
       TrainingInput("precision", experiment.usesBFloat16),
       TrainingInput("instruction_set", instructionSet),
@@ -44,14 +45,22 @@ extension Trial {
     return others + settings
   }
 
+  /// The digest of the groups; `nil` unless the model depends on them. No arm trains on counterexamples as on others.
+  private var groupDigest: String? {
+    let matters = arm.adjustsForGroups || experiment.source.format.groups == CounterexampleGroup.names
+    return matters ? experiment.source.customDataset?.group?.digest : nil
+  }
+
   /// The images, identified by their contents and not by their location.
   private var imageSourceInput: TrainingInput {
     switch experiment.source {
     case .generated(let generator):
-      TrainingInput("scenario", StoredGenerator(generator.withoutPath))
+      return TrainingInput("scenario", StoredGenerator(generator.withoutPath))
     case .custom(let dataset):
-      TrainingInput(
-        "data", DatasetContents(digest: dataset.digest, format: dataset.format, folds: dataset.foldCounts, fold: fold))
+      var format = dataset.format
+      format.groups = nil
+      return TrainingInput(
+        "data", DatasetContents(digest: dataset.digest, format: format, folds: dataset.foldCounts, fold: fold))
     }
   }
 }

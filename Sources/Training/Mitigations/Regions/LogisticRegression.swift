@@ -22,14 +22,16 @@ package struct LogisticRegression {
   ///   - classes: the class of each sample.
   ///   - classWeights: one per class. Only their ratios matter.
   ///   - independentCount: the number of samples, without further versions of the same images.
-  package init(inputs: Tensor, classes: [Int], classWeights: [Double], independentCount: Int) {
+  ///   - offsets: samples x classes, which are added to the logits only in this fit; empty for none.
+  package init(inputs: Tensor, classes: [Int], classWeights: [Double], independentCount: Int, offsets: [[Float]] = []) {
     let meanWeight = classes.reduce(0) { $0 + classWeights[$1] } / Double(classes.count)
     let targets = classes.flatMap { trueClass in
       classWeights.indices.map { $0 == trueClass ? Float(classWeights[trueClass] / meanWeight) : 0 }
     }
     self.init(
       inputs: inputs, targets: Tensor([classes.count, classWeights.count], targets),
-      penalty: 1 / (Self.inversePenalty * Float(independentCount)), maxIterations: 300)
+      penalty: 1 / (Self.inversePenalty * Float(independentCount)), maxIterations: 300,
+      offsets: offsets.isEmpty ? nil : Tensor([classes.count, classWeights.count], Array(offsets.joined())))
   }
 
   /// Minimizes the mean cross-entropy plus `penalty` / 2 times the sum of the squared weights of standardized inputs.
@@ -37,7 +39,8 @@ package struct LogisticRegression {
   ///   - inputs: samples x inputs.
   ///   - targets: samples x classes, the probability of each class, times the weight of the sample.
   ///   - penalty: 1 / (C x samples) in scikit-learn.
-  package init(inputs: Tensor, targets: Tensor, penalty: Float, maxIterations: Int) {
+  ///   - offsets: samples x classes; `nil` for none.
+  package init(inputs: Tensor, targets: Tensor, penalty: Float, maxIterations: Int, offsets: Tensor? = nil) {
     let kernelShape: Shape = [inputs.shape[1], targets.shape[1]]
     let (mean, scales) = inputs.channelStandardization
     let scaled = inputs.channelAffine(scale: scales, offset: -(mean * scales))
@@ -52,7 +55,8 @@ package struct LogisticRegression {
     let solution = LBFGS.minimum(from: start, maxIterations: maxIterations) { values in
       let kernel = weights(values).kernel.asVariable
       let bias = weights(values).bias.asVariable
-      let logProbabilities = logSoftmax(matrixProduct(scaled, kernel, bias: bias))
+      let logits = matrixProduct(scaled, kernel, bias: bias)
+      let logProbabilities = logSoftmax(offsets.map { logits + $0 } ?? logits)
       let crossEntropy = (targets * logProbabilities).sum() * (-1 / Float(inputs.shape[0]))
       let loss = crossEntropy + (kernel * kernel).sum() * (penalty / 2)
       let gradients = gradient(of: loss, wrt: [kernel, bias], isDifferentiable: false)

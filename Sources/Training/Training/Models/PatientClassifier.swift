@@ -31,10 +31,12 @@ struct PatientClassifier: Codable, Sendable {
 
   /// Trains a classifier of patients. Returns `nil` if its input would be the logits of a single view, since the mean
   /// of the logits then serves as well.
-  /// - Parameter observations: one per image.
+  /// - Parameters:
+  ///   - observations: one per image.
+  ///   - offsets: see `Mitigation.logitOffsets`; empty for none. A patient gets the mean of their images.
   init?(
     trainedOn images: ImageDataset, _ observations: [TrainedModel.Observation], branch: Int, takesLogits: Bool,
-    classWeights: ClassWeights
+    offsets: [[Float]], classWeights: ClassWeights
   ) {
     let names = Set(images.viewNames).subtracting([""]).sorted()
     let views = (2...PatientFormat.maxViewCount).contains(names.count) ? names : [""]
@@ -51,7 +53,8 @@ struct PatientClassifier: Codable, Sendable {
     let regression = LogisticRegression(
       inputs: Tensor([inputs.count, completed.count / inputs.count], completed), classes: classes,
       classWeights: classWeights.values(classIndices: classes, classCount: images.format.classes.count),
-      independentCount: classes.count)
+      independentCount: classes.count,
+      offsets: offsets.isEmpty ? [] : patients.map { members in [Float](meanOf: members.map { offsets[$0] }) })
     self.views = views
     self.takesLogits = takesLogits
     kernel = PackedFloats(regression.kernel.array)

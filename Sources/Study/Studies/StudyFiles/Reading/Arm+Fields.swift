@@ -1,5 +1,6 @@
 import DatasetSources
 import Documents
+import Images
 import Mitigations
 import Networks
 
@@ -154,6 +155,7 @@ extension Arm {
       case .masks: try source.requireMasks(for: "mitigation", at: field)
       case .counterexamples where source.customDataset?.settings.counterexampleFolder == nil:
         throw field.error("`\(mitigation.type.name)` needs images: set `counterexamples` in `data`")
+      case .groups: try source.requireGroups(for: mitigation.type.name, at: field)
       case .counterexamples, nil: break
       }
     }
@@ -162,6 +164,21 @@ extension Arm {
 }
 
 extension ImageSource {
+  /// Throws unless the images have groups that some images contradict.
+  fileprivate func requireGroups(for name: String, at field: StudyField) throws {
+    // Without classes, the images have not been read.
+    guard !format.classes.isEmpty else { return }
+    guard let group = customDataset?.group, format.groups != CounterexampleGroup.names else {
+      throw field.error("`\(name)` needs groups: set `group` in `data` to the name of a column, such as `scanner`")
+    }
+    guard group.determinesClass else { return }
+    throw field.error(
+      """
+      `\(name)` needs images that contradict the group, but \(StudyField.quoted(group.name)) has a single value in \
+      each class, or a single class for each value; set `group` in `data` to another column
+      """)
+  }
+
   /// Returns the best mitigation for the kind of masks and of network. No image takes part in this choice.
   fileprivate func recommendedMitigation(isBackboneFrozen: Bool) -> MitigationKind {
     let marksObjects = mayHaveMasks && !format.masksMarkIrrelevantRegion

@@ -106,7 +106,8 @@ extension MitigationKind {
       try reject(["mask", "start_epoch"], because: "learns each image's own mask before the first epoch")
       if weightMeaning == .unused { try reject(["weight"], because: "adds no loss") }
     } else if weightMeaning == .unused {
-      try reject(["mask", "weight", "mask_fraction", "start_epoch"], because: "changes neither images nor loss")
+      try reject(
+        ["mask", "weight", "mask_fraction", "start_epoch"], because: "uses no masks and adds no term to the loss")
     }
     if function != nil { try reject(["scale"], because: "is not built in") }
     if !penalizesInputGradients { try reject(["scale"], because: "penalizes no input gradients") }

@@ -1,8 +1,9 @@
-import DatasetSources
+import Datasets
+import Images
 import Statistics
 
-/// The predictions of an arm's models for the test images of one site.
-package struct SiteResults: Sendable {
+/// The predictions of an arm's models for the test images that have one value of a column, such as one site.
+package struct ValueResults: Sendable {
   /// The predictions of the models that together have tested each image at most once.
   private struct Round {
     var classCount = 0
@@ -12,33 +13,35 @@ package struct SiteResults: Sendable {
     var patients: [Int] = []
   }
 
-  package let site: String
+  package let value: String
 
-  /// The folds of a cross-validation are joined, since each has only a few images of a site.
+  /// The folds of a cross-validation are joined, since each has only a few images with a value.
   private var rounds: [Int: Round] = [:]
 
-  /// Returns the results of all sites, sorted by name; empty if the images have none.
-  /// - Parameter scope: `patients` to count patients, or empty to count images.
-  package static func all(of records: [TrialRecord], in testSets: TestSets, scope: Metric.Scope) -> [SiteResults] {
-    var results: [String: SiteResults] = [:]
+  /// Returns the results for the values that test images have, in the order of the column.
+  /// - Parameter scope: `patients` to count patients, who get the value of their first image, or empty to count images.
+  package static func all(
+    of records: [TrialRecord], by column: ScreenedColumn, in testSets: TestSets, scope: Metric.Scope
+  ) -> [ValueResults] {
+    var results = column.values.map { ValueResults(value: $0) }
     for record in records {
-      guard let tested = testSets.tested(record, scope: scope).first, let imageSites = tested.images.sites else {
-        continue
-      }
-      let byPatient = Dictionary(zip(tested.images.patients, imageSites)) { first, _ in first }
-      let sites = scope.contains(.patients) ? tested.patients.map { byPatient[$0] ?? "" } : imageSites
+      guard let tested = testSets.tested(record, scope: scope).first,
+        let byImage = tested.images.column(column)?.indices
+      else { continue }
+      let byPatient = Dictionary(zip(tested.images.patients, byImage)) { first, _ in first }
+      let values = scope.contains(.patients) ? tested.patients.map { byPatient[$0] ?? 0 } : byImage
       let number = record.trial.replicate / (record.trial.experiment.source.foldCount ?? 1)
       let predictions = tested.predictions
-      for (site, indices) in Dictionary(grouping: sites.indices, by: { sites[$0] }) {
-        var round = results[site]?.rounds[number] ?? Round(classCount: predictions.classCount)
+      for (value, indices) in Dictionary(grouping: values.indices, by: { values[$0] }) {
+        var round = results[value].rounds[number] ?? Round(classCount: predictions.classCount)
         round.trueClasses += indices.map { predictions.trueClasses[$0] }
         round.predictedClasses += indices.map { predictions.predictedClasses[$0] }
         round.logits += indices.flatMap(predictions.logits(of:))
         round.patients += indices.map { tested.patients[$0] }
-        results[site, default: SiteResults(site: site)].rounds[number] = round
+        results[value].rounds[number] = round
       }
     }
-    return ClassName.sorted(Set(results.keys)).compactMap { results[$0] }
+    return results.filter { !$0.rounds.isEmpty }
   }
 
   /// The number of images or patients.

@@ -1,0 +1,125 @@
+import DatasetSources
+import Documents
+import Foundation
+import Images
+
+/// An image with what its table and its path say about it.
+protocol DescribedImage {
+  var patient: Patient { get }
+  var group: String? { get }
+  var site: String? { get }
+  var view: String? { get }
+
+  /// See `ManifestEntry.cells`.
+  var cells: [String] { get }
+}
+
+extension ManifestEntry: DescribedImage {}
+
+extension Sample: DescribedImage {}
+
+extension Array where Element: DescribedImage {
+  /// For each image, the index of the first image of its patient.
+  var patientNumbers: [Int] {
+    let firstImages = Dictionary(enumerated().map { ($1.patient, $0) }) { first, _ in first }
+    return map { firstImages[$0.patient] ?? 0 }
+  }
+}
+
+/// The rule by which the texts of a column become the few values of an `ImageColumn`.
+struct ColumnCoding: Sendable {
+  private enum Source {
+    case group, site, view
+
+    /// An index in `DescribedImage.cells`.
+    case cell(Int)
+
+    func text(of image: some DescribedImage) -> String {
+      switch self {
+      case .group: image.group ?? ""
+      case .site: image.site ?? ""
+      case .view: image.view ?? ""
+      case .cell(let index): image.cells.indices.contains(index) ? image.cells[index] : ""
+      }
+    }
+  }
+
+  /// The maximum number of groups, and of sites that are told apart.
+  static let maxGroupCount = 100
+
+  let name: String
+  let kind: ImageColumn.Kind
+  private let source: Source
+  private let values: ColumnValues
+
+  /// Returns the codings of all columns that can be screened, and the names of the others.
+  /// - Parameter classes: the class of each image, as any number.
+  static func all(
+    of images: [some DescribedImage], classes: [Int], names: ColumnNames
+  ) -> (codings: [ColumnCoding], unscreened: [String]) {
+    let roles: [(String, Source)] = [(names.group, .group), (names.site, .site), (names.view, .view)]
+    let present = roles.filter { _, source in images.contains { !source.text(of: $0).isEmpty } }
+    let patients = images.patientNumbers
+    var codings: [ColumnCoding] = []
+    var unscreened: [String] = []
+    for (title, source) in present + names.others.enumerated().map({ ($1, Source.cell($0)) }) {
+      let name = DocumentField.truncated(title.trimmingCharacters(in: .whitespaces))
+      // One column can be the site and the group.
+      let isRole = if case .cell = source { false } else { true }
+      guard isRole || !(codings.map(\.name) + unscreened).contains(name) else { continue }
+      let texts = ColumnTexts(images.map { source.text(of: $0) }, classes: classes, patients: patients)
+      if let coding = ColumnCoding(name, source, texts) {
+        codings.append(coding)
+      } else {
+        unscreened.append(name)
+      }
+    }
+    return (codings, unscreened)
+  }
+
+  private init?(_ name: String, _ source: Source, _ texts: ColumnTexts) {
+    let meaning = ColumnMeaning(name: name)
+    let found: (kind: ImageColumn.Kind, values: ColumnValues?) =
+      switch source {
+      case .group: (.group, texts.verbatim(maxCount: Self.maxGroupCount))
+      case .site: (.site, texts.verbatim(maxCount: Self.maxGroupCount))
+      case .view: (.category, texts.categories())
+      case .cell: texts.values(of: meaning)
+      }
+    guard let values = found.values else { return nil }
+    let isDemographic = found.kind != .group && found.kind != .site && (meaning == .demographic || texts.areSexes)
+    self.name = name
+    self.source = source
+    self.values = values
+    kind = isDemographic ? .demographic : found.kind
+  }
+
+  /// Returns the column of some of the images that the coding was made for, or of other slices of their volumes.
+  func column(of images: [some DescribedImage]) -> ImageColumn {
+    let indices = images.map { values.indexByText[source.text(of: $0)] ?? 0 }
+    return ImageColumn(name: name, kind: kind, values: values.names, indices: indices)
+  }
+}
+
+/// The values of a column, and which of them each text stands for.
+struct ColumnValues: Sendable {
+  /// The value of images without one.
+  static let unknown = "unknown"
+
+  /// The value of images whose own is rare.
+  static let other = "other"
+
+  let names: [String]
+  let indexByText: [String: Int]
+
+  /// - Parameters:
+  ///   - nameByText: the name of the value for each text.
+  ///   - order: the names in their order, apart from `other` and `unknown`; `nil` to sort them.
+  init(_ nameByText: [String: String], order: [String]? = nil) {
+    let all = Set(nameByText.values)
+    let last = [Self.other, Self.unknown].filter(all.contains)
+    names = (order ?? ClassName.sorted(all.subtracting(last))) + last
+    let indexByName = Dictionary(uniqueKeysWithValues: zip(names, names.indices))
+    indexByText = nameByText.compactMapValues { indexByName[$0] }
+  }
+}

@@ -1,0 +1,143 @@
+import DatasetSources
+import Documents
+import Foundation
+import Images
+import Parallelism
+import Processes
+import Randomness
+import Statistics
+
+/// The search for columns of a dataset that give the class away, and what the study file makes of them.
+package struct ColumnScreening: Codable, Sendable, Equatable {
+  /// The columns, the one with the most information about the class first.
+  package var columns: [ScreenedColumn]
+
+  /// The names of the columns that have a single value, identifiers or free text.
+  package var unscreened: [String] = []
+
+  /// The name of the column whose values are the groups of the images; `nil` if they have none.
+  package var group: String?
+
+  package init(columns: [ScreenedColumn] = [], group: String? = nil) {
+    self.columns = columns
+    self.group = group
+  }
+
+  /// Tests all columns, also those that a study file dismisses: that must not change the results of the others.
+  init(_ codings: [ColumnCoding], unscreened: [String], samples: [Sample], classCount: Int) {
+    let classes = samples.map(\.classIndex)
+    let patients = samples.patientNumbers
+    let all = codings.map { $0.column(of: samples) }
+    let test = AssociationTest(classes: classes, patients: patients, columnCount: all.count)
+    let screened = concurrentMap(all.count, threads: AvailableCores.count) { index in
+      let column = all[index]
+      var random = RandomGenerator(seed: 1)
+      // The user has chosen the counterexamples, and with them how many each class has.
+      let isAssociated =
+        column.values != CounterexampleGroup.names && test.isAssociated(column.indices) { random.permutation(of: $0) }
+      return ScreenedColumn(
+        column, classes: classes, classCount: classCount, patients: patients, isAssociated: isAssociated)
+    }
+    columns = screened.sorted { $0.information > $1.information }
+    self.unscreened = unscreened
+  }
+
+  /// The column that `heatsweep run FOLDER` makes the group; `nil` if none qualifies.
+  package var proposedGroup: ScreenedColumn? { columns.first(where: \.canBecomeGroup) }
+
+  /// The columns that reports show, with the same group.
+  package var reported: ColumnScreening {
+    ColumnScreening(columns: columns.filter { $0.isNamed || $0.name == group || $0.kind == .site }, group: group)
+  }
+
+  /// Returns the line that leaves the decision about some columns to the user.
+  package static func disclaimer(example name: String) -> String {
+    """
+    heatsweep cannot know whether a column is a shortcut: it may be the diagnosis in other words, a true sign, or \
+    invisible in the images. To dismiss one, set `dismiss: [\(YAMLText.scalar(name))]` in `data`.
+    """
+  }
+
+  /// Returns the screening with the group and the dismissed columns of a study file.
+  /// - Throws: `DatasetError` if it names other columns than these.
+  func applying(_ settings: DatasetSettings) throws -> ColumnScreening {
+    let names = (columns.map(\.name) + unscreened).uniqued()
+
+    func name(_ text: String, in field: String) throws -> String {
+      let short = DocumentField.truncated(text)
+      guard let name = names.first(where: { $0 == short }) ?? ClassName.matching(short, among: names) else {
+        let found = names.isEmpty ? "no columns besides the usual ones" : TableColumns.list(names)
+        throw DatasetError(
+          settings.source.path, "`\(field)`: no column or field \(quoted(text)); the dataset has \(found)")
+      }
+      return name
+    }
+
+    var screening = self
+    screening.group = try settings.group.map { try name($0, in: "group") } ?? columns.first { $0.kind == .group }?.name
+    let dismissed = try settings.dismissedColumns.map { try name($0, in: "dismiss") }
+    for index in columns.indices {
+      screening.columns[index].isDismissed = dismissed.contains(columns[index].name)
+    }
+    guard let group = screening.group else { return screening }
+    guard columns.contains(where: { $0.name == group }) else {
+      throw DatasetError(
+        settings.source.path,
+        "`group`: \(quoted(group)) has a single value, or too many rare ones; name a column with a few frequent values")
+    }
+    guard settings.group == nil || !dismissed.contains(group) else {
+      throw DatasetError(
+        settings.source.path,
+        "`dismiss`: \(quoted(group)) is the `group`; remove that field too, and the arms with `group_adjustment`")
+    }
+    return screening
+  }
+}
+
+/// The text for `heatsweep check`.
+extension ColumnScreening {
+  private static let maxShownCount = 20
+
+  func text(classes: [String]) -> String {
+    func line(_ title: String, _ names: [String]) -> String {
+      guard !names.isEmpty else { return "" }
+      let more = names.count > Self.maxShownCount ? " and \(names.count - Self.maxShownCount) more" : ""
+      return "\(title): \(TableColumns.list(names))\(more)"
+    }
+
+    let testable = columns.filter { $0.isNamed && !$0.determinesClass }
+    let others = reported.columns.filter { !$0.isNamed }
+    let lines = [
+      line(
+        "Determine the class, and cannot be tested", columns.filter { $0.isNamed && $0.determinesClass }.map(\.name)),
+      line("Dismissed", columns.filter(\.isDismissed).map(\.name)),
+      line("Not shown to be associated with the class", columns.filter { !$0.isAssociated }.map(\.name)),
+      line("Not screened, for a single value or too many", unscreened),
+    ]
+    let tables = testable.map { column in
+      let bits = String(format: "%.3f", column.information)
+      return "\(quoted(column.name)) is associated with the class (mutual information: \(bits) bits).\n"
+        + table(of: column, classes: classes)
+    }
+    let blocks =
+      tables + [testable.first.map { Self.disclaimer(example: $0.name) } ?? ""]
+      + others.map { table(of: $0, classes: classes) } + [lines.filter { !$0.isEmpty }.joined(separator: "\n")]
+    return blocks.filter { !$0.isEmpty }.joined(separator: "\n\n")
+  }
+
+  /// Returns a row per value, with the images of each class or, for many classes, of all.
+  private func table(of column: ScreenedColumn, classes: [String]) -> String {
+    let showsPatients = column.imageCounts != column.patientCounts
+    let hasManyClasses = classes.count > Self.maxShownCount
+    let rows = column.values.indices.map { value -> [String] in
+      let images = column.imageCounts[value]
+      guard !hasManyClasses else { return [column.values[value], "\(images.reduce(0, +))"] }
+      return [column.values[value]]
+        + zip(images, column.patientCounts[value]).map { showsPatients ? "\($0) (\($1))" : "\($0)" }
+    }
+    let title = "Images\(showsPatients && !hasManyClasses ? " (patients)" : "") by \(column.name)"
+    let table = TextTable([[title] + (hasManyClasses ? ["all classes"] : classes)] + rows.prefix(Self.maxShownCount))
+    let rest = rows.count > Self.maxShownCount ? ["  and \(rows.count - Self.maxShownCount) more"] : []
+    return (table.lines + rest).joined(separator: "\n")
+  }
+}

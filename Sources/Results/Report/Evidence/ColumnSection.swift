@@ -1,0 +1,63 @@
+import Datasets
+import Images
+import Statistics
+import Studies
+
+/// Tables of the results for each value of the site, the group and the other columns that are named.
+extension StudyReport {
+  var columnSection: Section? {
+    let blocks = analysis.experiments.flatMap { experiment in
+      experiment.screening.columns.flatMap { column -> [Block] in
+        // The classes cannot be told apart within such a value, but the results of a site matter all the same.
+        guard !column.determinesClass || column.kind == .site else { return [] }
+        let cells = columns(of: experiment).first { $0.column == column }.map { CellTable($0, maxRowCount: 200).table }
+        return [experiment.predictions(by: column), cells].compactMap(\.self).map(Block.table)
+      }
+    }
+    guard !blocks.isEmpty else { return nil }
+    return Section(id: "by-column", title: "Results by site and other columns", style: .expandedInPrint, blocks: blocks)
+  }
+}
+
+extension ExperimentAnalysis {
+  /// Returns the table of the metrics for each value: per patient if patients are classified and have a single value,
+  /// and otherwise per image.
+  fileprivate func predictions(by column: ScreenedColumn) -> Table? {
+    let classifiesPatients = arms.contains { !$0.values(of: Metric(.testAccuracy, scope: .patients)).isEmpty }
+    let countsPatients = classifiesPatients && isConstantWithinPatients(column)
+    let byArm = arms.map {
+      ValueResults.all(of: $0.included, by: column, in: $0.testSets, scope: countsPatients ? .patients : [])
+    }
+    let isBinary = source.format.classes.count == 2
+    let quantities: [Metric.Quantity] = [.balancedAccuracy, .auroc] + (isBinary ? [.sensitivity, .specificity] : [])
+    let rows = column.values.flatMap { value in
+      zip(arms, byArm).compactMap { arm, all -> [RichText]? in
+        guard let results = all.first(where: { $0.value == value }) else { return nil }
+        let estimates = quantities.map { RichText.estimate(results.estimate(of: $0), $0.unit) }
+        return [RichText("\(value) ") + .arm(arm), RichText("\(results.count)")] + estimates
+      }
+    }
+    guard !rows.isEmpty else { return nil }
+    let sites =
+      source.customDataset?.settings.folds == .sites
+      ? " Each site is tested by models that have not seen it."
+      : " The models were trained on other images of these sites."
+    let design = column.kind == .site ? sites : ""
+    let unit = countsPatients ? "patient" : "image"
+    return Table(
+      caption: """
+        Experiment \(name) by \(column.name), per \(unit).\(design) Small print: 95\u{A0}% confidence intervals.
+        """,
+      columns: [.text("\(column.name) and arm"), .number("\(unit)s")]
+        + Table.Column.metrics(quantities.map { Metric($0) }, in: source),
+      rows: rows)
+  }
+
+  private func isConstantWithinPatients(_ column: ScreenedColumn) -> Bool {
+    let folds = mainReference.testSets.datasets.first { $0.experiment == name }?.folds ?? []
+    return folds.allSatisfy { images in
+      let pairs = zip(images.patients, images.column(column)?.indices ?? []).map { [$0, $1] }
+      return Set(pairs).count == Set(images.patients).count
+    }
+  }
+}

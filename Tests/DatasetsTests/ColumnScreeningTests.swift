@@ -1,0 +1,164 @@
+import DatasetSources
+import Datasets
+import Foundation
+import Images
+import Randomness
+import Testing
+
+/// The screening of columns and fields, for 40 images of which the odd ones are of the class `b`.
+@Suite struct ColumnScreeningTests {
+  private typealias Column = (name: String, cell: (Int) -> String)
+
+  /// Whether an image looks like one of the class `b`: 17 of the 20 that are, and 3 of the others.
+  private static func isSuspicious(_ image: Int) -> Bool {
+    image.isMultiple(of: 2) == (image < 6)
+  }
+
+  private static func column(_ name: String, _ yes: String, _ no: String) -> Column {
+    (name, { isSuspicious($0) ? yes : no })
+  }
+
+  /// Returns a folder of noise, in which no images are related.
+  private static func folder(_ url: URL, _ paths: [String]) throws -> ImageFolder {
+    let folder = try ImageFolder(url, [])
+    var random = RandomGenerator(seed: 1)
+    for path in paths {
+      try folder.write((0..<32 * 32).map { _ in UInt8(random.uniform(below: 256)) }, to: path)
+    }
+    return folder
+  }
+
+  private func withTable(_ columns: [Column], _ body: (ImageFolder) throws -> Void) throws {
+    try inTemporaryDirectory { url in
+      let folder = try Self.folder(url, (0..<40).map { "\($0).png" })
+      let rows = (0..<40).map { image in ["\(image).png", ["a", "b"][image % 2]] + columns.map { $0.cell(image) } }
+      let lines = ([["image", "label"] + columns.map(\.name)] + rows).map { $0.joined(separator: ",") }
+      try folder.write(lines.joined(separator: "\n"), to: "images.csv")
+      try body(folder)
+    }
+  }
+
+  private func screening(_ columns: [Column]) throws -> ColumnScreening {
+    var screening = ColumnScreening()
+    try withTable(columns) { screening = try $0.prepare("table: images.csv").summary.screening }
+    return screening
+  }
+
+  @Test func `associated column is listed with its counts, and the others by name`() throws {
+    let columns: [Column] = [
+      ("side", { $0 % 4 < 2 ? "left" : "right" }), Self.column("Marks", "Yes", "No"), ("Resolution", { _ in "32x32" }),
+      ("dx", { ["nevus", "melanoma", "keratosis", "carcinoma"][$0 % 4] }),
+    ]
+    try withTable(columns) { folder in
+      let summary = try folder.prepare("table: images.csv").summary
+      let expected = """
+        `Marks` is associated with the class (mutual information: 0.390 bits).
+        Images by Marks   a   b
+        No               17   3
+        Yes               3  17
+
+        \(ColumnScreening.disclaimer(example: "Marks"))
+
+        Determine the class, and cannot be tested: `dx`
+        Not shown to be associated with the class: `side`
+        Not screened, for a single value or too many: `Resolution`
+        """
+      #expect(summary.text.contains(expected), "\(summary.text)")
+      #expect(summary.screening.columns.map(\.name) == ["dx", "Marks", "side"])
+      #expect(summary.screening.proposedGroup?.name == "Marks" && summary.screening.group == nil)
+      #expect(try DatasetSurvey(folder: folder.url.path).hasColumns)
+    }
+  }
+
+  @Test func `texts are reduced to a few values`() throws {
+    let screening = try screening([
+      ("size", { $0 == 0 ? "NA" : "\(Double($0) / 2)" }), ("flag", { $0 % 4 < 2 ? "1.0" : $0 < 8 ? "0.0" : "0" }),
+      ("date", { "2020-0\($0 / 10 + 1)-1\($0 % 10)" }), ("day", { "1\($0 % 10)/05/\(2001 + $0 / 10)" }),
+      ("doppler", { $0 < 10 ? "Yes" : $0 < 12 ? " y" : "No" }), ("scanner_id", { "\($0 / 10 + 7)" }),
+      ("drain", { $0 < 10 ? "x" : "" }), ("town", { $0 < 30 ? ["Ulm", "Graz"][$0 / 15] : "town\($0)" }),
+      ("row", { "\($0 + 1)" }), ("uid", { "u\($0)" }), ("remark", { $0 < 9 ? "remark \($0)" : "" }),
+    ])
+    let expected = [
+      "size": ["up to 10.0", "above 10.0", "unknown"], "flag": ["0", "1.0"],
+      "date": ["up to 2020-02-19", "above 2020-02-19"], "day": ["up to 2002", "above 2002"], "doppler": ["No", "Yes"],
+      "scanner_id": ["7", "8", "9", "10"], "drain": ["x", "unknown"], "town": ["Graz", "Ulm", "other"],
+    ]
+    #expect(Dictionary(uniqueKeysWithValues: screening.columns.map { ($0.name, $0.values) }) == expected)
+    #expect(screening.unscreened == ["row", "uid", "remark"])
+    #expect(screening.columns.filter(\.isNamed).isEmpty)
+  }
+
+  @Test func `numbers, sex, age and diagnoses do not become the group`() throws {
+    let screening = try screening([
+      ("diameter", { "\(Self.isSuspicious($0) ? 30 + $0 % 3 : 10 + $0 % 3)" }), Self.column("PatientSex", "1", "2"),
+      Self.column("age_group", "old", "young"), Self.column("g", "F", "M"), ("icd", { "\(170 + $0 % 4)" }),
+      ("histology", { $0 < 12 ? "" : ["adenoma", "carcinoma"][$0 % 2] }),
+      ("typo", { $0.isMultiple(of: 2) != ($0 == 0) ? "healthy" : "ill" }),
+    ])
+    #expect(screening.columns.count(where: \.isNamed) == 7 && screening.proposedGroup == nil)
+    #expect(Set(screening.columns.filter(\.determinesClass).map(\.name)) == ["icd", "histology"])
+  }
+
+  @Test func `images of a few patients are no evidence`() throws {
+    // Six patients, of whom three have the class `b` and the scanner `new`.
+    let scanner: Column = ("scanner", { $0.isMultiple(of: 2) ? "old" : "new" })
+    try withTable([scanner, ("person", { "p\($0 % 6)" })]) { folder in
+      let isNamed = try ["", "columns: {patient: person}"].map { yaml in
+        let columns = try folder.prepare("table: images.csv\n\(yaml)").summary.screening.columns
+        return columns.contains { $0.name == "scanner" && $0.isNamed }
+      }
+      #expect(isNamed == [true, false])
+    }
+  }
+
+  @Test func `field of the paths is screened, and can be the group`() throws {
+    let paths = (0..<40).map { "\(["a", "b"][$0 % 2])/\(Self.isSuspicious($0) ? "ap" : "pa")_\($0).png" }
+    try inTemporaryDirectory { url in
+      let prepared = try Self.folder(url, paths).prepare(
+        "images: '{label}/{beam}_{id}.png'\ngroup: beam\nsplit: {folds: 3}")
+      #expect(
+        prepared.summary.screening.proposedGroup?.name == "beam" && prepared.summary.screening.unscreened == ["id"])
+      for images in (0..<3).flatMap({ fold in DatasetSplit.allCases.map { prepared.sets.fold(fold, of: 3)[$0] } }) {
+        #expect(images.groupNames == images.names.map { String($0.dropFirst(2).prefix(2)) })
+      }
+    }
+  }
+
+  @Test func `group and dismissed columns read no image again, and change no digest`() throws {
+    try withTable([Self.column("Marks", "Yes", "No"), Self.column("site", "east", "west")]) { folder in
+      let cache = DatasetCache(url: folder.url.appending(path: ".cache")) { "1" }
+      var lines: [String] = []
+
+      func prepare(_ yaml: String) throws -> PreparedDataset {
+        lines = []
+        return try settings("table: images.csv\n\(yaml)", in: folder.url).prepare(
+          seed: 1, in: DatasetStore(cache: cache)
+        ) {
+          lines.append($0)
+        }
+      }
+
+      let plain = try prepare("")
+      #expect(!lines.isEmpty && plain.training.format.groups == nil && plain.hasWarning("The site is associated"))
+      let changed = try prepare("group: marks\ndismiss: [site]")
+      #expect(lines.isEmpty && changed.digest == plain.digest && changed.fileDigest == plain.fileDigest)
+      #expect(changed.training.format.groups == ["No", "Yes"] && !changed.hasWarning("The site is associated"))
+      #expect(changed.summary.screening.columns.filter(\.isNamed).map(\.name) == ["Marks"])
+      #expect(changed.summary.text.contains("Dismissed: `site`"))
+      #expect(try changed.choosingColumns(of: settings("table: images.csv", in: folder.url)).summary == plain.summary)
+    }
+  }
+
+  @Test(arguments: [
+    ("group: Mark", "`group`: no column or field `Mark`; the dataset has `Marks`, `uid`"),
+    ("dismiss: [uid, sex]", "`dismiss`: no column or field `sex`"),
+    ("group: uid", "`group`: `uid` has a single value, or too many rare ones"),
+    ("group: Marks\ndismiss: Marks", "`dismiss`: `Marks` is the `group`"),
+  ])
+  func `settings must name usable columns`(yaml: String, message: String) throws {
+    try withTable([Self.column("Marks", "Yes", "No"), ("uid", { "u\($0)" })]) { folder in
+      let found = folder.message("table: images.csv\n\(yaml)")
+      #expect(found?.contains(message) == true, "\(found ?? "no error")")
+    }
+  }
+}

@@ -1,0 +1,143 @@
+import Datasets
+import Foundation
+import Images
+import Report
+import Studies
+import Testing
+
+/// What a report says about columns that are associated with the class.
+@Suite struct ColumnFindingTests {
+  private struct File: Decodable {
+    struct Column: Decodable {
+      let name: String
+      let effects: [Effect]
+      let cells: [Cell]
+      let adjustments: [Adjustment]
+    }
+
+    struct Effect: Decodable {
+      let arm: String
+      let difference: Double
+      let followed: Bool
+    }
+
+    struct Cell: Decodable {
+      let images: Int
+      let patients: Int
+      let accuracy: [String: Double]
+    }
+
+    struct Adjustment: Decodable {
+      let reference: String
+      let balanced: [String: Double]
+      let ordinary: [String: Double]
+    }
+
+    let columns: [Column]
+  }
+
+  private func columns(_ report: StudyReport) throws -> [File.Column] {
+    try JSONDecoder().decode(File.self, from: report.summaryJSON()).columns
+  }
+
+  private func terminal(_ report: StudyReport) -> String {
+    report.summary(directory: "out").joined(separator: "\n")
+  }
+
+  /// The first arm follows the marks, and the second is adjusted for them.
+  private static func shape(foldCount: Int? = 5) -> PatientStudy.Shape {
+    PatientStudy.Shape(
+      skills: [2, 2], foldCount: foldCount, patientCount: 320, slicesPerPatient: 2, hasMasks: false,
+      markEffects: [4, 0],
+      hasAdjustedArm: true)
+  }
+
+  @Test(arguments: [5, nil]) func `models that follow a column are named, with the gain of the cure`(foldCount: Int?)
+    throws
+  {
+    let study = PatientStudy(Self.shape(foldCount: foldCount))
+    let report = study.report()
+    let column = try #require(try columns(report).first)
+    #expect(column.cells.map(\.patients) == [120, 40, 40, 120] && column.cells.map(\.images) == [240, 80, 80, 240])
+    #expect(column.effects.map(\.arm) == ["arm0"] && column.effects[0].followed)
+
+    // Each image counts once, whatever its fold, and both classes have the same weight.
+    let accuracies = ["arm0", "arm1"].map { arm in column.cells.map { $0.accuracy[arm] ?? .nan } }
+    let (plain, adjusted) = (accuracies[0], accuracies[1])
+    let records = study.records.filter { $0.trial.arm.name == "arm0" }.compactMap(\.result)
+    let outcomes = records.flatMap { zip($0.trueClasses, $0.predictions).map { $0 == $1 } }
+    let pooled: Double = (3 * (plain[0] + plain[3]) + plain[1] + plain[2]) / 8
+    #expect(abs(pooled - Double(outcomes.count { $0 }) / Double(outcomes.count)) < 1e-9)
+    let difference: Double = (plain[0] - plain[1] + plain[3] - plain[2]) / 2
+    #expect(abs(column.effects[0].difference - difference) < 1e-9)
+    let adjustment = try #require(column.adjustments.first)
+    let gain: Double = (adjusted.reduce(0, +) - plain.reduce(0, +)) / 4
+    #expect(adjustment.reference == "arm0" && abs(adjustment.balanced["difference", default: 0] - gain) < 1e-9)
+    #expect(adjustment.balanced["lower", default: 0] > 0 && adjustment.ordinary["lower"] != nil)
+
+    let page = try #require(ReportTests.Reader.read(report.html())).text
+    let parts = [
+      "Models of “arm0” follow “Marks”: among images of the same class, the value “Yes” changes how often they predict",
+      "Compared with “arm0”, “arm1” changes the accuracy balanced over classes and groups from",
+      "These are associations", "heatsweep cannot know whether a column is a shortcut", "80 (40)",
+      "If “Marks” is no true sign of the class, use the adjusted model",
+    ]
+    for part in parts {
+      #expect(page.contains(part) && terminal(report).contains(part), "\(part)")
+    }
+    #expect(terminal(report).hasSuffix("heatsweep predict out IMAGES --arm arm1"))
+    #expect(page.contains("Experiment scans by Marks, per patient."))
+  }
+
+  @Test func `adjusted arm changes neither the verdict nor the advice, unless it is compared`() throws {
+    var shape = Self.shape()
+    shape.skills = [0.5, 4]
+    shape.markEffects = [1, 0]
+    var study = PatientStudy(shape)
+    shape.skills = [0.5]
+    shape.hasAdjustedArm = false
+    #expect(study.report().finding == PatientStudy(shape).report().finding)
+    #expect(try study.report().mainVerdict().arms.isEmpty)
+
+    func advice() -> String? {
+      StudyReport.advisedArms(of: study.study, nil, records: study.records, datasets: study.datasets)["scans"]
+    }
+
+    #expect(advice() == "arm0")
+    study.study.comparisons = [PlannedComparison(metric: Metric(.auroc), reference: "arm0", arm: "arm1")]
+    #expect(try study.report().mainVerdict().arms.map(\.outcome) == ["better"] && advice() == "arm1")
+  }
+
+  @Test func `without an adjusted arm, the next step says how to add one`() {
+    let report = PatientStudy(.init(skills: [2], foldCount: 5, markEffects: [4])).report()
+    #expect(
+      terminal(report).contains("set `group: Marks` in `data`, and add an arm with `mitigation: group_adjustment`"))
+  }
+
+  @Test func `each column that is not followed or cannot be tested gets its reason`() throws {
+    // Marks lower the scores, so that no sample of patients makes them look followed.
+    var study = PatientStudy(.init(skills: [2], foldCount: 5, foldsAreSites: true, markEffects: [-2]))
+    study.addColumn("dx") { $0 % 2 }
+    study.addColumn("typo") { $0 == 0 ? 1 : $0 % 2 }
+    study.addColumn("site", kind: .site) { $0 / 2 % 5 < 2 ? 1 : 0 }
+    let text = terminal(study.report())
+    let parts = [
+      "Models are not shown to follow “Marks”", "No image contradicts what “dx” says about the class",
+      "“typo” is associated with the class, but whether models follow it cannot be tested: too few test patients",
+      "cannot be tested: each site is tested by other models",
+    ]
+    for part in parts {
+      #expect(text.contains(part), "\(part)")
+    }
+    #expect(!text.contains("no true sign of the class"))
+  }
+
+  @Test func `values that do not fit the images are ignored`() throws {
+    var study = PatientStudy(Self.shape())
+    study.datasets[0].folds[1].columns = [
+      ImageColumn(name: "Marks", kind: .category, values: ["No", "Yes"], indices: [7])
+    ]
+    #expect(try columns(study.report()).isEmpty)
+    #expect(try study.report().html().contains("Verdict"))
+  }
+}
