@@ -189,7 +189,7 @@ import Testing
     ("{low: 0, high: 1}", "mitigation.weight.low: expected a number from 1e-09 to 1000000.0, found `0`"),
     ("{low: 2, high: 1}", "mitigation.weight.high: expected a number of at least `low`, 2.0, found `1`"),
     ("{low: 1, values: [1]}", "mitigation.weight.low: cannot be combined with `values`; remove one of them"),
-    ("{values: [1, 1]}", "mitigation.weight.values[1]: duplicate value 1.0"),
+    ("{values: [1, 1]}", "mitigation.weight.values[1]: duplicate value `1`; remove it"),
   ])
   func `invalid weight range is rejected`(weight: String, line: String) {
     #expect { try trials("{sampler: sobol, low: 1e-4, high: 1e-2}", weight: weight) } throws: {

@@ -124,6 +124,17 @@ struct SweepTests {
     #expect(swept.experiments[0].arms.map(\.weightDecay) == [0, 0.1, 0.2])
   }
 
+  @Test func `solved head in a list of optimizers gets no settings of steps`() throws {
+    let swept = try study("weights: w.safetensors\ntrainable_layers: head\noptimizer: [lbfgs, sgd]\nepochs: [1, 2]")
+    #expect(names(swept) == ["a-lbfgs", "a-sgd-epochs_1", "a-sgd-epochs_2"])
+  }
+
+  @Test func `arms are paired whatever the spelling of their values`() throws {
+    let arms = "[{name: a, ema: [0.5, 0.9]}, {name: b, optimizer: sgd, ema: [5e-1, 0.90]}]"
+    let compared = try study("", arms: arms).plannedComparisons.filter { $0.metric == .testAccuracy }
+    #expect(compared.map { "\($0.reference) \($0.arm)" } == ["a-ema_0.5 b-ema_5e-1", "a-ema_0.9 b-ema_0.90"])
+  }
+
   @Test func `combinations are compared with those of the reference that have the same values`() throws {
     func pairs(_ study: Study) -> [String] {
       study.plannedComparisons.filter { $0.metric == .testAccuracy }.map { "\($0.reference) \($0.arm)" }
@@ -142,6 +153,19 @@ struct SweepTests {
   @Test(arguments: [
     ("batch_size: [8, 0]", "s.yaml:4: batch_size[1]: expected an integer from 1 to 1024, found `0`"),
     ("batch_size: [8, 8]", "s.yaml:4: batch_size[1]: duplicate value `8`; remove it"),
+    ("weight_decay: [1e-3, 0.001]", "s.yaml:4: weight_decay[1]: duplicate value `0.001`, which equals `1e-3`; remove"),
+    ("epochs: {grid: [2, 3, 02]}", "epochs.grid[2]: duplicate value `02`, which equals `2`"),
+    ("ema: [0, -0.0]", "ema[1]: duplicate value `-0.0`"),
+    ("learning_rate: {values: [0.1, 1e-1]}", "learning_rate.values[1]: duplicate value `1e-1`, which equals `0.1`"),
+    ("mitigation: {type: energy, weight: [1, 1.0]}", "mitigation.weight[1]: duplicate value `1.0`"),
+    ("mitigation: {grid: [energy, {type: energy}]}", "two arms would be named `a-energy` after their values; remove"),
+    ("mitigation: {grid: [dice, {type: dice, mask: inside}]}", "grid[1]: `{type: dice, mask: inside}` gives the same"),
+    ("augmentation: {grid: [none, {rotation: 0}]}", "gives the same arm as `none`"),
+    ("augmentation: {flip: {grid: [[horizontal, vertical], [vertical, horizontal]]}}", "gives the same arm"),
+    ("lr_schedule: [constant, {decay: none}]", "gives the same arm as `constant`"),
+    ("class_weights: {grid: [[1, 2, 1, 1], [2, 4, 2, 2]]}", "gives the same arm"),
+    ("weights: [none, random]", "`random` gives the same arm as `none`"),
+    ("ema: [{low: 0.5, high: 0.9}, {high: 0.90, low: 0.5}]", "gives the same arm"),
     ("batch_size: [8, 64]", "batch_size 64 is larger than the 32 training images"),
     ("epochs: {low: 1.5, high: 3}", "s.yaml:4: epochs.low: expected an integer"),
     ("ema: {low: 0.9, high: 0.5}", "s.yaml:4: ema.high: expected a number of at least `low`"),

@@ -7,6 +7,21 @@ package struct ArmSweep: Codable, Sendable, Equatable {
 
     /// The value as it is written in the study file.
     package var text: String
+
+    /// The text, in which all spellings of a number are the same.
+    private var canonicalText: String {
+      // Adding 0 turns -0 into 0.
+      Double(text).map { "\($0 + 0)" } ?? text
+    }
+
+    package static func == (first: Value, second: Value) -> Bool {
+      first.setting == second.setting && first.canonicalText == second.canonicalText
+    }
+
+    package func hash(into hasher: inout Hasher) {
+      hasher.combine(setting)
+      hasher.combine(canonicalText)
+    }
   }
 
   /// The name of the arm in the study file; empty if the file has no `arms`.

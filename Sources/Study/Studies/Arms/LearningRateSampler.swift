@@ -38,7 +38,7 @@ package enum LearningRateSampler: Codable, Sendable, Equatable {
       if let field = fields["low"] ?? fields["high"] {
         throw field.error("does not apply to the sampler `grid`; use `values`")
       }
-      self = .grid(try fields.required("values").items(expected: "numbers").map { try $0.number(in: Self.range) })
+      self = .grid(try fields.required("values").distinctNumbers(in: Self.range))
       return
     }
     if let field = fields["values"] {
@@ -77,6 +77,22 @@ package enum LearningRateSampler: Codable, Sendable, Equatable {
       // Rounding may move the geometric mean of two almost equal bounds out of their interval.
       return min(max(low, lowerBound), upperBound)
     }
+  }
+}
+
+extension StudyField {
+  /// Reads a list of numbers that trials take in turn.
+  func distinctNumbers(in range: ClosedRange<Double>) throws -> [Double] {
+    let items = try items(expected: "numbers")
+    var numbers: [Double] = []
+    for item in items {
+      let number = try item.number(in: range)
+      if let index = numbers.firstIndex(of: number) {
+        throw item.duplicateError(item.node.text ?? "", of: items[index].node.text ?? "")
+      }
+      numbers.append(number)
+    }
+    return numbers
   }
 }
 

@@ -55,6 +55,11 @@ struct ArmFields {
         chosen.removeAll { $0.name == "weight_decay" }
         armFields = armFields.setting("weight_decay", to: nil)
       }
+      // A solved head has no steps, whose settings are meant for the other optimizers or arms.
+      let hasOtherArms = !baseName.isEmpty || chosen.contains { $0.name == "optimizer" && !$0.variant.choices.isEmpty }
+      if armFields["optimizer"]?.node.text == OptimizerKind.lbfgs.rawValue, hasOtherArms {
+        chosen.removeAll { field in ArmSetting.all.contains { $0.name == field.name && $0.requiresSteps } }
+      }
       let choices = chosen.flatMap(\.variant.choices)
       let values = choices.map(\.value)
       guard seen.insert(values).inserted else { continue }
@@ -78,7 +83,10 @@ struct ArmFields {
     var names: Set<String> = []
     for arm in arms where !names.insert(arm.name.lowercased()).inserted {
       throw arm.fields.mapping.error(
-        "two arms would be named \(StudyField.quoted(arm.name)) after their values; write them as arms with names")
+        """
+        two arms would be named \(StudyField.quoted(arm.name)) after their values; remove one if they are equal, or \
+        write them as arms with names
+        """)
     }
     return arms
   }

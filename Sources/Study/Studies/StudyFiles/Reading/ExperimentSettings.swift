@@ -116,12 +116,14 @@ extension Experiment {
   private mutating func readArms(_ fields: StudyFields, directory: URL?) throws {
     let allFields = try ArmFields.all(of: fields)
     var models: [[String?]: ArmModel] = [:]
+    var combinations = DistinctCombinations()
     var canUseBFloat16 = false
     for armFields in allFields {
       let key = ArmModel.fieldNames.map { armFields.fields[$0]?.node.flowText }
       let model = try models[key] ?? ArmModel(armFields.fields, in: self, directory: directory)
       models[key] = model
       let arm = try Arm(armFields, model: model, in: self)
+      if model.network != nil { try combinations.insert(arm, readFrom: armFields.fields) }
       arms.append(arm)
       if arm.isPretrained, arm.trainableLayers != .all, model.network?.gainsFromBFloat16 == true {
         canUseBFloat16 = true

@@ -67,8 +67,8 @@ struct FieldVariant {
         // A range is named after its bounds.
         let node = variant.ranges.isEmpty ? variant.field.node : item.node
         let value = ArmSweep.Value(setting: setting, text: node.text ?? node.flowText)
-        guard !variants.contains(where: { $0.choices.first?.value == value }) else {
-          throw item.error("duplicate value \(StudyField.quoted(value.text)); remove it")
+        if let earlier = variants.lazy.compactMap(\.choices.first?.value).first(where: { $0 == value }) {
+          throw item.duplicateError(value.text, of: earlier.text)
         }
         variant.choices = [(value, label(of: node, setting: setting))]
         variants.append(variant)
@@ -106,6 +106,12 @@ struct FieldVariant {
 }
 
 extension StudyField {
+  /// Returns the error for a value of a list that equals an earlier one, in whatever spelling.
+  func duplicateError(_ text: String, of earlier: String) -> DocumentError {
+    let spelling = text == earlier ? "" : ", which equals \(Self.quoted(earlier))"
+    return error("duplicate value \(Self.quoted(text))\(spelling); remove it")
+  }
+
   fileprivate func hasEntry(_ name: String) -> Bool {
     node.fields?.contains { $0.name.text == name } ?? false
   }

@@ -136,12 +136,6 @@ extension MitigationWeightRange {
     if let field = fields["low"] ?? fields["high"] {
       throw field.error("cannot be combined with `values`; remove one of them")
     }
-    var values: [Double] = []
-    for item in try list.items(expected: "numbers") {
-      let value = try item.number(in: StudyLimits.mitigationWeight)
-      guard !values.contains(value) else { throw item.error("duplicate value \(value)") }
-      values.append(value)
-    }
-    self = .values(values)
+    self = .values(try list.distinctNumbers(in: StudyLimits.mitigationWeight))
   }
 }

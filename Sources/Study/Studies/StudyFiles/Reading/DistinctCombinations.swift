@@ -1,0 +1,42 @@
+import Documents
+import Files
+import Foundation
+
+/// Finds combinations of listed values that are written differently, but give the same arm, such as `none` and
+/// `{rotation: 0}`. Arms with names of their own may be equal, since that shows how much results vary.
+struct DistinctCombinations {
+  private var sweepsBySettings: [Data: ArmSweep] = [:]
+
+  /// Throws if an earlier combination of the same arm has the same settings.
+  /// - Parameter arm: with all files read on which its settings depend.
+  mutating func insert(_ arm: Arm, readFrom fields: StudyFields) throws {
+    guard let sweep = arm.sweep,
+      let earlier = sweepsBySettings.updateValue(sweep, forKey: try JSONEncoder.stable.encode(arm.canonicalForm)),
+      let (value, earlierValue) = zip(sweep.values, earlier.values).first(where: { $0 != $1 })
+    else { return }
+    let name = value.setting.prefix { $0 != "." && !$0.isNumber }
+    let texts = [value, earlierValue].map { StudyField.quoted($0.text) }
+    throw (fields[String(name)] ?? fields.mapping).error(
+      "\(texts[0]) gives the same arm as \(texts[1]); remove one of them")
+  }
+}
+
+extension Arm {
+  /// The arm without what has no effect on its models: how it was written, paths, and the order or scale of lists.
+  fileprivate var canonicalForm: Arm {
+    var arm = self
+    arm.name = baseName
+    arm.sweep = nil
+    arm.recommendation = nil
+    if weights?.digest.isEmpty == false { arm.weights?.path = "" }
+    arm.targetLayers.sort()
+    arm.augmentation.flips.sort { $0.rawValue < $1.rawValue }
+    for index in mitigations.indices {
+      arm.mitigations[index].targetLayers.sort()
+    }
+    if case .values(let values) = classWeights {
+      arm.classWeights = Set(values).count == 1 ? .equal : .values(values.map { $0 / values[0] })
+    }
+    return arm
+  }
+}
