@@ -37,6 +37,14 @@ struct BrowserTests {
     }
   }
 
+  @Test func `best configuration of a search and the verdict fit on the first screen`() throws {
+    let page = try BrowserPage(width: Medium.laptop.width)
+    try page.load(html: SyntheticStudy(trials: [20], armNames: ["cce"]).report().html())
+    for id in ["best", "verdict"] {
+      #expect(try page.evaluate("document.getElementById('\(id)').getBoundingClientRect().bottom < 768"), "\(id)")
+    }
+  }
+
   @Test func `inspection finds layout problems`() throws {
     let page = """
       <!DOCTYPE html><html><body style="margin:0"><div style="width:2000px;color:#aaa">wide</div><figure id="bad">

@@ -40,8 +40,18 @@ struct SettingsSectionTests {
 
   @Test func `best configuration is chosen by validation images, and shown with its test result`() throws {
     let line = try #require(try report().summary().first { $0.hasPrefix("Best configuration") })
-    #expect(line.contains("(80.0 %): sgd-batch_size_16."), "\(line)")
-    #expect(line.contains("test accuracy 62.5 % (means of 4 models)"), "\(line)")
+    #expect(line.contains("(80.0 %, mean of 4 models): sgd-batch_size_16 (optimizer sgd, batch_size 16)."), "\(line)")
+    #expect(line.hasSuffix("test accuracy 62.5 %."), "\(line)")
+  }
+
+  @Test func `search is shown before the verdict, with the command that exports its winner`() throws {
+    let html = try report().html()
+    let best = try #require(html.range(of: #"id="best""#)).upperBound
+    let verdict = try #require(html.range(of: #"id="verdict""#)).lowerBound
+    try #require(best < verdict)
+    #expect(html[best..<verdict].contains("<code>heatsweep export DIRECTORY --arm sgd-batch_size_16</code>"))
+    #expect(html.contains(#"id="e-settings""#))
+    #expect(try !SyntheticStudy(trials: [3]).report().html().contains(#"id="best""#))
   }
 
   @Test func `effect of a setting is the difference of means over the other settings`() throws {

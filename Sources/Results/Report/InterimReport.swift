@@ -10,6 +10,6 @@ extension StudyReport {
     let methods = [designSection, analysis.exclusionSection].compactMap(\.self)
     return Document(
       title: finding, overline: overline, subtitle: "The arms are compared when all trials are finished.",
-      sections: expanded + methods)
+      sections: [bestSection, settingsSection].compactMap(\.self) + expanded + methods)
   }
 }

@@ -16,8 +16,9 @@ extension StudyReport {
       HeatmapFigures($0, images: pictures == .none ? [] : images, examples: examples)
     }
     let conclusions: [Section?] = [
-      verdictSection, nextStepSection, list("caveats", "Caveats", style: .warning, caveats), try findingSection(maps),
-      otherVerdictsSection, settingsSection, replicationSection,
+      bestSection,
+      verdictSection, nextStepSection, list("caveats", "Caveats", style: .warning, caveats),
+      settingsSection, try findingSection(maps), otherVerdictsSection, replicationSection,
     ]
     let limitations = furtherCaveats + texts(.warning, .note) + pictureNotes(pictures)
     let evidence: [Section?] = [

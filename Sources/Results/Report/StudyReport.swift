@@ -30,6 +30,9 @@ package struct StudyReport: Sendable {
 
   let analysis: Analysis
 
+  /// A leaderboard for each of `analysis.experiments`.
+  let leaderboards: [Leaderboard]
+
   /// Example images of each class and experiment.
   let images: [ExampleImage]
 
@@ -72,6 +75,7 @@ package struct StudyReport: Sendable {
     self.analysisPlan = analysisPlan
     testSets = TestSets(datasets: datasets, external: externalTests)
     analysis = Analysis(study: study, plan: analysisPlan, records: records, testSets: testSets)
+    leaderboards = study.leaderboards(of: analysis.records)
     self.images = images
     self.examples = examples
     self.regions = regions
@@ -117,6 +121,10 @@ package struct StudyReport: Sendable {
     let classes = ResultsTable.byClass(analysis.records)
     if !classes.rows.isEmpty {
       try DurableFile.write(Data(classes.csv.utf8), to: directory.appending(path: "classes.csv").path)
+    }
+    let curves = ResultsTable.byEpoch(analysis.records)
+    if !curves.rows.isEmpty {
+      try DurableFile.write(Data(curves.csv.utf8), to: directory.appending(path: "curves.csv").path)
     }
     let images = ImageTable(analysis.records, testSets: testSets)
     if !images.isEmpty {

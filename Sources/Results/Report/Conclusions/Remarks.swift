@@ -21,7 +21,7 @@ struct Remark {
 }
 
 extension StudyReport {
-  private static let maxCaveatCount = 3
+  package static let maxCaveatCount = 3
 
   /// The most important ones, which stand right below the verdict.
   package var caveats: [String] { Array(texts(.caveat).prefix(Self.maxCaveatCount)) }

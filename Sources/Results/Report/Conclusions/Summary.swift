@@ -12,6 +12,7 @@ struct Summary: Encodable {
   /// The verdicts, beginning with the one that `finding` words.
   let verdicts: [VerdictSummary]
 
+  let best: [BestConfiguration]
   let caveats: [String]
   let seed: UInt64
 
@@ -82,7 +83,7 @@ struct Summary: Encodable {
   }
 
   enum CodingKeys: String, CodingKey {
-    case study, question, finding, verdicts, caveats, seed, subset, trials, groups, comparisons, versions
+    case study, question, finding, verdicts, best, caveats, seed, subset, trials, groups, comparisons, versions
     case notCompared = "not_compared"
   }
 
@@ -94,6 +95,7 @@ struct Summary: Encodable {
     seed = study.seed
     finding = report.finding
     verdicts = analysis.verdicts.map { VerdictSummary($0, counts: analysis.counts) }
+    best = BestConfiguration.all(of: report.leaderboards)
     caveats = report.texts(.caveat)
     trials = analysis.counts
     subset = study.subset.map { subset in

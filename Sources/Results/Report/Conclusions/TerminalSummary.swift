@@ -13,7 +13,8 @@ extension StudyReport {
     let next = NextStep(verdict, in: analysis).text(directory: directory, studyFile: studyFile)
     let paragraphs = [
       [finding], table.lines + [table.caption], ModelTable(verdict)?.lines ?? [], caveats.map { "caveat: \($0)" },
-      others + bestConfigurations + [replicationSummary].compactMap(\.self), ["Next, \(next.purpose): \(next.command)"],
+      others + bestLines(directory: directory) + [replicationSummary].compactMap(\.self),
+      ["Next, \(next.purpose): \(next.command)"],
     ]
     return paragraphs.filter { !$0.isEmpty }.joined(separator: [""]).map { $0.replacing("\u{A0}", with: " ") }
   }

@@ -2,22 +2,34 @@ import Documents
 import Statistics
 import Studies
 
-/// The effects of the settings that a study sweeps, and its best configurations. Both describe; neither is a test.
+/// What a search has found: its best configurations, and the effects of its settings. Both describe; neither is a test.
 extension StudyReport {
-  /// The section about the swept settings; `nil` if no setting has a list of values or a range.
+  /// The experiments that have searched and have a model, beginning with that of the verdict.
+  private var searches: [SweepAnalysis] {
+    let all = zip(analysis.experiments, leaderboards).compactMap { SweepAnalysis($0, $1, isInterim: isInterim) }
+    let main = verdict?.experiment.name
+    return all.filter { $0.experiment.name == main } + all.filter { $0.experiment.name != main }
+  }
+
+  /// The best configuration, for the first screen; `nil` without a search.
+  var bestSection: Section? {
+    searches.first.map { Section(id: "best", title: "Best configuration", style: .finding, blocks: [$0.bestParagraph]) }
+  }
+
+  /// The section about the swept settings; `nil` without a search.
   var settingsSection: Section? {
-    let blocks = analysis.experiments.compactMap(SweepAnalysis.init).flatMap { sweep -> [Block] in
-      let heading: [Block] = analysis.experiments.count > 1 ? [.heading("Experiment \(sweep.experiment.name)")] : []
-      return heading + [.paragraph(RichText(sweep.bestSentence)), .table(sweep.effects), .table(sweep.ranking)]
+    let blocks = searches.enumerated().flatMap { index, sweep -> [Block] in
+      var blocks: [Block] = analysis.experiments.count > 1 ? [.heading("Experiment \(sweep.experiment.name)")] : []
+      if index > 0 { blocks.append(sweep.bestParagraph) }
+      if let figure = sweep.experiment.settingsFigure(sweep.leaderboard) { blocks.append(.figure(figure)) }
+      return blocks + [.table(sweep.ranking), .table(sweep.effects)]
     }
     return blocks.isEmpty ? nil : Section(id: "settings", title: "Effects of the settings", blocks: blocks)
   }
 
-  /// A line per experiment with a sweep.
-  var bestConfigurations: [String] {
-    analysis.experiments.compactMap(SweepAnalysis.init).map { sweep in
-      (analysis.experiments.count > 1 ? "\(sweep.experiment.name): " : "") + sweep.bestSentence
-    }
+  /// Returns two lines per search: its best configuration, and the command that exports it.
+  func bestLines(directory: String?) -> [String] {
+    searches.flatMap { [$0.bestText, "To export it: \($0.leaderboard.exportCommand(directory: directory) ?? "")"] }
   }
 }
 
@@ -39,108 +51,72 @@ private struct SweepAnalysis {
   private static let maxRankedCount = 10
 
   let experiment: ExperimentAnalysis
+  let leaderboard: Leaderboard
+  private let best: Ranking.Configuration
   private let records: [TrialRecord]
 
-  /// Whether the masks allow models to be selected by their robust accuracy.
-  private let usesRobustAccuracy: Bool
+  /// Whether the search goes on. Test results are then left out, so that they cannot decide when it ends.
+  private let isInterim: Bool
 
-  /// Fails if the experiment sweeps nothing, or has no model.
-  init?(_ experiment: ExperimentAnalysis) {
-    let models = experiment.arms.flatMap(\.included)
-    guard !models.isEmpty, experiment.settings.arms.contains(where: { $0.sweep != nil || !$0.ranges.isEmpty }) else {
-      return nil
-    }
+  /// Fails if the experiment is no search, or has no model.
+  init?(_ experiment: ExperimentAnalysis, _ leaderboard: Leaderboard, isInterim: Bool) {
+    guard experiment.settings.isSearch, let best = leaderboard.best else { return nil }
     self.experiment = experiment
+    self.leaderboard = leaderboard
+    self.best = best
+    self.isInterim = isInterim
     records = experiment.arms.flatMap(\.records).filter(\.hasKnownOutcome)
-    usesRobustAccuracy = models.allSatisfy {
-      $0.result?.robustness?.unreliability == nil && $0.result?.selectedEpoch?.robustAccuracy != nil
-    }
   }
 
-  private var selectionTitle: String { usesRobustAccuracy ? "robust validation accuracy" : "validation accuracy" }
-
-  private func selectionAccuracy(_ record: TrialRecord) -> Double? {
-    record.result?.selectedEpoch.map {
-      usesRobustAccuracy ? $0.selectionAccuracy : $0.balancedAccuracy ?? $0.validationAccuracy
-    }
-  }
+  private var metric: SelectionMetric { leaderboard.ranking.metric }
 
   private var testMetrics: [Metric] {
-    [experiment.source.accuracyMetric] + (usesRobustAccuracy ? [.robustAccuracy] : [])
-  }
-
-  /// The settings whose values differ between the trials of an arm, because they are sampled.
-  private var sampledSettings: [(field: String, setting: SettingColumn)] {
-    let ranges = experiment.settings.arms.flatMap(\.ranges).map(\.setting)
-    return (["learning_rate", "mitigation.weight"] + ranges).uniqued().compactMap { field in
-      guard let setting = SettingColumn(field: field), experiment.arms.contains(where: { samples($0, setting) }) else {
-        return nil
-      }
-      return (field, setting)
-    }
-  }
-
-  private func samples(_ arm: ArmAnalysis, _ setting: SettingColumn) -> Bool {
-    Set(arm.records.map { setting.value($0.trial) }).count > 1
+    isInterim ? [] : [experiment.source.accuracyMetric] + (metric == .robustAccuracy ? [.robustAccuracy] : [])
   }
 
   // MARK: The best configuration
 
-  /// The arms or, if settings have ranges, the trials: best first, by validation images alone.
-  private var configurations: [Group] {
-    let sampled = sampledSettings
-    let groups = experiment.arms.flatMap { arm -> [Group] in
-      guard !arm.settings.ranges.isEmpty else {
-        return [Group(name: arm.name, records: arm.records.filter(\.hasKnownOutcome))]
-      }
-      return arm.included.map { record in
-        let values = sampled.filter { samples(arm, $0.setting) }.compactMap { field, setting in
-          number(setting, of: record).map { "\(field) \(NumberText.significant($0))" }
-        }
-        return Group(name: ([record.trial.id] + values).joined(separator: ", "), records: [record])
-      }
-    }
+  private var bestSentence: String { leaderboard.bestSentence ?? "" }
 
-    func score(_ group: Group) -> (Double, Double) {
-      (group.mean(selectionAccuracy) ?? 0, -(group.mean { $0.result?.selectedEpoch?.validationLoss } ?? .infinity))
+  /// The sentences that follow `bestSentence`, each after a space.
+  private var bestDetails: String {
+    let results = testMetrics.map { metric in
+      let mean = best.members.mean(of: metric.value)
+      return "\(metric.title(in: experiment.source).lowercasedStart) \(NumberText.percent(mean))"
     }
-
-    return groups.filter { !$0.included.isEmpty }.sorted { score($0) > score($1) }
+    let test = " On the test images, which had no part in the choice: \(results.joined(separator: ", "))."
+    return (results.isEmpty ? "" : test) + (leaderboard.rankingCaveat.map { " \($0)" } ?? "")
   }
 
-  var bestSentence: String {
-    // The initializer requires an included model.
-    let best = configurations[0]
-    let results = testMetrics.map { metric in
-      "\(metric.title(in: experiment.source).lowercasedStart) \(NumberText.percent(best.mean(metric.value)))"
-    }
-    let count = best.included.count
-    return
-      "Best configuration by \(selectionTitle) (\(NumberText.percent(best.mean(selectionAccuracy)))): \(best.name). "
-      + "On the test images, which had no part in the choice: \(results.joined(separator: ", "))"
-      + (count > 1 ? " (means of \(count) models)." : ".")
+  var bestText: String { bestSentence + bestDetails }
+
+  var bestParagraph: Block {
+    let command = RichText.code(leaderboard.exportCommand(directory: nil) ?? "")
+    return .paragraph(.strong(bestSentence) + RichText("\(bestDetails) To export it: ") + command)
   }
 
   var ranking: Table {
-    let all = configurations
+    let all = leaderboard.ranking.configurations
     let limit = all.count > Self.maxRankedCount ? "The best \(Self.maxRankedCount) of \(all.count)" : "All"
+    let rows = all.prefix(Self.maxRankedCount).map { configuration -> [RichText] in
+      let first = configuration.members[0]
+      let values = leaderboard.settings.map { $0.value(of: first) }
+      let finished = records.filter { record in
+        record.trial.arm.name == first.trial.arm.name && leaderboard.settings.map { $0.value(of: record) } == values
+      }
+      let group = Group(name: leaderboard.name(of: configuration), records: finished)
+      return [RichText(group.name)] + values.map { RichText($0?.shortText ?? "–") } + meanCells(group)
+    }
+    let settings = leaderboard.settings.map { Table.Column.text($0.name, isHiddenOnPhones: true) }
     return Table(
-      caption: "\(limit) configurations, by \(selectionTitle) and then by validation loss.",
-      columns: [.text("configuration")] + meanColumns,
-      rows: all.prefix(Self.maxRankedCount).map { [RichText($0.name)] + meanCells($0) })
+      caption: "\(limit) configurations, by \(metric.title) and then by validation loss.",
+      columns: [.text("configuration")] + settings + meanColumns, rows: rows)
   }
 
   // MARK: Effects
 
   var effects: Table {
-    let listed = experiment.settings.arms.flatMap { $0.sweep?.values ?? [] }.uniqued()
-    let byListedSetting = listed.map(\.setting).uniqued().map { setting in
-      let groups = listed.filter { $0.setting == setting }.map { value in
-        Group(name: value.text, records: records.filter { $0.trial.arm.sweep?.values.contains(value) == true })
-      }
-      return (field: setting, groups: groups)
-    }
-    let bySetting = byListedSetting + sampledSettings.map { (field: $0.field, groups: thirds(by: $0.setting)) }
+    let bySetting = leaderboard.settings.map { (field: $0.name, groups: groups(by: $0)) }
     return Table(
       caption: "Means of the included models with each value of a setting, over all values of the other settings.",
       columns: [.text("setting and value")] + meanColumns,
@@ -152,32 +128,34 @@ private struct SweepAnalysis {
       })
   }
 
-  /// The trials that sample a setting, in up to three groups from its lowest to its highest values.
-  private func thirds(by setting: SettingColumn) -> [Group] {
-    let sampled = experiment.arms.filter { samples($0, setting) }.flatMap(\.records).filter(\.hasKnownOutcome)
-    let values = Set(sampled.compactMap { number(setting, of: $0) }).sorted()
+  /// Returns the trials of each listed value or, for a range, up to three groups from its lowest to its highest values.
+  private func groups(by setting: SweptSetting) -> [Group] {
+    let values = records.map { setting.value(of: $0) }
+
+    func group(_ name: String, where isMember: (SettingColumn.Value) -> Bool) -> Group {
+      Group(name: name, records: records.indices.filter { values[$0].map(isMember) ?? false }.map { records[$0] })
+    }
+
+    if case .categories(let categories) = setting.spacing {
+      return categories.map { category in group(category.shortText) { $0 == category } }
+    }
+    let numbers = Set(values.compactMap { $0?.number }).sorted()
     return (0..<3).compactMap { third in
-      let part = values[(values.count * third / 3)..<(values.count * (third + 1) / 3)]
+      let part = numbers[(numbers.count * third / 3)..<(numbers.count * (third + 1) / 3)]
       guard let low = part.first, let high = part.last else { return nil }
-      return Group(
-        name: [low, high].map(NumberText.significant).uniqued().joined(separator: " to "),
-        records: sampled.filter { number(setting, of: $0).map((low...high).contains) ?? false })
+      let name = [low, high].map(NumberText.significant).uniqued().joined(separator: " to ")
+      return group(name) { $0.number.map((low...high).contains) ?? false }
     }
   }
 
-  private func number(_ setting: SettingColumn, of record: TrialRecord) -> Double? {
-    guard case .number(let number) = setting.value(record.trial) else { return nil }
-    return number
-  }
-
   private var meanColumns: [Table.Column] {
-    [.number("models", "included, of the finished trials", isHiddenOnPhones: true), .number(selectionTitle)]
+    [.number("models", "included, of the finished trials", isHiddenOnPhones: true), .number(metric.title)]
       + testMetrics.map { .number($0.title(in: experiment.source).lowercasedStart) }
   }
 
   /// - Parameter reference: adds the differences from this group, in percentage points.
   private func meanCells(_ group: Group, reference: Group? = nil) -> [RichText] {
-    let values: [(TrialRecord) -> Double?] = [selectionAccuracy] + testMetrics.map { $0.value }
+    let values: [(TrialRecord) -> Double?] = [metric.value] + testMetrics.map { $0.value }
     let means = values.map { value -> RichText in
       let mean = group.mean(value)
       guard let mean, let base = reference?.mean(value) else { return RichText(NumberText.percent(mean)) }

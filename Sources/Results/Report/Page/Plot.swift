@@ -142,7 +142,7 @@ struct Plot {
     Double(text.count) * size * 0.6
   }
 
-  private static func truncated(_ text: String, toWidth width: Double, size: Double) -> String {
+  static func truncated(_ text: String, toWidth width: Double, size: Double) -> String {
     let length = Int(min(width / (size * 0.6), 1e6))
     guard text.count > length else { return text }
     return text.abbreviatedName(toLength: length) ?? text.prefix(max(1, length - 1)) + "…"

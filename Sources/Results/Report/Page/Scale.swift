@@ -124,6 +124,13 @@ package struct Scale {
     return ([1, 2, 5, 10].first { $0 * power >= minimum * 0.999 } ?? 10) * power
   }
 
+  /// Axis on which the value k stands for the label with index k. Long labels are shortened.
+  static func categories(_ labels: [String], on ends: (start: Double, end: Double)) -> Scale {
+    let width = max((ends.end - ends.start) / Double(max(labels.count, 1)) - 6, 64)
+    let ticks = labels.enumerated().map { Tick(value: Double($0), label: Plot.truncated($1, toWidth: width, size: 12)) }
+    return Scale(isLogarithmic: false, low: -0.5, high: Double(labels.count) - 0.5, ends: ends, ticks: ticks)
+  }
+
   static func integers(upTo last: Int, on ends: (start: Double, end: Double)) -> Scale {
     let ticks = stride(from: 1, through: max(last, 1), by: max(1, last / 6)).map {
       Tick(value: Double($0), label: "\($0)")

@@ -10,6 +10,10 @@ package struct SettingColumn: Sendable {
       case .text(let text): text
       }
     }
+
+    package var number: Double? {
+      if case .number(let number) = self { number } else { nil }
+    }
   }
 
   /// The path of the field in a study file, such as `mitigation.weight`.

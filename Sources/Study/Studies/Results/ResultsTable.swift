@@ -46,6 +46,23 @@ package struct ResultsTable: Sendable {
     return ResultsTable(names: names, fields: fields)
   }
 
+  /// Returns the contents of `curves.csv`: one row per trial and epoch.
+  package static func byEpoch(_ records: some Sequence<TrialRecord>) -> ResultsTable {
+    let columns: [(name: String, value: (EpochResult) -> Double?)] = [
+      ("training_loss", \.trainingLoss), ("training_accuracy", \.trainingAccuracy),
+      ("validation_loss", \.validationLoss), (SelectionMetric.accuracy.rawValue, \.validationAccuracy),
+      (SelectionMetric.balancedAccuracy.rawValue, { $0.balancedAccuracy ?? $0.validationAccuracy }),
+      (SelectionMetric.robustAccuracy.rawValue, \.robustAccuracy),
+    ]
+    let fields = records.sortedByNumber().flatMap { record -> [[String?]] in
+      let identity = ResultsColumn.identity.map { $0.text(record) }
+      return (record.result?.epochs ?? []).enumerated().map { index, epoch in
+        identity + ["\(index + 1)"] + columns.map { column in column.value(epoch).map { "\($0)" } }
+      }
+    }
+    return ResultsTable(names: ResultsColumn.identity.map(\.name) + ["epoch"] + columns.map(\.name), fields: fields)
+  }
+
   /// The column `match_id` by trial number: trials with the same replicate number in matched arms have the same one.
   private static func matchIDs(_ records: [TrialRecord]) -> [Int: String] {
     var firstTrials: [String: [Trial]] = [:]

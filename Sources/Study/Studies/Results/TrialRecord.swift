@@ -93,34 +93,9 @@ extension Sequence where Element == TrialRecord {
   }
 
   /// The included models of the configuration that is best on validation images: the members of the model that a user
-  /// takes away. Without a search, an arm has one configuration. Identical models count once.
+  /// takes away. Without a search, an arm has one configuration.
   package func bestConfiguration() -> [TrialRecord] {
-    var configurations: [[TrialRecord]] = []
-    for record in filter(\.isIncluded) {
-      let trial = record.trial
-      let index = configurations.firstIndex { other in
-        other[0].trial.learningRate == trial.learningRate && other[0].trial.arm == trial.arm
-      }
-      guard let index else {
-        configurations.append([record])
-        continue
-      }
-      let isRepeated = trial.arm.isDeterministic && configurations[index].contains { $0.trial.fold == trial.fold }
-      if !isRepeated { configurations[index].append(record) }
-    }
-    // If the masks do not allow a reliable estimate of the robust accuracy, models are compared by their accuracy.
-    let isUnreliable = configurations.joined().contains { record in
-      record.result?.robustness?.unreliability != nil || record.result?.selectedEpoch?.robustAccuracy == nil
-    }
-
-    func merit(_ records: [TrialRecord]) -> (accuracy: Double, negativeLoss: Double) {
-      let epochs = records.compactMap { $0.result?.selectedEpoch }
-      let accuracies = epochs.map { isUnreliable ? $0.balancedAccuracy ?? $0.validationAccuracy : $0.selectionAccuracy }
-      let count = Double(epochs.count)
-      return (accuracies.reduce(0, +) / count, -epochs.map(\.validationLoss).reduce(0, +) / count)
-    }
-
-    return configurations.max { merit($0) < merit($1) } ?? []
+    Ranking(Array(self)).configurations.first?.members ?? []
   }
 
   /// The records of finished trials that are excluded from comparisons, ordered by trial number.

@@ -56,6 +56,12 @@ package final class HyperparameterSearchService: Sendable {
     try save(answers, to: file)
   }
 
+  /// Returns the hyperparameters that a search has chosen so far, by trial ID; empty if they cannot be read.
+  package static func savedHyperparameters(in directory: URL) -> [String: TrialHyperparameters] {
+    let data = FileManager.default.contents(atPath: directory.appendingPathComponent(fileName).path)
+    return data.flatMap { try? JSONDecoder().decode(Answers.self, from: $0) }?.hyperparameters ?? [:]
+  }
+
   /// The hyperparameters that the search chose for a trial; `nil` if no worker has requested them yet.
   package func hyperparameters(for trialID: String) -> TrialHyperparameters? {
     answers.withLock { $0.hyperparameters[trialID] }

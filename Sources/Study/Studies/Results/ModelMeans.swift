@@ -1,16 +1,15 @@
 import Statistics
-import Studies
 
 /// The one way in which the values of several models become one figure. It is the mean, since that is what the tests
 /// compare. Models without a finite value are left out, and the folds of a cross-validation count equally.
 extension [TrialRecord] {
   /// Returns the mean of a value over models of one experiment; `nil` if none has a value.
-  func mean(of value: (TrialRecord) -> Double?) -> Double? {
+  package func mean(of value: (TrialRecord) -> Double?) -> Double? {
     scores(by: value).mean()?.value
   }
 
   /// Returns the mean with its 95 % interval over the models, limited to the values that are possible.
-  func estimate(within range: ClosedRange<Double>, of value: (TrialRecord) -> Double?) -> Estimate? {
+  package func estimate(within range: ClosedRange<Double>, of value: (TrialRecord) -> Double?) -> Estimate? {
     var models = scores(by: value)
     models.range = range
     guard let mean = models.mean() else { return nil }

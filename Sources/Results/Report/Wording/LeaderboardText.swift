@@ -1,0 +1,77 @@
+import Documents
+import Files
+import Foundation
+import Studies
+
+/// The words for what wins, which `status`, the live page, the terminal and the report share.
+extension Leaderboard {
+  /// The number of configurations that `status` and the live page list.
+  package static let maxListedCount = 5
+
+  /// A sentence about the best configuration; `nil` if there is none.
+  package var bestSentence: String? {
+    guard let best else { return nil }
+    let scope = (hasOtherExperiments ? " of \(experiment.name)" : "") + (isFinal ? "" : " so far")
+    let mean = best.members.count > 1 ? ", mean of \(best.members.count) models" : ""
+    let result = "\(ranking.metric.title) (\(NumberText.percent(best.value))\(mean))"
+    return "Best configuration\(scope) by \(result): \(description(of: best))."
+  }
+
+  /// A warning that the ranking cannot choose between arms that a study compares; `nil` if it has only one.
+  package var rankingCaveat: String? {
+    guard best != nil, ranking.metric != .robustAccuracy, Set(experiment.arms.map(\.baseName)).count > 1 else {
+      return nil
+    }
+    return "Validation images have the shortcuts of the training images; the verdict says which arm to use."
+  }
+
+  /// Returns the command that exports the best configuration; `nil` unless a search has one.
+  /// - Parameter directory: the output directory; `nil` for a placeholder.
+  package func exportCommand(directory: String?) -> String? {
+    guard experiment.isSearch, best != nil else { return nil }
+    return (["heatsweep", "export", directory ?? "DIRECTORY"] + optionsOfBest).map(\.shellWord).joined(separator: " ")
+  }
+
+  /// Returns lines for a terminal: the best configuration and, after a search, the runners-up and how to export it.
+  package func lines(directory: String) -> [String] {
+    guard let bestSentence else { return [] }
+    var details: [String] = []
+    if experiment.isSearch, ranking.configurations.count > 1 {
+      let header = ["configuration"] + settings.map(\.name) + ["models", ranking.metric.title, "validation loss"]
+      let rows = ranking.configurations.prefix(Self.maxListedCount).map { configuration -> [String] in
+        let values = settings.map { $0.value(of: configuration.members[0])?.shortText ?? "" }
+        let loss = configuration.loss.map { NumberText.fixed($0, 4) } ?? ""
+        let results = ["\(configuration.members.count)", NumberText.percent(configuration.value), loss]
+        return [name(of: configuration)] + values + results
+      }
+      details += TextTable([header] + rows, textColumns: 1 + settings.count).lines
+    }
+    if let command = exportCommand(directory: directory) { details.append("to export it: \(command)") }
+    return ([bestSentence] + details.map { "  \($0)" }).map { $0.replacing("\u{A0}", with: " ") }
+  }
+
+  /// Returns the name of a configuration with its settings, such as `size-a-07 (learning_rate 0.001234)`.
+  private func description(of configuration: Ranking.Configuration) -> String {
+    let texts = values(of: configuration).map { "\($0.name) \($0.value.shortText)" }
+    return name(of: configuration) + (texts.isEmpty ? "" : " (\(texts.joined(separator: ", ")))")
+  }
+}
+
+extension SweptSetting {
+  /// The listed values for an axis; empty for a range. Mappings and lists lose their brackets and the names of their
+  /// fields, unless only these tell them apart.
+  package var categoryLabels: [String] {
+    guard case .categories(let categories) = spacing else { return [] }
+    let texts = categories.map(\.shortText)
+    let labels = texts.map { $0.replacing(/\w+: |[{}\[\]]/, with: "") }
+    return Set(labels).count == labels.count ? labels : texts
+  }
+}
+
+extension SettingColumn.Value {
+  /// The value as a study file can have it. Long numbers, which were sampled, have four significant digits.
+  package var shortText: String {
+    guard let number, description.count > 8 else { return description }
+    return String(format: "%.4g", number)
+  }
+}

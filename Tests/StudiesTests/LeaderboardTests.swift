@@ -1,0 +1,112 @@
+import Foundation
+import Studies
+import Testing
+
+/// The swept settings of an experiment, and the ranking of its configurations.
+struct LeaderboardTests {
+  private func study(_ fields: String, arms: String = "[{name: a}]") throws -> Study {
+    let text = """
+      name: s
+      images: {training: 32, validation: 8, test: 8}
+      experiments: [{name: e, scenario: size}]
+      arms: \(arms)
+      \(fields)
+      """
+    return try StudyFile(text: text, name: "s.yaml").unresolved
+  }
+
+  private func record(_ trial: Trial, accuracy: Double?, loss: Double = 1, robust: Double? = nil) -> TrialRecord {
+    let result = accuracy.map { accuracy in
+      let epoch = EpochResult(
+        trainingLoss: 2, trainingAccuracy: 1, validationLoss: loss, validationAccuracy: accuracy, robustAccuracy: robust
+      )
+      return TrialResult(epochs: [epoch], test: nil, testByClass: [:])
+    }
+    return TrialRecord(
+      trial: trial, state: result == nil ? .pending : .done, result: result, failure: nil, worker: nil, attempts: 1)
+  }
+
+  @Test func `lists are categories, and ranges are logarithmic unless they begin at 0`() throws {
+    let fields = """
+      optimizer: [sgd, adamw]
+      batch_size: [16, 4]
+      learning_rate: {low: 1e-4, high: 1e-2}
+      label_smoothing: {low: 0, high: 0.2}
+      """
+    let settings = try study(fields).experiments[0].sweptSettings
+    #expect(settings.map(\.name) == ["optimizer", "batch_size", "learning_rate", "label_smoothing"])
+    let listed: [SweptSetting.Spacing] = [
+      .categories([.text("sgd"), .text("adamw")]), .categories([.number(4), .number(16)]),
+    ]
+    #expect(settings.map(\.spacing) == listed + [.logarithmic, .linear])
+  }
+
+  @Test func `settings of a Bayesian search are unknown until it has chosen them`() throws {
+    let search = try study("weight_decay: {sampler: bayesian, low: 0.001, high: 1}")
+    let setting = try #require(search.experiments[0].sweptSettings.first)
+    #expect(search.experiments[0].sweptSettings.map(\.name) == ["weight_decay"])
+    let pending = record(search.trials()[0], accuracy: nil)
+    var chosen = TrialHyperparameters(learningRate: 0.001, mitigationWeight: nil)
+    chosen.settings = ["weight_decay": 0.25]
+    #expect(setting.value(of: pending) == nil)
+    #expect(setting.value(of: pending, chosen: chosen) == .number(0.25))
+  }
+
+  @Test(arguments: [
+    ("epochs: 2", 2, false), ("epochs: [1, 2]", 2, true), ("learning_rate: {low: 1e-3, high: 2e-3}", 2, false),
+    ("learning_rate: {low: 1e-3, high: 2e-3}", 1, true), ("learning_rate: {low: 1e-3, high: 1e-2}", 2, true),
+    ("learning_rate: {sampler: bayesian, low: 1e-3, high: 2e-3}", 2, true),
+    ("learning_rate: {low: 1e-3, high: 2e-3}\nema: {low: 0.5, high: 0.9}", 2, true),
+  ])
+  func `experiment is a search unless its learning rates only vary replicates`(
+    fields: String, armCount: Int, isSearch: Bool
+  ) throws {
+    let arms = armCount == 1 ? "[{name: a}]" : "[{name: a}, {name: b, optimizer: sgd}]"
+    #expect(try study(fields, arms: arms).experiments[0].isSearch == isSearch)
+  }
+
+  @Test func `configuration is judged by the mean of its models, not by the best of them`() throws {
+    let grid = try study("trials_per_arm: 4\nlearning_rate: {values: [0.1, 0.2]}")
+    let records = zip(grid.trials(), [1, 0.75, 0.25, 0.75]).map { record($0, accuracy: $1) }
+    let leaderboard = grid.leaderboards(of: records)[0]
+    #expect(leaderboard.ranking.configurations.map(\.value) == [0.75, 0.625])
+    #expect(leaderboard.best?.members.map(\.trial.id) == ["e-a-01", "e-a-03"])
+    #expect(leaderboard.best?.members == records.bestConfiguration())
+    #expect(leaderboard.optionsOfBest == ["--arm", "a"] && leaderboard.isFinal)
+  }
+
+  @Test func `loss breaks ties, and unfinished trials do not count`() throws {
+    let search = try study("learning_rate: {low: 1e-4, high: 1e-2}")
+    let trials = search.trials()
+    let records = [
+      record(trials[0], accuracy: 0.5, loss: 2), record(trials[1], accuracy: 0.5), record(trials[2], accuracy: nil),
+    ]
+    let leaderboard = search.leaderboards(of: records)[0]
+    #expect(leaderboard.optionsOfBest == ["--trial", "e-a-01"] && !leaderboard.isFinal)
+    #expect(search.leaderboards(of: [])[0].best == nil)
+  }
+
+  @Test func `robust accuracy ranks only if all models have it`() throws {
+    let search = try study("learning_rate: {low: 1e-4, high: 1e-2}")
+    let trials = search.trials()
+    let robust = [record(trials[0], accuracy: 1, robust: 0.25), record(trials[1], accuracy: 0.75, robust: 0.5)]
+    let first = search.leaderboards(of: robust)[0]
+    #expect(first.ranking.metric == .robustAccuracy && first.best?.value == 0.5)
+    let second = search.leaderboards(of: robust + [record(trials[2], accuracy: 0.5)])[0]
+    #expect(second.ranking.metric == .accuracy && second.best?.value == 1)
+  }
+
+  @Test func `curves have a row per trial and epoch`() throws {
+    let trials = try study("").trials()
+    var finished = record(trials[1], accuracy: 0.5)
+    let later = record(trials[1], accuracy: 0.75, loss: 0.5)
+    finished.result?.epochs += later.result?.epochs ?? []
+    #expect(
+      ResultsTable.byEpoch([record(trials[0], accuracy: nil), finished]).csv.split(whereSeparator: \.isNewline) == [
+        """
+        trial,trial_id,experiment,arm,replicate,epoch,training_loss,training_accuracy,validation_loss,\
+        validation_accuracy,balanced_validation_accuracy
+        """, "1,e-a-01,e,a,1,1,2.0,1.0,1.0,0.5,0.5", "1,e-a-01,e,a,1,2,2.0,1.0,0.5,0.75,0.75",
+      ])
+  }
+}
