@@ -123,7 +123,7 @@ let sweep = group(
       name: "DashboardPage",
       resources: [
         "page.html", "style.css", "helpers.js", "progress.js", "charts.js", "plots.js", "tables.js",
-        "logs.js",
+        "logs.js", "search.js",
         "results.js", "heatmaps.js", "connection.js", "editor.css", "editor.js", "masks.html", "masks.js",
         "errors.html", "errors.js",
       ].map { .embedInCode($0) }),

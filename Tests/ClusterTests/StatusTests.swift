@@ -109,6 +109,15 @@ enum StatusSample {
 
 /// The output of `status --watch`.
 final class StatusWatchTests {
+  private struct Watched: WatchedStatus {
+    let status: StudyStatus
+    var resultLines: [String] = []
+
+    func encode(to encoder: any Encoder) throws {
+      try status.encode(to: encoder)
+    }
+  }
+
   private var text = ""
   private var size = (columns: 80, rows: 24)
 
@@ -118,9 +127,9 @@ final class StatusWatchTests {
 
   @Test func `line mode prints only changes`() throws {
     var watch = watch(.lines)
-    try watch.show(StatusSample.status())
-    try watch.show(StatusSample.status { $0.elapsedSeconds = 3601 })
-    try watch.show(StatusSample.status { $0.trials.done += 1 })
+    try watch.show(Watched(status: StatusSample.status()))
+    try watch.show(Watched(status: StatusSample.status { $0.elapsedSeconds = 3601 }))
+    try watch.show(Watched(status: StatusSample.status { $0.trials.done += 1 }))
     let lines = text.split(separator: "\n")
     #expect(lines.count == 2)
     #expect(lines[0].hasPrefix("sample: running, 5/10 trials finished") && lines[0].hasSuffix("; 2 workers"))
@@ -128,10 +137,30 @@ final class StatusWatchTests {
     #expect(!text.contains("\u{1B}"))
   }
 
+  @Test func `line mode prints results when they change, and their details at the end`() throws {
+    var watch = watch(.lines)
+    for best in ["best: a", "best: a", "best: b"] {
+      try watch.show(Watched(status: StatusSample.status(), resultLines: [best, "  details"]))
+    }
+    #expect(text.split(separator: "\n").dropFirst() == ["best: a", "best: b"])
+    try watch.show(Watched(status: StatusSample.status { $0.state = .stopped }, resultLines: ["best: b", "  details"]))
+    #expect(text.hasSuffix("\nbest: b\n  details\n"))
+  }
+
+  @Test func `screen mode wraps a link instead of cutting it off`() throws {
+    var watch = watch(.screen)
+    let link = String(repeating: "x", count: 100)
+    for _ in 0..<2 {
+      try watch.show(Watched(status: StatusSample.status(), resultLines: [link]))
+    }
+    // The status has nine rows, and the link two.
+    #expect(text.contains(link) && text.contains("\r\u{1B}[11A\u{1B}[J"))
+  }
+
   @Test func `JSON mode prints an object per line`() throws {
     var watch = watch(.json)
     for _ in 0..<2 {
-      try watch.show(StatusSample.status())
+      try watch.show(Watched(status: StatusSample.status()))
     }
     let lines = text.split(separator: "\n")
     #expect(lines.count == 2)
@@ -142,18 +171,18 @@ final class StatusWatchTests {
 
   @Test func `screen mode updates in place`() throws {
     var watch = watch(.screen)
-    try watch.show(StatusSample.status())
+    try watch.show(Watched(status: StatusSample.status()))
     #expect(!text.contains("\u{1B}[J"), "the first output clears nothing")
     #expect(text.hasSuffix("\n\u{1B}[?2026l"))
     text = ""
-    try watch.show(StatusSample.status())
+    try watch.show(Watched(status: StatusSample.status()))
     // The cursor moves up nine lines, of which the first was truncated.
     #expect(text.contains("\r\u{1B}[9A\u{1B}[J"))
     let drawn = text.components(separatedBy: "\u{1B}[J")[1].split(separator: "\n")
     #expect(drawn.dropLast().allSatisfy { $0.count < 80 })
     text = ""
     size.columns = 40
-    try watch.show(StatusSample.status())
+    try watch.show(Watched(status: StatusSample.status()))
     // Lines of 80 columns wrap at 40.
     #expect(text.contains(/\u{1B}\[1\dA\u{1B}\[J/))
   }
@@ -161,7 +190,7 @@ final class StatusWatchTests {
   @Test func `screen mode counts lines that do not fit`() throws {
     size.rows = 5
     var watch = watch(.screen)
-    try watch.show(StatusSample.status())
+    try watch.show(Watched(status: StatusSample.status()))
     let lines = text.components(separatedBy: "\n")
     #expect(lines.count == 5)
     #expect(lines[3] == "... and 6 more lines")

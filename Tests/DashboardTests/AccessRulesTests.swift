@@ -18,17 +18,15 @@ struct AccessRulesTests {
     }
   }
 
-  @Test(arguments: [
-    ("127.0.0.1:8080", 200), ("localhost:8080", 200), ("LOCALHOST", 200), ("127.9.9.9", 200),
-    ("evil.example", 403), ("evil.example:8080", 403), ("127.0.0.1.evil.example", 403), ("localhost.evil.example", 403),
-    ("10.0.0.1:8080", 403), ("", 403), ("127.1", 403), ("[::1]:8080", 403), ("2130706433", 403), ("a[::1]", 403),
-  ])
-  func `without a token, only loopback hosts are allowed`(host: String, status: Int) {
-    #expect(Self.status(Self.request(host: host), AccessRules(token: nil, port: 8080)) == status)
+  @Test(arguments: ["127.0.0.1:8080", "localhost:8080", "lab1:8080", "evil.example"])
+  func `the token is required on every host`(host: String) {
+    let rules = AccessRules(token: .test, port: 8080)
+    #expect(Self.status(Self.request(host: host), rules) == 401)
+    #expect(Self.status(Self.request(authorized("/"), host: host), rules) == 200)
   }
 
   @Test func `exactly one Host header is required`() {
-    let rules = AccessRules(token: nil, port: 8080)
+    let rules = AccessRules(token: .test, port: 8080)
     #expect(Self.status(Self.request(host: nil), rules) == 400)
     let two = HTTPRequest(method: "GET", target: "/", headers: ["host": ["localhost", "evil.example"]])
     #expect(Self.status(two, rules) == 400)
@@ -36,7 +34,7 @@ struct AccessRulesTests {
 
   @Test(arguments: ["HEAD", "POST", "PUT", "DELETE", "OPTIONS", "CONNECT", "get", "PRI"])
   func `methods other than GET are rejected`(method: String) {
-    #expect(Self.status(Self.request(method: method), AccessRules(token: nil, port: 8080)) == 405)
+    #expect(Self.status(Self.request(method: method), AccessRules(token: .test, port: 8080)) == 405)
   }
 
   @Test func `the token is required in the query or the cookie`() throws {

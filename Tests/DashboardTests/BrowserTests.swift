@@ -24,12 +24,12 @@ struct BrowserTests {
     let server = try DashboardServer(at: WebAddress("127.0.0.1:0"))
     defer { server.close() }
     var sweep = SyntheticSweep()
-    server.open(sweep.study, token: nil)
+    server.open(sweep.study, token: .test)
     for update in sweep.advance() {
       server.publish(update)
     }
     let browser = try BrowserPage(width: 1280, script: PageWatch.counting)
-    try browser.open(server.url(token: nil))
+    try browser.open(server.testURL)
     try browser.waitUntil("document.querySelectorAll('#worker-rows tr').length === 50")
     #expect(try browser.evaluate("document.querySelectorAll('#trial-rows tr').length") == SyntheticSweep.trialCount)
     #expect(try browser.evaluate("document.getElementById('name').textContent") == "synthetic")
@@ -84,14 +84,14 @@ struct BrowserTests {
     let server = try DashboardServer(at: WebAddress("127.0.0.1:0"))
     defer { server.close() }
     var sweep = SyntheticSweep()
-    server.open(sweep.study, token: nil)
+    server.open(sweep.study, token: .test)
     for _ in 0..<120 {
       for update in sweep.advance() {
         server.publish(update)
       }
     }
     let browser = try BrowserPage(width: width, isDark: isDark)
-    try browser.open(server.url(token: nil))
+    try browser.open(server.testURL)
     try browser.waitUntil("document.querySelectorAll('#failure-rows tr').length > 0")
     #expect(try browser.evaluate("innerWidth") == width)
     #expect(try browser.lowContrastTexts() == [])
@@ -102,7 +102,7 @@ struct BrowserTests {
   @Test func `arm has the mean of the report, in which folds count equally`() throws {
     let server = try DashboardServer(at: WebAddress("127.0.0.1:0"))
     defer { server.close() }
-    server.open(SyntheticSweep().study, token: nil)
+    server.open(SyntheticSweep().study, token: .test)
     let values: [Double] = [0.1, 0.1, 0.9, 0.3]
     let trials = values.enumerated().map { number, value -> DashboardTrial in
       var trial = DashboardTrial(number: number, id: "cce-\(number)", experiment: "size", arm: "cce", state: .done)
@@ -113,7 +113,7 @@ struct BrowserTests {
     }
     server.publish(.trials(trials))
     let browser = try BrowserPage(width: 1280)
-    try browser.open(server.url(token: nil))
+    try browser.open(server.testURL)
     try browser.waitUntil("document.querySelector('canvas[aria-label*=\"cce: 4 models\"]') !== null")
     let label = try browser.evaluate(
       "document.querySelector('canvas[aria-label*=\"cce: 4 models\"]').getAttribute('aria-label')", as: String.self)
@@ -124,13 +124,13 @@ struct BrowserTests {
   @Test func `durations and epochs are labeled correctly`() throws {
     let server = try DashboardServer(at: WebAddress("127.0.0.1:0"))
     defer { server.close() }
-    server.open(SyntheticSweep().study, token: nil)
+    server.open(SyntheticSweep().study, token: .test)
     var trial = DashboardTrial(number: 0, id: "first", experiment: "size", arm: "cce", state: .done)
     trial.validationLoss = [.infinity, 0.5, 0.25]
     trial.validationAccuracy = [0.1, 0.2, 0.3]
     server.publish(.trials([trial]))
     let browser = try BrowserPage(width: 1280)
-    try browser.open(server.url(token: nil))
+    try browser.open(server.testURL)
     try browser.waitUntil("document.querySelectorAll('canvas')[1]?.dataset.marks > 0")
     // The first epoch has no finite loss.
     #expect(
@@ -145,14 +145,14 @@ struct BrowserTests {
     let server = try DashboardServer(at: WebAddress("127.0.0.1:0"))
     defer { server.close() }
     var sweep = SyntheticSweep()
-    server.open(sweep.study, token: nil)
+    server.open(sweep.study, token: .test)
     for _ in 0..<120 {
       for update in sweep.advance() {
         server.publish(update)
       }
     }
     let browser = try BrowserPage(width: 1280)
-    try browser.open(server.url(token: nil))
+    try browser.open(server.testURL)
     try browser.waitUntil("document.querySelectorAll('#failure-rows tr').length > 0")
     for (name, states) in [
       ("running", [DashboardTrial.State.running]), ("problems", [.diverged, .failed]), ("finished", [.done]),
@@ -175,7 +175,7 @@ struct BrowserTests {
     try Data("started on <b>lab1</b>\n".utf8).write(to: URL(filePath: logs.path(ofTrial: "b-1")))
     let server = try DashboardServer(at: WebAddress("127.0.0.1:0"))
     defer { server.close() }
-    server.open(SyntheticSweep().study, token: nil, logs: logs)
+    server.open(SyntheticSweep().study, token: .test, logs: logs)
     let times: [(id: String, seconds: Double?)] = [("a-0", 30), ("a-1", nil), ("b-0", 100), ("b-1", 4)]
     let trials = times.enumerated().map { number, entry in
       var trial = DashboardTrial(number: number, id: entry.id, experiment: "size", arm: "cce", state: .done)
@@ -184,7 +184,7 @@ struct BrowserTests {
     }
     server.publish(.trials(trials))
     let browser = try BrowserPage(width: 1280)
-    try browser.open(server.url(token: nil))
+    try browser.open(server.testURL)
     try browser.waitUntil("document.querySelectorAll('#trial-rows tr').length === 4")
 
     func shownTrials(after script: String) throws -> [String] {
@@ -205,16 +205,86 @@ struct BrowserTests {
     #expect(logs.tail(ofTrial: "../trials/b-1", maxBytes: 100) == nil)
   }
 
+  /// A search of 120 trials, of which every tenth is running and every tenth has diverged.
+  private static func openSearch(in server: DashboardServer) {
+    let settings: [DashboardStudy.Setting] = [
+      .init(name: "optimizer", spacing: .categories, categories: ["sgd", "adamw"], labels: ["sgd", "adamw"]),
+      .init(name: "learning_rate", spacing: .logarithmic),
+    ]
+    let arms = SyntheticSweep().study.experiments[0].arms
+    let experiment = DashboardStudy.Experiment(name: "e", arms: arms, metrics: [], settings: settings, isSearch: true)
+    var values: [String: Double] = [:]
+    let trials = (0..<120).map { number in
+      let state: DashboardTrial.State = [8: .running, 9: .diverged][number % 10] ?? .done
+      var trial = DashboardTrial(number: number, id: "t-\(number)", experiment: "e", arm: "cce", state: state)
+      trial.replicate = number
+      trial.settings = ["optimizer": number < 60 ? "sgd" : "adamw"]
+      trial.settings["learning_rate"] = [0: "0.001", 1: "1e-05", 2: "0.1"][number] ?? "0.0123456789"
+      if state == .done { values[trial.id] = number == 7 ? 0.9 : 0.5 }
+      return trial
+    }
+    let configurations = [trials[7], trials[0]].map {
+      DashboardLeaderboard.Configuration(
+        name: $0.id, trials: [$0.id], settings: $0.settings, value: values[$0.id] ?? 0, loss: 1)
+    }
+    var leaderboard = DashboardLeaderboard(
+      experiment: "e", metric: "robust validation accuracy", values: values, configurations: configurations)
+    leaderboard.sentence = "t-7 wins."
+    leaderboard.command = "heatsweep export results --trial t-7"
+    server.open(DashboardStudy(name: "search", experiments: [experiment]), token: .test)
+    server.publish(.trials(trials))
+    server.publish(.leaderboards([leaderboard]))
+  }
+
+  @Test(arguments: [390, 1280]) func `swept settings are sortable columns and axes of plots`(width: Int) throws {
+    let server = try DashboardServer(at: WebAddress("127.0.0.1:0"))
+    defer { server.close() }
+    Self.openSearch(in: server)
+    let browser = try BrowserPage(width: width)
+    try browser.open(server.testURL)
+    try browser.waitUntil("document.querySelectorAll('canvas[data-marks=\"120\"]').length === 3")
+
+    let positions = "results.get('e').searchCharts.map((chart) => chart.marks.map((mark) => mark.x))"
+    let marks = try browser.evaluate("JSON.stringify(\(positions))", as: String.self)
+    let x = try JSONDecoder().decode([[Double]].self, from: Data(marks.utf8))
+    #expect(try #require(x[1].prefix(60).max()) < #require(x[1].suffix(60).min()))
+    // On a logarithmic axis, 0.001 is halfway between 1e-5 and 0.1.
+    #expect(abs(x[2][0] - (x[2][1] + x[2][2]) / 2) < 0.01 && x[2][1] < x[2][2])
+    #expect(
+      try browser.evaluate("results.get('e').searchCharts[2].marks[9].text")
+        == "t-9: diverged\noptimizer sgd\nlearning_rate 0.01235")
+
+    func firstTrial(sortedBy title: String) throws -> String {
+      try browser.evaluate(
+        """
+        [...document.querySelectorAll("#trial-header button")].find((head) => head.textContent === "\(title)").click();
+        document.querySelector("#trial-rows th").textContent
+        """)
+    }
+
+    #expect(try [firstTrial(sortedBy: "learning_rate"), firstTrial(sortedBy: "learning_rate")] == ["t-1", "t-2"])
+    #expect(try firstTrial(sortedBy: "optimizer") == "t-60")
+    _ = try firstTrial(sortedBy: "robust validation accuracy")
+    #expect(try firstTrial(sortedBy: "robust validation accuracy") == "t-7")
+    #expect(try browser.evaluate("document.querySelector('tr[data-best] th').textContent") == "t-7")
+    #expect(
+      try browser.evaluate("document.querySelector('.best code').textContent") == "heatsweep export results --trial t-7"
+    )
+    #expect(try browser.lowContrastTexts() == [])
+    #expect(try browser.evaluate("document.documentElement.scrollWidth") <= width, "the page is too wide")
+    #expect(browser.consoleErrors == [])
+  }
+
   @Test func `a lost connection is reported, and the page reconnects`() throws {
     var server = try DashboardServer(at: WebAddress("127.0.0.1:0"))
     let address = try WebAddress("127.0.0.1:\(server.port)")
     var sweep = SyntheticSweep()
-    server.open(sweep.study, token: nil)
+    server.open(sweep.study, token: .test)
     for update in sweep.advance() {
       server.publish(update)
     }
     let browser = try BrowserPage(width: 1280, script: PageWatch.counting)
-    try browser.open(server.url(token: nil))
+    try browser.open(server.testURL)
     try browser.waitUntil("document.querySelectorAll('#worker-rows tr').length === 50")
     let rows = try browser.evaluate("watch.rows", as: Int.self)
     server.close()
@@ -224,7 +294,7 @@ struct BrowserTests {
 
     server = try DashboardServer(at: address)
     defer { server.close() }
-    server.open(sweep.study, token: nil)
+    server.open(sweep.study, token: .test)
     for update in sweep.advance() {
       server.publish(update)
     }
@@ -239,9 +309,9 @@ struct BrowserTests {
     let server = try DashboardServer(at: WebAddress("127.0.0.1:0"))
     var sweep = SyntheticSweep()
     let style = "p { color: rgb(1, 2, 3); }"
-    server.open(sweep.study, token: nil, reportStyle: style)
+    server.open(sweep.study, token: .test, reportStyle: style)
     let browser = try BrowserPage(width: 1280)
-    try browser.open(server.url(token: nil))
+    try browser.open(server.testURL)
     // The page has received the first state.
     try browser.waitUntil("document.getElementById('name')?.textContent === 'synthetic'")
     while sweep.finished < SyntheticSweep.trialCount {
@@ -276,19 +346,18 @@ struct BrowserTests {
 
   @Test func `the token is needed only to open the page for the first time`() throws {
     let server = try DashboardServer(at: WebAddress("127.0.0.1:0"))
-    let token = AccessToken()
     defer { server.close() }
     var sweep = SyntheticSweep()
-    server.open(sweep.study, token: token)
+    server.open(sweep.study, token: .test)
     for update in sweep.advance() {
       server.publish(update)
     }
     let browser = try BrowserPage(width: 1280)
-    try browser.open(server.url(token: token))
+    try browser.open(server.testURL)
     try browser.waitUntil("document.querySelectorAll('#worker-rows tr').length === 50")
-    #expect(try browser.evaluate("location.href") == server.url(token: nil))
+    #expect(try browser.evaluate("location.href") == server.bareURL)
     #expect(try browser.evaluate("document.cookie") == "", "scripts cannot read it")
-    try browser.open(server.url(token: nil))
+    try browser.open(server.bareURL)
     try browser.waitUntil("document.querySelectorAll('#worker-rows tr').length === 50")
     #expect(browser.consoleErrors == [])
   }
@@ -298,7 +367,7 @@ struct BrowserTests {
     defer { server.close() }
     let maliciousText =
       "<img src=x onerror=\"document.title='seized'\"></script><script>document.title='seized'</script>"
-    server.open(SyntheticSweep().study, token: nil)
+    server.open(SyntheticSweep().study, token: .test)
     var status = SyntheticSweep.status(planned: 1)
     var worker = StudyStatus.Worker(name: maliciousText, host: maliciousText, pid: 1, threads: 1)
     worker.trial = maliciousText
@@ -312,7 +381,7 @@ struct BrowserTests {
           reason: maliciousText)
       ]))
     let browser = try BrowserPage(width: 1280)
-    try browser.open(server.url(token: nil))
+    try browser.open(server.testURL)
     try browser.waitUntil("document.querySelectorAll('#failure-rows tr').length === 1")
     #expect(try browser.evaluate("document.querySelector('#failure-rows th').textContent") == maliciousText)
     #expect(try browser.evaluate("document.querySelectorAll('img').length") == 0)

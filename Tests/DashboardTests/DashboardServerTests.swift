@@ -8,31 +8,31 @@ import Testing
 /// Sends requests to a running server.
 @Suite(.serialized) struct DashboardServerTests {
   private let server: DashboardServer
-  private let token: AccessToken?
+  private let eventRequest = "GET \(authorized("/api/events")) HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n"
 
   init() throws {
-    (server, token) = try Self.make(token: nil)
-  }
-
-  private static func make(token: AccessToken?) throws -> (DashboardServer, AccessToken?) {
-    let server = try DashboardServer(at: WebAddress("127.0.0.1:0"))
+    server = try DashboardServer(at: WebAddress("127.0.0.1:0"))
     var sweep = SyntheticSweep()
-    server.open(sweep.study, token: token)
+    server.open(sweep.study, token: .test)
     for message in sweep.advance() + sweep.advance() {
       server.publish(message)
     }
-    return (server, token)
+  }
+
+  /// Sends a GET request with the token.
+  private func get(_ path: String = "/api/state") throws -> RawHTTPClient.Response {
+    try RawHTTPClient.request(server.port, authorized(path))
   }
 
   private func expectWorkingServer(sourceLocation: SourceLocation = #_sourceLocation) throws {
-    let answer = try RawHTTPClient.request(server.port)
+    let answer = try get()
     #expect(answer.status == 200, sourceLocation: sourceLocation)
     #expect(try DashboardState(json: Data(answer.body.utf8)).trials.count == 200, sourceLocation: sourceLocation)
   }
 
   @Test func `page and state have restrictive headers`() throws {
     defer { server.close() }
-    let page = try RawHTTPClient.request(server.port, "/")
+    let page = try get("/")
     #expect(page.status == 200 && page.body.hasPrefix("<!DOCTYPE html>"))
     #expect(page.headers["content-type"] == "text/html; charset=utf-8")
     #expect(page.headers["content-length"] == "\(page.body.utf8.count)")
@@ -40,7 +40,6 @@ import Testing
     #expect(page.headers["referrer-policy"] == "no-referrer")
     #expect(page.headers["cross-origin-resource-policy"] == "same-origin")
     #expect(page.headers["cache-control"] == "no-store")
-    #expect(page.headers["set-cookie"] == nil)
     let policy = try #require(page.headers["content-security-policy"])
     #expect(policy.hasPrefix("default-src 'none'; script-src 'sha256-") && policy.contains("frame-ancestors 'none'"))
     for source in ["http:", "https:", "unsafe", "*"] {
@@ -51,14 +50,14 @@ import Testing
       #expect(!page.body.contains(reference), "\(reference)")
     }
     try expectWorkingServer()
-    #expect(try RawHTTPClient.request(server.port, "/maps/0-NOR.png").status == 404)
-    #expect(try RawHTTPClient.request(server.port, "/../../etc/passwd").status == 404)
+    #expect(try get("/maps/0-NOR.png").status == 404)
+    #expect(try get("/../../etc/passwd").status == 404)
   }
 
   @Test func `errors are one line`() throws {
     defer { server.close() }
     for (answer, status) in [
-      (try RawHTTPClient.request(server.port, host: "evil.example"), 403),
+      (try RawHTTPClient.request(server.port, host: "evil.example"), 401),
       (try RawHTTPClient.request(server.port, method: "POST"), 405),
       (try RawHTTPClient.request(server.port, headers: ["Host: localhost"]), 400),
     ] {
@@ -69,9 +68,7 @@ import Testing
   }
 
   @Test func `requests without the token are rejected`() throws {
-    server.close()
-    let token = AccessToken()
-    let (server, _) = try Self.make(token: token)
+    let token = AccessToken.test
     defer { server.close() }
     for target in ["/", "/api/state", "/api/events", "/maps/x.png", "/?token=\(AccessToken().text)"] {
       let answer = try RawHTTPClient.request(server.port, target, host: "lab1")
@@ -85,7 +82,7 @@ import Testing
     let pair = String(cookie.prefix { $0 != ";" })
     #expect(
       try RawHTTPClient.request(server.port, "/api/state", host: "lab1", headers: ["Cookie: \(pair)"]).status == 200)
-    #expect(server.url(token: token, hostName: "lab1") == "http://127.0.0.1:\(server.port)/?token=\(token.text)")
+    #expect(cookie.contains("; Max-Age=2592000;"), "a bookmark works after the browser was closed")
   }
 
   @Test(arguments: [
@@ -134,7 +131,8 @@ import Testing
   @Test func `input after a request to upgrade the protocol does no harm`() throws {
     defer { server.close() }
     let client = try RawHTTPClient(port: server.port)
-    client.send("GET /nothing HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n")
+    client.send("GET \(authorized("/nothing")) HTTP/1.1\r\nHost: 127.0.0.1\r\n")
+    client.send("Connection: upgrade\r\nUpgrade: websocket\r\n\r\n")
     client.send([UInt8](repeating: 0x61, count: 8 << 20))
     #expect(try client.read().hasPrefix("HTTP/1.1 404 "))
     try expectWorkingServer()
@@ -157,7 +155,7 @@ import Testing
   @Test func `a request may arrive byte by byte`() throws {
     defer { server.close() }
     let client = try RawHTTPClient(port: server.port)
-    for byte in "GET /nothing HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n".utf8 {
+    for byte in "GET \(authorized("/nothing")) HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n".utf8 {
       client.send([byte])
     }
     let answer = try client.read()
@@ -166,32 +164,29 @@ import Testing
 
   @Test func `connections are limited, and closing some makes room for others`() throws {
     defer { server.close() }
-    let request = "GET /api/events HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n"
     var followers: [RawHTTPClient] = []
     for _ in 0..<64 {
       let client = try RawHTTPClient(port: server.port)
-      client.send(request)
+      client.send(eventRequest)
       #expect(try client.read { $0.contains("\ndata: ") }.hasPrefix("HTTP/1.1 200"))
       followers.append(client)
     }
     #expect(server.hasViewers)
     for _ in 0..<10 {
-      #expect(try RawHTTPClient.request(server.port).status == 503)
+      #expect(try get().status == 503)
     }
     // Hundreds of further connections are closed at once.
     for client in try (0..<300).map({ _ in try RawHTTPClient(port: server.port) }) {
-      client.send(request)
+      client.send(eventRequest)
     }
     followers.removeLast(32)
     // Until the server has closed them, there may be no response at all.
-    try eventually("an answer") { (try? RawHTTPClient.request(server.port).status) == 200 }
+    try eventually("an answer") { (try? get().status) == 200 }
     try expectWorkingServer()
   }
 
   @Test func `connections without a token keep nobody out`() throws {
-    server.close()
-    let token = AccessToken()
-    let (server, _) = try Self.make(token: token)
+    let token = AccessToken.test
     defer { server.close() }
     // Some send nothing, others wait for the response to a request without the token.
     let idle = try (0..<300).map { number in
@@ -206,7 +201,7 @@ import Testing
   @Test func `a client that does not read gets the latest state later and does not delay others`() throws {
     defer { server.close() }
     let slow = try RawHTTPClient(port: server.port)
-    slow.send("GET /api/events HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
+    slow.send(eventRequest)
     _ = try slow.read { $0.contains("\ndata: ") }
     // Far more than the system buffers for a connection.
     let text = String(repeating: "x", count: 10_000)
@@ -217,14 +212,14 @@ import Testing
             number: number, id: text, experiment: "size", arm: "cce", reason: number == 1999 ? "the last" : nil)
         ]))
     }
-    #expect(try RawHTTPClient.request(server.port).status == 200)
+    #expect(try get().status == 200)
     #expect(try slow.read { $0.contains("the last") }.contains("the last"))
   }
 
   @Test func `clients get the whole state when it has changed`() throws {
     defer { server.close() }
     let client = try RawHTTPClient(port: server.port)
-    client.send("GET /api/events HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
+    client.send(eventRequest)
     _ = try client.read { $0.contains("data: ") && $0.hasSuffix("\n\n") }
     server.publish(.trials([DashboardTrial(number: 0, id: "changed", experiment: "size", arm: "cce")]))
     let events = try client.read { $0.contains("changed") && $0.hasSuffix("\n\n") }.split(separator: "\n")
@@ -234,7 +229,7 @@ import Testing
 
   @Test func `clients receive the final state before the server stops`() throws {
     let client = try RawHTTPClient(port: server.port)
-    client.send("GET /api/events HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
+    client.send(eventRequest)
     _ = try client.read { $0.contains("\ndata: ") }
     server.publish(.status(SyntheticSweep.status(planned: 200), .complete))
     server.close()
@@ -246,7 +241,7 @@ import Testing
     server.close()
     let server = try DashboardServer(at: WebAddress("127.0.0.1:0"))
     defer { server.close() }
-    #expect(try RawHTTPClient.request(server.port).status == 503)
+    #expect(try RawHTTPClient.request(server.port, "/api/state").status == 503)
   }
 
   @Test func `a port in use is reported, and free again after the server has stopped`() throws {
@@ -257,7 +252,7 @@ import Testing
         == "--web \(address): the port is in use; choose another one, or 0 for any free port")
     // Open connections must not keep the port in use.
     let client = try RawHTTPClient(port: server.port)
-    client.send("GET /api/events HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
+    client.send(eventRequest)
     _ = try client.read { $0.contains("\ndata: ") }
     server.close()
     try DashboardServer(at: address).close()

@@ -7,7 +7,7 @@ import Testing
 
 /// A page that sends changes back to the program.
 @Suite struct EditablePageTests {
-  private static func serve(token: AccessToken? = nil) throws -> (server: DashboardServer, changes: Changes) {
+  private static func serve() throws -> (server: DashboardServer, changes: Changes) {
     let server = try DashboardServer(at: WebAddress("127.0.0.1:0"))
     let changes = Changes()
     server.open(
@@ -17,7 +17,7 @@ import Testing
         guard fields["decision"] != nil else { throw HTTPError(status: 400, reason: "expected a decision") }
         changes.all.withLock { $0.append(fields) }
         return "Saved."
-      }, token: token)
+      }, token: .test)
     return (server, changes)
   }
 
@@ -28,25 +28,28 @@ import Testing
   @Test func `change from the page is applied and shown`() throws {
     let (server, changes) = try Self.serve()
     defer { server.close() }
-    let page = try RawHTTPClient.request(server.port, "/")
+    let page = try RawHTTPClient.request(server.port, authorized("/"))
     #expect(page.status == 200 && page.body == "<p>0 changes</p>")
     #expect(page.headers["content-security-policy"]?.hasPrefix("default-src 'none'; script-src 'sha256-") == true)
     let origin = "Origin: http://127.0.0.1"
     let change = try RawHTTPClient.request(
-      server.port, "/api/change?picture=1&decision=irrelevant", method: "POST", headers: [origin, "Content-Length: 0"])
+      server.port, authorized("/api/change?picture=1&decision=irrelevant"), method: "POST",
+      headers: [origin, "Content-Length: 0"])
     #expect(change.status == 200 && change.body == "Saved.\n")
     #expect(changes.all.withLock { $0 } == [["picture": "1", "decision": "irrelevant"]])
-    #expect(try RawHTTPClient.request(server.port, "/").body == "<p>1 changes</p>")
-    let invalid = try RawHTTPClient.request(server.port, "/api/change?picture=1", method: "POST", headers: [origin])
+    #expect(try RawHTTPClient.request(server.port, authorized("/")).body == "<p>1 changes</p>")
+    let invalid = try RawHTTPClient.request(
+      server.port, authorized("/api/change?picture=1"), method: "POST", headers: [origin])
     #expect(invalid.status == 400 && invalid.body == "expected a decision\n")
-    #expect(try RawHTTPClient.request(server.port, "/api/state").status == 404)
+    #expect(try RawHTTPClient.request(server.port, authorized("/api/state")).status == 404)
   }
 
   @Test(arguments: [[], ["Origin: http://evil.example"], ["Origin: null"], ["Origin: http://127.0.0.1:1"]])
   func `change from another website is rejected`(headers: [String]) throws {
     let (server, changes) = try Self.serve()
     defer { server.close() }
-    let answer = try RawHTTPClient.request(server.port, "/?decision=relevant", method: "POST", headers: headers)
+    let answer = try RawHTTPClient.request(
+      server.port, authorized("/?decision=relevant"), method: "POST", headers: headers)
     #expect(answer.status == 403 && changes.all.withLock { $0.isEmpty })
   }
 
@@ -59,8 +62,7 @@ import Testing
   }
 
   @Test func `change without the token is rejected`() throws {
-    let token = AccessToken()
-    let (server, changes) = try Self.serve(token: token)
+    let (server, changes) = try Self.serve()
     defer { server.close() }
 
     func change(_ target: String) throws -> Int {
@@ -70,6 +72,6 @@ import Testing
     }
 
     #expect(try change("/?decision=relevant") == 401 && changes.all.withLock { $0.isEmpty })
-    #expect(try change("/?decision=relevant&token=\(token.text)") == 200)
+    #expect(try change(authorized("/?decision=relevant")) == 200)
   }
 }

@@ -8,11 +8,12 @@ final class FileDownloadTests {
   private static let page = String(repeating: "page ", count: 100_000)
 
   private let server: DashboardServer
+  private let token = AccessToken()
   private let target = FileManager.default.temporaryDirectory.appending(path: "download-\(UUID())")
 
   init() throws {
     server = try DashboardServer(at: WebAddress("127.0.0.1:0"))
-    server.open(EditablePage(styles: [], scripts: [], html: { Self.page }, change: { _ in "" }), token: nil)
+    server.open(EditablePage(styles: [], scripts: [], html: { Self.page }, change: { _ in "" }), token: token)
   }
 
   deinit {
@@ -20,15 +21,19 @@ final class FileDownloadTests {
     try? FileManager.default.removeItem(at: target)
   }
 
+  private func url(of path: String = "") -> String {
+    "\(server.address.url(on: "localhost"))\(path)?token=\(token.text)"
+  }
+
   @Test func `file is written, and its progress is reported`() throws {
     var receivedBytes = 0
-    try FileDownload(from: server.url(token: nil)) { receivedBytes = $0 }.write(to: target)
+    try FileDownload(from: url()) { receivedBytes = $0 }.write(to: target)
     #expect(try String(contentsOf: target, encoding: .utf8) == Self.page)
     #expect(receivedBytes == Self.page.utf8.count)
   }
 
   @Test func `missing file is an error and leaves no file`() {
-    let download = FileDownload(from: server.url(token: nil) + "missing")
+    let download = FileDownload(from: url(of: "missing"))
     let error = #expect(throws: DownloadError.self) { try download.write(to: target) }
     #expect(error?.description.contains("HTTP") == true)
     #expect(!FileManager.default.fileExists(atPath: target.path))
@@ -36,6 +41,6 @@ final class FileDownloadTests {
 
   @Test func `server that is not running is an error`() {
     server.close()
-    #expect(throws: DownloadError.self) { try FileDownload(from: server.url(token: nil)).write(to: target) }
+    #expect(throws: DownloadError.self) { try FileDownload(from: url()).write(to: target) }
   }
 }

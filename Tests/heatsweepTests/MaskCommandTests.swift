@@ -111,9 +111,10 @@ extension EndToEndTests {
     /// Opens the page that a command serves.
     private func open(_ run: ProgramRun, _ announcement: String) throws -> BrowserPage {
       try eventually("the page is served: \(run.errors)") { run.errors.contains(announcement) }
-      let start = try #require(run.errors.range(of: announcement)).upperBound
+      let link = try PrintedLink(of: run)
+      #expect(try RawHTTPClient.request(link.port, "/").status == 401)
       let page = try BrowserPage(width: 1280)
-      try page.open(String(run.errors[start...].prefix { !$0.isWhitespace }))
+      try page.open(link.url)
       return page
     }
   }

@@ -42,8 +42,8 @@ extension EndToEndTests {
         #expect(try watch.waitForExit() == 0, "\(watch.errors)")
       }
       #expect(lines(watches[0]).first?.hasPrefix("tiny: running, ") == true, "\(watches[0].output)")
-      #expect(
-        lines(watches[0]).last?.hasPrefix("tiny: complete, 8/8 trials finished") == true, "\(watches[0].output)")
+      #expect(watches[0].output.contains("\ntiny: complete, 8/8 trials finished"), "\(watches[0].output)")
+      #expect(lines(watches[0]).last?.hasPrefix("report: ") == true, "\(watches[0].output)")
       let last = try object(try #require(lines(watches[1]).last))
       #expect(last["is_running"] as? Bool == false)
       #expect((last["trials"] as? [String: Int])?["done"] == 8)
@@ -74,7 +74,8 @@ extension EndToEndTests {
       let run = try sandbox.run("status", "output", "--watch")
       #expect(try run.waitForExit() == 0)
       #expect(
-        run.output == "tiny: complete, 8/8 trials finished: done 8, diverged 0, failed 0, running 0, pending 0\n")
+        lines(run).first == "tiny: complete, 8/8 trials finished: done 8, diverged 0, failed 0, running 0, pending 0")
+      #expect(lines(run).count { $0.hasPrefix("Best configuration of ") } == 2, "\(run.output)")
     }
   }
 }

@@ -12,23 +12,24 @@ extension EndToEndTests {
   @Suite struct WebDashboardTests {
     private static let arguments = ["run", "tiny.yaml", "--workers", "2", "--output", "output", "--web"]
 
-    /// Waits for the printed URL, and returns its port and query.
-    private func address(_ run: ProgramRun) throws -> (port: Int, query: String) {
-      var line: Substring?
-      try eventually("the URL is printed; the program wrote: \(run.errors)") {
+    /// Waits until the study has begun, and returns the link that it has printed.
+    private func link(_ run: ProgramRun) throws -> PrintedLink {
+      try eventually("the study begins; the program wrote: \(run.errors)") {
         try #require(run.isRunning, "\(run.errors)")
-        line = run.errorLines.first { $0.hasPrefix("dashboard: ") }
-        return line != nil && run.errors.contains(" trial")
+        return run.errors.contains("dashboard: ") && run.errors.contains(" trial")
       }
-      let match = try #require(line?.wholeMatch(of: /dashboard: http:\/\/[^\/]*:(\d+)\/(.*)/))
-      return (try #require(Int(match.1)), String(match.2))
+      return try PrintedLink(of: run)
     }
 
     /// A client that receives server-sent events.
-    private func subscribe(_ port: Int) throws -> RawHTTPClient {
+    private func subscribe(port: Int, token: String) throws -> RawHTTPClient {
       let client = try RawHTTPClient(port: port)
-      client.send("GET /api/events HTTP/1.1\r\nHost: localhost\r\n\r\n")
+      client.send("GET /api/events?token=\(token) HTTP/1.1\r\nHost: localhost\r\n\r\n")
       return client
+    }
+
+    private func subscribe(_ link: PrintedLink) throws -> RawHTTPClient {
+      try subscribe(port: link.port, token: link.token)
     }
 
     /// The states sent to a client until one satisfies the condition, or the connection closes.
@@ -47,7 +48,7 @@ extension EndToEndTests {
     @Test func `dashboard shows that a study is incomplete`() throws {
       let sandbox = try StudySandbox(study: SmallStudy.text(arms: [SmallStudy.endlessArm], trials: 1))
       let run = try sandbox.start(SmallStudy.run + ["--web", "127.0.0.1:0"])
-      let client = try subscribe(try address(run).port)
+      let client = try subscribe(link(run))
       try sandbox.succeed(["cancel", "output", "size-endless-00"])
       let last = try states(client) { $0.runState != .running }.last
       #expect(last?.runState == .incomplete && last?.status?.trials.cancelled == 1)
@@ -56,11 +57,10 @@ extension EndToEndTests {
     @Test func `dashboard follows a study across a restart of the coordinator`() throws {
       let sandbox = try StudySandbox()
       let first = try sandbox.start(Self.arguments + ["127.0.0.1:0"])
-      let (port, query) = try address(first)
-      #expect(query == "")
-      #expect(try RawHTTPClient.request(port, "/").body.hasPrefix("<!DOCTYPE html>"))
-      #expect(try RawHTTPClient.request(port, "/", host: "evil.example").status == 403)
-      let before = try states(subscribe(port)) { ($0.status?.trials.done ?? 0) > 0 }
+      let page = try link(first)
+      #expect(try page.get("/").body.hasPrefix("<!DOCTYPE html>"))
+      #expect(try RawHTTPClient.request(page.port, "/").status == 401)
+      let before = try states(subscribe(page)) { ($0.status?.trials.done ?? 0) > 0 }
       #expect(before.first?.study.experiments.map(\.name) == ["size", "marker"])
       #expect(before.first?.study.experiments[0].metrics.map(\.name).contains("hirescam_inside") == true)
       first.signal(SIGKILL)
@@ -68,9 +68,9 @@ extension EndToEndTests {
       let done = try #require(before.compactMap(\.status?.trials.done).max())
 
       // The port can be reused immediately.
-      let second = try sandbox.start(Self.arguments + ["127.0.0.1:\(port)"])
-      #expect(try address(second).port == port)
-      let after = try states(subscribe(port)) { $0.runState == .complete }
+      let second = try sandbox.start(Self.arguments + ["127.0.0.1:\(page.port)"])
+      #expect(try link(second) == page)
+      let after = try states(subscribe(page)) { $0.runState == .complete }
       // The first state with trials contains all stored trials.
       let stored = try #require(after.first { !$0.trials.isEmpty })
       #expect(stored.trials.count == 8 && stored.trials.count { $0.state == .done } >= done)
@@ -98,8 +98,8 @@ extension EndToEndTests {
     ) throws -> (dashboard: DashboardObserver, client: RawHTTPClient) {
       let dashboard = try DashboardObserver(
         at: WebAddress("127.0.0.1:0"), directory: sandbox.output, heatmapProvider: heatmapProvider)
-      let port = try #require(Int(try dashboard.open().split(separator: ":").last?.dropLast() ?? ""))
-      return (dashboard, try subscribe(port))
+      let link = try dashboard.open()
+      return (dashboard, try subscribe(port: link.address.port, token: link.token.text))
     }
 
     /// On a busy machine, computing heatmaps can take as long as the rest of the study.
@@ -140,8 +140,7 @@ extension EndToEndTests {
       let text = TinyStudy.text.replacing("min_validation_accuracy: 0", with: "min_validation_accuracy: 1")
       try sandbox.write(text.replacing("epochs: 3", with: "epochs: 1"), to: "tiny.yaml")
       let run = try sandbox.start(Self.arguments + ["127.0.0.1:0"])
-      let (port, _) = try address(run)
-      let last = try #require(try states(subscribe(port)) { $0.runState == .complete }.last)
+      let last = try #require(try states(subscribe(link(run))) { $0.runState == .complete }.last)
       // Four images per model. The number of models depends on the speed of the machine.
       #expect(!last.heatmaps.isEmpty && last.heatmaps.count.isMultiple(of: 4))
       #expect(last.heatmaps.allSatisfy { $0.png.starts(with: [0x89, 0x50, 0x4E, 0x47]) })
@@ -161,10 +160,10 @@ extension EndToEndTests {
       var queries: [String] = []
       for _ in 0..<2 {
         let run = try sandbox.start(Self.arguments + ["0.0.0.0:0"])
-        let (port, query) = try address(run)
-        queries.append(query)
-        #expect(try RawHTTPClient.request(port).status == 401)
-        #expect(try RawHTTPClient.request(port, "/api/state\(query)", host: "lab1").status == 200)
+        let page = try link(run)
+        queries.append(page.query)
+        #expect(try RawHTTPClient.request(page.port).status == 401)
+        #expect(try RawHTTPClient.request(page.port, "/api/state\(page.query)", host: "lab1").status == 200)
         run.signal(SIGKILL)
         try run.waitForExit()
       }

@@ -194,6 +194,22 @@ extension EndToEndTests {
       #expect(output == "130 False stopped stopped stopped\n4 True complete\n")
     }
 
+    @Test func `best configuration is that of the curves, and can be exported`() throws {
+      let search = try FinishedStudy.search.get().sandbox()
+      try FileManager.default.moveItem(at: search.output, to: sandbox.root.appending(path: "search"))
+      let output = try runWithProgram(
+        """
+        study = heatsweep.load("search")
+        best = study.best
+        row = study.results.set_index("trial_id").loc[best.trials[0]]
+        print(sorted(best.settings), best.settings["optimizer"] == row["optimizer"])
+        print(abs(best.settings["weight_decay"] / row["weight_decay"] - 1) < 1e-9)
+        print(len(study.curves), abs(study.curves[best.metric].max() - best.value) < 1e-9)
+        print(best.export("best.onnx").exists(), list(heatsweep.load("output").best_by_experiment))
+        """)
+      #expect(output == "['learning_rate', 'optimizer', 'weight_decay'] True\nTrue\n4 True\nTrue ['size', 'marker']\n")
+    }
+
     @Test func `study with cancelled trials raises an error that counts them`() throws {
       try sandbox.write(SmallStudy.text(arms: [SmallStudy.endlessArm], "max_time: {study: 1 s}"), to: "small.yaml")
       let output = try runWithProgram(

@@ -36,11 +36,13 @@ extension StudyReport.Format: ExpressibleByArgument {}
 
 struct StatusCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "status", abstract: "Show the progress of a study.",
+    commandName: "status", abstract: "Show the progress of a study, and what wins.",
     discussion: """
-      Shows trials by state, workers, remaining time, retries and failures.
+      Shows trials by state, workers, remaining time, retries and failures; the best configuration by validation \
+      images; the address of the dashboard; and at the end the verdict and the report.
 
-      Example: heatsweep status results --watch
+      Examples: heatsweep status results --watch
+                heatsweep status results --web
       """)
 
   @Argument(help: .value("directory", "Output directory of the study.")) var source: String
@@ -49,18 +51,26 @@ struct StatusCommand: ParsableCommand {
 
   @Flag(help: "Update every second until the study ends.") var watch = false
 
+  @OptionGroup var dashboard: DashboardOption
+
+  func validate() throws {
+    if dashboard.isGiven, json || watch { throw ValidationError("--web cannot be combined with --json or --watch") }
+  }
+
   func run() throws {
+    if dashboard.isGiven { try dashboard.serve(URL(filePath: source)) }
+    var reader = StudyOverview.Reader(directory: URL(filePath: source))
     guard watch else {
-      let status = try readStatus()
+      let overview = reader.overview(of: try readStatus())
       if json {
-        print(String(decoding: try status.json(isPretty: true), as: UTF8.self))
+        print(String(decoding: try overview.json(isPretty: true), as: UTF8.self))
       } else {
-        print(status.lines.joined(separator: "\n"))
+        print((overview.status.lines + overview.resultLines).joined(separator: "\n"))
       }
       return
     }
     var statusWatch = StatusWatch(mode: json ? .json : nil)
-    try statusWatch.run(from: waitForFirstStatus(), readStatus)
+    try statusWatch.run(from: reader.overview(of: waitForFirstStatus())) { try reader.overview(of: readStatus()) }
   }
 
   private func readStatus() throws -> StudyStatus {

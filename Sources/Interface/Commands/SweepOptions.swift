@@ -31,9 +31,8 @@ struct SweepOptions: ParsableArguments {
     help: .value(
       "address",
       """
-      Serve a live dashboard: PORT or ADDRESS:PORT, such as 8080; 0 selects a free port. With a port alone or a \
-      loopback address, only this machine can access the dashboard. Other addresses require the token in the printed \
-      URL; traffic is not encrypted.
+      Serve a live dashboard: PORT or ADDRESS:PORT, such as 8080; 0 selects a free port. It needs the token in the \
+      printed URL. With a port alone, only this machine can reach it; on other addresses, traffic is not encrypted.
       """))
   var web: String?
 

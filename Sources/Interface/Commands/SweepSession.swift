@@ -58,13 +58,13 @@ struct SweepSession {
     let launcher = try hostFile.map {
       try SSHLauncher(hostFile: $0, device: device, directory: directory, keys: options.keys.directory)
     }
-    let dashboard = try webAddress.map { try DashboardObserver(at: $0, directory: directory) }
+    let dashboard = try webAddress.flatMap(makeDashboard)
     defer { dashboard?.close() }
     let coordinator = try makeCoordinator(localWorkers, launcher, dashboard, build: build)
     // Keeps the directory locked until the report is written.
     defer { withExtendedLifetime(coordinator) {} }
     if endpoint != nil { Logger.console.info("listening on \(coordinator.endpoint)") }
-    if let url = try dashboard?.open() { Logger.console.info("dashboard: \(url)") }
+    if let link = try dashboard?.open() { Logger.console.info("dashboard: \(link.logText)") }
     logSubset(workers: localWorkers.count)
     let datasets = try studyRun.recordDatasets()
     if isFirstRun { logDeviceAndWarnings(localWorkers, datasets) }
@@ -90,6 +90,19 @@ struct SweepSession {
     let ending = StudyEnding(
       state: coordinator.status.state, trials: coordinator.status.trials, verdict: report.finding)
     return (ending, trials)
+  }
+
+  /// Returns `nil` if `heatsweep status --web` serves the dashboard at this address, since that follows the study.
+  private func makeDashboard(at address: WebAddress) throws -> DashboardObserver? {
+    guard let link = try PageFiles.existing(for: .study(directory))?.servedLink(at: address) else {
+      return try DashboardObserver(at: address, directory: directory)
+    }
+    Logger.console.info("dashboard: \(link.logText) (served by 'heatsweep status --web')")
+    return nil
+  }
+
+  private func logDashboardAdvice() {
+    Logger.console.info("\(StudyOverview.dashboardAdvice(directory: directory.relativePath))")
   }
 
   private func leaveTerminal() throws {
@@ -207,6 +220,7 @@ struct SweepSession {
     }
     if let trials { return trials }
     dashboard?.finish(.stopped)
+    logDashboardAdvice()
     Logger.console.info("stopped; progress is saved. To resume, run: \(CurrentExecutable.commandLine)")
     throw ExitCode(StudyState.stopped)
   }
@@ -237,6 +251,7 @@ struct SweepSession {
     for line in [""] + report.summary(directory: directory.relativePath, studyFile: studyRun.file) + [""] {
       Logger.console.info("\(line)")
     }
+    logDashboardAdvice()
     Logger.console.info("report: \(file.path)")
     let conclusion = DashboardConclusion(
       finding: report.finding, caveats: report.caveats, report: try String(contentsOf: file, encoding: .utf8))

@@ -3,8 +3,11 @@ import Glibc
 
 /// Decides which requests may see the dashboard, independently of sockets.
 package struct AccessRules: Sendable {
-  /// The token that requests need; `nil` if every request to a loopback address is allowed.
-  let token: AccessToken?
+  /// The lifetime of the cookie in seconds, 30 days. A bookmark has no token, and needs the cookie.
+  private static let cookieLifetime = 30 * 24 * 3600
+
+  /// The token that every request needs, also on a loopback address, which all users of a machine can reach.
+  let token: AccessToken
 
   /// The name of the cookie. It contains the port, since browsers share cookies between the ports of a host.
   let cookieName: String
@@ -12,7 +15,7 @@ package struct AccessRules: Sendable {
   /// Whether POST requests are allowed, if they come from the page itself.
   private let acceptsChanges: Bool
 
-  package init(token: AccessToken?, port: Int, acceptsChanges: Bool = false) {
+  package init(token: AccessToken, port: Int, acceptsChanges: Bool = false) {
     self.token = token
     self.acceptsChanges = acceptsChanges
     cookieName = "heatsweep-\(port)"
@@ -33,13 +36,6 @@ package struct AccessRules: Sendable {
       throw HTTPError(status: 403, reason: "changes are only accepted from the page itself")
     }
     let (path, query) = Self.pathAndQuery(of: request.target)
-    guard let token else {
-      // Prevents DNS rebinding: a website whose name resolves to this machine sends its own name.
-      guard WebAddress.isLoopback(String(host.prefix { $0 != ":" })) else {
-        throw HTTPError(status: 403, reason: "only available on this machine: open it at 127.0.0.1 or localhost")
-      }
-      return (path, false)
-    }
     if let given = query["token"], token.matches(given) { return (path, true) }
     let cookies = request.headers["cookie", default: []].flatMap { field -> [Substring] in
       field.split(separator: ";").map { $0.drop { $0 == " " } }
@@ -49,10 +45,12 @@ package struct AccessRules: Sendable {
     }
     if hasValidCookie { return (path, false) }
     throw HTTPError(
-      status: 401, reason: "missing or wrong token: open the full address that heatsweep printed at the start")
+      status: 401, reason: "missing or wrong token: open the full address that heatsweep prints, with its token")
   }
 
-  var cookie: String? { token.map { "\(cookieName)=\($0.text); Path=/; HttpOnly; SameSite=Strict" } }
+  var cookie: String {
+    "\(cookieName)=\(token.text); Path=/; Max-Age=\(Self.cookieLifetime); HttpOnly; SameSite=Strict"
+  }
 
   /// The first of repeated fields counts.
   static func pathAndQuery(of target: String) -> (path: String, query: [String: String]) {
@@ -67,7 +65,7 @@ package struct AccessRules: Sendable {
   }
 }
 
-/// Gives access to a dashboard on the network: 64 hexadecimal digits.
+/// Gives access to a page: 64 hexadecimal digits.
 package struct AccessToken: Sendable, Equatable {
   package let text: String
 
@@ -99,7 +97,7 @@ package struct WebAddress: Sendable, Equatable, CustomStringConvertible {
   /// An IPv4 address or `localhost`.
   package let host: String
 
-  package let port: Int
+  package private(set) var port: Int
 
   /// A port alone means the loopback interface. Throws `HeatsweepError`.
   package init(_ text: String) throws {
@@ -124,13 +122,21 @@ package struct WebAddress: Sendable, Equatable, CustomStringConvertible {
     self.port = port
   }
 
-  package var isLoopback: Bool { Self.isLoopback(host) }
+  /// Whether only this machine can connect (127.0.0.0/8, RFC 6890).
+  package var isLoopback: Bool { host == "localhost" || host.hasPrefix("127.") }
 
   package var description: String { "\(host):\(port)" }
 
-  /// Whether a host always stands for this machine (127.0.0.0/8, RFC 6890). Any other name may resolve to any address.
-  static func isLoopback(_ host: String) -> Bool {
-    host.lowercased() == "localhost" || (isIPv4(host) && host.hasPrefix("127."))
+  package func with(port: Int) -> WebAddress {
+    var address = self
+    address.port = port
+    return address
+  }
+
+  /// Returns the URL of the page, without its token.
+  /// - Parameter machine: the name of the server's machine, which stands for all of its interfaces.
+  package func url(on machine: String) -> String {
+    "http://\(host == "0.0.0.0" ? machine : host):\(port)/"
   }
 
   private static func isIPv4(_ text: String) -> Bool {

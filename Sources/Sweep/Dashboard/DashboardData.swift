@@ -31,15 +31,46 @@ package struct DashboardStudy: Codable, Sendable {
     }
   }
 
+  /// A swept setting: a column of the trials, and the horizontal axis of a plot.
+  package struct Setting: Codable, Sendable {
+    package enum Spacing: String, Codable, Sendable {
+      case linear, logarithmic, categories
+    }
+
+    /// The name in the study file and in `DashboardTrial.settings`.
+    package var name: String
+
+    package var spacing: Spacing
+
+    /// The listed values in their order; empty for a range.
+    package var categories: [String]
+
+    /// A short text for each of `categories`.
+    package var labels: [String]
+
+    package init(name: String, spacing: Spacing, categories: [String] = [], labels: [String] = []) {
+      self.name = name
+      self.spacing = spacing
+      self.categories = categories
+      self.labels = labels
+    }
+  }
+
   package struct Experiment: Codable, Sendable {
     package var name: String
     package var arms: [Arm]
     package var metrics: [Metric]
+    package var settings: [Setting]
 
-    package init(name: String, arms: [Arm], metrics: [Metric]) {
+    /// Whether the experiment looks for good settings.
+    package var isSearch: Bool
+
+    package init(name: String, arms: [Arm], metrics: [Metric], settings: [Setting] = [], isSearch: Bool = false) {
       self.name = name
       self.arms = arms
       self.metrics = metrics
+      self.settings = settings
+      self.isSearch = isSearch
     }
   }
 
@@ -50,6 +81,9 @@ package struct DashboardStudy: Codable, Sendable {
   package var subset: String?
 
   package var experiments: [Experiment]
+
+  /// The output directory as a word for a shell, for the commands that the page suggests.
+  package var directory = "DIRECTORY"
 
   package init(name: String, question: String? = nil, subset: String? = nil, experiments: [Experiment]) {
     self.name = name
@@ -92,6 +126,12 @@ package struct DashboardTrial: Codable, Sendable, Equatable {
   package var state: State
   package var attempts = 0
 
+  /// The position in the arm, from 0.
+  package var replicate = 0
+
+  /// The values of the swept settings that are known, by name. Numbers have all their digits.
+  package var settings: [String: String] = [:]
+
   /// The fold on which the model is tested; `nil` without a cross-validation.
   package var fold: Int?
 
@@ -122,6 +162,56 @@ package struct DashboardTrial: Codable, Sendable, Equatable {
     self.state = state
     self.worker = worker
     self.reason = reason
+  }
+}
+
+/// What wins in an experiment.
+package struct DashboardLeaderboard: Codable, Sendable, Equatable {
+  package struct Configuration: Codable, Sendable, Equatable {
+    package var name: String
+
+    /// The IDs of its models.
+    package var trials: [String]
+
+    /// See `DashboardTrial.settings`.
+    package var settings: [String: String]
+
+    package var value: Double
+    package var loss: Double?
+
+    package init(name: String, trials: [String], settings: [String: String], value: Double, loss: Double?) {
+      self.name = name
+      self.trials = trials
+      self.settings = settings
+      self.value = value
+      self.loss = loss
+    }
+  }
+
+  package var experiment: String
+
+  /// The title of the validation metric by which configurations are ranked.
+  package var metric: String
+
+  /// That metric, 0...1, by the ID of each trial that has a model.
+  package var values: [String: Double]
+
+  /// The best configurations, beginning with the winner.
+  package var configurations: [Configuration]
+
+  /// The sentence about the winner; `nil` if there is none yet.
+  package var sentence: String?
+
+  package var caveat: String?
+
+  /// The command that exports the winner of a search.
+  package var command: String?
+
+  package init(experiment: String, metric: String, values: [String: Double], configurations: [Configuration]) {
+    self.experiment = experiment
+    self.metric = metric
+    self.values = values
+    self.configurations = configurations
   }
 }
 
@@ -174,11 +264,13 @@ package struct DashboardConclusion: Codable, Sendable {
 package enum DashboardUpdate: Sendable {
   case status(StudyStatus, StudyState)
   case trials([DashboardTrial])
+  case leaderboards([DashboardLeaderboard])
 
   /// Heatmaps of the model that was finished last.
   case heatmaps([DashboardHeatmap])
 
-  case conclusion(DashboardConclusion)
+  /// The result of the study; `nil` if it no longer has one.
+  case conclusion(DashboardConclusion?)
 }
 
 /// Everything that the page shows, sent to clients as a whole.
@@ -195,6 +287,8 @@ package struct DashboardState: JSONRepresentable, Sendable {
 
   /// The trials, by number.
   package private(set) var trials: [DashboardTrial] = []
+
+  package private(set) var leaderboards: [DashboardLeaderboard] = []
 
   /// The heatmaps of some models, the newest first.
   package private(set) var heatmaps: [DashboardHeatmap] = []
@@ -219,6 +313,7 @@ package struct DashboardState: JSONRepresentable, Sendable {
           trials.insert(trial, at: index.map { $0 + 1 } ?? 0)
         }
       }
+    case .leaderboards(let leaderboards): self.leaderboards = leaderboards
     case .heatmaps(let new):
       let old = heatmaps.filter { old in !new.contains { $0.trial == old.trial } }
       var models: Set<String> = []

@@ -74,6 +74,8 @@ final class DashboardHub {
   }
 
   func apply(_ update: DashboardUpdate) {
+    // An update without changes shows that a running study is alive. One that has ended would resend its report.
+    if case .trials([]) = update, state?.runState != .running { return }
     state?.apply(update)
     guard !isUpdateScheduled else { return }
     isUpdateScheduled = true
@@ -166,7 +168,8 @@ final class DashboardHub {
 
   func change(_ target: String) throws(HTTPError) -> HTTPResponse {
     guard let page else { return .notReady }
-    return .plainText(200, try page.change(AccessRules.pathAndQuery(of: target).query))
+    let fields = AccessRules.pathAndQuery(of: target).query.filter { $0.key != "token" }
+    return .plainText(200, try page.change(fields))
   }
 
   /// Returns a page that may contain only its own styles and scripts. The report, which the dashboard opens as a

@@ -7,8 +7,8 @@ import Synchronization
 
 /// The dashboard's web server, on a thread of its own. Its methods never wait for clients, except for `close`.
 package final class DashboardServer: Sendable {
-  package let port: Int
-  private let address: WebAddress
+  /// The address, with the port that was chosen for port 0.
+  package let address: WebAddress
 
   private let group: MultiThreadedEventLoopGroup
   private let hub: NIOLoopBound<DashboardHub>
@@ -32,13 +32,13 @@ package final class DashboardServer: Sendable {
     }
     self.group = group
     self.hub = hub
-    self.address = address
-    port = listener.localAddress?.port ?? address.port
+    self.address = address.with(port: listener.localAddress?.port ?? address.port)
   }
 
-  /// - Parameter token: required from clients; `nil` if no token is needed, which is allowed for loopback addresses
-  ///   only.
-  package func open(_ study: DashboardStudy, token: AccessToken?, reportStyle: String = "", logs: StudyLogs? = nil) {
+  package var port: Int { address.port }
+
+  /// Shows a study in place of any earlier one.
+  package func open(_ study: DashboardStudy, token: AccessToken, reportStyle: String = "", logs: StudyLogs? = nil) {
     let rules = AccessRules(token: token, port: port)
     post {
       $0.state = DashboardState(study: study)
@@ -48,7 +48,7 @@ package final class DashboardServer: Sendable {
     }
   }
 
-  package func open(_ page: EditablePage, token: AccessToken?) {
+  package func open(_ page: EditablePage, token: AccessToken) {
     let rules = AccessRules(token: token, port: port, acceptsChanges: true)
     post {
       $0.page = page
@@ -73,12 +73,6 @@ package final class DashboardServer: Sendable {
     try? listener.close().wait()
     try? hub.eventLoop.flatSubmit { [hub] in hub.value.finish() }.wait()
     try? group.syncShutdownGracefully()
-  }
-
-  /// The URL to open. Contains the host's name if the server listens on all interfaces.
-  package func url(token: AccessToken?, hostName: String = ProcessInfo.processInfo.hostName) -> String {
-    let host = address.host == "0.0.0.0" ? hostName : address.host
-    return "http://\(host):\(port)/" + (token.map { "?token=\($0.text)" } ?? "")
   }
 
   /// Runs a job on the server's thread, unless the server is closed.

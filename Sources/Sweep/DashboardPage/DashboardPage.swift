@@ -14,7 +14,7 @@ package enum DashboardPage {
     "charts.js": PackageResources.charts_js, "plots.js": PackageResources.plots_js,
     "tables.js": PackageResources.tables_js, "results.js": PackageResources.results_js,
     "heatmaps.js": PackageResources.heatmaps_js, "connection.js": PackageResources.connection_js,
-    "logs.js": PackageResources.logs_js,
+    "logs.js": PackageResources.logs_js, "search.js": PackageResources.search_js,
   ].mapValues(text)
 
   package static let html = document(PackageResources.page_html, styles: ["style.css": style], scripts: scriptsByName)

@@ -2,7 +2,7 @@
 "use strict";
 
 // The latest state; see `DashboardState` in Swift.
-let dashboard = { trials: [], heatmaps: [] };
+let dashboard = { trials: [], leaderboards: [], heatmaps: [] };
 let shownStudy = "", isDrawingScheduled = false;
 let isConnected = false, source = null, lastEvent = performance.now(), lostSince = null, reconnectDelay = 500;
 
@@ -49,13 +49,14 @@ const reconnect = () => {
   reconnectDelay = Math.min(5000, reconnectDelay * 1.5);
 };
 const explainLostConnection = async () => {
+  const serveAgain = `For its link to work again, run: heatsweep status ${dashboard.study?.directory ?? "DIRECTORY"} --web`;
   let text = dashboard.status && dashboard.run_state !== "running"
-    ? `The study has ended (${dashboard.run_state}). This page stays usable until you close it.`
-    : `Connection lost at ${new Date(lostSince).toLocaleTimeString()}. Data may be out of date; reconnecting…`;
+    ? `The study has ended (${dashboard.run_state}). This page stays usable until you close it. ${serveAgain}`
+    : `Connection lost at ${new Date(lostSince).toLocaleTimeString()}. Data may be out of date; reconnecting… ${serveAgain}`;
   try {
     const { status, body } = await fetch("/api/state");
     body?.cancel();
-    if (status === 401) text = "Open the full address that heatsweep printed at the start: it contains this page's token.";
+    if (status === 401) text = "Open the full address that `heatsweep status` prints: it contains this page's token.";
     if (status === 503) text = "Too many connections: close another page of this study.";
   } catch { }
   if (isConnected) return;

@@ -22,6 +22,9 @@ const setWidth = (element, width) => { if (element.style.width !== width) elemen
 
 const isNumber = (value) => typeof value === "number" && Number.isFinite(value);
 const formatNumber = (value, digits = 3) => (isNumber(value) ? value.toPrecision(digits).replace(/e([+-])0?/, "e$1") : "");
+// The text of a swept setting. As in `SettingColumn.Value.shortText` in Swift, long numbers have four significant digits.
+const formatSetting = (text = "") => (text.length > 8 && isNumber(Number(text)) ? formatShortNumber(Number(Number(text).toPrecision(4))) : text);
+const formatShortNumber = (value) => (value !== 0 && Math.abs(value) < 1e-4 ? value.toExponential().replace(/e-(\d)$/, "e-0$1") : String(value));
 const formatRate = (value) => (value < 10 ? value.toFixed(1) : String(Math.round(value)));
 const formatFraction = (value) => (!isNumber(value) ? "" : value > 0 && value < 0.0005 ? value.toExponential(0) : value.toFixed(3));
 const formatPercent = (fraction) => `${Math.round(100 * fraction)} %`;

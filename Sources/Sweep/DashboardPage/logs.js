@@ -9,7 +9,7 @@ const loadLog = async () => {
   try {
     text = (await (await fetch(`/api/logs/${trial}`)).text()).trimEnd();
   } catch {
-    text = `The study is not reachable. To read the log, run: heatsweep logs DIRECTORY ${trial}`;
+    text = `The study is not reachable. To read the log, run: heatsweep logs ${dashboard.study.directory} ${trial}`;
   }
   // Another log may have been opened in the meantime.
   if (trial !== logTrial) return;

@@ -74,14 +74,8 @@ const makeCurvePlot = (experiment, values, trialsByArm, width) => {
   });
   return { height, summary: summary.join("; "), draw: (context, marks) => {
     const yScale = new Scale(allTrials.flatMap((trial) => values(trial).filter(isNumber)), height - 26, 8);
-    const left = Math.max(...yScale.ticks.map(([, label]) => context.measureText(label).width)) + 8;
+    const left = drawVerticalAxis(context, yScale, width);
     const xScale = new Scale([1, epochs], left + 6, width - 8, { isInteger: true, intervals: 6 });
-    [context.strokeStyle, context.fillStyle, context.lineWidth, context.textAlign] = [themeColor("--border"), themeColor("--secondary"), 1, "right"];
-    for (const [value, label] of yScale.ticks) {
-      const tick = Math.round(yScale.position(value)) + 0.5;
-      drawLine(context, [[left, tick], [width, tick]]);
-      context.fillText(label, left - 5, tick + 4);
-    }
     drawHorizontalAxis(context, xScale, [], height - 26, width);
     const medianLines = [];
     for (const { arm, trials } of arms) {

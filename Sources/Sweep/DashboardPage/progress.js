@@ -25,11 +25,13 @@ const drawStudy = () => {
 };
 
 // The finding replaces the study's name as the title. The report is stored in the page, so that it can be opened after the server has exited.
+let shownReport = null;
 const drawConclusion = () => {
-  const { conclusion, study } = dashboard, isNew = conclusion && byID("report").hidden;
+  const { conclusion, study } = dashboard, isNew = conclusion && conclusion.report !== shownReport;
   setText(byID("name"), conclusion?.finding ?? study.name);
   setText(byID("study"), conclusion ? study.name : "");
   if (isNew) {
+    shownReport = conclusion.report;
     byID("caveats").replaceChildren(...conclusion.caveats.map((text) => createElement("li", "", text)));
     byID("report").firstChild.href = URL.createObjectURL(new Blob([conclusion.report], { type: "text/html" }));
   }

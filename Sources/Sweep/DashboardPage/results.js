@@ -1,4 +1,4 @@
-// Training curves and distributions of metrics, per experiment.
+// What wins, training curves and distributions of metrics, per experiment.
 "use strict";
 
 // By name of the experiment.
@@ -8,8 +8,13 @@ const makeResults = () => {
   byID("results").replaceChildren(...dashboard.study.experiments.map((experiment) => {
     const section = createElement("section"), legend = createElement("ul", "legend"), grid = createElement("div", "charts");
     const placeholder = createElement("p", "secondary", "No model is finished yet.");
-    section.append(createElement("h2", "", `Experiment ${experiment.name}`), legend, placeholder, grid);
-    const result = { experiment, placeholder, charts: [], trialsByArm: new Map(), trialText: "", legendDots: [] };
+    const best = new BestPanel(experiment), searchCharts = makeSearchCharts(experiment), searchGrid = createElement("div", "charts");
+    const key = createElement("p", "secondary key", "Ringed: the best configuration. Hollow: excluded. Below the plot: ▲ running, × diverged, failed or cancelled. "
+      + "A click on a point shows its log.");
+    key.hidden = true;
+    section.append(createElement("h2", "", `Experiment ${experiment.name}`), best.element, legend, placeholder);
+    section.append(...(experiment.is_search ? [searchGrid, key, grid] : [grid]));
+    const result = { experiment, placeholder, best, key, searchCharts, charts: [], trialsByArm: new Map(), trialText: "", searchText: "", legendDots: [] };
     for (const arm of experiment.arms) {
       const item = createElement("li"), dot = createElement("i");
       dot.style.background = armColor(arm);
@@ -25,14 +30,27 @@ const makeResults = () => {
     for (const metric of experiment.metrics)
       addChart(metric.title, (width) => makeStripPlot(experiment, metric, result.trialsByArm, width));
     grid.append(...result.charts.map((chart) => chart.element));
+    (experiment.is_search ? searchGrid : grid).append(...searchCharts.map((chart) => chart.element));
     results.set(experiment.name, result);
     return section;
   }));
 };
 
+const drawSearch = (result) => {
+  const { experiment, searchCharts } = result, leaderboard = leaderboardOf(experiment.name);
+  const trials = dashboard.trials.filter((trial) => trial.experiment === experiment.name).map(({ state, settings }) => [state, settings]);
+  const text = JSON.stringify([leaderboard, trials]);
+  if (text === result.searchText) return;
+  result.searchText = text;
+  result.best.draw(leaderboard);
+  for (const chart of searchCharts) chart.draw();
+  setHidden(result.key, searchCharts.every((chart) => chart.element.hidden));
+};
+
 // Draws the charts of each experiment whose results have changed.
 const drawResults = () => {
   for (const result of results.values()) {
+    drawSearch(result);
     const trials = dashboard.trials.filter((trial) =>
       trial.experiment === result.experiment.name && trial.validation_accuracy.length > 0);
     const text = JSON.stringify(trials);
@@ -47,7 +65,7 @@ const drawResults = () => {
 isDark.addEventListener("change", () => {
   for (const result of results.values()) {
     for (const [dot, arm] of result.legendDots) dot.style.background = armColor(arm);
-    for (const chart of result.charts) chart.draw();
+    for (const chart of [...result.searchCharts, ...result.charts]) chart.draw();
   }
   drawHeatmaps();
 });

@@ -83,6 +83,7 @@ const drawWorkers = () => {
     setText(row.heartbeat, silence > 0 ? `${formatDuration(silence)} ago` : "now");
     setData(row.element, "silent", worker.is_silent ? "" : null);
   }
+  setHidden(byID("workers"), workers.length === 0 && dashboard.run_state !== "running");
   setText(byID("worker-count"), String(workers.length + omitted) + (omitted ? `, ${workers.length} of them listed` : ""));
 };
 
@@ -93,6 +94,12 @@ const filterByState = {
 };
 // The metrics in the table, `[name, title]`.
 let trialMetrics = [];
+// The names of the swept settings of all experiments.
+let trialSettings = [];
+// The button of the column with the validation metric, whose title depends on the results.
+let validationButton = null;
+const validationValue = (trial) => leaderboardOf(trial.experiment)?.values[trial.id];
+const settingSortValue = (text) => (isNumber(Number(text)) ? Number(text) : text);
 // The column by which trials are sorted, a function of a trial and its worker; `null` for their numbers.
 let trialSorting = { sortValue: null, isDescending: false };
 const makeTrialHeader = () => {
@@ -100,15 +107,18 @@ const makeTrialHeader = () => {
   for (const experiment of dashboard.study.experiments)
     for (const metric of experiment.metrics.slice(0, 3)) titles.set(metric.name, metric.title);
   trialMetrics = [...titles].slice(0, 4);
+  trialSettings = [...new Set(dashboard.study.experiments.flatMap((experiment) => experiment.settings.map(({ name }) => name)))];
   const columns = [
-    ["trial", "", (trial) => trial.id], ["state", "", (trial) => trial.state], ["progress", "", (trial, worker) => worker?.fraction],
+    ["trial", "", (trial) => trial.id], ["state", "", (trial) => trial.state],
+    ...trialSettings.map((name) => [name, "setting", (trial) => settingSortValue(trial.settings[name])]),
+    ["", "number", validationValue], ["progress", "", (trial, worker) => worker?.fraction],
     ["worker", "minor", (trial, worker) => worker?.name ?? trial.worker], ["attempts", "number minor", (trial) => trial.attempts],
-    ["validation accuracy", "number minor", (trial) => trial.validation_accuracy.at(-1)],
     ...trialMetrics.map(([name, title], index) => [title, index === 0 ? "number" : "number minor", (trial) => trial.metrics[name]]),
     ["time", "number minor", (trial) => trial.seconds],
   ];
   trialSorting = { sortValue: null, isDescending: false };
   byID("trial-header").replaceChildren(...columns.map(([title, className, sortValue]) => makeSortingHeader(title, className, sortValue)));
+  validationButton = byID("trial-header").children[columns.findIndex(([, , sortValue]) => sortValue === validationValue)].firstChild;
   // Existing rows have the columns of the previous study.
   trialRows.keep([]);
 };
@@ -130,12 +140,13 @@ const sortedTrialNumbers = (trials, workerOf) => {
   const { sortValue, isDescending } = trialSorting;
   const entries = trials.map((trial) => ({ number: trial.number, value: sortValue?.(trial, workerOf(trial)) }));
   const hasValue = ({ value }) => isNumber(value) || typeof value === "string";
-  const compare = (a, b) => (isNumber(a.value) ? a.value - b.value : compareNames(a.value, b.value)) * (isDescending ? -1 : 1);
+  const compare = (a, b) => (isNumber(a.value) && isNumber(b.value) ? a.value - b.value : compareNames(a.value, b.value)) * (isDescending ? -1 : 1);
   return [...entries.filter(hasValue).sort(compare), ...entries.filter((entry) => !hasValue(entry))].map((entry) => entry.number);
 };
 const trialRows = new TableRows(byID("trial-rows"), (a, b) => a - b, () => {
   const row = makeTableRow([
-    ["id"], ["state"], ["progress"], ["worker", "minor"], ["attempts", "number minor"], ["accuracy", "number minor"],
+    ["id"], ["state"], ...trialSettings.map((name) => [`setting ${name}`, "setting"]), ["validation", "number"],
+    ["progress"], ["worker", "minor"], ["attempts", "number minor"],
     ...trialMetrics.map(([name], index) => [`metric ${name}`, index === 0 ? "number" : "number minor"]), ["time", "number minor"],
   ]);
   row.name = createElement("button", "plain link");
@@ -157,10 +168,14 @@ const drawTrials = () => {
   const workers = new Map(status?.workers.map((worker) => [worker.trial, worker]));
   const workerOf = (trial) => (trial.state === "running" ? workers.get(trial.id) : undefined);
   const words = byID("search").value.toLowerCase().split(" ");
+  const metricTitles = new Set(dashboard.leaderboards.filter(({ values }) => Object.keys(values).length > 0).map(({ metric }) => metric));
+  setText(validationButton, metricTitles.size > 1 ? "validation metric" : ([...metricTitles][0] ?? "validation accuracy"));
+  const winners = new Set(dashboard.leaderboards.flatMap(({ configurations }) => configurations[0]?.trials ?? []));
   trialRows.keep(trials.map((trial) => trial.number));
   for (const trial of trials) {
     const row = trialRows.get(trial.number), worker = workerOf(trial);
-    const searched = `${trial.id} ${trial.state} ${worker?.name ?? trial.worker ?? ""}`.toLowerCase();
+    const settings = trialSettings.map((name) => formatSetting(trial.settings[name]));
+    const searched = [trial.id, trial.state, worker?.name ?? trial.worker ?? "", ...settings].join(" ").toLowerCase();
     setHidden(row.element, !words.every((word) => searched.includes(word)));
     setText(row.name, trial.id);
     row.setState(trial.state);
@@ -168,7 +183,9 @@ const drawTrials = () => {
     showProgress(row, worker);
     setText(row.worker, worker?.name ?? trial.worker ?? "");
     setText(row.attempts, trial.attempts > 0 ? String(trial.attempts) : "");
-    setText(row.accuracy, formatFraction(trial.validation_accuracy.at(-1)));
+    trialSettings.forEach((name, index) => setText(row[`setting ${name}`], settings[index]));
+    setText(row.validation, formatFraction(validationValue(trial)));
+    setData(row.element, "best", winners.has(trial.id) ? "" : null);
     for (const [name] of trialMetrics) setText(row[`metric ${name}`], formatFraction(trial.metrics[name]));
     setText(row.time, isNumber(trial.seconds) ? formatDuration(trial.seconds) : "");
   }
@@ -187,7 +204,7 @@ const drawTrials = () => {
   setText(byID("failure-count"), String(failures.length));
 };
 
-byID("search").addEventListener("input", drawTrials);
+byID("search").addEventListener("input", () => { if (dashboard.study) drawTrials(); });
 byID("filters").addEventListener("click", (event) => {
   const filter = event.target.dataset?.show;
   if (!filter) return;

@@ -8,10 +8,11 @@ extension StudyDirectory {
     FieldDefinition("report.html", "The verdict, figures and statistics, in a single file that works offline."),
     FieldDefinition("results.csv", "A row per model, with its settings and metrics."),
     FieldDefinition("classes.csv", "A row per model and class, with the metrics on the test images of that class."),
+    FieldDefinition("curves.csv", "A row per model and epoch, with its losses and accuracies."),
     FieldDefinition(
       "images.csv",
       "A row per model and test image, internal or external, with its prediction and the metrics of its heatmaps."),
-    FieldDefinition("summary.json", "The verdicts and all statistics."),
+    FieldDefinition("summary.json", "The verdicts, the best configurations and all statistics."),
     FieldDefinition("figures", "The figures of the report as SVG, each with its data as CSV."),
     FieldDefinition(
       "models",
@@ -36,6 +37,8 @@ extension StudyDirectory {
     FieldDefinition("endpoint", "The address of the coordinator, for workers that share the directory."),
     FieldDefinition("launch.json", "Identifies the workers of `heatsweep run --hosts`, so that they are found again."),
     FieldDefinition(LaunchedHosts.fileName, "The hosts on which workers may be running, for `heatsweep stop`."),
-    FieldDefinition("web-token", "The token of the dashboard, if other machines may open it."),
+    FieldDefinition(PageFiles.tokenName, "The token of the dashboard. Only its owner can read it."),
+    FieldDefinition(PageFiles.addressName, "The address at which the dashboard was served last."),
+    FieldDefinition(PageFiles.lockName, "Locked while the dashboard is served."),
   ]
 }

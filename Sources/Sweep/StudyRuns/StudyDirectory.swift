@@ -93,6 +93,11 @@ package struct StudyDirectory: Sendable {
   /// The states of the trials, in the order of `records`.
   package var storedTrials: [StoredTrial] { stored.trials }
 
+  /// Whether a trial is one of `records`. It may not be if the study was edited since the directory was read.
+  func contains(_ trial: StoredTrial) -> Bool {
+    records.indices.contains(trial.number) && records[trial.number].trial.id == trial.id
+  }
+
   /// The new record of a trial that has changed since the directory was read.
   package func record(of changed: StoredTrial) -> TrialRecord {
     TrialRecord(records[changed.number].trial, changed)

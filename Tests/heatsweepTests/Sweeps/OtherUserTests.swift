@@ -81,6 +81,25 @@ extension EndToEndTests {
       #expect(!sandbox.exists("study.sqlite-wal") && !sandbox.exists("study.sqlite-shm"))
     }
 
+    @Test func `colleague cannot get the owner's token, and serves the page with one of their own`() throws {
+      let sandbox = try FinishedStudy.reference.get().sandbox()
+      try #require(chmod(sandbox.root.path, 0o1777) == 0 && chmod(sandbox.output.path, 0o777) == 0)
+      let serve = ["status", "output", "--web", "0"]
+      let owners = try PrintedLink(of: sandbox.start(serve))
+      #expect(try sandbox.finish(asColleague + ["cat", "output/web-token"]).waitForExit() != 0)
+      let status = try sandbox.finish(
+        asColleague + ["sh", "-c", #""$0" status output | cat"#, ProgramRun.program.path])
+      #expect(status.output.contains("verdict: ") && !status.output.contains(owners.token), "\(status.errors)")
+      #expect(try RawHTTPClient.request(owners.port, "/").status == 401)
+
+      let run = try ProgramRun(
+        asColleague + [ProgramRun.program.path] + serve, in: sandbox.root, program: URL(filePath: "/usr/bin/env"))
+      let colleagues = try PrintedLink(of: run)
+      #expect(try colleagues.token != owners.token && colleagues.get("/").status == 200)
+      #expect(try RawHTTPClient.request(owners.port, "/\(colleagues.query)").status == 401)
+      withExtendedLifetime((sandbox, run)) {}
+    }
+
     @Test func `two users share a cache directory, or the study says why not`() throws {
       try sandbox.succeed(Self.run + ["first"])
       let cache = sandbox.root.appending(path: "cache").path

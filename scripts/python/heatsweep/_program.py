@@ -29,10 +29,15 @@ def state_after(exit_code):
 
 def status(directory):
     """`heatsweep status --json` as a dictionary: the `state` of a study, the numbers of its `trials`, its `workers`."""
-    answer = subprocess.run([program(), "status", "--json", "--", os.fspath(directory)], capture_output=True, text=True)
+    return json.loads(command(["status", "--json"], directory))
+
+
+def command(arguments, directory):
+    """Runs a command of the program on an output directory, and returns its output."""
+    answer = subprocess.run([program(), *arguments, "--", os.fspath(directory)], capture_output=True, text=True)
     if answer.returncode != 0:
         raise Error(answer.stderr.strip().replace("Error: ", "", 1), answer.returncode)
-    return json.loads(answer.stdout)
+    return answer.stdout
 
 
 def program():

@@ -1,9 +1,11 @@
 """The results in an output directory."""
 
+import dataclasses
 import functools
 import json
 import pathlib
 
+from ._configuration import Configuration
 from ._program import status
 
 
@@ -17,8 +19,10 @@ class Study:
 
     directory  the output directory
     state      as in `heatsweep status`, such as "complete" or "incomplete"
+    best       the best `Configuration` so far, by validation images
     summary    summary.json as a dictionary: the verdicts, and the comparisons with their statistics
     results    results.csv as a data frame: a row per model
+    curves     curves.csv as a data frame: a row per model and epoch
     classes    classes.csv as a data frame: a row per model and class
     images     images.csv as a data frame: a row per model and test image
     """
@@ -32,6 +36,22 @@ class Study:
     def state(self):
         return status(self.directory)["state"]
 
+    @property
+    def best(self):
+        """The best configuration of the first experiment that has searched, or else of the first one with a model.
+
+        `None` if there is no model yet.
+        """
+        return next(iter(self.best_by_experiment.values()), None)
+
+    @property
+    def best_by_experiment(self):
+        """The best configuration of each experiment that has a model. Those of different experiments are not comparable."""
+        fields = [field.name for field in dataclasses.fields(Configuration) if field.name != "directory"]
+        return {
+            best["experiment"]: Configuration(directory=self.directory, **{name: best.get(name) for name in fields})
+            for best in status(self.directory)["best"]}
+
     @functools.cached_property
     def summary(self):
         return json.loads((self.directory / "summary.json").read_text(encoding="utf-8"))
@@ -44,6 +64,10 @@ class Study:
     @functools.cached_property
     def results(self):
         return self._table("results.csv")
+
+    @functools.cached_property
+    def curves(self):
+        return self._table("curves.csv")
 
     @functools.cached_property
     def classes(self):

@@ -5,20 +5,21 @@ import Dispatch
 import Files
 import Foundation
 import Logging
+import StudyRuns
 
 extension EditorPage {
   /// Serves the page until the user clicks on the button to finish.
   /// - Parameters:
-  ///   - directory: the directory in which the access token is stored.
+  ///   - directory: the directory of the results, to which the token of the page belongs.
   ///   - change: applies a change, and returns the response.
   func serve(
     at address: WebAddress, directory: URL, purpose: String, html: @escaping @Sendable () throws -> String,
     change: @escaping @Sendable ([String: String]) throws -> String
   ) throws {
-    let server = try DashboardServer(at: address)
-    defer { server.close() }
+    let pageServer = try PageServer(at: address, for: .editor(directory))
+    defer { pageServer.close() }
     try directory.makeDirectory()
-    let token = address.isLoopback ? nil : try AccessToken.loadOrCreate(in: directory)
+    let link = try pageServer.announce()
     let finished = DispatchSemaphore(value: 0)
     let page = EditablePage(styles: styles, scripts: scripts) {
       (try? html()) ?? "<!DOCTYPE html><title>heatsweep</title><p>The page cannot be created."
@@ -33,8 +34,8 @@ extension EditorPage {
         throw HTTPError(status: 500, reason: "the change cannot be stored: \(error)")
       }
     }
-    server.open(page, token: token)
-    Logger.console.info("\(purpose): \(server.url(token: token))")
+    pageServer.server.open(page, token: link.token)
+    Logger.console.info("\(purpose): \(link.logText)")
     finished.wait()
   }
 }

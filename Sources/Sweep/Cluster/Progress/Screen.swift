@@ -12,6 +12,9 @@ struct Screen {
 
     var text: String
     var style = Style.dim
+
+    /// Whether the line continues in further rows, instead of being cut off.
+    var isWrapped = false
   }
 
   let size: () -> (columns: Int, rows: Int)
@@ -30,8 +33,10 @@ struct Screen {
   mutating func draw(_ newLines: [Line], above: [String] = []) {
     let columns = size().columns
     // One cell stays empty, because some terminals wrap full lines.
-    let lines = newLines.map { Line(text: String($0.text.prefix(max(1, columns - 1))), style: $0.style) }
-    let rows = drawnWidths.reduce(0) { $0 + max(1, ($1 + columns - 1) / max(1, columns)) }
+    let lines = newLines.map { line in
+      line.isWrapped ? line : Line(text: String(line.text.prefix(max(1, columns - 1))), style: line.style)
+    }
+    let rows = Self.rowCount(ofWidths: drawnWidths, columns: columns)
     let rowsUp = endsWithNewline ? rows : rows - 1
     let moveUp = rowsUp > 0 ? "\u{1B}[\(rowsUp)A" : ""
     let erase = drawnWidths.isEmpty ? "" : "\r\(moveUp)\u{1B}[J"
@@ -42,6 +47,14 @@ struct Screen {
     drawnWidths = lines.map(\.text.count)
   }
 
+  func rowCount(of lines: [Line]) -> Int {
+    Self.rowCount(ofWidths: lines.map { $0.isWrapped ? $0.text.count : 1 }, columns: size().columns)
+  }
+
+  private static func rowCount(ofWidths widths: [Int], columns: Int) -> Int {
+    widths.reduce(0) { $0 + max(1, ($1 + columns - 1) / max(1, columns)) }
+  }
+
   private func styledText(of line: Line) -> String {
     hasColor ? "\u{1B}[\(line.style.rawValue)m\(line.text)\u{1B}[0m" : line.text
   }
@@ -49,7 +62,7 @@ struct Screen {
   /// The lines that fit on the screen, followed by the number of omitted lines and the footer.
   func fitted(_ lines: [Line], noun: String, footer: [Line] = []) -> [Line] {
     // One row stays free: the cursor needs it if `endsWithNewline` is set.
-    let room = max(1, size().rows - 1 - footer.count)
+    let room = max(1, size().rows - 1 - rowCount(of: footer))
     guard lines.count > room else { return lines + footer }
     return lines.prefix(room - 1) + [Line(text: "... and \(lines.count - room + 1) more \(noun)")] + footer
   }

@@ -1,5 +1,13 @@
 import Foundation
 
+/// The status of a study with its results, of which the cluster knows nothing.
+package protocol WatchedStatus: JSONEncodable {
+  var status: StudyStatus { get }
+
+  /// The lines below the status. Details are indented.
+  var resultLines: [String] { get }
+}
+
 /// Shows the status of a study until it ends. The cursor stays on its own line, so that Ctrl-C needs no cleanup.
 package struct StatusWatch {
   /// The whole status, updated in place; or a summary line per change; or a JSON object per second.
@@ -10,6 +18,7 @@ package struct StatusWatch {
   private let mode: Mode
   private var screen: Screen
   private var lastState: String?
+  private var lastResultLines: [String] = []
 
   /// - Parameter mode: by default, the mode that suits standard output.
   package init(
@@ -21,26 +30,44 @@ package struct StatusWatch {
   }
 
   /// Shows the status every second until the coordinator has stopped. Rethrows errors of `next`.
-  package mutating func run(from first: StudyStatus, _ next: () throws -> StudyStatus) throws {
-    var status = first
+  package mutating func run<Status: WatchedStatus>(from first: Status, _ next: () throws -> Status) throws {
+    var watched = first
     while true {
-      try show(status)
-      guard status.isRunning else { return }
+      try show(watched)
+      guard watched.status.isRunning else { return }
       sleep(1)
-      status = try next()
+      watched = try next()
     }
   }
 
-  package mutating func show(_ status: StudyStatus) throws {
+  package mutating func show(_ watched: some WatchedStatus) throws {
+    let status = watched.status
     switch mode {
-    case .screen: screen.draw(screen.fitted(status.lines.map { Screen.Line(text: $0) }, noun: "lines"))
-    case .json: screen.write(String(decoding: try status.json(), as: UTF8.self) + "\n")
+    case .screen: draw(status, above: watched.resultLines)
+    case .json: screen.write(String(decoding: try watched.json(), as: UTF8.self) + "\n")
     case .lines:
       // The state leaves out times, which always change.
       let workers = status.workers.count + status.omittedWorkers
       let state = "\(status.isRunning) \(status.trials) \(status.incidents) \(workers)"
       if state != lastState { screen.write(status.summaryLine + "\n") }
       lastState = state
+      let results = watched.resultLines
+      for line in results where !status.isRunning || !(line.hasPrefix(" ") || lastResultLines.contains(line)) {
+        screen.write(line + "\n")
+      }
+      lastResultLines = results
     }
+  }
+
+  /// Links and commands are of no use if they are cut off, so the results wrap. Until the end, they get at most half of
+  /// the screen.
+  private mutating func draw(_ status: StudyStatus, above results: [String]) {
+    let lines = status.lines.map { Screen.Line(text: $0) }
+    var footer = results.map { Screen.Line(text: $0, isWrapped: true) }
+    guard status.isRunning else { return screen.draw(lines + footer) }
+    while screen.rowCount(of: footer) > screen.size().rows / 2 {
+      footer.removeLast()
+    }
+    screen.draw(screen.fitted(lines, noun: "lines", footer: footer))
   }
 }

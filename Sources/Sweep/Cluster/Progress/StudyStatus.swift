@@ -352,11 +352,16 @@ extension Double {
 
 /// A value that is published as a JSON object, with snake-case names and sorted keys. Infinity and NaN are encoded as
 /// strings.
-package protocol JSONRepresentable: Codable {}
+package protocol JSONEncodable: Encodable {}
+
+/// A `JSONEncodable` value that can be read again.
+package protocol JSONRepresentable: JSONEncodable, Decodable {}
+
+extension Array: JSONEncodable where Element: JSONEncodable {}
 
 extension Array: JSONRepresentable where Element: JSONRepresentable {}
 
-extension JSONRepresentable {
+extension JSONEncodable {
   package func json(isPretty: Bool = false) throws -> Data {
     let encoder: JSONEncoder = isPretty ? .pretty : .stable
     encoder.keyEncodingStrategy = .convertToSnakeCase
@@ -364,7 +369,9 @@ extension JSONRepresentable {
       positiveInfinity: "inf", negativeInfinity: "-inf", nan: "nan")
     return try encoder.encode(self)
   }
+}
 
+extension JSONRepresentable {
   /// Throws `DecodingError`, for example for the output of another version.
   package init(json: Data) throws {
     let decoder = JSONDecoder()

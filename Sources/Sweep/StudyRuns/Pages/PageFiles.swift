@@ -1,0 +1,127 @@
+import Cluster
+import Dashboard
+import Files
+import Foundation
+import Processes
+
+/// The private files that keep the link of a page the same: its token, and the address at which it was served last.
+package struct PageFiles {
+  /// What a page shows.
+  package enum Subject {
+    /// The study in an output directory.
+    case study(URL)
+
+    /// The masks or counterexamples that are written to a folder.
+    case editor(URL)
+
+    /// The folders that may have the files, the preferred one first.
+    ///
+    /// The files of a study are in its directory. Colleagues, and owners who cannot keep a secret there, have theirs
+    /// in their home. So do editors, whose folders are replaced and passed on.
+    fileprivate var folders: [URL] {
+      switch self {
+      case .editor(let folder): return [Self.homeFolder(for: folder)]
+      case .study(let directory):
+        // A token that another user has put there would be known to that user.
+        let owners = [StudyStore.fileName, tokenName].map { Self.owner(of: directory.appending(path: $0)) }
+        let isOwn = owners.allSatisfy { $0 == nil || $0 == geteuid() }
+        return (isOwn ? [directory] : []) + [Self.homeFolder(for: directory)]
+      }
+    }
+
+    private static func homeFolder(for directory: URL) -> URL {
+      let path = directory.absoluteURL.resolvingSymlinksInPath().path
+      return UserDirectory.state.appending(path: "pages/\(sha256(path.utf8))")
+    }
+
+    private static func owner(of file: URL) -> uid_t? {
+      var status = stat()
+      return lstat(file.path, &status) == 0 ? status.st_uid : nil
+    }
+  }
+
+  private struct Address: Codable {
+    let address: String
+    let machine: String
+  }
+
+  static let tokenName = "web-token"
+  static let addressName = "web-address"
+  static let lockName = "web.lock"
+
+  private let folder: URL
+  private let token: AccessToken
+
+  /// Returns the files of a page; `nil` if this user has never served it.
+  /// - Throws: `HeatsweepError` if the token is damaged, or if other users can read it.
+  package static func existing(for subject: Subject) throws -> PageFiles? {
+    for folder in subject.folders {
+      let path = folder.appending(path: tokenName).path
+      guard FileManager.default.fileExists(atPath: path), let text = try SecretFile.read(path) else { continue }
+      guard let token = AccessToken(text.trimmingCharacters(in: .newlines)) else {
+        throw HeatsweepError("\(path): expected 64 hexadecimal digits; remove the file to create a new token")
+      }
+      return PageFiles(folder: folder, token: token)
+    }
+    return nil
+  }
+
+  /// Stores a new token in the first folder that can keep it private.
+  static func create(for subject: Subject) throws -> PageFiles {
+    let folders = subject.folders
+    let files = folders.dropLast().lazy.compactMap { try? create(in: $0) }.first
+    return try files ?? create(in: folders[folders.count - 1])
+  }
+
+  private static func create(in folder: URL) throws -> PageFiles {
+    let token = AccessToken()
+    let path = folder.appending(path: tokenName).path
+    try folder.makeDirectory(mode: 0o700)
+    try SecretFile.write(token.text + "\n", to: path)
+    do {
+      // Some file systems ignore the permissions of new files.
+      _ = try SecretFile.read(path)
+    } catch {
+      unlink(path)
+      throw error
+    }
+    return PageFiles(folder: folder, token: token)
+  }
+
+  /// The link with which the page was served last; `nil` if it is unknown.
+  var lastLink: PageLink? {
+    guard let text = try? SecretFile.read(path(Self.addressName)),
+      let stored = try? JSONDecoder().decode(Address.self, from: Data(text.utf8)),
+      let address = try? WebAddress(stored.address)
+    else { return nil }
+    return link(to: address, on: stored.machine)
+  }
+
+  /// The link of the process that is serving the page; `nil` if there is none.
+  package var servedLink: PageLink? { FileLock.holder(path(Self.lockName)) == nil ? nil : lastLink }
+
+  /// Returns the link of a process on this machine that is serving the page at an address; `nil` if there is none.
+  /// - Parameter address: `nil` for any address. Port 0 stands for any port.
+  package func servedLink(at address: WebAddress?) -> PageLink? {
+    guard let link = servedLink, link.isOnThisMachine else { return nil }
+    guard let address else { return link }
+    return address == link.address || address == link.address.with(port: 0) ? link : nil
+  }
+
+  func link(to address: WebAddress, on machine: String = ProcessInfo.processInfo.hostName) -> PageLink {
+    PageLink(address: address, machine: machine, token: token, tokenPath: path(Self.tokenName))
+  }
+
+  /// Stores the address of a server, which counts as serving until the lock is released.
+  /// - Returns: `nil` if another server has done so.
+  func register(_ link: PageLink) throws -> FileLock? {
+    guard let lock = try FileLock.acquire(path(Self.lockName)) else { return nil }
+    let json = try JSONEncoder.stable.encode(Address(address: link.address.description, machine: link.machine))
+    try SecretFile.write(String(decoding: json, as: UTF8.self) + "\n", to: path(Self.addressName))
+    return lock
+  }
+
+  private func path(_ name: String) -> String {
+    folder.appending(path: name).path
+  }
+}

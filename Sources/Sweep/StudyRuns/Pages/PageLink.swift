@@ -1,0 +1,48 @@
+import Dashboard
+import Foundation
+
+/// The address of a page that is being served, with its token.
+package struct PageLink: Sendable {
+  package let address: WebAddress
+
+  /// The name of the machine that serves the page.
+  let machine: String
+
+  package let token: AccessToken
+  let tokenPath: String
+
+  package var url: String { "\(address.url(on: machine))?token=\(token.text)" }
+
+  /// The link for a message on standard error. Pipes count as public there, since they usually lead to logs.
+  package var logText: String { text(showsToken: Self.isPrivate(STDERR_FILENO, trustsPipes: false)) }
+
+  /// The link for standard output.
+  package var outputText: String { text(showsToken: Self.isOutputPrivate) }
+
+  /// The URL for JSON on standard output, without the token if others could read it there.
+  var outputURL: String { Self.isOutputPrivate ? url : address.url(on: machine) }
+
+  var isOnThisMachine: Bool { machine == ProcessInfo.processInfo.hostName }
+
+  private func text(showsToken: Bool) -> String {
+    let location = address.isLoopback && !isOnThisMachine ? " (on \(machine))" : ""
+    guard !showsToken else { return url + location }
+    return """
+      \(address.url(on: machine))?token=TOKEN\(location) with the TOKEN in \(tokenPath), which is not printed where \
+      others may read it
+      """
+  }
+
+  private static var isOutputPrivate: Bool { isPrivate(STDOUT_FILENO, trustsPipes: true) }
+
+  /// Whether a descriptor is a terminal, or a file that only its owner can read.
+  private static func isPrivate(_ descriptor: Int32, trustsPipes: Bool) -> Bool {
+    var status = stat()
+    guard fstat(descriptor, &status) == 0 else { return false }
+    return switch status.st_mode & S_IFMT {
+    case S_IFREG: status.st_mode & 0o044 == 0
+    case S_IFIFO: trustsPipes
+    default: isatty(descriptor) == 1
+    }
+  }
+}

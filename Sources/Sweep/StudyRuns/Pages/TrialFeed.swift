@@ -1,0 +1,49 @@
+import Coordination
+import Dashboard
+import Foundation
+import Studies
+
+/// Turns the trials that change in a study's store into updates of its dashboard.
+struct TrialFeed {
+  private let results: StudyDirectory
+  private let study: DashboardStudy
+  private let settingsByExperiment: [String: [SweptSetting]]
+  private var records: [TrialRecord]
+  private var hasSentLeaderboards = false
+
+  /// The running trials whose settings a search has yet to choose, by number. The store does not change when it does.
+  private var undecided: [Int: StoredTrial] = [:]
+
+  init(_ results: StudyDirectory, _ study: DashboardStudy) {
+    self.results = results
+    self.study = study
+    settingsByExperiment = Dictionary(results.study.experiments.map { ($0.name, $0.sweptSettings) }) { $1 }
+    records = results.records
+  }
+
+  mutating func updates(for changes: [StoredTrial]) -> [DashboardUpdate] {
+    let changed = changes.filter(results.contains).map { ($0.number, $0) }
+    let stored = undecided.merging(changed) { $1 }.values.sorted { $0.number < $1.number }
+    let chosen = stored.isEmpty ? [:] : HyperparameterSearchService.savedHyperparameters(in: results.url)
+    var hasNewResults = !hasSentLeaderboards
+    var trials: [DashboardTrial] = []
+    for trial in stored {
+      let record = results.record(of: trial)
+      if record.state != .pending || records[trial.number].state != .pending { hasNewResults = true }
+      records[trial.number] = record
+      var row = DashboardTrial(record, trial, in: study)
+      for setting in settingsByExperiment[row.experiment] ?? [] {
+        row.settings[setting.name] = setting.value(of: record, chosen: chosen[trial.id])?.description
+      }
+      let awaitsSearch = record.trial.arm.learningRate.isChosenBySearch && chosen[trial.id] == nil
+      undecided[trial.number] = row.state == .running && awaitsSearch ? trial : nil
+      trials.append(row)
+    }
+    guard hasNewResults else { return [.trials(trials)] }
+    hasSentLeaderboards = true
+    let leaderboards = results.study.leaderboards(of: records).map {
+      DashboardLeaderboard($0, records: records, directory: results.url.relativePath)
+    }
+    return [.trials(trials), .leaderboards(leaderboards)]
+  }
+}

@@ -1,0 +1,101 @@
+import Cluster
+import Coordination
+import Documents
+import Files
+import Foundation
+import Report
+import Studies
+
+/// What `heatsweep status` shows: the progress of a study, what wins, its verdict, its report and its dashboard.
+package struct StudyOverview: WatchedStatus {
+  /// Completes the statuses of a study. Results take long to read, and are read again only if they have changed.
+  package struct Reader {
+    /// While the study runs, reading its results takes at most a tenth of the time.
+    private static let pauseFactor = 9
+
+    private let directory: URL
+    private var last: (status: StudyStatus, results: Result<Results, any Error>, nextStart: ContinuousClock.Instant)?
+
+    package init(directory: URL) {
+      self.directory = directory
+    }
+
+    package mutating func overview(of status: StudyStatus) -> StudyOverview {
+      // `status` must work whatever is wrong with the token; serving the page reports that.
+      let link = (try? PageFiles.existing(for: .study(directory)))?.servedLink
+      return StudyOverview(status: status, directory: directory.relativePath, results: results(at: status), link: link)
+    }
+
+    private mutating func results(at status: StudyStatus) -> Result<Results, any Error> {
+      let start = ContinuousClock.now
+      if let last, status.isRunning, last.status.trials == status.trials || start < last.nextStart {
+        return last.results
+      }
+      let results = Result {
+        let stored = try StudyDirectory(directory)
+        return Results(leaderboards: stored.study.leaderboards(of: stored.records), report: StoredReport(of: stored))
+      }
+      last = (status, results, .now + (.now - start) * Self.pauseFactor)
+      return results
+    }
+  }
+
+  fileprivate struct Results {
+    let leaderboards: [Leaderboard]
+    let report: StoredReport
+  }
+
+  private enum CodingKeys: CodingKey {
+    case best, verdict, report, dashboard
+  }
+
+  package let status: StudyStatus
+  private let directory: String
+
+  /// A failure if only a program with extensions can decode the study.
+  private let results: Result<Results, any Error>
+
+  /// The link of the dashboard; `nil` unless this user is serving it.
+  private let link: PageLink?
+
+  /// Returns the line that says how to see the dashboard of a study that nobody serves.
+  package static func dashboardAdvice(directory: String) -> String {
+    "to see the dashboard, run: heatsweep status \(directory.shellWord) --web"
+  }
+
+  private var leaderboards: [Leaderboard] { (try? results.get().leaderboards) ?? [] }
+
+  private var report: StoredReport? { try? results.get().report }
+
+  private var verdict: String? { status.hasVerdict ? report?.summary?.finding : nil }
+
+  package var resultLines: [String] {
+    var lines = [link.map { "dashboard: \($0.outputText)" } ?? Self.dashboardAdvice(directory: directory)]
+    lines += leaderboards.flatMap { $0.lines(directory: directory) }
+    lines += leaderboards.compactMap(\.rankingCaveat).uniqued()
+    if case .failure(let error) = results { lines.append("no results are shown: \(error)") }
+    if let verdict { lines.append("verdict: \(verdict.replacing("\u{A0}", with: " "))") }
+    if let reportLine { lines.append(reportLine) }
+    // The directory may come from someone else.
+    return lines.map { $0.sanitized(maxLength: 2000) }
+  }
+
+  private var reportLine: String? {
+    guard let report else { return nil }
+    if status.isRunning { return report.exists ? "report so far: \(report.file.path)" : nil }
+    if report.summary != nil { return "report: \(report.file.path)" }
+    guard status.trials.finished > 0 else { return nil }
+    let problem = report.exists ? "the report is out of date" : "there is no report"
+    return "\(problem); to write it, run: heatsweep report \(directory.shellWord)"
+  }
+
+  /// Adds its fields to those of the status.
+  package func encode(to encoder: any Encoder) throws {
+    try status.encode(to: encoder)
+    var container = encoder.container(keyedBy: CodingKeys.self)
+    try container.encode(BestConfiguration.all(of: leaderboards), forKey: .best)
+    try container.encodeIfPresent(verdict, forKey: .verdict)
+    try container.encodeIfPresent(report?.exists == true ? report?.file.path : nil, forKey: .report)
+    try container.encodeIfPresent(link?.outputURL, forKey: .dashboard)
+  }
+}

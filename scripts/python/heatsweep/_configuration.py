@@ -1,0 +1,36 @@
+"""The best configuration of an experiment."""
+
+import dataclasses
+import os
+import pathlib
+import typing
+
+from ._program import command
+
+
+@dataclasses.dataclass(frozen=True)
+class Configuration:
+    """The settings that did best on validation images, as `heatsweep status` shows them.
+
+    settings  the values of the swept settings, by their names in the study file
+    metric    the name of the validation metric, a column of `Study.curves`
+    value     the mean of that metric over the models
+    loss      their mean validation loss, which breaks ties
+    trials    the IDs of the models: the column `trial_id` of the tables
+    options   the options with which `heatsweep export`, `predict` and `test` use these models
+    """
+
+    experiment: str
+    arm: str
+    settings: dict
+    metric: str
+    value: float
+    loss: typing.Optional[float]
+    trials: list
+    options: list = dataclasses.field(repr=False)
+    directory: pathlib.Path = dataclasses.field(repr=False)
+
+    def export(self, path):
+        """Writes the model to a .onnx, .heatsweep or .safetensors file, and returns its path."""
+        command(["export", *self.options, f"--output={os.fspath(path)}"], self.directory)
+        return pathlib.Path(path)
