@@ -36,11 +36,13 @@ extension StudyReport.Format: ExpressibleByArgument {}
 
 struct StatusCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "status", abstract: "Show the progress of a study.",
+    commandName: "status", abstract: "Show the progress of a study, and what wins.",
     discussion: """
-      Shows trials by state, workers, remaining time, retries and failures, and the study's jobs in Slurm's queue.
+      Shows trials by state, workers, remaining time, retries, failures and the jobs in Slurm's queue; the best \
+      configuration by validation images; the address of the dashboard; and at the end the verdict and the report.
 
-      Example: heatsweep status results --watch
+      Examples: heatsweep status results --watch
+                heatsweep status results --web
       """)
 
   @Argument(help: .value("directory", "Output directory of the study.")) var source: String
@@ -49,19 +51,28 @@ struct StatusCommand: ParsableCommand {
 
   @Flag(help: "Update every second until the study ends.") var watch = false
 
+  @OptionGroup var dashboard: DashboardOption
+
+  func validate() throws {
+    if dashboard.isGiven, json || watch { throw ValidationError("--web cannot be combined with --json or --watch") }
+  }
+
   func run() throws {
-    let reader = StatusReader(directory: URL(filePath: source))
+    if dashboard.isGiven { try dashboard.serve(URL(filePath: source)) }
+    let statuses = StatusReader(directory: URL(filePath: source))
+    var reader = StudyOverview.Reader(directory: URL(filePath: source))
     guard watch else {
-      let status = try reader.status()
+      let overview = reader.overview(of: try statuses.status())
       if json {
-        print(String(decoding: try status.json(isPretty: true), as: UTF8.self))
+        print(String(decoding: try overview.json(isPretty: true), as: UTF8.self))
       } else {
-        print(status.lines.joined(separator: "\n"))
+        print((overview.status.lines + overview.resultLines).joined(separator: "\n"))
       }
       return
     }
     var statusWatch = StatusWatch(mode: json ? .json : nil)
-    try statusWatch.run(from: waitForFirstStatus(reader), reader.status)
+    let first = reader.overview(of: try waitForFirstStatus(statuses))
+    try statusWatch.run(from: first) { try reader.overview(of: statuses.status()) }
   }
 
   /// Waits up to a minute for a coordinator that is just starting, at the same time as this command.

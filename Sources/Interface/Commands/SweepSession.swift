@@ -69,7 +69,7 @@ struct SweepSession {
     let launcher = try hostFile.map {
       try SSHLauncher(hostFile: $0, device: device, directory: directory, keys: options.keys.directory)
     }
-    let dashboard = try webAddress.map { try DashboardObserver(at: $0, directory: directory) }
+    let dashboard = try webAddress.flatMap(makeDashboard)
     defer { dashboard?.close() }
     let coordinator = try makeCoordinator(localWorkers, launcher, dashboard, build: build)
     // Keeps the directory locked until the report is written.
@@ -80,7 +80,7 @@ struct SweepSession {
       try SlurmJobs(directory: directory).forget()
     }
     if endpoint != nil { Logger.console.info("listening on \(coordinator.endpoint)") }
-    if let url = try dashboard?.open() { Logger.console.info("dashboard: \(url)") }
+    if let link = try dashboard?.open() { Logger.console.info("dashboard: \(link.logText)") }
     logSubset(workers: localWorkers.count)
     let datasets = try studyRun.recordDatasets()
     if isFirstRun { logDeviceAndWarnings(localWorkers, datasets) }
@@ -106,6 +106,19 @@ struct SweepSession {
     let ending = StudyEnding(
       state: coordinator.status.state, trials: coordinator.status.trials, verdict: report.finding)
     return (ending, trials)
+  }
+
+  /// Returns `nil` if `heatsweep status --web` serves the dashboard at this address, since that follows the study.
+  private func makeDashboard(at address: WebAddress) throws -> DashboardObserver? {
+    guard let link = try PageFiles.existing(for: .study(directory))?.servedLink(at: address) else {
+      return try DashboardObserver(at: address, directory: directory)
+    }
+    Logger.console.info("dashboard: \(link.logText) (served by 'heatsweep status --web')")
+    return nil
+  }
+
+  private func logDashboardAdvice() {
+    Logger.console.info("\(StudyOverview.dashboardAdvice(directory: directory.relativePath))")
   }
 
   private func leaveTerminal() throws {
@@ -223,6 +236,7 @@ struct SweepSession {
       Logger.console.info("stopped by Slurm; progress is saved. Unless the job was cancelled, it is requeued")
       throw ExitCode(EX_TEMPFAIL)
     }
+    logDashboardAdvice()
     Logger.console.info("stopped; progress is saved. To resume, run: \(resumeCommand)")
     throw ExitCode(StudyState.stopped)
   }
@@ -253,6 +267,7 @@ struct SweepSession {
     for line in [""] + report.summary(directory: directory.relativePath, studyFile: studyRun.file) + [""] {
       Logger.console.info("\(line)")
     }
+    logDashboardAdvice()
     Logger.console.info("report: \(file.path)")
     let conclusion = DashboardConclusion(
       finding: report.finding, caveats: report.caveats, report: try String(contentsOf: file, encoding: .utf8))

@@ -33,6 +33,9 @@ package struct StudyReport: Sendable {
   /// The columns that are associated with the class, and the groups, in the order of the verdicts.
   let columns: [ColumnAnalysis]
 
+  /// A leaderboard for each of `analysis.experiments`.
+  let leaderboards: [Leaderboard]
+
   /// Example images of each class and experiment.
   let images: [ExampleImage]
 
@@ -76,6 +79,7 @@ package struct StudyReport: Sendable {
     testSets = TestSets(datasets: datasets, external: externalTests)
     analysis = Analysis(study: study, plan: analysisPlan, records: records, testSets: testSets)
     columns = analysis.verdicts.flatMap(ColumnAnalysis.all(for:))
+    leaderboards = study.leaderboards(of: analysis.records)
     self.images = images
     self.examples = examples
     self.regions = regions
@@ -125,6 +129,10 @@ package struct StudyReport: Sendable {
     let classes = ResultsTable.byClass(analysis.records)
     if !classes.rows.isEmpty {
       try DurableFile.write(Data(classes.csv.utf8), to: directory.appending(path: "classes.csv").path)
+    }
+    let curves = ResultsTable.byEpoch(analysis.records)
+    if !curves.rows.isEmpty {
+      try DurableFile.write(Data(curves.csv.utf8), to: directory.appending(path: "curves.csv").path)
     }
     let images = ImageTable(analysis.records, testSets: testSets)
     if !images.isEmpty {

@@ -15,6 +15,7 @@ struct Summary: Encodable {
   /// The columns that are associated with the class, and the groups.
   let columns: [ColumnSummary]
 
+  let best: [BestConfiguration]
   let caveats: [String]
   let seed: UInt64
 
@@ -72,7 +73,7 @@ struct Summary: Encodable {
   }
 
   enum CodingKeys: String, CodingKey {
-    case study, question, finding, verdicts, columns, caveats, seed, subset, trials, groups, comparisons, versions
+    case study, question, finding, verdicts, columns, best, caveats, seed, subset, trials, groups, comparisons, versions
     case notCompared = "not_compared"
   }
 
@@ -85,6 +86,7 @@ struct Summary: Encodable {
     finding = report.finding
     verdicts = analysis.verdicts.map { VerdictSummary($0, counts: analysis.counts) }
     columns = report.columns.map(ColumnSummary.init)
+    best = BestConfiguration.all(of: report.leaderboards)
     caveats = report.texts(.caveat)
     trials = analysis.counts
     subset = study.subset.map { subset in

@@ -20,7 +20,8 @@ extension StudyReport {
     var paragraphs = [[finding], table.lines + [table.caption], ModelTable(verdict)?.lines ?? []]
     paragraphs += ColumnFindings(ownColumns)?.paragraphs ?? []
     paragraphs += [
-      caveats.map { "caveat: \($0)" }, others + bestConfigurations + [replicationSummary].compactMap(\.self),
+      caveats.map { "caveat: \($0)" },
+      others + bestLines(directory: directory) + [replicationSummary].compactMap(\.self),
       ["Next, \(next.purpose): \(next.command)"] + cureLines,
     ]
     return paragraphs.filter { !$0.isEmpty }.joined(separator: [""]).map { $0.replacing("\u{A0}", with: " ") }
