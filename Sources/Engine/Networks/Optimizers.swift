@@ -32,6 +32,11 @@ package struct OptimizerState {
     self.steps = steps
     self.slots = slots
   }
+
+  /// Returns the name of the parameter that a slot such as `adam_m/conv1/kernel` belongs to.
+  package static func parameterName(ofSlot slot: String) -> String {
+    String(slot.drop { $0 != "/" }.dropFirst())
+  }
 }
 
 /// Adam (Kingma and Ba, 2015, algorithm 1); with weight decay, AdamW (Loshchilov and Hutter, 2019).

@@ -28,6 +28,17 @@ package enum DisplayWindow: Codable, Hashable, Sendable {
     }
   }
 
+  /// The reason why the window, which may come from a file, would not give a level for each value; `nil` if it does.
+  package var rejectionReason: String? {
+    let isValid =
+      switch self {
+      case .linear(let black, let white): (white - black).isFinite
+      case .sigmoid(_, let width): width != 0
+      case .table(_, let levels): !levels.isEmpty
+      }
+    return isValid ? nil : "invalid window: \(self)"
+  }
+
   private static func scale(_ values: [Float], black: Double, range: Double) -> [Float] {
     guard range > 0 else { return values.map { Double($0) > black ? 1 : 0 } }
     // The compiler vectorizes this loop over unsafe buffers, but not `map`. Photographs have millions of values.

@@ -18,7 +18,8 @@ extension Network {
   package var attention: Attention? {
     let indices = layers.indices.filter { index in
       let sizes = layers[index].shape.sizes.suffix(2)
-      return layers[index].operation is Softmax && sizes.count == 2 && sizes.first == sizes.last
+      let isSquare = sizes.count == 2 && sizes.first == sizes.last
+      return layers[index].operation is Softmax && isSquare && layers[index].grid == nil
     }
     guard attentionWindow == nil, let first = indices.first, let tokenCount = layers[first].shape.sizes.last,
       let tokens = layers[..<first].last(where: { $0.grid?.positionCount == tokenCount }),

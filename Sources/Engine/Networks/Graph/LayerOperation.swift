@@ -17,6 +17,10 @@ package protocol LayerOperation: Codable, Hashable, Sendable {
   /// The number of operations per image, not reduced by fast algorithms such as Winograd's. Default: 0.
   func multiplyAccumulates(for inputs: [Shape]) -> Int
 
+  /// The number of values per image that the operation allocates besides its output, if that can be much larger than
+  /// its input and its weights. Default: 0.
+  func temporaryValueCount(for inputs: [Shape]) -> Double
+
   /// Returns the pixels that the output's positions belong to. By default, these are the pixels of the input, if their
   /// number fits.
   func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid?
@@ -26,7 +30,7 @@ package protocol LayerOperation: Codable, Hashable, Sendable {
   /// divide the same area evenly.
   func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry
 
-  /// A short description for tables and errors, such as `convolution 3 x 3, stride 2`.
+  /// A short description for tables and errors, such as `convolution 3 x 3, stride 2`. The settings may be invalid.
   var summary: String { get }
 
   /// The layout that the ONNX operators take and return; `nil` if both are possible. Default: channels first.
@@ -42,6 +46,10 @@ extension LayerOperation {
   }
 
   package func multiplyAccumulates(for inputs: [Shape]) -> Int {
+    0
+  }
+
+  package func temporaryValueCount(for inputs: [Shape]) -> Double {
     0
   }
 

@@ -23,10 +23,7 @@ extension Network {
       var network = try description.layers(for: Shape(inputShape))
       network.settings = settings
       network.attributionLayers = attributionLayers
-      guard attributionLayers.allSatisfy({ network.index(ofLayer: $0) != nil }),
-        settings.inputNormalization?.isValid(channels: network.imageChannels) != false,
-        network.layers.indices.contains(settings.headStartIndex ?? 0)
-      else { throw NetworkError("\(description.name): the settings do not fit the layers") }
+      if let reason = network.rejectionReason { throw NetworkError("\(description.name): \(reason)") }
       return network
     }
   }

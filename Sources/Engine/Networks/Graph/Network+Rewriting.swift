@@ -23,19 +23,19 @@ extension Network {
   /// Returns the same network, except that feature maps that only dense layers use are flattened in channels-last
   /// order, which needs no copy. `StoredTensor` converts the dense layers' kernels from PyTorch's order.
   package func flatteningChannelsLast() throws -> Network {
-    func feedsOnlyDenseLayers(_ index: Int) -> Bool {
-      !consumers[index].isEmpty
-        && consumers[index].allSatisfy { consumer in
-          let operation = layers[consumer].operation
-          let isElementWise = operation is Activation || operation is Dropout || operation is BatchNormalization
-          return operation is Dense || (isElementWise && feedsOnlyDenseLayers(consumer))
-        }
+    // Consumers come later, so that a pass from the end needs no recursion.
+    var feedsOnlyDenseLayers = layers.map { _ in false }
+    for index in layers.indices.reversed() where !consumers[index].isEmpty {
+      feedsOnlyDenseLayers[index] = consumers[index].allSatisfy { consumer in
+        let operation = layers[consumer].operation
+        let isElementWise = operation is Activation || operation is Dropout || operation is BatchNormalization
+        return operation is Dense || (isElementWise && feedsOnlyDenseLayers[consumer])
+      }
     }
-
     return try replacingOperations { index, layer in
       guard var reshaping = layer.operation as? Reshaping, reshaping.sizes.count == 1 else { return layer.operation }
       let shape = layer.inputShapes[0]
-      if shape.count == shape.sizes.last || feedsOnlyDenseLayers(index) { reshaping.isChannelsFirst = false }
+      if shape.count == shape.sizes.last || feedsOnlyDenseLayers[index] { reshaping.isChannelsFirst = false }
       return reshaping
     }
   }

@@ -63,6 +63,11 @@ package struct Interpolation: LayerOperation {
     return rows * (height + columns) * width * channels
   }
 
+  package func temporaryValueCount(for inputs: [Shape]) -> Double {
+    // The weights of the rows and of the columns, and the image with the new rows.
+    Double(rows) * (Double(inputs[0][0]) + Double(inputs[0][1]) * Double(columns + inputs[0][2]))
+  }
+
   package func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
     PixelGrid(shape)
   }

@@ -67,6 +67,11 @@ package struct AveragePool: LayerOperation {
     return averagePool(inputs[0], window: window, countsPadding: countsPadding)
   }
 
+  package func temporaryValueCount(for inputs: [Shape]) -> Double {
+    // The kernel of the convolution that computes the sums.
+    Double(window?.elementCount ?? 0) * Double(inputs[0][2])
+  }
+
   package func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
     PixelGrid(shape)
   }

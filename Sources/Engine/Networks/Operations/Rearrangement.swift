@@ -112,7 +112,13 @@ package struct Rearrangement: LayerOperation {
     return Window(rows: rows, columns: columns)
   }
 
+  private var hasValidView: Bool {
+    sizes.count == strides.count && (sizes + strides + [offset]).allSatisfy((0...1 << 28).contains)
+      && sizes.reduce(1.0) { $0 * Double(max($1, 1)) } <= 0x1p28
+  }
+
   package var summary: String {
+    guard hasValidView else { return "rearrangement" }
     if strides.contains(0) { return "repetition" }
     return offset == 0 && view.count == view.requiredCount ? "transpose" : "slice"
   }

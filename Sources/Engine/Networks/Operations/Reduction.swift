@@ -45,7 +45,7 @@ package struct Reduction: LayerOperation {
   }
 
   package var summary: String {
-    let numbers = axes.map { String($0 + 1) }.joined(separator: " and ")
+    let numbers = axes.map { String($0 &+ 1) }.joined(separator: " and ")
     return "\(function) over \(axes.count == 1 ? "axis" : "axes") \(numbers)"
   }
 

@@ -1,4 +1,5 @@
 import Documents
+import Files
 
 /// A setting of arms: a field of the study file, and the property of `Arm` that holds its value.
 ///

@@ -1,4 +1,5 @@
 import DatasetSources
+import Files
 import Images
 import Mitigations
 
@@ -15,8 +16,7 @@ extension Trial {
     let errors = [
       ImageFormat.allowedSides.error(for: format.height, of: "height"),
       ImageFormat.allowedSides.error(for: format.width, of: "width"),
-      [1, 3].contains(format.channels) ? nil : "channels: expected 1 or 3, found \(format.channels)",
-      [8, 16].contains(format.bits) ? nil : "bits: expected 8 or 16, found \(format.bits)",
+      format.rejectionReason,
       ClassName.allowedCount.error(for: format.classes.count, of: "classes"),
       Set(format.classes).count == format.classes.count ? nil : "classes: expected unique names",
       counts.error(for: experiment.images.training, of: "images.training"),
@@ -91,17 +91,6 @@ extension MitigationSettings {
       ?? StudyLimits.fraction.error(for: maskFraction, of: "mask_fraction")
       ?? (0...StudyLimits.epochs.upperBound).error(for: startEpoch, of: "start_epoch")
   }
-}
-
-extension ClosedRange {
-  /// Returns an error message about a field if its value is outside the range; otherwise `nil`.
-  func error(for value: Bound, of field: String) -> String? {
-    contains(value) ? nil : "\(field): expected a number from \(lowerBound) to \(upperBound), found \(value)"
-  }
-}
-
-extension [String?] {
-  fileprivate var firstError: String? { compactMap(\.self).first }
 }
 
 extension ImageFormat {
