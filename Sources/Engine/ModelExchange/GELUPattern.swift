@@ -49,7 +49,7 @@ struct GELUPattern {
     var hasInput = false
     var half = Float(1)
     while !(hasInput && half == 0.5) {
-      guard let next = soleConsumer(of: last), operators[next].opType == "Mul" else { return nil }
+      guard let next = soleConsumer(of: last), next > last, operators[next].opType == "Mul" else { return nil }
       if let (_, value) = constant(of: operators[next]) {
         half *= value
       } else if let other = operators[next].inputs.first(where: { $0 != operators[last].outputs.first }), !hasInput {

@@ -57,6 +57,7 @@ package struct ImportedNetwork {
   package var inputNormalization: InputNormalization? {
     let first = network.layers.first { $0.operation is Convolution || $0.operation is Dense }
     guard let index = first?.inputs.first, index != Network.imagesIndex else { return nil }
+    guard (try? network.requireMemory(imageCount: 2)) != nil else { return nil }
     // What the first layer gets for an image of zeros and one of ones.
     let pixels = [0, 1].flatMap { [Float](repeating: $0, count: network.inputShape.count) }
     let parameters = network.initialParameters(seed: 0, pretrained: PretrainedWeights(weights))

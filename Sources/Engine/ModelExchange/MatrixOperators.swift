@@ -179,6 +179,9 @@ extension ONNXImporter {
       let value = try resolved(operands[index])
       let transposed = value.with(view: value.view.transposed(axes))
       let batchSizes = batch.map { value.sizes[named[index].firstIndex(of: $0) ?? 0] }
+      guard zip(named[index], value.sizes).allSatisfy({ batch.contains($0) || sizes[$0] == $1 }) else {
+        throw NetworkError("the sizes of the inputs do not fit the equation `\(text)`")
+      }
       return try resolved(transposed.reshaped(to: batchSizes + [count(rows), count(columns)], name: name(of: op)))
     }
 

@@ -178,7 +178,7 @@ struct ONNXFile {
     // them is 0.
     let count = sizes.reduce(1.0) { $0 * Double($1) }
     guard sizes.allSatisfy({ $0 >= 0 }), Double(max(floats.count, integers.count)) == count,
-      sizes.reduce(1.0, { $0 * Double(max($1, 1)) }) < 0x1p50
+      sizes.reduce(1.0, { $0 * Double(max($1, 1)) }) <= max(count, 0x1p26)
     else {
       throw NetworkError("the number of elements of the tensor `\(name)` does not match its sizes \(sizes)")
     }

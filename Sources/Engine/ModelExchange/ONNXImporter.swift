@@ -27,6 +27,9 @@ struct ONNXImporter {
   /// The sizes of values for images of the file's own size; `nil` if the images have this size.
   let originalSizes: [String: [Int]]?
 
+  /// The number of elements that further constants may have in all. Without it, a small file could fill the memory.
+  private var remainingConstantCount: Int
+
   private let layerNames: LayerNames
   private var usedNames: Set<String> = []
 
@@ -80,10 +83,15 @@ struct ONNXImporter {
     guard let shape = inputShape ?? fileShape, shape.rank > 0 else {
       throw NetworkError("the input `\(inputs[0].name)` has dynamic sizes: \(sizes)")
     }
+    guard shape.sizes.allSatisfy({ $0 > 0 }), Self.elementCount(shape.sizes) <= Self.maxElementCount else {
+      throw NetworkError("the input `\(inputs[0].name)` is too large: \(shape)")
+    }
     if shape.rank == 3, sizes.count == 3, sizes[0] > 0, sizes[0] != shape[2] {
       throw NetworkError("expected images of \(sizes[0]) channels, found \(shape[2])")
     }
     batch = max(1, inputs[0].sizes.first ?? 1)
+    let storedConstants = file.operators.compactMap(\.constant) + file.constants.values
+    remainingConstantCount = Int(Self.maxElementCount) + 16 * storedConstants.reduce(0) { $0 + $1.count }
     layerNames = LayerNames(file)
     network = Network(name: name, inputShape: shape)
     values = [:]
@@ -113,6 +121,7 @@ struct ONNXImporter {
     file = other.file
     operators = [op]
     batch = 1
+    remainingConstantCount = other.remainingConstantCount
     originalSizes = nil
     layerNames = other.layerNames
     let sizes = inputs.first??.constant.sizes ?? []
@@ -164,6 +173,7 @@ struct ONNXImporter {
 
   mutating func importNetwork() throws -> (Network, [String: Tensor]) {
     try importLayers()
+    if let error = network.parameterNameError { throw NetworkError(error) }
     let finished = try network.flatteningChannelsLast()
     var weights = try convertedWeights(for: finished)
     guard finished.classCount == 1, !(finished.layers.last?.operation is Arithmetic),
@@ -179,6 +189,7 @@ struct ONNXImporter {
   /// Evaluates the operator of an importer that was created for it. Its first input is x.
   mutating func evaluate(_ x: ImportedConstant) throws -> [ONNXConstant] {
     try importOperator(0)
+    try network.requireMemory(imageCount: 1)
     let input = Tensor(network.inputShape, x.constant.asFloats.floats).reshaped(Shape([1] + network.inputShape.sizes))
     let weights = try convertedWeights(for: network)
     let parameters = network.initialParameters(seed: 0, pretrained: PretrainedWeights(weights))
@@ -208,10 +219,34 @@ struct ONNXImporter {
         outputs = try layerOutputs(of: op, inputs).map { .layer($0) }
       }
       for (name, value) in zip(op.outputs, outputs) where !name.isEmpty {
+        try check(value)
         values[name] = value
       }
     } catch let error as NetworkError {
       throw NetworkError("\(title): \(error)")
+    }
+  }
+
+  /// The maximum number of elements of an input or output, as for the layers of a network.
+  private static let maxElementCount = 0x1p28
+
+  private static func elementCount(_ sizes: [Int]) -> Double {
+    sizes.reduce(1) { $0 * Double($1) }
+  }
+
+  /// Checks an operator's output, so that later operators can multiply its sizes, and index its elements.
+  private mutating func check(_ value: Value) throws {
+    switch value {
+    case .layer(let view):
+      guard Self.elementCount(view.sizes) <= Self.maxElementCount else { throw NetworkError("the output is too large") }
+    case .constant(let imported):
+      let constant = imported.constant
+      guard Double(constant.count) == Self.elementCount(constant.sizes) else {
+        throw NetworkError("the operator is not supported for constants of this type")
+      }
+      if constant.count == 0 { _ = try ConstantFolding.checked(constant.sizes) }
+      remainingConstantCount -= constant.count
+      guard remainingConstantCount >= 0 else { throw NetworkError("the computed constants are too large") }
     }
   }
 
@@ -279,7 +314,9 @@ extension ONNXImporter {
 
   /// Returns a layer whose output has the given axes of a value.
   mutating func layer(of value: LayerView, axes: [Int], for op: ONNXFile.Operator) throws -> Int {
-    try layer(of: value.with(view: value.view.transposed(axes)), shape: axes.map { value.sizes[$0] }, for: name(of: op))
+    guard axes.allSatisfy(value.view.sizes.indices.contains) else { throw NetworkError("the input has no axes") }
+    let transposed = value.with(view: value.view.transposed(axes))
+    return try layer(of: transposed, shape: axes.map { value.sizes[$0] }, for: name(of: op))
   }
 
   /// Returns a layer whose output consists of the elements of a view in order, for the layer named `consumer`.
