@@ -39,6 +39,8 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// Millimeters per pixel to which volumes are resampled; `nil` to keep their spacing.
   package var spacing: Double?
 
+  static let allowedSpacings = 0.01...100
+
   package var crop: Crop?
   package var size: PixelSize?
 
@@ -88,7 +90,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
     counterexampleFolder = try fields["counterexamples"]?.path(directory, expected: "a folder", kind: .directory)
     annotations = try fields["annotations"]?.path(directory, expected: "annotations", kind: .fileOrDirectory)
     ignoredBoxes = try fields["ignore"].map(PixelBox.list) ?? []
-    spacing = try fields["spacing"]?.number(in: 0.01...100)
+    spacing = try fields["spacing"]?.number(in: Self.allowedSpacings)
     crop = try fields["crop"].map(Crop.init)
     size = try fields["size"].map { try PixelSize($0, in: PixelSize.allowedSides) }
     if let crop, size == nil, !crop.size.isAllowed {

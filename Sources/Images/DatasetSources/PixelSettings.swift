@@ -92,6 +92,9 @@ package enum IntensityScaling: Codable, Sendable, Equatable {
 
   case range(low: Double, high: Double)
 
+  static let allowedPercentiles = 0.0...100
+  static let allowedIntensities = -1e30...1e30
+
   package init(_ field: DocumentField) throws {
     if field.node.text == "full" {
       self = .full
@@ -103,10 +106,10 @@ package enum IntensityScaling: Codable, Sendable, Equatable {
     let fields = try field.fields(known: ["percentiles", "range"])
     switch (fields["percentiles"], fields["range"]) {
     case (let percentiles?, nil):
-      let (low, high) = try Self.bounds(percentiles, in: 0...100)
+      let (low, high) = try Self.bounds(percentiles, in: Self.allowedPercentiles)
       self = .percentiles(low: low, high: high)
     case (nil, let range?):
-      let (low, high) = try Self.bounds(range, in: -1e30...1e30)
+      let (low, high) = try Self.bounds(range, in: Self.allowedIntensities)
       self = .range(low: low, high: high)
     default:
       throw field.error(expected: "either `percentiles` or `range`", found: fields["range"] == nil ? "neither" : "both")

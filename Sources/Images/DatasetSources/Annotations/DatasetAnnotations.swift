@@ -162,7 +162,7 @@ extension DatasetSettings {
 
   /// The mask value of each category. Categories without a region have no mask value.
   private mutating func assignValues(to categories: [String]) -> [String: UInt8] {
-    var values = Dictionary(uniqueKeysWithValues: maskValues.labels.map { ($0.name, $0.value) })
+    var values = Dictionary(maskValues.labels.map { ($0.name, $0.value) }) { first, _ in first }
     guard maskValues.relevant == nil, !maskValues.marksIrrelevantRegion else { return values }
     // Each category without a value is relevant and gets its own, so that the report can name it. If there are too
     // many, they share the last value. Values above 200 are left for `ignoredValue`.

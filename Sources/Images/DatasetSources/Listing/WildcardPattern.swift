@@ -43,7 +43,9 @@ package struct WildcardPattern: Sendable, Equatable {
       if rest.hasPrefix("{{") || rest.hasPrefix("}}") {
         parts.append(.literal(String(character)))
         rest = rest.dropFirst(2)
-      } else if let match = rest.prefixMatch(of: /\{([A-Za-z_][A-Za-z0-9_]*)(?:,\s*((?:[^{}]|\{[0-9,]+\})+))?\}/) {
+      } else if character == "{",
+        let match = rest.prefixMatch(of: /\{([A-Za-z_][A-Za-z0-9_]*)(?:,\s*((?:[^{}]|\{[0-9,]+\})+))?\}/)
+      {
         parts.append(.field(String(match.1), constraint: match.2.map(String.init)))
         rest = rest[match.range.upperBound...]
       } else if "{}".contains(character) {
@@ -133,8 +135,10 @@ package struct WildcardPattern: Sendable, Equatable {
       let text = NSString(string: path)
       let range = NSRange(location: 0, length: text.length)
       guard let match = expressions.lazy.compactMap({ $0.firstMatch(in: path, range: range) }).first else { return nil }
-      let values = fields.indices.map { text.substring(with: match.range(withName: "f\($0)")) }
-      return Dictionary(uniqueKeysWithValues: zip(fields, values))
+      let ranges = fields.indices.map { match.range(withName: "f\($0)") }
+      // A constraint such as `a)|(b` closes its group, so that a path can match without the field.
+      guard ranges.allSatisfy({ $0.location != NSNotFound }) else { return nil }
+      return Dictionary(uniqueKeysWithValues: zip(fields, ranges.map(text.substring(with:))))
     }
   }
 

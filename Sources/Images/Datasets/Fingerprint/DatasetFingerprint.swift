@@ -38,6 +38,9 @@ package struct DatasetFingerprint: Codable, Sendable, Equatable {
     columns = stacks.map(\.fullSize.columns).bounds ?? 0...0
   }
 
+  /// The reason why files cannot be converted to this fingerprint, which may come from a file; `nil` if they can.
+  var rejectionReason: String? { intensities.lazy.compactMap { $0.window?.rejectionReason }.first }
+
   /// Whether no file has colors, however many channels they have.
   var isGray: Bool { colorFractions.upperBound < Self.minColorFraction }
 

@@ -41,6 +41,14 @@ package struct Preprocessing: Codable, Sendable {
     self.fingerprint = fingerprint
   }
 
+  /// The reason why no images can be read with this preprocessing, which may come from a file; `nil` if they can.
+  package var rejectionReason: String? {
+    if let error = format.rejectionReason ?? settings.preparationError ?? fingerprint?.rejectionReason { return error }
+    let hasSize = settings.size == PixelSize(rows: format.height, columns: format.width)
+    let hasChannels = format.channels == 3 || settings.color == .gray
+    return hasSize && hasChannels ? nil : "`size` and `color` do not give the images that the model takes"
+  }
+
   /// A NumPy expression that normalizes `pixels`, the values of a file or volume. It may use `is_8_bit`, `is_16_bit`
   /// and `window`, which is `None` or the intensities of black and white that a DICOM file states. For CT files, it
   /// may have the one window that serves all of them.
