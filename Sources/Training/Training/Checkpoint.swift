@@ -10,8 +10,10 @@ package struct Checkpoint {
   private static let bestPrefix = "best/"
 
   private struct Metadata: Codable {
-    /// The trial with all its settings, so that a checkpoint that was saved with other settings is never resumed.
-    let trial: Trial
+    let trialID: String
+
+    /// See `Trial.identity`. A checkpoint that was saved with other settings is never resumed.
+    let identity: String
 
     let optimizerSteps: Int
     let random: RandomGenerator
@@ -19,6 +21,21 @@ package struct Checkpoint {
     let currentEpoch: EpochProgress?
     let trainingSeconds: Double
     let evaluationSeconds: Double
+
+    /// The first value that no training can have saved; `nil` if there is none. Another worker may have made it up.
+    var rejectionReason: String? {
+      // No training takes as many steps, and counting on from there cannot overflow.
+      let counts = 0...1 << 40
+      let seconds = 0...TrialResult.maxSeconds
+      let errors = [
+        counts.error(for: optimizerSteps, of: "optimizerSteps"),
+        counts.error(for: currentEpoch?.completedBatches ?? 0, of: "completedBatches"),
+        counts.error(for: currentEpoch?.correctCount ?? 0, of: "correctCount"),
+        seconds.error(for: trainingSeconds, of: "trainingSeconds"),
+        seconds.error(for: evaluationSeconds, of: "evaluationSeconds"),
+      ]
+      return (errors + epochs.map(\.rejectionReason)).firstError
+    }
   }
 
   private static let averagePrefix = "ema/"
@@ -31,8 +48,8 @@ package struct Checkpoint {
 
   package func save(_ state: TrainingState, of trial: Trial) throws {
     let metadata = Metadata(
-      trial: trial, optimizerSteps: state.optimizer.state.steps, random: state.random, epochs: state.epochs,
-      currentEpoch: state.currentEpoch, trainingSeconds: state.trainingSeconds,
+      trialID: trial.id, identity: trial.identity, optimizerSteps: state.optimizer.state.steps, random: state.random,
+      epochs: state.epochs, currentEpoch: state.currentEpoch, trainingSeconds: state.trainingSeconds,
       evaluationSeconds: state.evaluationSeconds)
     let text = String(decoding: try JSONEncoder.stable.encode(metadata), as: UTF8.self)
     // Frozen weights are not stored, since they equal the initial ones.
@@ -47,20 +64,18 @@ package struct Checkpoint {
       (name: Self.averagePrefix + $0.key, tensor: $0.value)
     }
     let tensors = parameters + best + slots + averages
-    try Safetensors(tensors: tensors, metadata: ["progress": text, "blake2b": Self.digest(tensors, text)])
-      .write(to: url)
+    try Safetensors(tensors: tensors, metadata: ["progress": text]).withDigest.write(to: url)
   }
 
   package func load(_ trial: Trial, pretrained weights: PretrainedWeights? = nil) throws -> TrainingState {
     let file = try Safetensors(contentsOf: url)
-    guard let text = file.metadata["progress"], let digest = file.metadata["blake2b"] else {
-      throw error("missing metadata \"progress\" or \"blake2b\"")
+    guard let text = file.metadata["progress"], file.metadata[Safetensors.digestKey] != nil else {
+      throw error("missing metadata \"progress\" or \"\(Safetensors.digestKey)\"")
     }
-    guard digest == Self.digest(file.tensors, text) else { throw error("the digest does not match the contents") }
+    guard file.hasValidDigest else { throw error("the digest does not match the contents") }
     let metadata = try metadata(text)
-    guard metadata.trial.identity == trial.identity else {
-      throw error("it belongs to another trial, \(metadata.trial.id)")
-    }
+    guard metadata.identity == trial.identity else { throw error("it belongs to another trial, \(metadata.trialID)") }
+    if let reason = (0...trial.arm.epochs).error(for: metadata.epochs.count, of: "epochs") { throw error(reason) }
     var state = TrainingState(of: trial, pretrained: weights)
     let initial = state.parameters
     let names = trial.arm.updatedParameterNames(of: trial.network)
@@ -71,6 +86,7 @@ package struct Checkpoint {
         guard let tensor = file[prefix + name], tensor.shape == initial[name].shape else {
           throw error("missing tensor \"\(prefix)\(name)\" of shape \(initial[name].shape)")
         }
+        guard tensor.buffer.isFinite else { throw error("the tensor \"\(prefix)\(name)\" is not finite") }
         tensors[name] = tensor
       }
       return tensors
@@ -86,6 +102,13 @@ package struct Checkpoint {
       !parameterNames.contains(tensor.name)
         && !tensor.name.hasPrefix(Self.bestPrefix) && !tensor.name.hasPrefix(Self.averagePrefix)
     }
+    // The kernels of the optimizers do not check sizes.
+    for (slot, tensor) in slots {
+      let name = OptimizerState.parameterName(ofSlot: slot)
+      guard parameterNames.contains(name), tensor.shape == initial[name].shape else {
+        throw error("the tensor \"\(slot)\" does not have the name and the shape of a parameter")
+      }
+    }
     state.optimizer.state = OptimizerState(
       steps: metadata.optimizerSteps, slots: Dictionary(slots.map { ($0.name, $0.tensor) }, uniquingKeysWith: { $1 }))
     state.random = metadata.random
@@ -100,20 +123,11 @@ package struct Checkpoint {
     WeightsError("\(url.path): unusable checkpoint: \(reason)")
   }
 
-  private static func digest(_ tensors: [(name: String, tensor: Tensor)], _ text: String) -> String {
-    var hash = BLAKE2b()
-    for (name, tensor) in tensors.sorted(by: { $0.name < $1.name }) {
-      hash.update("\(name) \(tensor.shape)\n")
-      tensor.buffer.withBytes { hash.update($0) }
-    }
-    hash.update(text)
-    return hash.hexDigest
-  }
-
   private func metadata(_ text: String) throws -> Metadata {
     guard let metadata = try? JSONDecoder().decode(Metadata.self, from: Data(text.utf8)) else {
       throw error("cannot decode the metadata \"progress\"")
     }
+    if let reason = metadata.rejectionReason { throw error(reason) }
     return metadata
   }
 

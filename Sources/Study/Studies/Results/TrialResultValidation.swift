@@ -1,6 +1,9 @@
 import Statistics
 
 extension TrialResult {
+  /// The maximum duration in seconds, about thirty years.
+  package static let maxSeconds = 1e9
+
   /// The reason to reject this result from another machine: the first value that `trial` cannot produce.
   package func rejectionReason(for trial: Trial, files: [String]) -> String? {
     guard (hyperparameters != nil) == trial.arm.learningRate.isChosenBySearch else {
@@ -21,7 +24,7 @@ extension TrialResult {
     let seconds =
       [trainingSeconds, evaluationSeconds] + [slowMethodSeconds, featureSeconds, imageSeconds].compactMap(\.self)
     guard seconds.allSatisfy({ $0 >= 0 }) else { return "negative duration" }
-    guard seconds.allSatisfy({ $0 <= Limits.seconds }) else { return "expected a duration below \(Limits.seconds) s" }
+    guard seconds.allSatisfy({ $0 <= Self.maxSeconds }) else { return "expected a duration below \(Self.maxSeconds) s" }
     guard (0...Limits.threads).contains(machine?.threads ?? 0) else {
       return "machine.threads: expected at most \(Limits.threads)"
     }
@@ -109,9 +112,6 @@ extension TrialResult {
 }
 
 private enum Limits {
-  /// The maximum duration in seconds, about thirty years.
-  static let seconds = 1e9
-
   static let threads = 4096
   static let textLength = 1000
 
@@ -135,7 +135,8 @@ private func magnitudeError(_ value: Double) -> String? {
 }
 
 extension EpochResult {
-  fileprivate var rejectionReason: String? {
+  /// The first value that no training can produce; `nil` if there is none.
+  package var rejectionReason: String? {
     let magnitudes = [trainingLoss, validationLoss, gradientNorms?.classification, gradientNorms?.heatmap]
     return fractionError(trainingAccuracy) ?? fractionError(validationAccuracy)
       ?? balancedAccuracy.flatMap(fractionError) ?? robustAccuracy.flatMap(fractionError)
@@ -164,7 +165,7 @@ extension PredictionMetrics {
       estimates.flatMap { quantity, estimate -> [Double] in
         let numbers = [estimate.value, estimate.interval?.lower, estimate.interval?.upper].compactMap(\.self)
         let confidence = [estimate.interval?.confidence].compactMap(\.self)
-        return numbers.map { $0 / quantity.range.upperBound } + confidence
+        return numbers.map { $0 / min(quantity.range.upperBound, 2) } + confidence
       }
     }
   }

@@ -6,6 +6,10 @@ final class FeatureFile: Sendable {
   /// The header has a line with the format, a line with the BLAKE2b digest of key and features, and spaces.
   static let headerSize = 128
 
+  /// Another host can compute a valid digest of any numbers. Sums of the squares of these stay finite. If features are
+  /// really larger, each host computes them itself.
+  private static let maxReceivedMagnitude: Float = 1e9
+
   private let descriptor: Int32
   private let path: String
 
@@ -19,11 +23,14 @@ final class FeatureFile: Sendable {
   }
 
   /// The finished file of a key, marked as recently used; `nil` if there is none. Removes a damaged file.
-  /// - Parameter name: the name of the file in the directory, if it is not the key.
-  static func stored(in directory: CacheDirectory, key: String, name: String? = nil, size: Int) -> FeatureFile? {
-    let path = directory.path(name ?? key)
+  /// - Parameter receivedName: the name in the directory of a file from another host; `nil` for a file that this host
+  ///   has computed, whose name is the key.
+  static func stored(
+    in directory: CacheDirectory, key: String, receivedName: String? = nil, size: Int
+  ) -> FeatureFile? {
+    let path = directory.path(receivedName ?? key)
     guard FileManager.default.fileExists(atPath: path) else { return nil }
-    guard let file = verified(path: path, key: key, size: size) else {
+    guard let file = verified(path: path, key: key, size: size, isReceived: receivedName != nil) else {
       unlink(path)
       return nil
     }
@@ -31,7 +38,7 @@ final class FeatureFile: Sendable {
     return file
   }
 
-  private static func verified(path: String, key: String, size: Int) -> FeatureFile? {
+  private static func verified(path: String, key: String, size: Int, isReceived: Bool) -> FeatureFile? {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else { return nil }
     let file = FeatureFile(descriptor: descriptor, path: path)
@@ -39,7 +46,13 @@ final class FeatureFile: Sendable {
     guard fstat(descriptor, &status) == 0, Int(status.st_size) == headerSize + size else { return nil }
     do {
       let hash = hash(key: key)
-      try file.withChunks(size) { hash.update($0) }
+      var isInRange = true
+      try file.withChunks(size) { chunk in
+        hash.update(chunk)
+        guard isReceived, isInRange else { return }
+        isInRange = chunk.bindMemory(to: Float.self).allSatisfy { abs($0) <= maxReceivedMagnitude }
+      }
+      guard isInRange else { return nil }
       // Offsets are counted from the end of the header, so that the header itself has a negative offset.
       var found = [UInt8](repeating: 0, count: headerSize)
       try found.withUnsafeMutableBytes { try file.read(into: $0, at: -headerSize) }

@@ -79,7 +79,7 @@ struct FeatureParts {
   }
 
   private func received(_ part: Part) -> FeatureFile? {
-    FeatureFile.stored(in: directory, key: part.key, name: part.receivedName, size: part.size)
+    FeatureFile.stored(in: directory, key: part.key, receivedName: part.receivedName, size: part.size)
   }
 
   /// Computes a part. Returns `nil` if another process on this host is computing the part.
