@@ -25,7 +25,8 @@ struct HeatmapWriter {
   private static func overlay(_ map: Overlay, _ images: ImageDataset, _ index: Int) throws -> Data {
     let format = images.format
     let pixels = ImageRenderer.blended(map, on: images.bytes(of: index), channels: format.channels)
-    let scale = max(1, 256 / min(format.height, format.width))
+    let maxScale = 8192 / max(format.height, format.width)
+    let scale = max(1, min(256 / min(format.height, format.width), maxScale))
     let height = format.height * scale
     let width = format.width * scale
     var enlarged: [UInt8] = []

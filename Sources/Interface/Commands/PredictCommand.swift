@@ -148,8 +148,8 @@ struct PredictCommand: ParsableCommand {
     guard let heatmaps else { return predictor }
     let methods = method.isEmpty ? [.hirescam] : method.uniqued()
     let plan = EvaluationPlan(methods: methods, slowMethodImages: 0)
-    if let error = pipeline.models[0].branches.lazy.compactMap({ plan.unsupportedMethod(of: $0.network.network) }).first
-    {
+    let networks = pipeline.models.flatMap(\.branches).map(\.network.network)
+    if let error = networks.compactMap(plan.unsupportedMethod).first {
       throw HeatsweepError("--method: \(error)")
     }
     let classIndex = try explainedClass.map { name in

@@ -46,7 +46,8 @@ package struct DecisionRule: Codable, Sendable, Equatable {
 
   /// Whether the rule, which may come from a file, can be applied to logits of this many classes.
   package func isValid(classCount: Int) -> Bool {
-    calibration.intercepts.count == classCount && operatingPoint.isValid(classCount: classCount)
-      && (positives.isEmpty || classCount == 2)
+    calibration.slope > 0 && calibration.intercepts.count == classCount
+      && operatingPoint.isValid(classCount: classCount)
+      && (positives.isEmpty || classCount == 2) && positives.allSatisfy { $0 >= 0 && $0 <= 1 }
   }
 }

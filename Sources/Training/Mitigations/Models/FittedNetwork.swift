@@ -1,4 +1,5 @@
 import Autodiff
+import Files
 import Kernels
 import Networks
 
@@ -44,7 +45,8 @@ package struct FittedNetwork: Sendable {
   /// Returns whether a layer has the same output in both networks, since they share all weights up to it.
   package func sharesOutput(of layer: Int, with other: FittedNetwork) -> Bool {
     guard layer < min(network.layers.count, other.network.layers.count), network.identity == other.network.identity,
-      network.layers[layer].name == other.network.layers[layer].name
+      network.layers[layer].name == other.network.layers[layer].name,
+      network.layers[layer].shape == other.network.layers[layer].shape
     else { return false }
     return weights[..<weightCounts[layer]].elementsEqual(other.weights[..<other.weightCounts[layer]]) {
       $0.value.buffer === $1.value.buffer
@@ -66,6 +68,8 @@ extension FittedNetwork: Codable {
     let table = try TensorTable.of(decoder.userInfo)
     let stored = try Stored(from: decoder)
     let network = try stored.layout.network()
+    let layers = Network.imagesIndex...network.layers.count - 1
+    if let error = layers.error(for: stored.lastFrozenLayer, of: "lastFrozenLayer") { throw WeightsError(error) }
     let weights = try network.parameterDeclarations.map { declaration in
       let value = try table.value(stored.keys[declaration.name] ?? declaration.name, shape: declaration.shape)
       return (declaration.name, Tensor(value.shape, value.buffer))

@@ -28,6 +28,9 @@ package struct RegionLocator: Codable, Sendable {
   /// The locators whose maps are combined, of which there is at least one.
   let members: [Member]
 
+  /// A cross-fitted locator has two members.
+  private static let maxMemberCount = 8
+
   init(members: [Member]) {
     self.members = members
   }
@@ -40,6 +43,7 @@ package struct RegionLocator: Codable, Sendable {
 
   package init(from decoder: any Decoder) throws {
     members = try [Member](from: decoder)
+    guard members.count <= Self.maxMemberCount else { throw WeightsError("the locator has too many networks") }
     let geometries = Set(members.map { $0.network.network.mapGeometry(ofLayer: Network.regionLayer) })
     guard geometries.count == 1, members.allSatisfy({ $0.network.locatorInputIndex != nil }) else {
       throw WeightsError("the locator has no map of regions")

@@ -21,7 +21,7 @@ package struct RegionMap: Sendable {
       let cells = (image * geometry.cellCount..<(image + 1) * geometry.cellCount).map { cell -> Float in
         // Summing the regions keeps small probabilities precise, which 1 minus the background's probability would not.
         let probability = values[cell * channels + 1..<(cell + 1) * channels].reduce(0, +)
-        return probability.isFinite ? min(probability, 1) : 0
+        return probability.isFinite ? min(max(probability, 0), 1) : 0
       }
       return RegionMap(cells: cells, upsampling: upsampling)
     }

@@ -66,6 +66,15 @@ package struct Branch: Codable, Sendable {
   /// All networks that the branch runs.
   var networks: [FittedNetwork] { steps.flatMap(\.base.networks) + [network] }
 
+  /// Each step keeps its images in memory, and computes them by a call to the step before it.
+  private static let maxStepCount = 4
+
+  /// Whether the branch, which may come from a file, gives a logit per class.
+  func isValid(classCount: Int) -> Bool {
+    steps.count <= Self.maxStepCount && network.network.layers.last?.shape == [classCount]
+      && patientClassifier?.fits(network.network) != false
+  }
+
   /// Returns the batch after all steps of the branch, which is the input of the network.
   private func applyingSteps(to batch: ImageBatch) -> ImageBatch {
     steps.reduce(batch) { $0.applying($1.base) }

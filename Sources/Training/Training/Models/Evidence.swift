@@ -47,7 +47,8 @@ package struct Evidence: Sendable {
   package func sum(in region: [Bool]) -> Float {
     func nearestCells(_ axis: MapGeometry.Axis) -> [Int] {
       (0..<axis.pixelCount).map { pixel in
-        min(max(Int(((Double(pixel) + 0.5 - axis.firstCenter) / axis.stride).rounded()), 0), axis.cellCount - 1)
+        let position = (Double(pixel) + 0.5 - axis.firstCenter) / axis.stride
+        return Int(min(max(position.rounded(), 0), Double(axis.cellCount - 1)))
       }
     }
 

@@ -66,11 +66,13 @@ extension Pipeline {
     // The networks of other programs have none of heatsweep's metadata.
     if properties[Key.preprocessing] != nil { try ModelFormat.check(properties, of: name) }
     let preprocessing: Preprocessing? = try decoded(Key.preprocessing)
+    if let reason = preprocessing?.rejectionReason { throw NetworkError("\(name): \(reason); export the model again") }
     let known = try Self.statedClasses(in: properties) ?? classes()
     let imported = try ImportedNetwork(
       onnx: data, name: name, size: preprocessing.map { (rows: $0.height, columns: $0.width) }, defaultSize: (224, 224),
       classCount: known?.count)
     var network = imported.network
+    if let reason = network.rejectionReason { throw NetworkError("\(name): \(reason)") }
     let classes = known ?? (0..<network.classCount).map { "\($0)" }
     guard classes.count == network.classCount else {
       throw NetworkError(
@@ -85,14 +87,17 @@ extension Pipeline {
     guard normalization?.isValid(channels: network.imageChannels) != false else {
       throw NetworkError("--preprocessing: expected one mean and one standard deviation, or \(network.imageChannels)")
     }
+    let format = ImageFormat(
+      height: network.imageHeight, width: network.imageWidth, channels: network.imageChannels, bits: 16,
+      classes: classes, segments: [])
+    if let reason = format.rejectionReason { throw NetworkError("\(name): its images: \(reason)") }
     let stated = normalization ?? InputNormalization(metadata: properties) ?? imported.inputNormalization
     if preprocessing == nil, (stated ?? .imagenet).isValid(channels: network.imageChannels) {
       network.inputNormalization = stated ?? .imagenet
     }
-    let format = ImageFormat(
-      height: network.imageHeight, width: network.imageWidth, channels: network.imageChannels, bits: 16,
-      classes: classes, segments: [])
-    var model = TrainedModel(network, Parameters(imported.weights.map { ($0.key, $0.value) }))
+    // A normalization layer of the file may have no shift, which is then zero.
+    let parameters = network.initialParameters(seed: 0, pretrained: PretrainedWeights(imported.weights))
+    var model = TrainedModel(network, parameters)
     model.rule = DecisionRule(
       Calibration(classCount: classes.count),
       try decoded(Key.operatingPoint) ?? OperatingPoint(classCount: classes.count))

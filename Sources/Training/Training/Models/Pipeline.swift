@@ -1,6 +1,5 @@
 import Attribution
 import Datasets
-import Files
 import Foundation
 import Images
 import Mitigations
@@ -35,25 +34,22 @@ package struct Pipeline: Codable, Sendable {
     let name = url.relativePath
     let file = try Safetensors(contentsOf: url)
     // Another version may compute the digest differently.
-    if file.metadata[Self.digestKey] != nil { try ModelFormat.check(file.metadata, of: name) }
-    guard file.metadata[Self.digestKey] == file.digest(withoutKey: Self.digestKey) else {
+    if file.metadata[Safetensors.digestKey] != nil { try ModelFormat.check(file.metadata, of: name) }
+    guard file.hasValidDigest else {
       throw WeightsError("\(name): the file is damaged or is not an exported model; export it again")
     }
     self = try TensorTable.model(Pipeline.self, in: file, name: name, pretrained: nil)
+    if let reason = preprocessing.rejectionReason { throw WeightsError("\(name): \(reason); export it again") }
     guard !models.isEmpty, models.allSatisfy({ $0.fits(preprocessing.format) }) else {
       throw WeightsError("\(name): the networks do not fit the images or the classes")
     }
   }
 
-  private static let digestKey = "blake2b"
-
   /// Writes a safetensors file with all weights, which needs nothing else on another machine.
   package func write(to url: URL) throws {
     var portable = Pipeline(preprocessing: preprocessing.withoutPaths, models: models)
     portable.warnings = warnings
-    var file = try TensorTable.file(of: portable, omitting: nil)
-    file.metadata[Self.digestKey] = file.digest(withoutKey: Self.digestKey)
-    try file.write(to: url)
+    try TensorTable.file(of: portable, omitting: nil).withDigest.write(to: url)
   }
 
   package var classes: [String] { preprocessing.format.classes }
@@ -83,6 +79,7 @@ package struct Pipeline: Codable, Sendable {
 
   /// Classifies prepared images and their patients.
   /// - Parameter inspect: receives each batch, its range among the images, and the decisions on it.
+  /// - Throws: `NetworkError` if a network needs more memory than this machine has.
   package func decisions(
     for images: ImageDataset, inspect: (ImageBatch, Range<Int>, [Decision]) throws -> Void = { _, _, _ in }
   ) throws -> Decisions {
@@ -90,6 +87,9 @@ package struct Pipeline: Codable, Sendable {
       byModel[0].indices.map { image in Decision(meanOf: byModel.map { $0[image] }) }
     }
 
+    for fitted in models.flatMap(\.networks) {
+      try fitted.network.requireMemory(imageCount: min(images.count, ImageBatch.size))
+    }
     var byImage: [Decision] = []
     var familiarities: [Familiarity] = []
     let all = try Predictions.all(of: models, for: BatchedImages(images)) { batch, range, byModel in
@@ -111,19 +111,5 @@ package struct Pipeline: Codable, Sendable {
   package func regions(in batch: ImageBatch) throws -> [RegionMap]? {
     let byModel = try models.compactMap { try $0.regions(in: batch) }
     return byModel.isEmpty ? nil : (0..<batch.count).map { image in RegionMap(meanOf: byModel.map { $0[image] }) }
-  }
-}
-
-extension Safetensors {
-  fileprivate func digest(withoutKey key: String) -> String {
-    var hash = BLAKE2b()
-    for (name, tensor) in tensors.sorted(by: { $0.name < $1.name }) {
-      hash.update("\(name) \(tensor.shape)\n")
-      tensor.buffer.withBytes { hash.update($0) }
-    }
-    for (name, value) in metadata.sorted(by: { $0.key < $1.key }) where name != key {
-      hash.update("\(name) \(value)\n")
-    }
-    return hash.hexDigest
   }
 }

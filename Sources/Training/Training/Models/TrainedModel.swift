@@ -142,11 +142,8 @@ package struct TrainedModel: Codable, Sendable {
       network.imageHeight == format.height && network.imageWidth == format.width
         && (format.channels == 1 || network.imageChannels == format.channels)
     }
-    let hasLogits = branches.allSatisfy { branch in
-      branch.network.network.layers.last?.shape == [classCount]
-        && branch.patientClassifier?.fits(branch.network.network) != false
-    }
-    return !branches.isEmpty && takesImages && hasLogits && noveltyDetector?.fits(firstNetwork.network) != false
+    let hasBranches = !branches.isEmpty && branches.allSatisfy { $0.isValid(classCount: classCount) }
+    return hasBranches && takesImages && noveltyDetector?.fits(firstNetwork.network) != false
       && [rule, patientRule].allSatisfy { $0?.isValid(classCount: classCount) != false }
   }
 }

@@ -27,15 +27,25 @@ extension Trial {
     let file = try Safetensors(contentsOf: url)
     let pretrained = omitsFrozenLayers ? try WeightsCache.shared.weights(for: self, remoteData: remoteData) : nil
     let model = try TensorTable.model(TrainedModel.self, in: file, name: url.path, pretrained: pretrained)
-    let hasSameLayers = model.branches.elementsEqual(branches) { branch, trial in
-      branch.network.network.parameterDeclarations.elementsEqual(trial.network.parameterDeclarations) {
-        $0.name == $1.name && $0.shape == $1.shape
-      }
-    }
-    guard hasSameLayers, model.fits(experiment.source.format) else {
+    guard hasOwnLayers(model), model.fits(experiment.source.format) else {
       throw WeightsError("\(url.path): not a model of the trial \(id)")
     }
     return model
+  }
+
+  /// Returns whether all networks of a model have layers that this trial builds. A worker's file thus cannot make the
+  /// coordinator compute more than the study says.
+  private func hasOwnLayers(_ model: TrainedModel) -> Bool {
+    func layers(_ network: Network) -> Network.Description {
+      Network.Description(network, name: "")
+    }
+
+    let classifiers = branches.map { layers($0.network) }
+    guard model.branches.map({ layers($0.network.network) }) == classifiers else { return false }
+    let others = model.networks.map { layers($0.network) }.filter { !classifiers.contains($0) }
+    guard !others.isEmpty else { return true }
+    let locator = (try? backbone.locating(regionCount: MaskRegions(experiment.source.format).count)).map(layers)
+    return others.allSatisfy { $0 == locator }
   }
 
   /// Reads the weights of the first branch of a finished trial's model.
@@ -69,12 +79,10 @@ extension Trial {
   package var maxCheckpointSize: Int { maxFileSize(copies: 3) + arm.epochs * 2000 }
 
   private func maxFileSize(copies: Int) -> Int {
-    // The metadata of a checkpoint contains the trial, whose quotation marks are escaped.
-    let trialSize = (try? JSONEncoder().encode(self).count) ?? 0
     let tensorSizes = network.parameterDeclarations.map { declaration in
       declaration.shape.count * MemoryLayout<Float>.size + declaration.name.utf8.count + Self.tensorHeaderSize
     }
-    return tensorSizes.reduce(0, +) * copies + 2 * trialSize + 10_000
+    return tensorSizes.reduce(0, +) * copies + 20_000
   }
 
   /// The reason to reject a weights file: a missing tensor, a wrong shape, or a weight that is not finite.
