@@ -26,6 +26,16 @@ struct UntrustedWorkerTests {
     #expect(status(lab.machine.receive(result(attempt), from: forger, at: .zero)) == .accepted)
   }
 
+  @Test(arguments: ["checkpoint-1", "weights.safetensors", "result.pending"])
+  func `checkpoint cannot replace another file of its trial`(name: String) throws {
+    var lab = CoordinatorLab(trials: 1)
+    lab.join("a")
+    let file = TrialFile(name: name, digest: String(repeating: "a", count: 64), size: 4)
+    let offer = FileOffer(
+      attempt: try #require(lab.attempt("a")), file: file, kind: .checkpoint, isInSharedDirectory: false)
+    #expect(lab.send(.fileOffer(offer), from: "a").fileTasks.count == (name == "checkpoint-1" ? 1 : 0))
+  }
+
   @Test func `identity is bound to its first key`() {
     var lab = CoordinatorLab(trials: 1)
     let identity = PeerIdentity("a")

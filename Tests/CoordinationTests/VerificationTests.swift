@@ -49,6 +49,21 @@ struct VerificationTests {
     #expect(status(actions) == .duplicate && lab.machine.isComplete)
   }
 
+  /// Otherwise, the payload would be summarized without a check, or a large one would be missing.
+  @Test func `result that is compared is fetched and checked, even if it has the digest of the accepted one`() throws {
+    var lab = lab(hosts: ["a", "b"])
+    let accepted = try #require(lab.attempt("a"))
+    try lab.finish("a")
+    try lab.finish("b")
+    var report = ResultReport(attempt: accepted, requestNumber: 2, digest: "d", isDiverged: false, payload: Data())
+    #expect(!lab.machine.needsContent(of: report, from: PeerIdentity("a")))
+    report.attempt = try #require(lab.attempt("b"))
+    #expect(lab.machine.needsContent(of: report, from: PeerIdentity("b")))
+    report.payloadFile = TrialFile(name: "result", digest: String(repeating: "e", count: 64), size: 20_000)
+    let actions = lab.send(.result(report), from: "b")
+    #expect(status(actions) == nil && actions.fileTasks.count == 1)
+  }
+
   @Test func `third host decides which result is wrong`() throws {
     for wrong in ["a", "b", "c"] {
       var lab = lab(hosts: ["a", "b", "c"])

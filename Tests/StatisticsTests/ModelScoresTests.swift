@@ -21,4 +21,10 @@ import Testing
     #expect(ModelScores(values: [0: 0.4, 2: 0.6], foldCount: 2).intervalOverModels == nil)
     #expect(ModelScores(values: [0: 0.1, 1: 0.1, 2: 0.1], foldCount: nil).intervalOverModels == nil)
   }
+
+  @Test func `mean that is almost 0 has a finite interval`() throws {
+    let metric = LinearizedMetric(value: .leastNonzeroMagnitude, influences: [0.25, -0.25])
+    let interval = try #require(ModelScores(byReplicate: [0: metric], foldCount: nil, patientCount: 2).mean()?.interval)
+    #expect(interval.lower.isFinite && interval.upper.isFinite)
+  }
 }

@@ -65,7 +65,8 @@ package struct ModelScores: Sendable {
     if range == 0...1 {
       let binomialVariance = max(value * (1 - value), 0)
       let estimated = binomialVariance > 0 && variance > 0 ? binomialVariance / variance : Double(patientCount)
-      let count = min(estimated, Double(max(maxEffectiveCount ?? .max, 1)))
+      // The count is tiny for a value that is almost 0, and the reciprocal of its square must be finite.
+      let count = min(max(estimated, 1e-100), Double(max(maxEffectiveCount ?? .max, 1)))
       let shrinkage = 1 / (1 + t * t / count)
       center = (value + t * t / (2 * count)) * shrinkage
       halfWidth = t * (binomialVariance / count + t * t / (4 * count * count)).squareRoot() * shrinkage

@@ -83,10 +83,12 @@ extension CoordinatorStateMachine {
     handle(report, from: identity)
   }
 
-  /// Whether a result has to be checked before it is processed, since it is neither rejected nor stored already.
+  /// Whether a result has to be checked before it is processed: unless it is rejected, or is a copy of the stored
+  /// one that is not compared. The digest is only what the worker states, and proves nothing about the payload.
   package func needsContent(of report: ResultReport, from identity: PeerIdentity) -> Bool {
-    workers[identity] != nil && hasValidToken(report.attempt, from: identity)
-      && trials[report.attempt.trialNumber].stored.resultDigest != report.digest
+    guard hasValidToken(report.attempt, from: identity) else { return false }
+    let trial = trials[report.attempt.trialNumber]
+    return trial.stored.resultDigest != report.digest || trial.isVerified(by: report.attempt, of: identity)
   }
 
   private mutating func begin(_ upload: Upload, from identity: PeerIdentity) {

@@ -192,7 +192,7 @@ extension CoordinatorStateMachine {
     }
     let trial = trials[report.attempt.trialNumber]
     let status: Acknowledgement.Status
-    if trial.needsVerification, trial.lease(of: identity)?.attempt == report.attempt {
+    if trial.isVerified(by: report.attempt, of: identity) {
       status = verify(report, of: trial, from: worker)
     } else if trial.stored.resultDigest == report.digest {
       status = .duplicate

@@ -53,11 +53,12 @@ package struct FileOffer: MessageBody, Equatable {
     self.isInSharedDirectory = isInSharedDirectory
   }
 
-  /// Names of artifacts end in the digest, names of checkpoints do not. Shared files are named by their keys.
+  /// Names of artifacts end in the digest. Those of checkpoints begin with `checkpoint` instead, so that they cannot
+  /// replace other files in the trial's directory. Shared files are named by their keys.
   var hasValidName: Bool {
     guard kind != .shared else { return file.name.isDigest && !isInSharedDirectory }
     let endsInDigest = file.publishedName != file.name
-    return endsInDigest == (kind == .artifact)
+    return kind == .artifact ? endsInDigest : !endsInDigest && file.name.hasPrefix("checkpoint")
   }
 
   var isValid: Bool { attempt.isValid && file.isValid }

@@ -79,6 +79,11 @@ package struct ScheduledTrial: Sendable, Equatable {
     leases.first { $0.owner == worker }
   }
 
+  /// Returns whether the result of a worker's attempt will be compared with the accepted one.
+  func isVerified(by attempt: TrialAttempt, of worker: PeerIdentity) -> Bool {
+    needsVerification && lease(of: worker)?.attempt == attempt
+  }
+
   mutating func updateLease(of worker: PeerIdentity, _ change: (inout Lease) -> Void) {
     if let index = leases.firstIndex(where: { $0.owner == worker }) { change(&leases[index]) }
   }

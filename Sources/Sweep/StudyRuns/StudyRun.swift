@@ -122,7 +122,10 @@ package struct StudyRun: Sendable {
     options.loadData = loadData
     options.answerQuery = { query, trialID in try search?.answer(to: query, for: trialID) }
     options.maxFileSize = { trial, kind in maxFileSize(of: trials[trial.number], kind) }
-    options.rejectionReason = { _, report, files in rejectionReason(of: report, files: files, search) }
+    options.rejectionReason = { _, report, files in
+      // The reason may quote names from the worker's files.
+      rejectionReason(of: report, files: files, search)?.sanitized(maxLength: MessageLimits.longTextLength)
+    }
     options.verification = verification
     options.deviceMatching = deviceMatching
     options.timeLimits = TimeLimits(

@@ -110,6 +110,7 @@ package final class TrialSession: Sendable {
 
   /// Offers a checkpoint to the coordinator. The caller must not change the file afterwards, and must keep the two
   /// latest checkpoints, from which other machines may resume.
+  /// - Parameter name: begins with `checkpoint`; the coordinator takes no others.
   package func didSaveCheckpoint(_ name: String) throws {
     state.withLock { _ = $0.checkpoints.insert(name) }
     let offer = offer(try file(name, in: directory), .checkpoint)
