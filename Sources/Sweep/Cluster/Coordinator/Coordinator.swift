@@ -21,6 +21,7 @@ package final class Coordinator {
   private let startTime = Date().timeIntervalSince1970
 
   private let lock: FileLock
+  private let crash: CoordinatorCrash
   let store: StudyStore
   let files: FileTransfers
 
@@ -76,6 +77,7 @@ package final class Coordinator {
     lock = try StudyStore.lock(directory)
     FaultPoint.directoryLocked.hit()
     store = try StudyStore(directory: directory, sweep: sweep, maxPages: options.maxStorePages)
+    crash = CoordinatorCrash(recordingIn: directory)
     if let otherShards = options.otherShards { try store.leaveToOtherShards(otherShards) }
     try store.requeueFailedTrials()
     try store.requeueCancelledTrials(for: options.timeLimits)

@@ -18,6 +18,9 @@ package struct StudyLogs: Sendable {
   /// The path of the study's log, which contains the lines that a terminal shows.
   package var studyPath: String { directory.appending(path: "study.log").path }
 
+  /// The path of a file with the signal of the last coordinator's crash. It is empty if there was none.
+  var crashPath: String { directory.appending(path: ".crash").path }
+
   package func path(ofTrial id: String) -> String {
     directory.appending(path: "trials/\(id).log").path
   }

@@ -14,7 +14,7 @@ package enum StudyState: String, Codable, Sendable, CaseIterable {
   /// The study was stopped on request, with trials left.
   case stopped
 
-  /// The coordinator has ended without a word: it was killed, or its machine has failed.
+  /// The coordinator has not ended in an orderly way: it has crashed, was killed, or its machine has failed.
   case died
 
   /// The state of a study whose coordinator has ended in an orderly way, without an error.

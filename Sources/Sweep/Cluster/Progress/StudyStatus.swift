@@ -158,7 +158,7 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
 
   package private(set) var isRunning = true
 
-  /// The error that has ended the study.
+  /// The error, or the crash of the coordinator, that has ended the study.
   package var error: String?
 
   /// The shell command that resumes the study, if it is known.
@@ -286,7 +286,7 @@ extension StudyStatus {
   /// Lines that explain why the study is not running, and what to do about it.
   private var adviceLines: [String] {
     var lines: [String] = []
-    if state == .died { lines.append("the coordinator died: it was killed, or its machine has failed") }
+    if state == .died, error == nil { lines.append("the coordinator died: it was killed, or its machine has failed") }
     if let error { lines.append("error: \(error)") }
     if state == .died || state == .stopped || error != nil, let resumeCommand {
       lines.append("to resume, run: \(resumeCommand)")

@@ -165,9 +165,10 @@ extension StudyStatus {
     guard study.isRunning else {
       end(error: last?.error)
       // A coordinator saves its status when it begins and when it ends.
-      if let last, last.isRunning || last.generation != generation {
+      let crash = CoordinatorCrash.description(in: directory)
+      if last.map({ $0.isRunning || $0.generation != generation }) ?? (crash != nil) {
         state = .died
-        error = nil
+        error = crash
       }
       mayHaveWorkers = LaunchedHosts(directory: directory).exists
       return

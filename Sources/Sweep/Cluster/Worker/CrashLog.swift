@@ -19,6 +19,9 @@ final class CrashLog: Sendable {
   /// The descriptor of the file, which is locked while the process is running.
   private let descriptor: Int32
 
+  /// Adds the number of the signal to the file.
+  private let note: CrashNote
+
   let previousCrash: CrashReport?
 
   /// Opens the file of a crashed process, or creates a new one. Removes files of other processes that have ended.
@@ -52,16 +55,15 @@ final class CrashLog: Sendable {
       crash = nil
     }
     self.previousCrash = crash
+    note = CrashNote(descriptor: descriptor) { "\($0)\n" }
   }
 
   deinit {
-    CrashSignals.descriptor = -1
     close(descriptor)
   }
 
   /// Stores the report that is sent if the process crashes; pass `nil` if no trial is training.
   func storeReport(_ report: CrashReport?) {
-    CrashSignals.install(descriptor: descriptor)
     ftruncate(descriptor, 0)
     guard let report else { return }
     let entry = Entry(report: report, earlierKills: OutOfMemoryKiller.killCount)
@@ -71,38 +73,5 @@ final class CrashLog: Sendable {
 
   func remove() {
     unlink(path)
-  }
-}
-
-/// Signal handlers that add crashes of the process to its crash log.
-private enum CrashSignals {
-  /// The descriptor of the crash log; -1 if there is none. It is read without a lock, since it changes only before the
-  /// first and after the last trial.
-  nonisolated(unsafe) static var descriptor: Int32 = -1
-
-  /// The previous signal handlers, by signal number. Allocated in advance, because signal handlers must not allocate.
-  nonisolated(unsafe) private static let previousHandlers = UnsafeMutablePointer<sigaction>.allocate(capacity: 64)
-
-  private static let installation: Void = {
-    for number in ExitStatus.crashSignals {
-      previousHandlers[Int(number)] = sigaction()
-      var action = sigaction()
-      action.__sigaction_handler.sa_handler = { number in
-        // The number is formatted by hand, because the usual functions allocate.
-        var text = (UInt8(ascii: "0") + UInt8(number / 10), UInt8(ascii: "0") + UInt8(number % 10), UInt8(ascii: "\n"))
-        _ = write(CrashSignals.descriptor, &text, 3)
-        // The previous handler runs after this one has returned.
-        sigaction(number, CrashSignals.previousHandlers + Int(number), nil)
-        raise(number)
-      }
-      // Uses the alternate stack of the Swift runtime, because the crash may be a stack overflow.
-      action.sa_flags = SA_ONSTACK
-      sigaction(number, &action, previousHandlers + Int(number))
-    }
-  }()
-
-  static func install(descriptor: Int32) {
-    self.descriptor = descriptor
-    _ = installation
   }
 }
