@@ -322,7 +322,7 @@ let tests: [Target] = [
       "Cluster", "Coordination", "Dashboard", "Documents", "Images", "Kernels", "Mitigations", "ModelExchange",
       "Networks", "Processes", "PyTorch", "Randomness", "Report", "SQLite", "Statistics", "Studies", "StudyRuns",
       "StudyTestKit",
-      "TensorBoard", "TestKit", "Training", "ZeroMQ", logging,
+      "Commands", "TensorBoard", "TestKit", "Training", "ZeroMQ", logging, protobuf,
       // The programs that the tests run.
       "heatsweep", "heatsweep-dicom", "heatsweep-example", "library-fixture",
     ],

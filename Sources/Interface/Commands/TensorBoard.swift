@@ -13,7 +13,7 @@ import Training
 
 /// A subdirectory per trial, and the hyperparameter table in the directory itself. Only adds events that the files do
 /// not contain yet.
-struct TensorBoardDirectory {
+package struct TensorBoardDirectory {
   let url: URL
   private let results: StudyDirectory
 
@@ -24,7 +24,7 @@ struct TensorBoardDirectory {
   private var latestCheckpoints: [String: URL] = [:]
 
   /// - Parameter url: the subdirectory `tensorboard` of the output directory by default.
-  init(of results: StudyDirectory, at url: URL? = nil) throws {
+  package init(of results: StudyDirectory, at url: URL? = nil) throws {
     self.url = url ?? results.url.appending(path: "tensorboard")
     self.results = results
     // All trials have hyperparameters with the same names, in the same order.
@@ -41,7 +41,7 @@ struct TensorBoardDirectory {
 
   /// Writes the results of a finished trial, or the finished epochs of a running one. Returns warnings about missing
   /// heatmaps.
-  mutating func write(_ record: TrialRecord) throws -> [String] {
+  package mutating func write(_ record: TrialRecord) throws -> [String] {
     // The weights file is written just before a trial ends, so its modification time is about the end of the trial.
     let attributes = try? FileManager.default.attributesOfItem(atPath: results.weightsFile(of: record.trial).path)
     let time = attributes?[.modificationDate] as? Date ?? .now

@@ -153,7 +153,7 @@ extension DashboardStudy {
 
   /// A study with the colors of the report and, per experiment, the metrics of the planned comparisons or the default
   /// metrics.
-  init(_ study: Study) {
+  package init(_ study: Study) {
     let experiments: [Experiment] = study.experiments.map { experiment in
       let planned = study.plannedComparisons.filter { $0.experiment == experiment.name }.map(\.metric)
         // The others are computed for the report.
@@ -177,7 +177,7 @@ extension DashboardStudy {
 
 extension DashboardTrial {
   /// A stored trial, with the metrics that the page shows for its experiment.
-  init(_ record: TrialRecord, _ stored: StoredTrial, in study: DashboardStudy) {
+  package init(_ record: TrialRecord, _ stored: StoredTrial, in study: DashboardStudy) {
     let trial = record.trial
     let reason = record.exclusionReason ?? (stored.state == .backoff ? stored.failureReason : nil)
     self.init(

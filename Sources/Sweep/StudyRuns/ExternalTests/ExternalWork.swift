@@ -56,7 +56,7 @@ package struct ExternalWork: Sendable {
 
   /// Classifies the chunks in this process.
   /// - Returns: the predictions by chunk and model.
-  func predictions(report: (String) -> Void) throws -> [[ChunkPredictions]] {
+  package func predictions(report: (String) -> Void) throws -> [[ChunkPredictions]] {
     var finishedCount = 0
     return try chunks.indices.map { index in
       defer { finishedCount += chunks[index].count }
