@@ -319,10 +319,9 @@ let tests: [Target] = [
   .testTarget(
     name: "heatsweepTests",
     dependencies: [
-      "Cluster", "Coordination", "Dashboard", "Documents", "Images", "Kernels", "Mitigations", "ModelExchange",
-      "Networks", "Processes", "PyTorch", "Randomness", "Report", "SQLite", "Statistics", "Studies", "StudyRuns",
-      "StudyTestKit",
-      "TensorBoard", "TestKit", "Training", "ZeroMQ", logging,
+      "Cluster", "Commands", "Coordination", "Dashboard", "Documents", "Images", "Kernels", "Mitigations",
+      "ModelExchange", "Networks", "Processes", "PyTorch", "Randomness", "Report", "SQLite", "Statistics", "Studies",
+      "StudyRuns", "StudyTestKit", "TensorBoard", "TestKit", "Training", "ZeroMQ", logging, protobuf,
       // The programs that the tests run.
       "heatsweep", "heatsweep-dicom", "heatsweep-example", "library-fixture",
     ],

@@ -24,7 +24,8 @@ struct HeatmapWriter {
   /// within 256 pixels.
   private static func overlay(_ map: Overlay, _ images: ImageDataset, _ index: Int) throws -> Data {
     let format = images.format
-    let scale = max(1, 256 / min(format.height, format.width))
+    let maxScale = 8192 / max(format.height, format.width)
+    let scale = max(1, min(256 / min(format.height, format.width), maxScale))
     return try ImageRenderer.png(of: map, on: images.bytes(of: index), format, scale: scale)
   }
 

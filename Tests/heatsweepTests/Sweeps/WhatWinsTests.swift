@@ -6,7 +6,7 @@ import Testing
 
 extension FinishedStudy {
   /// Four trials of one epoch, with a list and two ranges.
-  static let search = Result { try FinishedStudy(SmallStudy.text(arms: ["{name: a}"], searchFields)) }
+  static let search = Result { try FinishedStudy.of(SmallStudy.text(arms: ["{name: a}"], searchFields)) }
 
   fileprivate static let searchFields = """
     optimizer: [adamw, sgd]

@@ -21,6 +21,7 @@ package final class Coordinator {
   private let startTime = Date().timeIntervalSince1970
 
   private let lock: FileLock
+  private let crash: CoordinatorCrash
   let store: StudyStore
   let files: FileTransfers
 
@@ -76,6 +77,7 @@ package final class Coordinator {
     lock = try StudyStore.lock(directory)
     FaultPoint.directoryLocked.hit()
     store = try Self.openStore(of: sweep, in: directory, options)
+    crash = CoordinatorCrash(recordingIn: directory)
     files = try FileTransfers(directory: directory, options: options)
 
     let usesNetwork = options.endpoint?.usesNetwork ?? false
