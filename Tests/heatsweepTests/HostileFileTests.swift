@@ -95,7 +95,7 @@ extension EndToEndTests {
       try StudyRun(resuming: sandbox.output).configure(&options)
       let datasets = try JSONDecoder().decode(
         [DatasetRecord].self, from: Data(contentsOf: sandbox.file("datasets.json")))
-      let page = DashboardStudy(results.study)
+      let page = DashboardStudy(results.study, directory: "results")
       var eventFiles = try TensorBoardDirectory(of: results)
       var stored = results.storedTrials[regions.trial.number]
       var fuzzer = FieldFuzzer("a result")

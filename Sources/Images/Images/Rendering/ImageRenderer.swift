@@ -12,14 +12,20 @@ package enum ImageRenderer {
   }
 
   /// Returns an image with an overlay as a PNG file.
-  /// - Parameter scale: the side of the square that each pixel becomes.
-  package static func png(of overlay: Overlay, on pixels: [UInt8], _ format: ImageFormat, scale: Int = 1) throws -> Data
-  {
+  /// - Parameters:
+  ///   - scale: the side of the square that each pixel becomes.
+  ///   - outline: the indices of pixels that become white.
+  package static func png(
+    of overlay: Overlay, on pixels: [UInt8], _ format: ImageFormat, scale: Int = 1, outline: [Int] = []
+  ) throws -> Data {
     guard overlay.values.count == format.pixelsPerImage else {
       throw ImageFileError(
         file: "png", reason: "expected an overlay of \(format.pixelsPerImage) values, found \(overlay.values.count)")
     }
-    let colors = blended(overlay, on: pixels, channels: format.channels)
+    var colors = blended(overlay, on: pixels, channels: format.channels)
+    for index in outline {
+      colors[index] = RGB(255, 255, 255)
+    }
     let height = format.height * scale
     let width = format.width * scale
     var samples = [UInt8](repeating: 0, count: height * width * 3)

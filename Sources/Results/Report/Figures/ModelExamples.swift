@@ -148,7 +148,7 @@ extension ImageRenderer {
     let format = example.format
     let mask = example.mask
     let isInside = format.membership(of: .inside)
-    var pixels = blended(example.overlay, on: example.pixels, channels: format.channels)
+    var outline: [Int] = []
 
     func isInsideMask(_ row: Int, _ column: Int) -> Bool {
       (0..<format.height).contains(row) && (0..<format.width).contains(column)
@@ -158,14 +158,10 @@ extension ImageRenderer {
     for row in 0..<format.height {
       for column in 0..<format.width where isInsideMask(row, column) {
         let neighbors = [(row - 1, column), (row + 1, column), (row, column - 1), (row, column + 1)]
-        guard !neighbors.allSatisfy(isInsideMask) else { continue }
-        let start = (row * format.width + column) * 3
-        for index in start..<start + 3 {
-          pixels[index] = 255
-        }
+        if !neighbors.allSatisfy(isInsideMask) { outline.append(row * format.width + column) }
       }
     }
-    return try PNGWriter.encode(pixels, width: format.width, height: format.height, as: .rgb)
+    return try png(of: example.overlay, on: example.pixels, format, outline: outline)
   }
 }
 
