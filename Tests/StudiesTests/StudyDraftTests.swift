@@ -101,7 +101,7 @@ import Testing
       let rows = paths.enumerated().map { "\($1),\($1.prefix(3)),\($0 < 5 ? "Yes" : "No")\n" }
       try Data(("image,label,Marks\n" + rows.joined()).utf8).write(to: photos.appending(path: "list.csv"))
       for path in paths where hasMasks {
-        try write((0..<120 * 160).map { $0 < 5000 ? 255 : 0 }, to: directory.appending(path: "masks/\(path)"))
+        try write((0..<120 * 160).map { $0 < 5000 ? 255 : 0 }, to: photos.appending(path: "masks/\(path)"))
       }
       var draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
       #expect(draft.dependsOnColumns && !StudyDraft.isUnchecked(draft.text))

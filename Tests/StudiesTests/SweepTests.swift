@@ -125,7 +125,14 @@ struct SweepTests {
   }
 
   @Test func `solved head in a list of optimizers gets no settings of steps`() throws {
-    let swept = try study("weights: w.safetensors\ntrainable_layers: head\noptimizer: [lbfgs, sgd]\nepochs: [1, 2]")
+    let swept = try study(
+      """
+      model: {layers: [conv 3x3x8, pool, global average, dense 4]}
+      weights: w.safetensors
+      trainable_layers: head
+      optimizer: [lbfgs, sgd]
+      epochs: [1, 2]
+      """)
     #expect(names(swept) == ["a-lbfgs", "a-sgd-epochs_1", "a-sgd-epochs_2"])
   }
 

@@ -127,16 +127,20 @@ import Training
 
 /// All heatmap losses, layers and masks in short trainings.
 @Suite struct MitigationTrainingTests {
-  private func trial(_ term: MitigationSettings) -> Trial {
-    var arm = TrainingSamples.light(TrainingSamples.arm(epochs: 1))
+  private static let lightArm = TrainingSamples.light(TrainingSamples.arm(epochs: 1))
+
+  private func trial(_ term: MitigationSettings, of arm: Arm = lightArm) -> Trial {
+    var arm = arm
     arm.classificationLoss = .meanSquaredError
     arm.mitigation = term
     return TrainingSamples.trial(arm)
   }
 
-  private func weights(_ term: MitigationSettings) throws -> (weights: [UInt8], epoch: EpochResult) {
+  private func weights(
+    _ term: MitigationSettings, of arm: Arm = lightArm
+  ) throws -> (weights: [UInt8], epoch: EpochResult) {
     let directory = try TrialDirectory()
-    let result = try directory.train(trial(term))
+    let result = try directory.train(trial(term, of: arm))
     #expect(result.divergence == nil, "\(term)")
     return (Array(try directory.weights()), try #require(result.epochs.first))
   }
@@ -147,7 +151,7 @@ import Training
     for loss in MitigationKind.allCases where loss != .groupAdjustment {
       var term = MitigationSettings(type: loss, method: .hirescam, targetClass: .trueClass, weight: 0.5)
       if loss == .backgroundExchange { term.fill = .noise }
-      let (weights, epoch) = try weights(term)
+      let (weights, epoch) = try weights(term, of: TrainingSamples.arm(epochs: 1))
       #expect(seen.insert(weights).inserted, "\(loss)")
       guard loss.addsLossTerm else { continue }
       let norms = try #require(epoch.gradientNorms)

@@ -46,7 +46,8 @@ extension Study {
     let minor = warnings.filter { !$0.warning.canOverturnConclusion && !$0.isNotice }
     let notes: [String]
     if minor.count > 1 {
-      let command = "heatsweep check \(file?.shellWord ?? "STUDY")"
+      let skipsFiles = experiments.contains { $0.source.customDataset?.settings.skipsDamagedFiles == true }
+      let command = "heatsweep check \(file?.shellWord ?? "STUDY")" + (skipsFiles ? " --skip-damaged" : "")
       notes = ["\(minor.count) notes on the dataset; to list them, run: \(command)"]
     } else {
       notes = minor.map(text)

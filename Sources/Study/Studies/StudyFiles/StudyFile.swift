@@ -41,7 +41,8 @@ package struct StudyFile {
     }
     self.name = name
     self.text = text
-    self.directory = directory
+    // Without the hint, paths would be resolved against the parent.
+    self.directory = URL(filePath: directory.path, directoryHint: .isDirectory)
     root = try StudyField(document: text, file: name, expected: "a study")
     unresolved = try Study(root, files: nil)
   }
