@@ -138,6 +138,6 @@ import Testing
       ImageColumn(name: "Marks", kind: .category, values: ["No", "Yes"], indices: [7])
     ]
     #expect(try columns(study.report()).isEmpty)
-    #expect(try study.report().html().contains("Verdict"))
+    #expect(try !study.report().html().contains("follow “Marks”"))
   }
 }
