@@ -230,6 +230,9 @@ private func expectLesions(
       let lines = set.surveyError()
       #expect(lines.contains(#"masks: "{patient}/{patient}_lesion/{patient}_lesion.bmp""#), "\(lines)")
       #expect(lines.last == "If the workbook `cases.xlsx` has the classes, save it as CSV in the same folder.")
+      try set.folder.write("Name,Diagnosis,Note,Note\nd1,a,,\n", to: "cases.csv")
+      let last = set.surveyError().last ?? ""
+      #expect(last.hasPrefix("If the table `cases.csv` has the classes") && last.contains("unique column"), "\(last)")
       try set.writeTable(header: "Name,Diagnosis", row: "dN,C", more: [","], to: "cases.csv")
       expectLesions(try set.survey(), images: "dN/dN_Image/dN.bmp")
     }

@@ -115,7 +115,7 @@ extension ImageLister {
       """
       : "Each of these could be the class. To choose one, put its lines into `data` of the study file:"
     return DatasetError(layout.root, "the class is not clear: no field is `label`")
-      .adding(details: description + [advice] + choices + maskAdvice + workbookAdvice).lackingClasses
+      .adding(details: description + [advice] + choices + maskAdvice + tableAdvice).lackingClasses
   }
 
   private var maskAdvice: [String] {
@@ -128,10 +128,23 @@ extension ImageLister {
     ]
   }
 
-  private var workbookAdvice: [String] {
+  /// Names a workbook and a table that were passed over, since they may have the classes.
+  private var tableAdvice: [String] {
     let files = table == nil ? (try? FileTree(below: URL(fileURLWithPath: layout.root)).visibleFiles) ?? [] : []
     let workbook = files.first { ["ods", "xls", "xlsx"].contains(NSString(string: $0).pathExtension.lowercased()) }
-    return workbook.map { ["If the workbook \(quoted($0)) has the classes, save it as CSV in the same folder."] } ?? []
+    let advice = workbook.map { "If the workbook \(quoted($0)) has the classes, save it as CSV in the same folder." }
+    let failure = files.filter(TableSuggestion.isTable).prefix(TableKey.maxTables).lazy.compactMap(readingFailure).first
+    return [advice, failure].compactMap(\.self)
+  }
+
+  /// Returns why a table in the folder cannot be read; `nil` if it can.
+  private func readingFailure(ofTable file: String) -> String? {
+    do {
+      _ = try FieldTable.read("\(layout.root)/\(file)") { !FieldTable.isData($0) }
+      return nil
+    } catch {
+      return "If the table \(quoted(file)) has the classes, correct it: \(error)"
+    }
   }
 
   private func isFolder(_ field: String) -> Bool {

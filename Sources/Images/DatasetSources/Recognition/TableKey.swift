@@ -12,7 +12,7 @@ struct TableKey {
   }
 
   /// Folders with more tables have them for other purposes, such as one per image.
-  private static let maxTables = 20
+  static let maxTables = 20
 
   /// The minimum number of cells that must match paths. Fewer could match by chance.
   private static let minMatches = 4
