@@ -59,9 +59,9 @@ import Testing
 
         \(ColumnScreening.disclaimer(example: "Marks"))
 
-        Determine the class, and cannot be tested: `dx`
+        Columns that determine the class, so that nothing can be tested: `dx`
         Not shown to be associated with the class: `side`
-        Not screened, for a single value or too many: `Resolution`
+        Not screened (constant, identifiers or free text): `Resolution`
         """
       #expect(summary.text.contains(expected), "\(summary.text)")
       #expect(summary.screening.columns.map(\.name) == ["dx", "Marks", "side"])
@@ -149,11 +149,40 @@ import Testing
     }
   }
 
+  /// `heatsweep run FOLDER` makes the strongest column the group, and the report advises to dismiss just that one.
+  @Test func `group can be dismissed, and remains the group`() throws {
+    try withTable([Self.column("Marks", "Yes", "No")]) { folder in
+      let prepared = try folder.prepare("table: images.csv\ngroup: Marks\ndismiss: [Marks]")
+      #expect(prepared.training.format.groups == ["No", "Yes"])
+      #expect(prepared.summary.screening.columns.map(\.isNamed) == [false])
+    }
+  }
+
+  @Test func `long names and values that begin alike stay apart`() throws {
+    let start = "Siemens Healthineers SOMATOM Definition series"
+    let columns: [Column] = [
+      ("\(start) side", { $0 % 4 < 2 ? "l" : "r" }), Self.column("\(start) kind", "\(start) AS", start),
+    ]
+    try withTable(columns) { folder in
+      let screening = try folder.prepare("table: images.csv\ngroup: \(start) kind").summary.screening
+      #expect(screening.columns.map(\.name) == ["\(start) kind", "\(start) side"])
+      #expect(screening.group == "\(start) kind" && Set(screening.columns[0].values) == [start, "\(start) AS"])
+    }
+  }
+
+  @Test func `values that deny something are recognized`() throws {
+    let screening = try screening([
+      Self.column("a", "Yes", "No"), Self.column("b", "x", ""), Self.column("c", "l", "r"),
+    ])
+    let absent = screening.columns.sorted { $0.name < $1.name }.map { column in column.absence.map { column.values[$0] }
+    }
+    #expect(absent == ["No", "unknown", nil])
+  }
+
   @Test(arguments: [
     ("group: Mark", "`group`: no column or field `Mark`; the dataset has `Marks`, `uid`"),
     ("dismiss: [uid, sex]", "`dismiss`: no column or field `sex`"),
     ("group: uid", "`group`: `uid` has a single value, or too many rare ones"),
-    ("group: Marks\ndismiss: Marks", "`dismiss`: `Marks` is the `group`"),
   ])
   func `settings must name usable columns`(yaml: String, message: String) throws {
     try withTable([Self.column("Marks", "Yes", "No"), ("uid", { "u\($0)" })]) { folder in

@@ -18,6 +18,9 @@ import Testing
   @Test func `contrast is that of the rarer or of the most informative value`() {
     let marked = ColumnContrast.all(counts: Self.marks)
     #expect(marked.map(\.value) == [1] && marked.map(\.favoredClasses) == [[0, 1]])
+    // Readers ask about the ruler and not about its absence, even if most images have one.
+    let rulers = ColumnContrast.all(counts: [[20, 2], [30, 48]], absence: 0)
+    #expect(rulers.map(\.value) == [1] && rulers.map(\.favoredClasses) == [[1]])
     let sites = ColumnContrast.all(counts: [[30, 30], [35, 15], [20, 40], [20, 2], [0, 18]])
     // The first value is equally frequent in both classes.
     #expect(sites.map(\.value) == [4, 3, 1, 2])

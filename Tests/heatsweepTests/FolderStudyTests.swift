@@ -1,5 +1,6 @@
 import Foundation
 import Images
+import Randomness
 import Testing
 
 extension EndToEndTests {
@@ -43,6 +44,33 @@ extension EndToEndTests {
       #expect(check.errors.contains("study file: photos.yaml\n"), "\(check.errors)")
       #expect(check.output.contains("24 images of 32 x 32 pixels"), "\(check.output)")
       #expect(try text("photos.yaml").contains("seed: 2 "))
+    }
+
+    @Test func `strongest column becomes the group of an adjusted arm, and can be dismissed`() throws {
+      let folder = sandbox.root.appending(path: "scans")
+      try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+      var random = RandomGenerator(seed: 1)
+      var table = "image,label,ruler,sex\n"
+      for image in 0..<60 {
+        let pixels = (0..<32 * 32).map { _ in UInt8(random.uniform(below: 256)) }
+        try PNGWriter.encode(pixels, width: 32, height: 32, as: .gray).write(to: folder.appending(path: "\(image).png"))
+        // Eight images contradict the ruler. Only six contradict the sex, which never becomes the group.
+        let isSick = !image.isMultiple(of: 2)
+        let cells = [
+          isSick ? "sick" : "healthy", isSick != (image < 8) ? "yes" : "no", isSick != (image < 6) ? "F" : "M",
+        ]
+        table += "\(image).png,\(cells.joined(separator: ","))\n"
+      }
+      try sandbox.write(table, to: "scans/images.csv")
+      let check = try sandbox.succeed("check", "scans", "--model", "compact")
+      #expect(check.errors.contains("the column `ruler` is associated with the class"), "\(check.errors)")
+      #expect(check.output.contains("Plan: 2 arms") && check.output.contains("`dismiss: [sex]`"), "\(check.output)")
+      let study = try text("scans.yaml")
+      #expect(study.contains("group: ruler ") && study.contains("{name: adjusted, mitigation: group_adjustment}"))
+
+      try sandbox.write(study.replacing("group: ruler", with: "dismiss: [ruler]\n      group: ruler"), to: "scans.yaml")
+      let dismissed = try sandbox.succeed("check", "scans.yaml")
+      #expect(dismissed.output.contains("Dismissed: `ruler`"), "\(dismissed.output)")
     }
 
     @Test func `launch takes a folder and its options`() throws {

@@ -11,13 +11,16 @@ package struct ColumnContrast: Sendable, Equatable {
 
   /// Returns a contrast for each value that speaks for a class, the one that says most about the class first. Of two
   /// values, the rarer one stands for both.
-  /// - Parameter counts: the numbers of images, values x classes.
-  package static func all(counts: [[Int]]) -> [ColumnContrast] {
+  /// - Parameters:
+  ///   - counts: the numbers of images, values x classes.
+  ///   - absence: the index of a value such as `no`. Of two values, the other one then stands for both.
+  package static func all(counts: [[Int]], absence: Int? = nil) -> [ColumnContrast] {
     guard let classes = counts.first?.indices else { return [] }
     let valueTotals = counts.map { $0.reduce(0, +) }
     let classTotals = classes.map { classIndex in counts.reduce(0) { $0 + $1[classIndex] } }
     let total = valueTotals.reduce(0, +)
-    let values = counts.count == 2 ? [valueTotals[0] < valueTotals[1] ? 0 : 1] : Array(counts.indices)
+    let values =
+      counts.count == 2 ? [absence.map { 1 - $0 } ?? (valueTotals[0] < valueTotals[1] ? 0 : 1)] : Array(counts.indices)
     let information = counts.map { mutualInformation([$0, zip(classTotals, $0).map(-)]) }
     return values.sorted { information[$0] > information[$1] }.compactMap { value in
       let favored = classes.filter { counts[value][$0] * total > valueTotals[value] * classTotals[$0] }

@@ -26,6 +26,17 @@ extension Array where Element: DescribedImage {
   }
 }
 
+extension [String] {
+  /// The texts as users see them. Long ones are truncated, unless they would then look like another one.
+  var distinctlyTruncated: [String] {
+    let textsByTruncation = Dictionary(grouping: Set(self), by: DocumentField.truncated)
+    return map { text in
+      let short = DocumentField.truncated(text)
+      return textsByTruncation[short]?.count == 1 ? short : DocumentField.sanitized(text.unicodeScalars)
+    }
+  }
+}
+
 /// The rule by which the texts of a column become the few values of an `ImageColumn`.
 struct ColumnCoding: Sendable {
   private enum Source {
@@ -62,8 +73,9 @@ struct ColumnCoding: Sendable {
     let patients = images.patientNumbers
     var codings: [ColumnCoding] = []
     var unscreened: [String] = []
-    for (title, source) in present + names.others.enumerated().map({ ($1, Source.cell($0)) }) {
-      let name = DocumentField.truncated(title.trimmingCharacters(in: .whitespaces))
+    let sources = present + names.others.enumerated().map { ($1, Source.cell($0)) }
+    let titles = sources.map { $0.0.trimmingCharacters(in: .whitespaces) }
+    for (name, (_, source)) in zip(titles.distinctlyTruncated, sources) {
       // One column can be the site and the group.
       let isRole = if case .cell = source { false } else { true }
       guard isRole || !(codings.map(\.name) + unscreened).contains(name) else { continue }

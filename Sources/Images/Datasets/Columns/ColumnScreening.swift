@@ -65,7 +65,8 @@ package struct ColumnScreening: Codable, Sendable, Equatable {
 
     func name(_ text: String, in field: String) throws -> String {
       let short = DocumentField.truncated(text)
-      guard let name = names.first(where: { $0 == short }) ?? ClassName.matching(short, among: names) else {
+      let exact = [DocumentField.sanitized(text.unicodeScalars), short].first(where: names.contains)
+      guard let name = exact ?? ClassName.matching(short, among: names) else {
         let found = names.isEmpty ? "no columns besides the usual ones" : TableColumns.list(names)
         throw DatasetError(
           settings.source.path, "`\(field)`: no column or field \(quoted(text)); the dataset has \(found)")
@@ -84,11 +85,6 @@ package struct ColumnScreening: Codable, Sendable, Equatable {
       throw DatasetError(
         settings.source.path,
         "`group`: \(quoted(group)) has a single value, or too many rare ones; name a column with a few frequent values")
-    }
-    guard settings.group == nil || !dismissed.contains(group) else {
-      throw DatasetError(
-        settings.source.path,
-        "`dismiss`: \(quoted(group)) is the `group`; remove that field too, and the arms with `group_adjustment`")
     }
     return screening
   }
@@ -109,10 +105,11 @@ extension ColumnScreening {
     let others = reported.columns.filter { !$0.isNamed }
     let lines = [
       line(
-        "Determine the class, and cannot be tested", columns.filter { $0.isNamed && $0.determinesClass }.map(\.name)),
+        "Columns that determine the class, so that nothing can be tested",
+        columns.filter { $0.isNamed && $0.determinesClass }.map(\.name)),
       line("Dismissed", columns.filter(\.isDismissed).map(\.name)),
       line("Not shown to be associated with the class", columns.filter { !$0.isAssociated }.map(\.name)),
-      line("Not screened, for a single value or too many", unscreened),
+      line("Not screened (constant, identifiers or free text)", unscreened),
     ]
     let tables = testable.map { column in
       let bits = String(format: "%.3f", column.information)

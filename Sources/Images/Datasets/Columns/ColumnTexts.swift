@@ -93,12 +93,13 @@ struct ColumnTexts {
     }
     let kept = frequent.prefix(Self.maxCategoryCount)
     guard !kept.isEmpty, 2 * Self.imageCount(kept.flatMap { all[$0] }) >= Self.imageCount(known) else { return nil }
+    let titles = all.map { $0[0].content ?? "" }.distinctlyTruncated
     var names = unknownNames
     for (index, spellings) in all.enumerated() {
       // A single rare category is not merged with anything.
       let keepsName = kept.contains(index) || all.count == kept.count + 1
       for entry in spellings {
-        names[entry.text] = keepsName ? DocumentField.truncated(spellings[0].content ?? "") : ColumnValues.other
+        names[entry.text] = keepsName ? titles[index] : ColumnValues.other
       }
     }
     let values = ColumnValues(names)

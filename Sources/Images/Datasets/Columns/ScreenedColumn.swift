@@ -45,6 +45,13 @@ package struct ScreenedColumn: Codable, Sendable, Equatable {
   /// The mutual information with the class over the images, in bits.
   package var information: Double { mutualInformation(imageCounts) }
 
+  /// The index of the value which says that an image does not have something, such as a ruler; `nil` if there is none.
+  package var absence: Int? {
+    values.firstIndex {
+      ["no", "n", "false", "0", "0.0", "none", "absent", ColumnValues.unknown].contains($0.lowercased())
+    }
+  }
+
   /// Whether users are told that the column gives the class away.
   package var isNamed: Bool { isAssociated && !isDismissed }
 

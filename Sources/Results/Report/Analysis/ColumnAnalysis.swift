@@ -126,7 +126,7 @@ struct ColumnAnalysis: Sendable {
 
   /// Tests the strongest contrast that enough patients allow.
   private static func test(_ column: ScreenedColumn, _ arms: [ArmCells], columnCount: Int) -> Conclusion {
-    for contrast in ColumnContrast.all(counts: column.imageCounts) {
+    for contrast in ColumnContrast.all(counts: column.imageCounts, absence: column.absence) {
       let effects = arms.compactMap { cells -> Effect? in
         let pooled = cells.pooled
         let difference = contrast.effect(

@@ -83,7 +83,7 @@ extension ColumnAnalysis {
         let estimate = effect.difference.estimate
         let isLost = !effect.isFollowed && estimate.interval?.lower ?? 0 > 0
         return "\(Self.text(estimate)) in \(effect.arm.quotedName)"
-          + (isLost ? ", which is not significant after the correction" : "")
+          + (isLost ? ", which may be chance, given the number of tests" : "")
       }
       return """
         \(start) \(quotedName): among images of the same class, the value “\(column.values[contrast.value])” changes \
@@ -106,9 +106,15 @@ extension ColumnAnalysis {
       }
       let changes = [gain, cost].compactMap(\.self)
       guard !changes.isEmpty else { return nil }
+      // The small cells are mostly those that contradict the column, in which readers look for the gain.
+      let smallCount = cells.count { $0.patientCount < Self.minPatientsPerCell }
+      let omission = """
+         The accuracy over classes and groups leaves out \(smallCount) of the \(cells.count) combinations, which \
+        \(smallCount == 1 ? "has" : "have") fewer than \(Self.minPatientsPerCell) test patients.
+        """
       return """
         Compared with \(comparison.reference.quotedName), \(comparison.arm.quotedName) changes \
-        \(changes.joined(separator: ", and ")).
+        \(changes.joined(separator: ", and ")).\(gain != nil && smallCount > 0 ? omission : "")
         """
     }
   }
@@ -137,7 +143,8 @@ struct CellTable {
   private var caption: String {
     let folds = analysis.experiment.source.foldCount == nil ? "" : ", pooled over the folds"
     let selection = " These are the \(cells.count) of \(analysis.cells.count) rows with the lowest accuracy."
-    return "Test images that are classified correctly, by class and \(analysis.quotedName)\(folds)."
+    // The verdict above the table may be about an external test set.
+    return "The study’s own test images that are classified correctly, by class and \(analysis.quotedName)\(folds)."
       + (cells.count < analysis.cells.count ? selection : "")
   }
 
