@@ -235,27 +235,65 @@ struct DisplayTests {
     #expect(lines.allSatisfy { !$0.contains("\u{1B}") })
   }
 
-  @Test func `plain display reports the whole study at growing intervals until a worker trains`() {
+  @Test func `plain display counts shared features at growing intervals, and then reports rarely`() {
     var lines: [String] = []
     let display = PlainDisplay { lines.append($0) }
-    var status = StudyStatus(study: "s", generation: 1, trials: Self.trials(2), time: 0)
-    for number in 0..<2 {
+    var status = StudyStatus(study: "s", generation: 1, trials: Self.trials(3), time: 0)
+    for number in 0..<3 {
       status.apply(.joined(worker(number)), at: 0)
       status.apply(assigned(number, to: number), at: 0)
     }
     var times: [Int] = []
-    for second in 1...200 {
+    for second in 1...400 {
       let time = Double(second)
-      let isTraining = second > 100
-      for (number, text) in ["waiting for features", "features, image \(second)/40"].enumerated() {
-        status.apply(
-          .progressed(attempt(number), worker(number), fraction: isTraining ? 0.1 : 0, description: text), at: time)
+      // One worker waits, and another one has a later part of the images.
+      let setups = [("waiting", 1)] + [second + 20, second].map { ("features, \($0)/128 images", Double($0) / 128) }
+      for (number, (text, fraction)) in setups.enumerated() {
+        let event: Event =
+          second <= 100
+          ? .progressed(attempt(number), worker(number), fraction: 0, description: text, setupFraction: fraction)
+          : .progressed(attempt(number), worker(number), fraction: 0.9, description: "evaluating")
+        status.apply(event, at: time)
       }
       status.advance(to: time)
       display.refresh(status)
       if lines.count > times.count { times.append(second) }
     }
-    #expect(times == [10, 30, 70] && Set(lines) == ["0/2 trials finished, 2 running: features"])
+    #expect(times == [10, 30, 70, 370])
+    #expect(lines.first == "0/3 trials finished, 3 running: features, 10/128 images (1 min 58 s left in this step)")
+    #expect(lines.last == "0/3 trials finished, 3 running: evaluating (30 s left)")
+  }
+
+  @Test func `time for shared features counts once`() {
+    var status = StudyStatus(study: "s", generation: 1, trials: Self.trials(4), time: 0)
+    status.apply(.joined(worker(0)), at: 0)
+
+    func computeFeatures(_ trial: Int, _ fraction: Double, at time: Double) {
+      status.apply(
+        .progressed(attempt(trial), worker(0), fraction: 0, description: "", setupFraction: fraction), at: time)
+      status.advance(to: time)
+    }
+
+    status.apply(assigned(0, to: 0), at: 0)
+    computeFeatures(0, 0, at: 0)
+    computeFeatures(0, 1, at: 200)
+    status.apply(finished(0, 210), at: 210)
+    #expect(status.secondsLeft == 30)
+    // The next trial needs other features, of which a quarter takes 20 s.
+    status.apply(assigned(1, to: 0), at: 210)
+    computeFeatures(1, 0, at: 210)
+    computeFeatures(1, 0.25, at: 230)
+    #expect(status.secondsLeft == 90)
+  }
+
+  /// Reports are sent only once per second, so that a short trial may be evaluating by its first one.
+  @Test func `new trial counts as a whole, whatever its first report says`() {
+    var status = StudyStatus(study: "s", generation: 1, trials: Self.trials(3), time: 0)
+    status.apply(.joined(worker(0)), at: 0)
+    status.apply(assigned(0, to: 0), at: 0)
+    status.apply(progressed(0, 0.9), at: 1)
+    status.apply(finished(0, 5), at: 5)
+    #expect(status.secondsLeft == 10)
   }
 
   @Test func `worker stays listed when its previous process is lost`() {

@@ -29,7 +29,7 @@ import Testing
     large.payload = Data()
     return [
       .hello(returning), .heartbeat(returning.status), .result(small), .result(large), .chunk(chunk),
-      .progress(ProgressReport(attempt: attempt, fraction: 0.25, description: "epoch 1/4")),
+      .progress(ProgressReport(attempt: attempt, fraction: 0.25, description: "epoch 1/4", setupFraction: 0.5)),
       .log(LogLine(attempt: attempt, text: "line", isAboutMachine: true)),
       .failure(FailureReport(attempt: attempt, requestNumber: 1, cause: .trial, reason: "r")),
       offer(checkpoint, .checkpoint), offer(artifact, .artifact),

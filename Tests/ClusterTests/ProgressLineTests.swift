@@ -44,7 +44,7 @@ import Testing
       output.time.withLock { $0 = .seconds(second) }
       line.refresh()
     }
-    #expect(output.dequeue() == "comparing images\ncomparing images\ncomparing images\n")
+    #expect(output.dequeue() == "comparing images\ncomparing images (+12 s)\ncomparing images (+32 s)\n")
     line.update(nil)
     output.time.withLock { $0 = .seconds(100) }
     line.refresh()

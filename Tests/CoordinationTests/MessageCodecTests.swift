@@ -15,7 +15,8 @@ struct MessageCodecTests {
   private static let workerMessages: [WorkerMessage] = [
     .hello(hello), .heartbeat(WorkerStatus(requestNumber: 1, attempt: nil)),
     .heartbeat(WorkerStatus(requestNumber: 1, attempt: nil)),
-    .progress(ProgressReport(attempt: attempt, fraction: 0.25, description: "epoch 1/4, größe 0.3")),
+    .progress(
+      ProgressReport(attempt: attempt, fraction: 0.25, description: "epoch 1/4, größe 0.3", setupFraction: 0.5)),
     .result(
       ResultReport(attempt: attempt, requestNumber: 4, digest: "d", isDiverged: true, payload: Data([0, 255, 10]))),
     .failure(FailureReport(attempt: attempt, requestNumber: 4, cause: .worker, reason: "r")),
@@ -72,6 +73,10 @@ struct MessageCodecTests {
     ("heartbeat", #"{"requestNumber":1.5}"#), ("heartbeat", #"[]"#), ("heartbeat", #"null"#), ("heartbeat", ""),
     ("HEARTBEAT", #"{"requestNumber":1}"#),
     ("progress", #"{"attempt":{"trialNumber":1,"number":1,"token":""},"fraction":1.01,"description":""}"#),
+    (
+      "progress",
+      #"{"attempt":{"trialNumber":1,"number":1,"token":""},"fraction":0,"description":"","setupFraction":2}"#
+    ),
     ("progress", #"{"attempt":{"trialNumber":1,"number":1,"token":""},"fraction":-0.1,"description":""}"#),
     ("progress", #"{"attempt":{"trialNumber":1,"number":1,"token":""},"fraction":NaN,"description":""}"#),
     ("progress", #"{"attempt":{"trialNumber":1,"number":1,"token":""},"fraction":0.5,"description":"\u001b[2J"}"#),

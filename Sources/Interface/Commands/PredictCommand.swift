@@ -186,7 +186,7 @@ struct PredictCommand: ParsableCommand {
     var doneCount = 0
     let progress = ProgressLine()
     for chunk in list.chunks(ofSize: Self.chunkSize) {
-      progress.update("image \(doneCount)/\(list.count)")
+      progress.update("Reading images: \(doneCount) of \(list.count)")
       let new = try preprocessing.read(chunk, allowsMismatch: mismatch.isAllowed)
       defer { doneCount += chunk.count }
       unusable.append(new.unusableFiles)
@@ -194,9 +194,14 @@ struct PredictCommand: ParsableCommand {
       if unusable.areFatal(skipping: skip.skipDamaged) { continue }
       remarks += new.remarks
       warnings += [predictor.pipeline.models.viewWarning(for: new.images)].compactMap(\.self) + new.warnings
-      rows += try predictor.rows(for: new.images, hasLabels: false) { fraction in
-        progress.update("image \(doneCount + Int(fraction * Double(chunk.count)))/\(list.count)")
+
+      func report(_ fraction: Double) {
+        let count = doneCount + Int((fraction * Double(chunk.count)).rounded())
+        progress.update("Classifying images: \(count) of \(list.count)")
       }
+
+      report(0)
+      rows += try predictor.rows(for: new.images, hasLabels: false, progress: report)
     }
     progress.update(nil)
     try unusable.check(skipping: skip.skipDamaged)

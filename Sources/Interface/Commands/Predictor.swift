@@ -39,7 +39,6 @@ struct Predictor {
   ) throws -> [PredictionTable.Row] {
     var rows: [PredictionTable.Row] = []
     let all = try pipeline.decisions(for: images) { batch, range, decisions in
-      progress(Double(range.lowerBound) / Double(images.count))
       var new = zip(range, decisions).map { image, decision in
         var row = PredictionTable.Row(
           file: images.names.isEmpty ? "test-\(image)" : images.names[image], decision, classes: pipeline.classes)
@@ -52,6 +51,7 @@ struct Predictor {
       try addHeatmaps(
         of: batch, predicted: predicted, trueClasses: hasLabels ? Array(images.classIndices[range]) : nil, to: &new)
       rows += new
+      progress(Double(range.upperBound) / Double(images.count))
     }
     for (image, name) in images.patientNames.enumerated() where !name.isEmpty {
       rows[image].setPatient(name, all.patients[image], classes: pipeline.classes)

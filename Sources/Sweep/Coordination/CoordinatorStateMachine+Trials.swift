@@ -60,7 +60,8 @@ extension CoordinatorStateMachine {
     trials[report.attempt.trialNumber].recordProgress(of: identity, report, at: now)
     emit(
       .progressed(
-        eventAttempt(report.attempt), Event.Worker(worker), fraction: report.fraction, description: report.description))
+        eventAttempt(report.attempt), Event.Worker(worker), fraction: report.fraction, description: report.description,
+        setupFraction: report.setupFraction))
   }
 
   mutating func handle(_ line: LogLine, from identity: PeerIdentity) {

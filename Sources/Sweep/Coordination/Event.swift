@@ -44,7 +44,7 @@ package enum Event: Sendable, Equatable {
   case reattached(Attempt, Worker)
 
   /// A worker reported its progress. Frequent reports may be dropped.
-  case progressed(Attempt, Worker, fraction: Double, description: String)
+  case progressed(Attempt, Worker, fraction: Double, description: String, setupFraction: Double? = nil)
 
   /// A trial was requeued without counting a failure. The worker is `nil` if none held the trial.
   case requeued(Attempt, Worker?, reason: String?)

@@ -66,13 +66,20 @@ package struct ProgressReport: MessageBody, Equatable {
   /// The worker's current activity, for example `epoch 2/5, loss 0.31`.
   package var description: String
 
-  package init(attempt: TrialAttempt, fraction: Double, description: String) {
+  /// The completed fraction of a step whose result further trials reuse, such as the features of frozen layers; `nil`
+  /// outside of such a step. Its time says nothing about how long other trials take.
+  package var setupFraction: Double?
+
+  package init(attempt: TrialAttempt, fraction: Double, description: String, setupFraction: Double? = nil) {
     self.attempt = attempt
     self.fraction = fraction
     self.description = description
+    self.setupFraction = setupFraction
   }
 
-  var isValid: Bool { attempt.isValid && (0...1).contains(fraction) && description.isPrintable() }
+  var isValid: Bool {
+    attempt.isValid && (0...1).contains(fraction) && (0...1).contains(setupFraction ?? 0) && description.isPrintable()
+  }
 }
 
 /// A line for the log of a trial. Not repeated if lost.

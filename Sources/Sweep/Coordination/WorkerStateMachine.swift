@@ -124,10 +124,15 @@ package struct WorkerStateMachine: Sendable {
   }
 
   package mutating func didProgress(
-    _ attempt: TrialAttempt, fraction: Double, description: String, at now: Duration
+    _ attempt: TrialAttempt, fraction: Double, description: String, setupFraction: Double? = nil, at now: Duration
   ) -> [WorkerAction] {
-    let fraction = fraction.isFinite ? min(max(fraction, 0), 1) : 0
-    pendingProgress = ProgressReport(attempt: attempt, fraction: fraction, description: description.sanitized())
+    func clamped(_ fraction: Double) -> Double {
+      fraction.isFinite ? min(max(fraction, 0), 1) : 0
+    }
+
+    pendingProgress = ProgressReport(
+      attempt: attempt, fraction: clamped(fraction), description: description.sanitized(),
+      setupFraction: setupFraction.map(clamped))
     return sendDueProgress(at: now)
   }
 

@@ -90,16 +90,17 @@ extension StudyStatus {
 
 /// A display for logs and pipes, which writes a line per important event.
 ///
-/// Preparing images and features can take minutes without any event. The display then reports the progress of the
-/// whole study now and then, at intervals that double, so that a long preparation does not fill the log.
+/// Preparing images and features can take minutes without any event. The display then reports their progress now and
+/// then, at intervals that double, so that a long preparation does not fill the log. Long trials get such a line at the
+/// longest interval.
 package final class PlainDisplay: StudyObserver {
-  /// The longest time without a line while workers prepare their trials, in seconds.
+  /// The longest time without a line while workers run trials, in seconds.
   private static let maxSilence = 300.0
 
   private let write: (String) -> Void
   private var latestOutput = 0.0
 
-  /// The time without a line after which the progress is reported, in seconds.
+  /// The time without a line after which the progress of a preparation is reported, in seconds.
   private var silence = 10.0
 
   package init(write: @escaping (String) -> Void) {
@@ -119,14 +120,18 @@ package final class PlainDisplay: StudyObserver {
 
   package func refresh(_ status: StudyStatus) {
     let workers = status.workers.filter { $0.trial != nil }
-    // The first description in alphabetical order is not `waiting for ...` if another worker is preparing the same.
-    guard status.time - latestOutput >= silence, workers.allSatisfy({ ($0.fraction ?? 0) == 0 }),
-      let activity = workers.compactMap(\.description).min()
+    // Workers that share a step count the images before their own, so that the lowest count is certainly reached.
+    let inSetup = workers.filter { $0.setup.fraction != nil }.min { $0.setup.fraction ?? 0 < $1.setup.fraction ?? 0 }
+    let isPreparing = inSetup != nil || workers.allSatisfy { ($0.fraction ?? 0) == 0 }
+    guard status.time - latestOutput >= (isPreparing ? silence : Self.maxSilence),
+      let worker = inSetup ?? workers.first(where: { $0.description != nil }), let activity = worker.description
     else { return }
-    // The text after the comma counts only the images of one split on one worker, and restarts for each split.
-    let step = activity.prefix { $0 != "," }
-    write("\(status.trials.summary), \(workers.count) running: \(step)")
-    silence = min(2 * silence, Self.maxSilence)
+    let timeLeft =
+      inSetup == nil
+      ? status.secondsLeft.map { " (\($0.formattedDuration) left)" }
+      : worker.setup.secondsLeft.flatMap { $0 > 0 ? " (\($0.formattedDuration) left in this step)" : nil }
+    write("\(status.trials.summary), \(workers.count) running: \(activity)\(timeLeft ?? "")")
+    if isPreparing { silence = min(2 * silence, Self.maxSilence) }
     latestOutput = status.time
   }
 }

@@ -4,13 +4,19 @@ import Synchronization
 /// Shows the progress of a long step outside a study.
 ///
 /// A terminal gets a line that is redrawn. A log gets a line after two seconds, and further lines at intervals that
-/// double from ten seconds to five minutes, even if there was no update.
+/// double from ten seconds to five minutes. If there was no update, the line says for how long.
 package final class ProgressLine: Sendable {
   private struct State {
     var screen: Screen
 
     /// The latest description of the step; `nil` between steps.
     var line: String?
+
+    /// The time at which `line` has changed.
+    var lineStart = Duration.zero
+
+    /// Whether the log has `line` already.
+    var isLogged = false
 
     var nextOutput = Duration.zero
 
@@ -45,6 +51,10 @@ package final class ProgressLine: Sendable {
   package func update(_ line: String?) {
     state.withLock { state in
       if state.line == nil { state.nextOutput = now() + (isLive ? .milliseconds(200) : .seconds(2)) }
+      if line != state.line {
+        state.lineStart = now()
+        state.isLogged = false
+      }
       state.line = line
       if line == nil, !state.screen.drawnWidths.isEmpty { state.screen.draw([]) }
     }
@@ -60,7 +70,8 @@ package final class ProgressLine: Sendable {
       if isLive {
         state.screen.draw([Screen.Line(text: line)])
       } else {
-        write(line + "\n")
+        write(state.isLogged ? "\(line) (+\((time - state.lineStart).components.seconds) s)\n" : line + "\n")
+        state.isLogged = true
         state.logInterval = min(state.logInterval * 2, .seconds(300))
       }
     }

@@ -86,7 +86,7 @@ package final class TrialLogWriter: StudyObserver {
   package func handle(_ event: Event, status: StudyStatus) {
     switch event {
     case .assigned(_, let worker, _), .verifying(_, let worker): nextProgress[worker.name] = nil
-    case .progressed(_, let worker, _, _):
+    case .progressed(_, let worker, _, _, _):
       guard status.time >= nextProgress[worker.name] ?? 0 else { return }
       nextProgress[worker.name] = status.time + Self.progressInterval
     default: break
@@ -105,7 +105,7 @@ package final class TrialLogWriter: StudyObserver {
       (attempt, "started on \(location(of: worker))" + (backupReason.map { ", since \($0)" } ?? ""))
     case .verifying(let attempt, let worker): (attempt, "started on \(location(of: worker)), to verify the result")
     case .reattached(let attempt, let worker): (attempt, "continues on \(location(of: worker))")
-    case .progressed(let attempt, _, _, let text), .logged(let attempt, _, let text): (attempt, text)
+    case .progressed(let attempt, _, _, let text, _), .logged(let attempt, _, let text): (attempt, text)
     case .lost(let worker, let attempt?, let reason): (attempt, "lost \(worker.name): \(reason)")
     case .requeued(let attempt, _, let reason): (attempt, "requeued" + (reason.map { ": \($0)" } ?? ""))
     case .stopped(let attempt, _): (attempt, "stopped")

@@ -1,5 +1,6 @@
 /// Estimates the remaining time of a study. Arms may differ a lot in their durations, so that a trial is compared with
-/// similar ones if possible, and a running trial with its own progress.
+/// similar ones if possible, and a running trial with its own progress. Setup, whose results further trials reuse,
+/// counts only for the workers that are busy with it.
 extension StudyStatus {
   /// Trials whose IDs differ only after the last hyphen are replicates, and take about equally long.
   static func group(of trialID: String) -> Substring {
@@ -21,10 +22,10 @@ extension StudyStatus {
       groups[group]?.completed.secondsPerTrial ?? runningByGroup[group]?.secondsPerTrial ?? mean
     }
 
-    let runningSeconds = workers.compactMap { worker in
-      worker.trial.map { trial in
-        (1 - worker.pace.fraction) * (worker.pace.secondsPerTrial ?? secondsPerTrial(in: Self.group(of: trial)))
-      }
+    let runningSeconds = workers.compactMap { worker -> Double? in
+      guard let trial = worker.trial else { return nil }
+      let seconds = worker.pace.secondsPerTrial ?? secondsPerTrial(in: Self.group(of: trial))
+      return (1 - worker.pace.fraction) * seconds + (worker.setup.secondsLeft ?? 0)
     }
     var unstartedCounts = groups.mapValues(\.unfinishedCount)
     for trial in Set(workers.compactMap(\.trial)) {
@@ -49,6 +50,35 @@ extension StudyStatus {
 struct TrialGroup: Sendable, Equatable {
   var unfinishedCount = 0
   var completed = Throughput()
+}
+
+/// The steps of a running trial whose results further trials reuse; see `ProgressReport.setupFraction`.
+struct TrialSetup: Sendable, Equatable {
+  /// The time that these steps have taken so far.
+  private(set) var seconds = 0.0
+
+  /// The speed of the current step; `nil` outside of one.
+  private var pace: TrialPace?
+
+  private var latestTime = 0.0
+
+  /// The completed fraction of the current step; `nil` outside of one.
+  var fraction: Double? { pace?.fraction }
+
+  /// The remaining time of the current step; `nil` outside of one, and until it has made progress.
+  var secondsLeft: Double? { pace.flatMap { pace in pace.secondsPerTrial.map { (1 - pace.fraction) * $0 } } }
+
+  mutating func record(_ newFraction: Double?, at time: Double) {
+    guard let newFraction else {
+      pace = nil
+      return
+    }
+    if fraction != nil { seconds += time - latestTime }
+    latestTime = time
+    // A lower fraction belongs to the next step.
+    if newFraction < fraction ?? .infinity { pace = TrialPace() }
+    pace?.record(newFraction, at: time, isResumed: false)
+  }
 }
 
 /// The speed of a running trial, from its progress reports.

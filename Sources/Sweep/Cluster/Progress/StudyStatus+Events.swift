@@ -80,10 +80,11 @@ extension StudyStatus {
     case .hostsDisagree(let attempt, let worker, let difference, _):
       update(worker) { $0.end(attempt) }
       recordDifference(difference, in: attempt)
-    case .progressed(let attempt, let worker, let fraction, let description):
+    case .progressed(let attempt, let worker, let fraction, let description, let setupFraction):
       update(worker) {
-        $0.recordProgress(fraction.rounded(places: 3), description: description)
-        $0.pace.record(fraction, at: time, isResumed: attempt.number > 1)
+        $0.recordProgress(fraction.rounded(places: 3), description: description, isResumed: attempt.number > 1)
+        $0.setup.record(setupFraction, at: time)
+        $0.pace.record(fraction, at: time - $0.setup.seconds, isResumed: attempt.number > 1)
       }
       // This event is too frequent to update the rest of the status each time.
       return
@@ -136,9 +137,11 @@ extension StudyStatus {
 
   private mutating func recordResult(of attempt: Event.Attempt, from worker: Event.Worker, seconds: Double) {
     // The worker that delivers the result need not hold the trial.
-    let completedFraction = 1 - (workers.first { $0.trial == attempt.trialID }?.startFraction ?? 0)
-    completed.add(trials: completedFraction, seconds: seconds)
-    groups[Self.group(of: attempt.trialID)]?.completed.add(trials: completedFraction, seconds: seconds)
+    let holder = workers.first { $0.trial == attempt.trialID }
+    let completedFraction = 1 - (holder?.startFraction ?? 0)
+    let ownSeconds = seconds - (holder?.setup.seconds ?? 0)
+    completed.add(trials: completedFraction, seconds: ownSeconds)
+    groups[Self.group(of: attempt.trialID)]?.completed.add(trials: completedFraction, seconds: ownSeconds)
     update(worker) { worker in
       worker.completed.add(trials: completedFraction, seconds: seconds)
       worker.finished += 1
@@ -212,12 +215,13 @@ extension StudyStatus.Worker {
     description = nil
     assignedAt = time
     pace = TrialPace()
+    setup = TrialSetup()
     self.startFraction = startFraction
   }
 
-  fileprivate mutating func recordProgress(_ fraction: Double, description: String) {
-    // The first report shows where the trial resumed.
-    if self.fraction == nil { startFraction = fraction }
+  fileprivate mutating func recordProgress(_ fraction: Double, description: String, isResumed: Bool) {
+    // The first report shows where a trial has resumed or was reattached. A new one may be far by its first report.
+    if self.fraction == nil, isResumed || startFraction > 0 { startFraction = fraction }
     self.fraction = fraction
     self.description = description
   }

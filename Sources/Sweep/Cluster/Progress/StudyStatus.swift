@@ -99,6 +99,7 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
     var startFraction = 0.0
     var completed = Throughput()
     var pace = TrialPace()
+    var setup = TrialSetup()
 
     private enum CodingKeys: CodingKey {
       case name, host, pid, threads, gpu, trial, fraction, description, finished, trialsPerHour, secondsSinceLastSeen

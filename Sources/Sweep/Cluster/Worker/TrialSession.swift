@@ -82,9 +82,11 @@ package final class TrialSession: Sendable {
   /// checkpoint and throws `CancellationError`.
   package var isCancelled: Bool { state.withLock { $0.isCancelled } }
 
-  package func report(fraction: Double, description: String) {
+  /// Reports the progress; see `ProgressReport`.
+  package func report(fraction: Double, description: String, setupFraction: Double? = nil) {
     stateMachineCalls.post { [attempt = assignment.attempt] stateMachine, now in
-      stateMachine.didProgress(attempt, fraction: fraction, description: description, at: now)
+      stateMachine.didProgress(
+        attempt, fraction: fraction, description: description, setupFraction: setupFraction, at: now)
     }
   }
 
@@ -150,7 +152,8 @@ package final class TrialSession: Sendable {
         let previousPercent = 100 * position / size
         position += part.count
         let percent = 100 * position / size
-        if percent > previousPercent { report(fraction: 0, description: "Receiving data: \(percent) %") }
+        guard percent > previousPercent else { return }
+        report(fraction: 0, description: "Receiving data: \(percent) %", setupFraction: Double(percent) / 100)
       }
       guard hash.hexDigest == digest else {
         throw WorkerFault("data '\(name)' were damaged during the transfer")
