@@ -139,6 +139,8 @@ import Training
       computed.withLock { $0 += line.hasPrefix("features of") ? 1 : 0 }
       hasBegun.signal()
       _ = mayGoOn.wait(timeout: Self.limit)
+      // The further batches need not wait.
+      mayGoOn.signal()
     }
     #expect(hasBegun.wait(timeout: Self.limit) == .success)
     // A waiting worker has tried to acquire the draft.
@@ -152,7 +154,7 @@ import Training
     mayGoOn.signal()
     #expect(first.values.count == 32 * 6 * 8 * 64)
     #expect(second.values == first.values)
-    #expect(computed.withLock { $0 } == 1)
+    #expect(computed.withLock { $0 } == 4)
     #expect(sandbox.files().count == 1 && sandbox.files(".partial") == [])
     #expect(sandbox.warnings == [])
   }

@@ -17,6 +17,9 @@ import Training
     TrainingSamples.arm("frozen\(hasHeatmap ? "-heatmap" : "")", hasHeatmap: hasHeatmap, trainedLayers: .head)
   }
 
+  /// Two files for the dataset, and four versions of the validation and of the test images with exchanged regions.
+  private static let fileCount = 10
+
   /// A file that is never read here.
   private static let file = WeightsFile(path: "shared", digest: "")
 
@@ -36,7 +39,7 @@ import Training
       let own = try TrialDirectory()
       #expect(try own.train(trial, pretrained: weights, features: sandbox.cache()) == result, "\(kind)")
       #expect(try own.weights() == memory.weights(), "\(kind)")
-      #expect(sandbox.files().count == 2, "\(kind)")
+      #expect(sandbox.files().count == Self.fileCount, "\(kind)")
     }
     #expect(sandbox.warnings == [])
   }
@@ -50,7 +53,7 @@ import Training
     for trial in trials {
       try TrialDirectory().train(trial, pretrained: sharedWeights(), features: sandbox.cache())
     }
-    #expect(sandbox.files().count == 2)
+    #expect(sandbox.files().count == Self.fileCount)
   }
 
   @Test(arguments: arms) func `trial with randomly initialized convolutions stores no features`(arm: Arm) throws {
@@ -193,8 +196,8 @@ import Training
     let results = try trials.map { trial in
       try TrialDirectory().train(trial, pretrained: sharedWeights(), features: sandbox.cache())
     }
-    // Four of them are for the counterexamples.
-    #expect(sandbox.files().count == 6)
+    // Four further ones are for the counterexamples.
+    #expect(sandbox.files().count == Self.fileCount + 4)
     arm.mitigation = nil
     let plain = try TrialDirectory().train(
       TrainingSamples.trial(arm, weights: Self.file), pretrained: sharedWeights(), features: sandbox.cache())

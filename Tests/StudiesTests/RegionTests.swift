@@ -198,7 +198,8 @@ import Training
 
   @Test func `pooling needs no further features, and a second pass one set`() throws {
     let sandbox = FeatureSandbox()
-    for (types, fileCount) in [([MitigationKind](), 2), ([.regionPooling], 2), ([.secondPass], 4)] {
+    // Two files are for the dataset, and eight for its images with exchanged regions.
+    for (types, fileCount) in [([MitigationKind](), 10), ([.regionPooling], 10), ([.secondPass], 20)] {
       try TrialDirectory().train(Self.trial(types, .head), pretrained: Self.weights(), features: sandbox.cache())
       #expect(sandbox.files().count == fileCount, "\(types.map(\.name))")
     }

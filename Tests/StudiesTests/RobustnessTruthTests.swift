@@ -157,6 +157,6 @@ extension RobustnessTest {
   init?(of network: Network, _ parameters: Parameters, on images: ImageDataset, seed: UInt64) throws {
     let model = TrainedModel(network, parameters)
     let decisions = try Predictions.all(of: [model], for: BatchedImages(images))[0].images
-    self.init(model, on: images, decisions: decisions, seed: seed)
+    try self.init(model, on: images, decisions: decisions, seed: seed)
   }
 }

@@ -272,9 +272,9 @@ struct FeatureRequest {
   func features(from cache: FeatureCache, report: @escaping (String) -> Void = { _ in }) throws -> FeatureSet {
     try cache.features(
       of: part, in: images, network: .compact, parameters: parameters, isShared: isShared
-    ) { text in
+    ) { progress in
       if isCancelled() { throw TrialTrainer.Cancelled() }
-      if let text { report(text) }
+      report(progress.description)
     }
   }
 

@@ -136,8 +136,10 @@ extension EndToEndTests {
 
     @Test func `dashboard shows heatmaps and the reasons for excluded models`() throws {
       let sandbox = try StudySandbox()
-      // Excludes all models.
-      let text = TinyStudy.text.replacing("min_validation_accuracy: 0", with: "min_validation_accuracy: 1")
+      // Excludes all models. A calibration could get a few validation images all right.
+      let text =
+        TinyStudy.text.replacing("min_validation_accuracy: 0", with: "min_validation_accuracy: 1")
+        .replacing("validation: 8", with: "validation: 96") + "evaluation: {robustness: false}\n"
       try sandbox.write(text.replacing("epochs: 3", with: "epochs: 1"), to: "tiny.yaml")
       let run = try sandbox.start(Self.arguments + ["127.0.0.1:0"])
       let last = try #require(try states(subscribe(link(run))) { $0.runState == .complete }.last)

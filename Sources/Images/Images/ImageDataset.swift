@@ -169,7 +169,7 @@ package struct ImageDataset: Sendable {
   }
 
   /// Returns the BLAKE2b digest of an image's pixels.
-  func pixelDigest(of index: Int) -> [UInt8] {
+  package func pixelDigest(of index: Int) -> [UInt8] {
     let hash = BLAKE2b()
     intensities.slice(valueRange(of: index)).withUnsafeBytes { hash.update($0) }
     return hash.digest

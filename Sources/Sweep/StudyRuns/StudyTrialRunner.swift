@@ -57,7 +57,7 @@ package struct StudyTrialRunner: TrialRunner {
       let start = ContinuousClock.now
       images = try imageCache.images(for: trial, remoteData: session.remoteData) { line in
         if session.isCancelled { throw CancellationError() }
-        session.report(fraction: 0, description: line)
+        session.report(fraction: 0, description: line, setupFraction: 0)
       }
       imageSeconds = (ContinuousClock.now - start) / .seconds(1)
     } catch let error where error is InstructionSetError || error is WeightsError || error is ImageError {
@@ -70,8 +70,11 @@ package struct StudyTrialRunner: TrialRunner {
     trainer.featureCache = features
     features.share(through: session.fileExchange)
     trainer.warn = { session.log("warning: \($0)") }
-    let progress = ProgressRelay { session.report(fraction: $0, description: $1) }
-    trainer.reportProgress = { progress.report($0, $1) }
+    let progress = ProgressRelay { progress in
+      session.report(
+        fraction: progress.fraction, description: progress.description, setupFraction: progress.setupFraction)
+    }
+    trainer.reportProgress = { progress.report($0) }
     // The trainer asks between all batches.
     trainer.isCancelled = {
       progress.didAdvance()

@@ -141,9 +141,7 @@ private struct PatchTransformer {
     for split in DatasetSplit.allCases {
       cached[split] = try cache.features(
         of: split, in: sets, network: network, parameters: parameters, isShared: true
-      ) { line in
-        if let line { report(line) }
-      }
+      ) { report($0.description) }
     }
   }
 

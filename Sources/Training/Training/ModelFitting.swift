@@ -14,22 +14,23 @@ struct ModelFitting {
   let features: StoredFeatures
 
   /// The maximum number of inner folds, which is enough for a calibration that suits the head of all images.
-  private static let maxInnerFoldCount = 4
+  static let maxInnerFoldCount = 4
 
-  /// The logits of images or patients that a model has not learned from, and their true classes.
-  private struct HeldOut {
-    var logits: [[Float]] = []
-    var classes: [Int] = []
+  private typealias HeldOut = (images: HeldOutLogits, patients: HeldOutLogits)
 
-    /// The mitigations' offsets to the logits; empty if there are none.
-    var offsets: [[Float]] = []
+  /// A completed model.
+  struct Fit {
+    let model: TrainedModel
 
-    /// The calibration and the threshold; `nil` without observations.
-    var rule: DecisionRule? { logits.isEmpty ? nil : DecisionRule(logits: logits, classes: classes, offsets: offsets) }
+    /// The branches that have not learned from the validation images. With `refit`, `model` has other ones.
+    let validatedBranches: [Branch]
+
+    /// The decisions of these branches, by the rule of `model`.
+    let validation: Validation
   }
 
   /// - Throws: `Divergence` if the logits of an image are not finite.
-  func model(from runs: inout [TrainingRun]) throws -> TrainedModel {
+  func fit(_ runs: inout [TrainingRun]) throws -> Fit {
     let sliceLocator = try sliceLocator(for: runs[0])
 
     func completed(_ branches: [Branch], trainedOn sets: ImageSets) throws -> TrainedModel {
@@ -43,24 +44,25 @@ struct ModelFitting {
       try completed(runs.indices.map { try runs[$0].branch(refittedTo: sets) }, trainedOn: sets)
     }
 
-    var heldOut = (images: HeldOut(), patients: HeldOut())
+    var heldOut: HeldOut = (HeldOutLogits(), HeldOutLogits())
     var model = try completed(runs.map(\.branch), trainedOn: images.sets)
+    try add(validationOf: images.withWholeVolumes, by: model, to: &heldOut)
+    let validated = (branches: model.branches, logits: heldOut.images)
     if trial.arm.refit, trial.arm.isSolved {
+      heldOut = (HeldOutLogits(), HeldOutLogits())
       for sets in images.sets.innerFolds(maxCount: Self.maxInnerFoldCount) {
         try add(validationOf: sets, by: try refitted(to: sets), to: &heldOut)
       }
-    } else {
-      try add(validationOf: images.withWholeVolumes, by: model, to: &heldOut)
     }
     if trial.arm.refit { model = try refitted(to: images.sets.trainingWithValidation) }
     model.rule = heldOut.images.rule ?? model.rule
     model.patientRule = heldOut.patients.rule
-    return trial.experiment.evaluation.sensitivity.flatMap(model.withSensitivity) ?? model
+    model = trial.experiment.evaluation.sensitivity.flatMap(model.withSensitivity) ?? model
+    return Fit(
+      model: model, validatedBranches: validated.branches, validation: Validation(of: validated.logits, by: model.rule))
   }
 
-  private func add(
-    validationOf sets: ImageSets, by model: TrainedModel, to heldOut: inout (images: HeldOut, patients: HeldOut)
-  ) throws {
+  private func add(validationOf sets: ImageSets, by model: TrainedModel, to heldOut: inout HeldOut) throws {
     let images = sets.validation
     let observations = try observations(of: .validation, in: sets, by: model)
     let offsets = trial.arm.mitigations.logitOffsets(of: images, trainedOn: sets.training)

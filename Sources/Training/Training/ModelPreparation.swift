@@ -141,13 +141,16 @@ extension ModelPreparation: UntrainedModel {
     let sets = trialImages.sets.original
     let count = DatasetSplit.allCases.reduce(0) { $0 + sets[$1].count }
     let shared = try featureCache.shared("\(sets.digest) \(step.identity)") {
-      var pending: ArraySlice<ChangedImage> = []
-      return try sets.changingImages(step.identity) { position in
-        if pending.isEmpty {
-          let positions = Array(position..<min(position + ImageBatch.size, count))
-          pending = try features.batch(at: positions, of: sets, after: steps).changes(by: step)[...]
+      try features.progress.computingFeatures(for: (steps + [step]).title) { report in
+        var pending: ArraySlice<ChangedImage> = []
+        return try sets.changingImages(step.identity) { position in
+          if pending.isEmpty {
+            try report(FeatureProgress(activity: "changing the images", images: (position, count)))
+            let positions = Array(position..<min(position + ImageBatch.size, count))
+            pending = try features.batch(at: positions, of: sets, after: steps).changes(by: step)[...]
+          }
+          return try pending.removeFirst().image()
         }
-        return try pending.removeFirst().image()
       }
     }
     // The digest leaves out the groups, so that the images may have been changed for a trial with other ones.

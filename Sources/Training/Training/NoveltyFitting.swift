@@ -17,6 +17,11 @@ struct NoveltyFitting {
   /// epoch, also for small networks.
   private static let sampleSizes = 128...512
 
+  /// Returns the maximum number of images that are taken of each split.
+  static func sampleSize(for features: PooledFeatures) -> Int {
+    min(max(features.count, sampleSizes.lowerBound), sampleSizes.upperBound)
+  }
+
   /// The number of images that go through the network between two checks for cancellation.
   private static let imagesPerCheck = 4 * ImageBatch.size
 
@@ -28,7 +33,7 @@ struct NoveltyFitting {
     let sets = images.withWholeVolumes
     // New volumes have all their slices, and the training volumes only those that show the region.
     let hasAllSlices = sets.validation.count == images.validation.count
-    let maxCount = min(max(source.count, Self.sampleSizes.lowerBound), Self.sampleSizes.upperBound)
+    let maxCount = Self.sampleSize(for: source)
     var samples: [NoveltyDetector.Sample] = []
     for split in [DatasetSplit.training, .validation] {
       let standsForNewImages = split == .validation || (trial.arm.trainableLayers == .head && hasAllSlices)

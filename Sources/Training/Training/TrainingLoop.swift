@@ -4,6 +4,7 @@ import Images
 import Kernels
 import Mitigations
 import Networks
+import Statistics
 import Studies
 
 /// Trains a model for the remaining epochs of its state, and validates it after each.
@@ -14,10 +15,13 @@ struct TrainingLoop {
   let images: TrialImages
   let network: Network
   private let featureCache: FeatureCache
-  private let isCancelled: () -> Bool
+  private let reporter: ProgressReporter
 
-  /// Receives the completed fraction, and a phrase such as `epoch 2/4, loss 0.312`.
-  var reportProgress: (Double, String) -> Void = { _, _ in }
+  /// The fractions of the trial at which this training begins and ends.
+  var fractions = 0.0...1.0
+
+  /// The name of the images in reports of the progress; empty for those of the dataset.
+  var imageTitle = ""
 
   /// Receives the state after each epoch, from time to time within one, and before the loop is cancelled.
   var save: (TrainingState) throws -> Void = { _ in }
@@ -28,13 +32,13 @@ struct TrainingLoop {
   private var isRecorded = true
 
   /// Returns the robust accuracy on the validation images for some weights; `nil` if it is not measured.
-  var robustAccuracy: (Parameters) throws -> Double? = { _ in nil }
+  var robustAccuracy: (Parameters, Validation) throws -> Double? = { _, _ in nil }
 
-  init(trial: Trial, images: TrialImages, featureCache: FeatureCache, isCancelled: @escaping () -> Bool) {
+  init(trial: Trial, images: TrialImages, featureCache: FeatureCache, reporter: ProgressReporter) {
     self.trial = trial
     self.images = images
     self.featureCache = featureCache
-    self.isCancelled = isCancelled
+    self.reporter = reporter
     network = trial.trainedNetwork
   }
 
@@ -42,13 +46,14 @@ struct TrainingLoop {
   func with(_ trial: Trial, images: ImageSets) -> TrainingLoop {
     var loop = TrainingLoop(
       trial: trial, images: TrialImages(images, separatingCounterexamples: false), featureCache: featureCache,
-      isCancelled: isCancelled)
+      reporter: ProgressReporter(isCancelled: reporter.isCancelled))
     loop.isRecorded = false
     return loop
   }
 
   var evaluator: Evaluator {
-    Evaluator(network: network, classificationLoss: trial.arm.classificationLoss.loss(), isCancelled: isCancelled)
+    Evaluator(
+      network: network, classificationLoss: trial.arm.classificationLoss.loss(), isCancelled: reporter.isCancelled)
   }
 
   /// Throws `TrialTrainer.Cancelled`, `Divergence`, and the errors of `save` and of the device.
@@ -58,6 +63,7 @@ struct TrainingLoop {
     let training = try input(.training, &state)
     let validation = try input(.validation, &state)
     guard !trial.arm.isSolved else {
+      report(epochs: 0, "solving for the head")
       try solve(&state, training, validation: validation)
       try save(state)
       return
@@ -67,6 +73,12 @@ struct TrainingLoop {
       try trainEpoch(&state, step, validation: validation)
       try save(state)
     }
+  }
+
+  /// - Parameter epochs: the number of completed epochs, and the completed fraction of the current one.
+  private func report(epochs: Double, _ description: String) {
+    let fraction = epochs / Double(trial.arm.epochs)
+    reporter.report(fractions.lowerBound + fraction * (fractions.upperBound - fractions.lowerBound), description)
   }
 
   private func isComplete(_ state: TrainingState) -> Bool {
@@ -79,24 +91,18 @@ struct TrainingLoop {
     guard plan != .recomputed else { return images.input(split) }
     let start = ContinuousClock.now
     defer { state.featureSeconds += (ContinuousClock.now - start) / .seconds(1) }
-    let fraction = Double(state.completedEpochCount) / Double(trial.arm.epochs)
-
-    func progress(_ text: String?) throws {
-      if isCancelled() { throw TrialTrainer.Cancelled() }
-      if let text { reportProgress(fraction, text) }
-    }
-
-    let forHead = plan != .storedForHeatmaps && trial.arm.trainableLayers == .head && network.hasSmallHeadInput
-    let features =
+    let forHead = trial.trainsOnHeadInputs(of: network)
+    let parameters = state.parameters
+    let features = try reporter.computingFeatures(for: imageTitle) { progress in
       if split == .training && plan == .storedForChangedImages {
         try featureCache.featuresOfChangedImages(
-          for: trial, in: images.sets, network: network, parameters: state.parameters, forHead: forHead,
-          progress: progress)
+          for: trial, in: images.sets, network: network, parameters: parameters, forHead: forHead, progress: progress)
       } else {
         try featureCache.features(
-          of: split, in: images.sets, network: network, parameters: state.parameters, isShared: trial.arm.isPretrained,
+          of: split, in: images.sets, network: network, parameters: parameters, isShared: trial.arm.isPretrained,
           forHead: forHead, progress: progress)
       }
+    }
     return images.input(split, features: features)
   }
 
@@ -129,6 +135,7 @@ struct TrainingLoop {
     let previouslyCompleted = epoch.progress.completedBatches
     try trainBatches(&epoch, &state, step)
     try checkWeights(state)
+    report(epochs: Double(state.completedEpochCount + 1), "\(epoch.title), evaluating on validation images")
     let validationStart = ContinuousClock.now
     do {
       try completeEpoch(&state, validation, after: epoch.progress)
@@ -168,7 +175,7 @@ struct TrainingLoop {
       epoch.progress.gradientNorms = try step.gradientNorms(state, batch: batch, epoch: completedEpochs)
     }
     for (index, batch) in epoch.batches.enumerated().dropFirst(firstIndex) {
-      let isCancelled = isCancelled()
+      let isCancelled = reporter.isCancelled()
       if index > firstIndex, isCancelled || epoch.scheduler.isDue {
         try readResults(&epoch)
         try saveCheckpoint(&epoch, &state)
@@ -177,9 +184,8 @@ struct TrainingLoop {
       epoch.unreadResults.append(try step.run(&state, batch: batch, epoch: completedEpochs))
       if index.isMultiple(of: 10) {
         let loss = try readResults(&epoch)
-        let fraction =
-          (Double(completedEpochs) + Double(index) / Double(epoch.batches.count)) / Double(trial.arm.epochs)
-        reportProgress(fraction, "\(epoch.title), loss \(String(format: "%.3f", loss))")
+        let epochs = Double(completedEpochs) + Double(index) / Double(epoch.batches.count)
+        report(epochs: epochs, "\(epoch.title), loss \(String(format: "%.3f", loss))")
       }
     }
     try readResults(&epoch)
@@ -234,7 +240,12 @@ struct TrainingLoop {
     let parameters = state.evaluatedParameters
     let number = state.completedEpochCount + 1
     let result = try evaluator.validate(parameters, input)
-    let robustAccuracy = trial.arm.comparesEpochs && result.loss.isFinite ? try robustAccuracy(parameters) : nil
+    let heldOut = HeldOutLogits(
+      logits: result.logits.rows(ofLength: network.classCount), classes: images.validation.classIndices,
+      offsets: trial.arm.mitigations.logitOffsets(of: images.validation, trainedOn: images.training))
+    let validation = Validation(of: heldOut, by: heldOut.rule ?? DecisionRule(classCount: network.classCount))
+    let measuresRobustness = trial.arm.comparesEpochs && result.loss.isFinite
+    let robustAccuracy = measuresRobustness ? try robustAccuracy(parameters, validation) : nil
     try DefaultDevice.current?.throwPendingError()
     // Large finite weights may still overflow in the forward pass.
     guard result.loss.isFinite else {
@@ -242,9 +253,18 @@ struct TrainingLoop {
     }
     return EpochResult(
       trainingLoss: trainingLoss, trainingAccuracy: trainingAccuracy,
-      validationLoss: result.loss, validationAccuracy: result.accuracy,
-      balancedAccuracy: result.balancedAccuracy == result.accuracy ? nil : result.balancedAccuracy,
+      validationLoss: result.loss, validationAccuracy: validation.accuracy,
+      balancedAccuracy: validation.balancedAccuracy,
       robustAccuracy: robustAccuracy, gradientNorms: progress.gradientNorms)
+  }
+}
+
+extension Trial {
+  /// Returns whether training steps begin at the stored inputs of the head.
+  /// - Parameter network: the `trainedNetwork`.
+  func trainsOnHeadInputs(of network: Network) -> Bool {
+    [.stored, .storedForChangedImages].contains(featurePlan) && arm.trainableLayers == .head
+      && network.hasSmallHeadInput
   }
 }
 

@@ -235,7 +235,7 @@ struct TrainingStep {
 /// The changed images of trials with the plan `FeaturePlan.storedForChangedImages`.
 extension TrainingStep {
   /// The number of changed versions of each training image. Large datasets need fewer.
-  private static func storedVersionCount(imageCount: Int) -> Int {
+  static func storedVersionCount(imageCount: Int) -> Int {
     min(max(6000 / max(imageCount, 1), 1), 4)
   }
 

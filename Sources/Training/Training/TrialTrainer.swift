@@ -24,9 +24,7 @@ package struct TrialTrainer {
 
   package var featureCache = FeatureCache(directory: nil)
 
-  /// Receives the completed fraction, and a phrase such as `epoch 2/4, loss 0.312`.
-  package var reportProgress: (Double, String) -> Void = { _, _ in }
-
+  package var reportProgress: (TrialProgress) -> Void = { _ in }
   package var isCancelled: () -> Bool = { false }
 
   /// Receives the file name of each new checkpoint, and of those that existed before.
@@ -45,13 +43,12 @@ package struct TrialTrainer {
 
   /// Throws `Cancelled`, `FileError`, and the errors of `didSaveCheckpoint` and of the device.
   package func run() throws -> TrialResult {
-    let features = StoredFeatures(
-      of: images.sets, cache: featureCache, isShared: trial.arm.isPretrained, isCancelled: isCancelled
-    ) { [isCancelled, reportProgress] text in
-      if isCancelled() { throw Cancelled() }
-      if let text { reportProgress(0, text) }
-    }
-    var runs = try trial.branches.enumerated().map { try makeRun($1, features, isResumable: $0 == 0) }
+    let isShared = trial.arm.isPretrained
+    let reporter = ProgressReporter(isCancelled: isCancelled, sharesFeatures: isShared, send: reportProgress)
+    let features = StoredFeatures(of: images.sets, cache: featureCache, isShared: isShared, progress: reporter)
+    let shared = SharedEvaluation(
+      of: trial, sets: images.sets, pretrained: weights, cache: featureCache, stored: features)
+    var runs = try trial.branches.indices.map { try makeRun(ofBranch: $0, features, shared) }
     var result: TrialResult
     do {
       for index in runs.indices {
@@ -59,12 +56,14 @@ package struct TrialTrainer {
       }
       let start = ContinuousClock.now
       let trainingSeconds = runs.trainingSeconds
-      try validateLastEpoch(of: &runs, features)
-      var model = try ModelFitting(trial: trial, images: images, features: features).model(from: &runs)
+      reporter.reportEvaluation(on: "validation images")
+      let fit = try ModelFitting(trial: trial, images: images, features: features).fit(&runs)
+      try completeLastEpoch(of: &runs[0].state, with: fit, features, shared)
+      var model = fit.model
       model.noveltyDetector = try NoveltyFitting(
         trial: trial, images: images, features: features, isCancelled: isCancelled
       ).detector(for: model)
-      result = try test(model, features)
+      result = try test(model, features, shared)
       result.testedEpoch = trial.arm.keptEpoch(of: runs[0].state.epochs).map { $0 + 1 }
       let refitSeconds = runs.trainingSeconds - trainingSeconds
       runs[0].state.evaluationSeconds += max((ContinuousClock.now - start) / .seconds(1) - refitSeconds, 0)
@@ -75,19 +74,28 @@ package struct TrialTrainer {
     result.imageDigest = images.digest
     result.trainingSeconds = runs.trainingSeconds
     result.evaluationSeconds = runs.reduce(0) { $0 + $1.state.evaluationSeconds }
-    result.featureSeconds = trial.featurePlan != .recomputed ? runs.reduce(0) { $0 + $1.state.featureSeconds } : nil
+    guard trial.featurePlan != .recomputed else { return result }
+    let editedSeconds = shared?.featureSeconds ?? 0
+    result.evaluationSeconds = max(result.evaluationSeconds - editedSeconds, 0)
+    result.featureSeconds = runs.reduce(editedSeconds) { $0 + $1.state.featureSeconds }
     return result
   }
 
-  /// - Parameter isResumable: whether the branch has checkpoints. Further branches are heads, which take seconds.
-  private func makeRun(_ branch: Trial, _ features: StoredFeatures, isResumable: Bool) throws -> TrainingRun {
+  private func makeRun(
+    ofBranch index: Int, _ features: StoredFeatures, _ shared: SharedEvaluation?
+  ) throws -> TrainingRun {
+    let branch = trial.branches[index]
+    // Further branches are heads, which take seconds, and so have no checkpoints.
+    let isResumable = index == 0
     let preparation = try ModelPreparation(
       branch, images: images, pretrained: weights, featureCache: featureCache, features: features)
     var loop = TrainingLoop(
-      trial: branch, images: preparation.trialImages, featureCache: featureCache, isCancelled: isCancelled)
-    loop.reportProgress = reportProgress
+      trial: branch, images: preparation.trialImages, featureCache: featureCache, reporter: features.progress)
+    let fractionPerBranch = ProgressReporter.trainedFraction / Double(trial.branches.count)
+    loop.fractions = Double(index) * fractionPerBranch...Double(index + 1) * fractionPerBranch
+    loop.imageTitle = preparation.steps.title
     loop.checkpointInterval = checkpointInterval
-    loop.robustAccuracy = { try robustAccuracy(of: TrainedModel(branches: [preparation.branch(with: $0)]), features) }
+    loop.robustAccuracy = { try robustAccuracy(of: [preparation.branch(with: $0)], after: $1, features, shared) }
     if isResumable { loop.save = { try didSaveCheckpoint(try Checkpoints(directory: directory).save($0, of: branch)) } }
     let state = isResumable ? try latestState(of: branch, preparation.weights) : nil
     return TrainingRun(
@@ -105,43 +113,48 @@ package struct TrialTrainer {
     return state
   }
 
-  /// Completes the results of the last epoch with what concerns the model as a whole: its robust accuracy, and the
-  /// accuracy of several branches together. If epochs are compared, each has its robust accuracy already.
-  private func validateLastEpoch(of runs: inout [TrainingRun], _ features: StoredFeatures) throws {
-    guard !trial.arm.comparesEpochs, let last = runs[0].state.epochs.indices.last else { return }
-    let model = TrainedModel(branches: runs.map(\.branch))
-    if comparesModelsByRobustness {
-      runs[0].state.epochs[last].robustAccuracy = try robustAccuracy(of: model, features)
-    }
-    guard runs.count > 1 else { return }
-    let classes = images.validation.classIndices
-    let decisions = try Predictions.all(of: [model], for: features.batches(.validation, of: images.sets))[0].images
-    let isCorrect = zip(decisions, classes).map { $0.classIndex == $1 }
-    runs[0].state.epochs[last].validationAccuracy = Double(isCorrect.count { $0 }) / Double(classes.count)
-    runs[0].state.epochs[last].balancedAccuracy = balancedAccuracy(isCorrect, classes: classes)
+  /// Gives the last epoch the validation results of the completed model, which may have several branches, a new head or
+  /// another threshold. If epochs are compared, their results must stay those by which the kept one was chosen.
+  private func completeLastEpoch(
+    of state: inout TrainingState, with fit: ModelFitting.Fit, _ features: StoredFeatures, _ shared: SharedEvaluation?
+  ) throws {
+    guard !trial.arm.comparesEpochs, let last = state.epochs.indices.last else { return }
+    state.epochs[last].validationAccuracy = fit.validation.accuracy
+    state.epochs[last].balancedAccuracy = fit.validation.balancedAccuracy
+    state.epochs[last].robustAccuracy =
+      comparesModelsByRobustness
+      ? try robustAccuracy(of: fit.validatedBranches, after: fit.validation, features, shared) : nil
   }
 
-  /// Whether configurations are chosen by their robust accuracy, which takes long to measure.
+  /// Whether models are chosen by their robust accuracy, which takes long to measure.
   private var comparesModelsByRobustness: Bool {
-    // These must not depend on `evaluation`, which is no part of a trial's identity.
-    if trial.experiment.minSelectionAccuracy != nil || trial.arm.learningRate.isChosenBySearch { return true }
-    return !trial.experiment.evaluation.skipsRobustness && RelatedObjects.unreliability(in: images.sets) == nil
+    if trial.experiment.minSelectionAccuracy != nil { return true }
+    guard !trial.experiment.evaluation.skipsRobustness else { return false }
+    return trial.arm.learningRate.isChosenBySearch || RelatedObjects.unreliability(in: images.sets) == nil
   }
 
   /// Returns the accuracy on validation images with misleading regions; `nil` if they have no such regions.
-  private func robustAccuracy(of model: TrainedModel, _ features: StoredFeatures) throws -> Double? {
+  private func robustAccuracy(
+    of branches: [Branch], after validation: Validation, _ features: StoredFeatures, _ shared: SharedEvaluation?
+  ) throws -> Double? {
     guard images.validation.hasMask.contains(true) else { return nil }
-    let decisions = try Predictions.all(of: [model], for: features.batches(.validation, of: images.sets))[0].images
-    let test = RobustnessTest(
-      model, on: images.validation, decisions: decisions, seed: trial.imageSeed, isCancelled: isCancelled)
+    var model = TrainedModel(branches: branches)
+    model.rule = validation.rule
+    let test = try RobustnessTest(
+      EditedImageClassifier(model: model, isCancelled: isCancelled, shared: shared),
+      on: features.batches(.validation, of: images.sets), decisions: validation.decisions, seed: trial.imageSeed)
     return try test?.withMisleadingRegions().accuracy
   }
 
   /// Tests the model, and saves it and its example heatmaps.
-  private func test(_ model: TrainedModel, _ features: StoredFeatures) throws -> TrialResult {
-    let tester = Tester(
+  private func test(
+    _ model: TrainedModel, _ features: StoredFeatures, _ shared: SharedEvaluation?
+  ) throws -> TrialResult {
+    var tester = Tester(
       model, classificationLoss: trial.arm.classificationLoss.loss(), evaluation: trial.experiment.evaluation,
       isCancelled: isCancelled)
+    tester.shared = shared
+    tester.willEvaluate = features.progress.reportEvaluation
     let test = features.batches(.test, of: images.sets)
     var result = try tester.run(test, validation: features.batches(.validation, of: images.sets), seed: trial.imageSeed)
     if result.robustness?.robustAccuracy != nil, let reason = RelatedObjects.unreliability(in: images.sets) {

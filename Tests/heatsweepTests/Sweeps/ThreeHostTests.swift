@@ -122,7 +122,8 @@ extension EndToEndTests {
     private func writeFrozenStudy() throws {
       try Network.compact.initialParameters(seed: 1).safetensors()
         .write(to: sandbox.root.appending(path: "start.safetensors"))
-      let text = SmallStudy.text(arms: ["{name: a}"], trials: 3, "weights: start.safetensors\ntrainable_layers: head")
+      let fields = "weights: start.safetensors\ntrainable_layers: head\nevaluation: {robustness: false}"
+      let text = SmallStudy.text(arms: ["{name: a}"], trials: 3, fields)
       try sandbox.write(text.replacing("training: 8", with: "training: \(Self.imageCount - 8)"), to: "small.yaml")
     }
 

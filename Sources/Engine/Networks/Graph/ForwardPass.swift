@@ -2,6 +2,10 @@ import Autodiff
 import Kernels
 
 extension Network {
+  /// Receives the name of each layer that the current task computes, and the number of images. A layer that is fused
+  /// with an earlier one is not named. It shows which work a cache has saved.
+  @TaskLocal package static var layerObserver: (@Sendable (_ layer: String, _ imageCount: Int) -> Void)?
+
   package struct Outputs {
     /// The logits, batch x classes.
     package let logits: Tensor
@@ -156,9 +160,11 @@ extension Network {
     }
 
     store(start == Self.imagesIndex ? normalized(x) : x, of: start)
+    let observer = Self.layerObserver
     var computed: Set<Int> = []
     for index in layers.indices where index > start && index <= end {
       if !computed.contains(index) {
+        observer?(layers[index].name, x.shape[0])
         var fusion = Fusion(of: self, parameters, context, from: index, to: end, keeping: exposed)
         let result = fusion.compute(results)
         computed.formUnion(fusion.layerIndices)

@@ -10,9 +10,11 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
   /// Test images per class for slow methods and the metrics `deletion` and `insertion`; 0 to skip them.
   package var slowMethodImages: Int
 
-  /// Whether to skip the tests on images with changed regions, which takes most of the time if only the head is
-  /// trained.
+  /// Whether to skip the tests on images with changed regions, which take longer than the other tests together.
   package var skipsRobustness = false
+
+  /// Whether to skip the tests on the variants of a scenario's test images, such as with the marker removed.
+  package var skipsVariants = false
 
   /// The sensitivity for which the threshold is chosen; `nil` for the best balanced accuracy.
   package var sensitivity: Double?
@@ -32,7 +34,7 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
   }
 
   package init(_ field: StudyField) throws {
-    let fields = try field.fields(known: ["methods", "slow_method_images", "robustness", "sensitivity"])
+    let fields = try field.fields(known: ["methods", "slow_method_images", "robustness", "variants", "sensitivity"])
     let list = fields["methods"] ?? field
     if fields["methods"] == nil {
       methods = Self.activationMaps.methods
@@ -50,6 +52,7 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
     }
     slowMethodImages = try fields["slow_method_images"]?.integer(in: 0...ImageCounts.maxCount) ?? 0
     skipsRobustness = try fields["robustness"]?.bool() == false
+    skipsVariants = try fields["variants"]?.bool() == false
     sensitivity = try fields["sensitivity"]?.number(in: 0.01...1)
     if let slow = methods.first(where: \.isSlow), slowMethodImages == 0 {
       throw list.error(

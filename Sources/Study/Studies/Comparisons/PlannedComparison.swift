@@ -152,6 +152,7 @@ extension Experiment {
   package func evaluates(_ metric: Metric) -> Bool {
     guard metric.isDefined(for: source) else { return false }
     guard let method = metric.method else {
+      if evaluation.skipsVariants, metric.quantity.variant != nil { return false }
       return !evaluation.skipsRobustness || !metric.quantity.changesMaskedRegions
     }
     let isSlow = method.isSlow || metric.quantity.isSlow

@@ -11,6 +11,7 @@ package struct EpochResult: Codable, Sendable, Equatable {
   /// The mean classification loss on the validation images, without the heatmap term.
   package var validationLoss: Double
 
+  /// The accuracy on the validation images, after the calibration and with the threshold, like that on test images.
   package var validationAccuracy: Double
 
   /// The mean validation accuracy over the classes; `nil` if it equals `validationAccuracy`.

@@ -16,15 +16,13 @@ struct RegionInterventions {
     case exchange([Bool], with: Int, region: [Bool])
   }
 
-  private let model: TrainedModel
+  var classifier: EditedImageClassifier
   private let images: ImageDataset
   private let editor: RegionEditor
-  private let isCancelled: () -> Bool
 
-  init(_ model: TrainedModel, images: ImageDataset, isCancelled: @escaping () -> Bool) {
-    self.model = model
+  init(_ classifier: EditedImageClassifier, images: ImageDataset) {
+    self.classifier = classifier
     self.images = images
-    self.isCancelled = isCancelled
     editor = RegionEditor(images.format, channels: images.format.channels)
   }
 
@@ -32,19 +30,12 @@ struct RegionInterventions {
   /// - Parameter changes: called once per image, in their order.
   /// - Throws: `TrialTrainer.Cancelled`.
   func decisions(on indices: [Int], after changes: (_ image: Int) -> [Change]) throws -> [Decision] {
-    var decisions: [Decision] = []
-    for range in ImageBatch.ranges(indices.count) {
-      if range.lowerBound > 0, isCancelled() { throw TrialTrainer.Cancelled() }
-      let originals = indices[range].map { images.subset([$0]) }
-      let changed = zip(indices[range], originals).map { image, original in
-        let changes = changes(image)
-        guard !changes.isEmpty else { return original }
-        let pixels = changes.reduce(into: pixels(of: image)) { apply($1, to: &$0) }
-        return original.replacingImage(pixels: pixels, mask: original.mask(of: 0))
-      }
-      decisions += try model.decisions(for: ImageBatch(changed, originals: originals))
+    try classifier.decisions(on: indices, of: images) { image, original in
+      let changes = changes(image)
+      guard !changes.isEmpty else { return original }
+      let pixels = changes.reduce(into: pixels(of: image)) { apply($1, to: &$0) }
+      return original.replacingImage(pixels: pixels, mask: original.mask(of: 0))
     }
-    return decisions
   }
 
   private func apply(_ change: Change, to changed: inout [Float]) {

@@ -96,9 +96,7 @@ extension RobustnessTest {
 
     /// The accuracy with regions of the same class minus that with regions of another class.
     func reliance(_ extent: Extent) throws -> Double {
-      let other = try marginsAfterExchange(checkedImages, "checked", extent) { image, _ in
-        misleadingClasses[images.classIndices[image]]
-      }
+      let other = try marginsAfterExchange(checkedImages, "checked", extent, misleadingClasses: misleadingClasses)
       let same = try marginsAfterExchange(checkedImages, "checked", extent) { image, _ in images.classIndices[image] }
       return accuracy(same) - accuracy(other)
     }

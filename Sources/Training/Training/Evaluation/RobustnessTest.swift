@@ -5,7 +5,11 @@ import Studies
 
 /// Measures accuracy after changes to the irrelevant regions of test images, on which a model should not rely.
 package struct RobustnessTest {
-  private let interventions: RegionInterventions
+  /// The maximum number of classes with which heads share the images of all pairs of classes. With more, most of these
+  /// images would serve no head.
+  static let maxSharedClassCount = 5
+
+  private var interventions: RegionInterventions
 
   /// The test images. In all members, `image` is an index of these.
   let images: ImageDataset
@@ -18,24 +22,27 @@ package struct RobustnessTest {
   let imagesWithKnownRegion: [Int]
 
   /// The images of each class whose irrelevant regions are pasted into others: the correctly classified half with the
-  /// highest confidence. If the model relies on irrelevant regions, it associates these with the class.
+  /// highest confidence. If the model relies on irrelevant regions, it associates these with the class. For heads on
+  /// frozen layers, the probe of their `SharedEvaluation` classifies them.
   private var sourceImages: [[Int]] = []
 
   /// - Parameter decisions: the decisions of the model on the unchanged images.
   /// - Returns: `nil` unless there are irrelevant regions, and known ones in images of several classes.
-  package init?(
-    _ model: TrainedModel, on images: ImageDataset, decisions: [Decision], seed: UInt64,
-    isCancelled: @escaping () -> Bool = { false }
-  ) {
-    let hasIrrelevantRegion = (0..<images.count).map(images.hasIrrelevantPixels)
-    let known = (0..<images.count).filter { images.format.masksMarkIrrelevantRegion || hasIrrelevantRegion[$0] }
-    guard hasIrrelevantRegion.contains(true), Set(known.map { images.classIndices[$0] }).count > 1 else { return nil }
-    interventions = RegionInterventions(model, images: images, isCancelled: isCancelled)
+  package init?(_ model: TrainedModel, on images: ImageDataset, decisions: [Decision], seed: UInt64) throws {
+    let classifier = EditedImageClassifier(model: model, isCancelled: { false })
+    try self.init(classifier, on: BatchedImages(images), decisions: decisions, seed: seed)
+  }
+
+  init?(_ classifier: EditedImageClassifier, on input: BatchedImages, decisions: [Decision], seed: UInt64) throws {
+    let images = input.images
+    guard let (hasIrrelevantRegion, known) = Self.regions(of: images) else { return nil }
+    let ranking = try classifier.shared?.probeDecisions(on: input) ?? decisions
+    interventions = RegionInterventions(classifier, images: images)
     self.images = images
     self.hasIrrelevantRegion = hasIrrelevantRegion
     self.imagesWithKnownRegion = known
     self.seed = seed
-    let margins = margins(decisions, Array(0..<images.count))
+    let margins = margins(ranking, Array(0..<images.count))
     sourceImages = images.format.classes.indices.map { classIndex in
       let imagesOfClass = known.filter { images.classIndices[$0] == classIndex }.sorted { first, second in
         margins[first] == margins[second] ? first < second : margins[first] > margins[second]
@@ -45,6 +52,19 @@ package struct RobustnessTest {
       let sourceCount = max((correctCount + 1) / 2, 1)
       return Array(imagesOfClass.prefix(sourceCount))
     }
+  }
+
+  /// Returns whether a test of some images can be created.
+  static func applies(to images: ImageDataset) -> Bool {
+    regions(of: images) != nil
+  }
+
+  /// Returns `hasIrrelevantRegion` and `imagesWithKnownRegion`; `nil` if they allow no test.
+  private static func regions(of images: ImageDataset) -> (hasIrrelevantRegion: [Bool], known: [Int])? {
+    let hasIrrelevantRegion = (0..<images.count).map(images.hasIrrelevantPixels)
+    let known = (0..<images.count).filter { images.format.masksMarkIrrelevantRegion || hasIrrelevantRegion[$0] }
+    guard hasIrrelevantRegion.contains(true), Set(known.map { images.classIndices[$0] }).count > 1 else { return nil }
+    return (hasIrrelevantRegion, known)
   }
 
   /// The accuracies, or the reason why they would be unreliable.
@@ -101,9 +121,7 @@ package struct RobustnessTest {
 
     // With two classes, there is only one other class.
     guard sourceClasses.count > 2 else { return (balancedAccuracy(margins), margins, misleadingClasses) }
-    let worstMargins = try marginsAfterExchange(imagesWithKnownRegion, "worst") { image, _ in
-      misleadingClasses[images.classIndices[image]]
-    }
+    let worstMargins = try marginsAfterExchange(imagesWithKnownRegion, "worst", misleadingClasses: misleadingClasses)
     return (balancedAccuracy(worstMargins), worstMargins, misleadingClasses)
   }
 
@@ -133,6 +151,36 @@ package struct RobustnessTest {
       let sources = sourceImages[sourceClass(image, &random)]
       return [exchange(of: image, with: sources[random.uniform(below: sources.count)], extent)]
     }
+  }
+
+  /// The margin of each image with a region of the class that misleads the model most about the image's class.
+  ///
+  /// These classes differ between heads. Heads that share their images therefore classify those of all pairs of
+  /// classes, and take the margins that they need.
+  func marginsAfterExchange(
+    _ indices: [Int], _ stream: String, _ extent: Extent = .exact, misleadingClasses: [Int]
+  ) throws -> [Float] {
+    let classes = sourceImages.indices.filter { !sourceImages[$0].isEmpty }
+    guard interventions.classifier.shared != nil, classes.count <= Self.maxSharedClassCount else {
+      var unshared = self
+      unshared.interventions.classifier.shared = nil
+      return try unshared.marginsAfterExchange(indices, stream, extent) { image, _ in
+        misleadingClasses[images.classIndices[image]]
+      }
+    }
+    var margins = [Float](repeating: 0, count: indices.count)
+    for rank in 0..<classes.count - 1 {
+      func otherClass(of image: Int) -> Int {
+        classes.filter { $0 != images.classIndices[image] }[rank]
+      }
+
+      let all = try marginsAfterExchange(indices, stream, extent) { image, _ in otherClass(of: image) }
+      for (position, image) in indices.enumerated()
+      where otherClass(of: image) == misleadingClasses[images.classIndices[image]] {
+        margins[position] = all[position]
+      }
+    }
+    return margins
   }
 
   private func exchange(of image: Int, with source: Int, _ extent: Extent = .exact) -> RegionInterventions.Change {

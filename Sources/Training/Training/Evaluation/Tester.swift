@@ -15,6 +15,12 @@ package struct Tester {
   private let plan: EvaluationPlan
   private let isCancelled: () -> Bool
 
+  /// What the model shares with the other heads on its frozen layers; `nil` if it runs all layers itself.
+  var shared: SharedEvaluation?
+
+  /// Receives the images on which the evaluation continues, such as `test images`.
+  var willEvaluate: (_ images: String) -> Void = { _ in }
+
   package init(
     _ model: TrainedModel, classificationLoss: any ClassificationLoss, evaluation plan: EvaluationPlan,
     isCancelled: @escaping () -> Bool = { false }
@@ -25,8 +31,12 @@ package struct Tester {
     self.isCancelled = isCancelled
   }
 
+  private var classifier: EditedImageClassifier {
+    EditedImageClassifier(model: model, isCancelled: isCancelled, shared: shared)
+  }
+
   /// Images per class for tuning the thresholds of `Metric.Quantity.iou`.
-  private static let thresholdImagesPerClass = 25
+  static let thresholdImagesPerClass = 25
 
   /// - Parameter validation: the validation images, on which the thresholds of heatmaps are tuned.
   package func run(_ input: BatchedImages, validation: BatchedImages, seed: UInt64) throws -> TrialResult {
@@ -34,6 +44,7 @@ package struct Tester {
     let classes = images.format.classes
     var slowMethodTime = Stopwatch()
     let (thresholds, meanMapValues) = try tuneThresholds(validation, &slowMethodTime)
+    willEvaluate("test images")
     var accumulators = [EvaluationAccumulator](repeating: EvaluationAccumulator(), count: classes.count)
     var imageMetrics: [AttributionMethodKind: ImageMetrics] = [:]
     var regions: [RegionMap] = []
@@ -67,7 +78,7 @@ package struct Tester {
     result.regionOverlap = regions.isEmpty ? nil : RegionOverlap(regions, of: images)
     add(predictions, of: images, to: &result)
     result.variantResults = try variantResults(images, result.predictions)
-    result.robustness = try robustness(images, predictions.images, seed: seed)
+    result.robustness = try robustness(input, predictions.images, seed: seed)
     return result
   }
 
@@ -161,7 +172,8 @@ package struct Tester {
     return (tuners.compactMapValues { $0.best }, means.mapValues { Float($0.value) })
   }
 
-  private func robustness(_ images: ImageDataset, _ decisions: [Decision], seed: UInt64) throws -> Robustness? {
+  private func robustness(_ input: BatchedImages, _ decisions: [Decision], seed: UInt64) throws -> Robustness? {
+    let images = input.images
     var accuracies: [String: Mean] = [:]
     for (image, group) in images.groupNames.enumerated() {
       let name = "\(images.className(of: image)) \(group)"
@@ -169,9 +181,11 @@ package struct Tester {
       accuracies[name, default: Mean()].add(isCorrect ? 1 : 0)
     }
     var robustness = Robustness(.undefined)
-    if let test = RobustnessTest(model, on: images, decisions: decisions, seed: seed, isCancelled: isCancelled) {
-      robustness =
-        plan.skipsRobustness ? Robustness(.unreliable(.notTested)) : try test.run()
+    if plan.skipsRobustness {
+      if RobustnessTest.applies(to: images) { robustness = Robustness(.unreliable(.notTested)) }
+    } else if let test = try RobustnessTest(classifier, on: input, decisions: decisions, seed: seed) {
+      willEvaluate("test images with changed regions")
+      robustness = try test.run()
     }
     robustness.accuracyByGroup = accuracies.mapValues(\.value)
     return robustness.accuracies.isEmpty && robustness.unreliability == nil ? nil : robustness
@@ -179,12 +193,15 @@ package struct Tester {
 
   /// - Parameter predictions: the predictions for the unchanged images.
   private func variantResults(_ images: ImageDataset, _ predictions: [Int]) throws -> VariantResults? {
-    guard let variants = images.variants else { return nil }
+    guard let variants = images.variants, !plan.skipsVariants else { return nil }
     var outcomes: [ImageVariant: VariantResults.Outcome] = [:]
     for variant in variants.all {
       guard let changedImages = images.applying(variant) else { continue }
-      let input = BatchedImages(changedImages, isCancelled: isCancelled)
-      let newPredictions = try Predictions.all(of: [model], for: input)[0].images.map(\.classIndex)
+      willEvaluate("test images \(variant.title)")
+      let decisions = try classifier.decisions(on: Array(0..<images.count), of: images) { image, _ in
+        changedImages.subset([image])
+      }
+      let newPredictions = decisions.map(\.classIndex)
       let changed = newPredictions.indices.filter {
         changedImages.intensities.slice(changedImages.valueRange(of: $0))
           != images.intensities.slice(images.valueRange(of: $0))

@@ -3,6 +3,7 @@ import Files
 import Foundation
 import Images
 import Kernels
+import Mitigations
 import Networks
 import Studies
 import Synchronization
@@ -84,8 +85,8 @@ package final class FeatureCache: Sendable {
     }
   }
 
-  /// Receives a description of the progress, or `nil` if it is the same. Throws an error to cancel the computation.
-  package typealias ProgressHandler = (String?) throws -> Void
+  /// Receives the progress before each batch. Throws an error to cancel the computation.
+  package typealias ProgressHandler = (FeatureProgress) throws -> Void
 
   /// Returns the features of the images of a split, in their order. Those of the whole dataset are computed at once.
   /// - Parameters:
@@ -112,6 +113,14 @@ package final class FeatureCache: Sendable {
     let (source, indices) = TrainingStep.changedImages(for: trial, network: network, sets: sets)
     let request = request(source, from: sets.distinctImages, network, parameters, isShared: true)
     return try features(request, forHead: forHead, progress).selecting(indices)
+  }
+
+  /// Returns the features of images that an evaluation has made from those of a dataset. They are stored in files like
+  /// the dataset's own, but are not kept in memory, since a model needs them only once.
+  func features(
+    ofEdited source: FeatureSource, from sets: ImageSets, by fitted: FittedNetwork, progress: ProgressHandler
+  ) throws -> FeatureSet {
+    try load(request(source, from: sets.distinctImages, fitted.network, fitted.parameters, isShared: true), progress)
   }
 
   /// Returns the outputs of a frozen layer for each position of the dataset, or `nil` if they are not worth keeping.
@@ -162,21 +171,24 @@ package final class FeatureCache: Sendable {
   }
 
   private func features(_ request: Request, _ progress: ProgressHandler) throws -> FeatureSet {
-    try request.entry.set(named: request.source.name) {
-      let extractor = FeatureExtractor(network: request.network, parameters: request.parameters, source: request.source)
-      guard request.isShared, let directory else { return try computedFeatures(extractor, progress) }
-      let rounding =
-        request.entry.roundingDigest.withLock { $0 }
-        ?? FeatureExtractor.roundingDigest(network: request.network, parameters: request.parameters)
-      request.entry.roundingDigest.withLock { $0 = rounding }
-      do {
-        let source = "\(request.entry.source) \(rounding)"
-        if let stored = try storedFeatures(extractor, of: source, in: directory, progress) { return stored }
-      } catch let error as FileError {
-        warnOnce("\(error); continuing without stored features, which is slower and needs more memory")
-      }
-      return try computedFeatures(extractor, progress)
+    try request.entry.set(named: request.source.name) { try load(request, progress) }
+  }
+
+  /// Returns the features from their files, which are written if they are missing, or else computes them.
+  private func load(_ request: Request, _ progress: ProgressHandler) throws -> FeatureSet {
+    let extractor = FeatureExtractor(network: request.network, parameters: request.parameters, source: request.source)
+    guard request.isShared, let directory else { return try computedFeatures(extractor, progress) }
+    let rounding =
+      try request.entry.roundingDigest.withLock { $0 }
+      ?? FeatureExtractor.roundingDigest(network: request.network, parameters: request.parameters)
+    request.entry.roundingDigest.withLock { $0 = rounding }
+    do {
+      let source = "\(request.entry.source) \(rounding)"
+      if let stored = try storedFeatures(extractor, of: source, in: directory, progress) { return stored }
+    } catch let error as FileError {
+      warnOnce("\(error); continuing without stored features, which is slower and needs more memory")
     }
+    return try computedFeatures(extractor, progress)
   }
 
   /// Returns the outputs of a frozen layer after the features, which are kept in memory.
@@ -194,7 +206,7 @@ package final class FeatureCache: Sendable {
         ? features(request, progress) : outputs(ofLayer: start, request, progress)
       var batches: [Buffer] = []
       for first in stride(from: 0, to: imageCount, by: FeatureExtractor.batchSize) {
-        try progress(nil)
+        try progress(FeatureProgress(activity: "last frozen layers", images: (first, imageCount)))
         let batch = try inputs.tensor(first..<min(first + FeatureExtractor.batchSize, imageCount))
         batches.append(network.output(of: index, batch, after: start, request.parameters).buffer.inMainMemory)
       }
@@ -344,7 +356,7 @@ package final class FeatureSet: Sendable {
     case .none(let extractor):
       for start in stride(from: 0, to: indices.count, by: FeatureExtractor.batchSize) {
         let batch = Array(indices[start..<min(start + FeatureExtractor.batchSize, indices.count)])
-        copy(extractor.features(of: batch), 0, to: start, count: batch.count)
+        copy(try extractor.features(of: batch), 0, to: start, count: batch.count)
       }
     case .selection(let set, let selected):
       try set.read(indices.map { selected[$0] }, into: target)

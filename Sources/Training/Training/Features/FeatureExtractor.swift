@@ -42,38 +42,39 @@ struct FeatureExtractor: Sendable {
   private static let maxParts = 64
 
   /// Returns the features of a batch, in main memory, and perhaps padding after them.
-  func features(ofBatch number: Int) -> Buffer {
+  func features(ofBatch number: Int) throws -> Buffer {
     let first = number * Self.batchSize
-    return features(of: Array(first..<min(first + Self.batchSize, imageCount)))
+    return try features(of: Array(first..<min(first + Self.batchSize, imageCount)))
   }
 
   /// Returns the features of at most `batchSize` images, and perhaps padding after them.
-  func features(of indices: [Int]) -> Buffer {
+  func features(of indices: [Int]) throws -> Buffer {
     // Products in bfloat16 take each image alone, and so need no padding.
     let paddingCount = network.bfloat16LayerCount > 0 ? 0 : Self.batchSize - indices.count
     let padded = indices + [Int](repeating: indices[indices.count - 1], count: paddingCount)
     let parameters = Parameters(weights.map { ($0.name, Tensor($0.value.shape, $0.value.buffer)) })
-    return network.forwardFeatures(source.pixels(padded), parameters).buffer.inMainMemory
+    return network.forwardFeatures(try source.pixels(padded), parameters).buffer.inMainMemory
   }
 
   func forEachBatch(
     _ batches: Range<Int>, _ progress: FeatureCache.ProgressHandler, _ body: (Buffer) throws -> Void
   ) throws {
     for number in batches {
-      let text = "features of frozen layers, image \(number * Self.batchSize)/\(imageCount)"
-      try progress(number.isMultiple(of: 5) || number == batches.lowerBound ? text : nil)
+      // Workers take the parts in their order, so that the earlier images are done, or are with other workers.
+      try progress(
+        FeatureProgress(activity: "features of frozen layers", images: (number * Self.batchSize, imageCount)))
       try body(features(ofBatch: number))
     }
   }
 
   /// The digest of the features of an image of noise. Machines that round differently do not share files.
-  static func roundingDigest(network: Network, parameters: Parameters) -> String {
+  static func roundingDigest(network: Network, parameters: Parameters) throws -> String {
     let noise = FeatureSource(name: "noise", imageCount: 1) { [shape = network.inputShape] indices in
       var random = RandomGenerator(seed: 0)
       return Tensor(Shape([indices.count] + shape.sizes), random.uniforms(indices.count * shape.count, in: -1...1))
     }
     let hash = BLAKE2b()
-    FeatureExtractor(network: network, parameters: parameters, source: noise).features(ofBatch: 0)
+    try FeatureExtractor(network: network, parameters: parameters, source: noise).features(ofBatch: 0)
       .withBytes { hash.update($0) }
     return hash.hexDigest
   }
@@ -93,7 +94,7 @@ struct FeatureSource: Sendable {
   let imageCount: Int
 
   /// Returns the images at some indices: batch x height x width x channels, from -1 (black) to 1 (white).
-  let pixels: @Sendable ([Int]) -> Tensor
+  let pixels: @Sendable ([Int]) throws -> Tensor
 }
 
 extension FeatureSource {

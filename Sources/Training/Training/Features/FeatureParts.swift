@@ -57,7 +57,9 @@ struct FeatureParts {
       case .download(let key, let digest, let size):
         guard let part = missing.first(where: { $0.key == key }), let draft = try directory.acquire(part.receivedName)
         else { break }
-        try progress("features of frozen layers, receiving part \(earlierCount + 1)/\(parts.count)")
+        let missingCount = missing.reduce(0) { $0 + $1.size } / (4 * extractor.shape.count)
+        let images = (done: extractor.imageCount - missingCount, total: extractor.imageCount)
+        try progress(FeatureProgress(activity: "receiving features of frozen layers", images: images))
         // A file that is missing or damaged at the coordinator is computed here.
         files[key] =
           try received(part) ?? download(part, digest: digest, size: size, to: draft) ?? compute(part, progress)
@@ -69,7 +71,7 @@ struct FeatureParts {
         }
       }
       guard files.count == earlierCount else { continue }
-      try progress("waiting for features that another worker computes")
+      try progress(.waiting)
       usleep(100_000)
     }
   }

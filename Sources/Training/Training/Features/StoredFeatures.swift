@@ -9,43 +9,38 @@ import Networks
 final class StoredFeatures {
   private let cache: FeatureCache
   private let isShared: Bool
-  private let isCancelled: () -> Bool
-  private let progress: FeatureCache.ProgressHandler
+  let progress: ProgressReporter
 
-  /// The images, by the identities of the steps that they have gone through.
-  private var images: [[String]: ImageSets]
+  /// The images and their name in reports of the progress, by the identities of the steps that they have gone through.
+  private var images: [[String]: (sets: ImageSets, title: String)]
 
   /// The results of earlier lookups in the cache, which are kept since comparing networks is slow.
   private var known: [(steps: [String], layer: Int, network: FittedNetwork, set: FeatureSet?)] = []
 
   /// - Parameter isShared: whether other trials have the same frozen layers.
-  init(
-    of images: ImageSets, cache: FeatureCache, isShared: Bool, isCancelled: @escaping () -> Bool,
-    progress: @escaping FeatureCache.ProgressHandler
-  ) {
-    self.images = [[]: images]
+  init(of images: ImageSets, cache: FeatureCache, isShared: Bool, progress: ProgressReporter) {
+    self.images = [[]: (images, "")]
     self.cache = cache
     self.isShared = isShared
-    self.isCancelled = isCancelled
     self.progress = progress
   }
 
   /// Adds the images that some steps have made.
   func add(_ changed: ImageSets, after steps: [any ImageStep]) {
-    images[steps.map(\.identity)] = changed
+    images[steps.map(\.identity)] = (changed, steps.title)
   }
 
   /// Returns the images of a split of some sets that were selected from the dataset.
   func batches(_ split: DatasetSplit, of sets: ImageSets) -> BatchedImages {
     let positions = sets.positions(of: split)
-    return BatchedImages(sets[split], isCancelled: isCancelled) { [self] indices in
+    return BatchedImages(sets[split], isCancelled: progress.isCancelled) { [self] indices in
       Selection(features: self, steps: [], positions: indices.map { positions[$0] })
     }
   }
 
   /// Returns the images at some positions of the dataset, after some steps that were added.
   func batch(at positions: [Int], of sets: ImageSets, after steps: [any ImageStep]) throws -> ImageBatch {
-    try progress(nil)
+    if progress.isCancelled() { throw TrialTrainer.Cancelled() }
     let stored = Selection(features: self, steps: steps.map(\.identity), positions: positions)
     return ImageBatch(positions.map(sets.image(at:)), stored: stored)
   }
@@ -72,16 +67,24 @@ final class StoredFeatures {
     return try set(of: layer, in: network, images, steps: steps)?.tensor(positions)
   }
 
-  private func set(of layer: Int, in network: FittedNetwork, _ images: ImageSets, steps: [String]) throws -> FeatureSet?
-  {
+  private func set(
+    of layer: Int, in network: FittedNetwork, _ images: (sets: ImageSets, title: String), steps: [String]
+  ) throws -> FeatureSet? {
     let entry = known.first { entry in
       entry.layer == layer && entry.steps == steps && entry.network.sharesOutput(of: layer, with: network)
     }
     if let entry { return entry.set }
-    let set = try cache.outputs(
-      ofLayer: layer, in: images, network: network.network, parameters: network.parameters, isShared: isShared,
-      progress: progress)
+    let set = try progress.computingFeatures(for: images.title) { handler in
+      try cache.outputs(
+        ofLayer: layer, in: images.sets, network: network.network, parameters: network.parameters, isShared: isShared,
+        progress: handler)
+    }
     known.append((steps, layer, network, set))
     return set
   }
+}
+
+extension [any ImageStep] {
+  /// The names of the steps, such as `crop`; empty without steps.
+  var title: String { map { type(of: $0).name }.joined(separator: ", ") }
 }

@@ -40,10 +40,10 @@ extension Experiment {
       """
       `methods` is a list of [attribution methods](reference-metrics.md#attribution-methods), or `all`; `hirescam` and \
       `gradcam` by default. `slow_method_images` is the number of test images per class for `integrated_gradients`, \
-      `occlusion`, deletion and insertion. `robustness: false` skips the tests with changed regions, which take most \
-      of the time if only the head is trained. For two classes, `sensitivity: 0.9` sets the \
-      [threshold](testing.md#probabilities-and-the-threshold) for this sensitivity instead of the best balanced \
-      accuracy.
+      `occlusion`, deletion and insertion. `robustness: false` skips the tests with changed regions; a search then \
+      maximizes the plain accuracy. `variants: false` skips the tests with a scenario's marker removed, added or \
+      swapped. For two classes, `sensitivity: 0.9` sets the [threshold](testing.md#probabilities-and-the-threshold) \
+      for this sensitivity instead of the best balanced accuracy.
       """
     ) { $0.evaluation = try EvaluationPlan($1) },
     Setting("arms", "The groups of models to compare: a list, each with a `name` and its own settings.") {

@@ -1,0 +1,122 @@
+import Attribution
+import Images
+import Mitigations
+import Networks
+import Studies
+
+/// The numbers of images that a branch of a trial sends through its network, as `TrialTrainer` does. Early stopping is
+/// left out.
+package struct TrialWork {
+  /// The images that go through the frozen layers to be stored, by a key that is equal for equal images and layers.
+  package private(set) var stored: [[String]: Int] = [:]
+
+  /// The images in training steps, over all epochs.
+  package private(set) var trained = 0
+
+  /// The images in the validations of all epochs.
+  package private(set) var validated = 0
+
+  /// The images of the dataset that the completed model classifies: for its calibration, its novelty detector and its
+  /// test.
+  package private(set) var classified = 0
+
+  /// The images that get heatmaps. They are among `classified`.
+  package private(set) var explained = 0
+
+  /// The edited images that are classified from stored features.
+  package private(set) var editedFromFeatures = 0
+
+  /// The edited images that go through all layers.
+  package private(set) var editedFromPixels = 0
+
+  /// The passes through all layers for attribution methods and metrics that change or differentiate pixels. A backward
+  /// pass counts as two.
+  package private(set) var pixelPasses = 0
+
+  /// The typical number of iterations in which a head is solved, each of which takes all training images.
+  private static let solverIterations = 100
+
+  /// The passes of a slow method per image: about 32 gradients, or a window of occlusion at each position.
+  private static let slowMethodPasses = 96
+
+  /// The passes of `deletion` and `insertion` per map.
+  private static let perturbationPasses = 26
+
+  /// The passes over the test images that masks of artefacts add: two accuracies, and the checks of the masks.
+  private static let artefactPasses = 8
+
+  /// - Parameters:
+  ///   - trial: one of `Trial.branches`.
+  ///   - network: its `trainedNetwork`.
+  package init(of trial: Trial, network: Network) {
+    let arm = trial.arm
+    let counts = trial.experiment.images
+    let classCount = network.classCount
+    // A solved head is fitted again in each inner fold, and each head once more with the validation images.
+    let fitCount = arm.refit ? (arm.isSolved ? 2 + ModelFitting.maxInnerFoldCount : 2) : 1
+    trained = fitCount * (arm.isSolved ? Self.solverIterations : arm.epochs) * counts.training
+    validated = (arm.isSolved ? 1 : arm.epochs) * counts.validation
+    explained = min(counts.validation, Tester.thresholdImagesPerClass * classCount) + counts.test
+    let sampleSize = PooledFeatures(of: network).map(NoveltyFitting.sampleSize) ?? 0
+    classified = counts.validation + min(counts.training, sampleSize) + min(counts.validation, sampleSize) + explained
+
+    let plan = trial.experiment.evaluation
+    let slowCount = min(counts.test, plan.slowMethodImages * classCount)
+    let slowExplained = slowCount + min(slowCount, counts.validation)
+    for method in plan.methods {
+      pixelPasses += slowCount * Self.perturbationPasses
+      guard !(method.method is any ClassActivationMap) else { continue }
+      pixelPasses += method.isSlow ? slowExplained * Self.slowMethodPasses : 3 * explained
+    }
+
+    let key = Self.featureKey(of: trial, network)
+    if arm.trainableLayers != .all { addFeatures(of: trial, key: key) }
+    addEditedImages(of: trial, classCount: classCount, key: key)
+  }
+
+  /// Returns a key that is equal for trials with the same frozen layers and images.
+  private static func featureKey(of trial: Trial, _ network: Network) -> [String] {
+    [trial.experiment.name, trial.arm.weights?.digest ?? trial.id, network.identity, "\(network.featureLayerIndex)"]
+  }
+
+  private mutating func addFeatures(of trial: Trial, key: [String]) {
+    let counts = trial.experiment.images
+    let total = counts.training + counts.validation + counts.test
+    stored[key] = total
+    if trial.hasStep { stored[key + ["step"]] = total }
+    guard trial.featurePlan == .storedForChangedImages else { return }
+    let count = trial.fold == nil ? counts.training : total
+    stored[key + ["arm", trial.arm.name]] = count * TrainingStep.storedVersionCount(imageCount: count)
+  }
+
+  private mutating func addEditedImages(of trial: Trial, classCount: Int, key: [String]) {
+    let experiment = trial.experiment
+    let source = experiment.source
+    let counts = experiment.images
+    let testsRobustness = source.mayHaveIrrelevantRegions && !experiment.evaluation.skipsRobustness
+    let isValidated = testsRobustness || experiment.minSelectionAccuracy != nil
+    let validationCount = trial.arm.comparesEpochs ? trial.arm.epochs : (isValidated ? 1 : 0)
+    let validation = source.mayHaveIrrelevantRegions ? validationCount * counts.validation : 0
+    let test = testsRobustness ? counts.test : 0
+    let variants = experiment.evaluation.skipsVariants ? 0 : source.variants.count * counts.test
+    let others = variants + (source.format.masksMarkIrrelevantRegion ? Self.artefactPasses * test : 0)
+    // With more than two classes, a second exchange follows, with the most misleading class.
+    let secondExchanges = classCount > 2 ? 1 : 0
+    guard trial.sharesEvaluation else {
+      editedFromPixels = (1 + secondExchanges) * (validation + test) + others
+      return
+    }
+    let sharesPairs = classCount <= RobustnessTest.maxSharedClassCount
+    let sharedExchanges = 1 + (sharesPairs ? secondExchanges * (classCount - 1) : 0)
+    editedFromFeatures = sharedExchanges * (validation + test) + others
+    editedFromPixels = sharesPairs ? 0 : validation + test
+    let distinctCount = sharedExchanges * (min(validation, counts.validation) + test) + others
+    let foldKey = key + ["edited", "\(trial.fold ?? 0)"]
+    stored[foldKey] = distinctCount
+    if trial.hasStep { stored[foldKey + ["step"]] = distinctCount }
+  }
+}
+
+extension Trial {
+  fileprivate var hasStep: Bool { arm.mitigations.contains { $0.type.addsStep } }
+}

@@ -1,0 +1,40 @@
+import Images
+import Mitigations
+import Statistics
+
+/// Classifies images that an evaluation makes from validation or test images, such as by exchanging their regions.
+struct EditedImageClassifier {
+  let model: TrainedModel
+  let isCancelled: () -> Bool
+
+  /// What the model shares with the other heads on its frozen layers; `nil` if it runs all layers itself.
+  var shared: SharedEvaluation?
+
+  /// The number of images that are in memory at a time if features are shared. Batches of `FeatureExtractor` and of
+  /// `ImageBatch` both divide it.
+  private static let chunkSize = 320
+
+  /// Returns the model's decision on each image after its edit.
+  /// - Parameter edit: receives the index of an image and the image, as a dataset of its own, and returns the edited
+  ///   one. Called once per image, in their order.
+  /// - Throws: `TrialTrainer.Cancelled`.
+  func decisions(
+    on indices: [Int], of images: ImageDataset, edit: (Int, ImageDataset) -> ImageDataset
+  ) throws -> [Decision] {
+    let chunkSize = shared == nil ? ImageBatch.size : Self.chunkSize
+    var decisions: [Decision] = []
+    for first in stride(from: 0, to: indices.count, by: chunkSize) {
+      let chunk = indices[first...].prefix(chunkSize)
+      let originals = chunk.map { images.subset([$0]) }
+      let edited = zip(chunk, originals).map { edit($0, $1) }
+      let features = shared?.features(of: edited, originals: originals, position: (first, indices.count))
+      for range in ImageBatch.ranges(edited.count) {
+        if !decisions.isEmpty, isCancelled() { throw TrialTrainer.Cancelled() }
+        let stored = features?.outputs(of: range)
+        let batch = ImageBatch(Array(edited[range]), originals: Array(originals[range]), stored: stored)
+        decisions += try model.decisions(for: batch)
+      }
+    }
+    return decisions
+  }
+}

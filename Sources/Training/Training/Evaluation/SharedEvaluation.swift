@@ -1,0 +1,102 @@
+import Autodiff
+import Images
+import Kernels
+import Mitigations
+import Networks
+import Randomness
+import Statistics
+import Studies
+
+/// Lets all heads on the same frozen layers be evaluated on the same edited images, whose features are computed once.
+///
+/// A `RobustnessTest` takes its regions from the images that are most typical of their classes. If each head chose
+/// these, no two would get the same images. A linear probe on the frozen layers therefore chooses for all. It has no
+/// mitigation, and so learns the shortcuts that these layers offer.
+final class SharedEvaluation {
+  /// The probe only ranks images, and each trial fits it again, so that it has to be cheap.
+  private static let maxProbeImageCount = 512
+
+  private let trial: Trial
+  private let sets: ImageSets
+  private let weights: PretrainedWeights?
+  private let cache: FeatureCache
+  private let stored: StoredFeatures
+  private var probe: (network: FittedNetwork, regression: LogisticRegression)?
+
+  /// The time until the features of edited images were available.
+  private(set) var featureSeconds = 0.0
+
+  /// Returns `nil` unless `Trial.sharesEvaluation`.
+  init?(
+    of trial: Trial, sets: ImageSets, pretrained weights: PretrainedWeights?, cache: FeatureCache,
+    stored: StoredFeatures
+  ) {
+    guard trial.sharesEvaluation else { return nil }
+    self.trial = trial
+    self.sets = sets
+    self.weights = weights
+    self.cache = cache
+    self.stored = stored
+  }
+
+  /// - Parameter position: the number of edited images before these, and of all, for reports of the progress.
+  func features(
+    of edited: [ImageDataset], originals: [ImageDataset], position: (first: Int, total: Int)
+  ) -> EditedFeatures {
+    EditedFeatures(of: edited, originals: originals) { [self] source, network in
+      let start = ContinuousClock.now
+      defer { featureSeconds += (ContinuousClock.now - start) / .seconds(1) }
+      return try stored.progress.computingFeatures(for: "evaluating on changed images") { handler in
+        try cache.features(ofEdited: source, from: sets, by: network) { progress in
+          var whole = progress
+          whole.images = progress.images.map { (position.first + $0.done, position.total) }
+          try handler(whole)
+        }
+      }
+    }
+  }
+
+  /// Returns the probe's decision on each image.
+  func probeDecisions(on input: BatchedImages) throws -> [Decision] {
+    let (network, regression) = try probe ?? fitProbe()
+    probe = (network, regression)
+    let classCount = sets.training.format.classes.count
+    var logits: [Float] = []
+    try input.forEachBatch { batch, _ in
+      logits += matrixProduct(try headInputs(of: batch, in: network), regression.kernel, bias: regression.bias).array
+    }
+    return Decision.all(logits: logits, classCount: classCount, operatingPoint: OperatingPoint(classCount: classCount))
+  }
+
+  /// Fits the probe to some training images. It depends neither on the trial's seed nor on its mitigations.
+  private func fitProbe() throws -> (network: FittedNetwork, regression: LogisticRegression) {
+    let backbone = trial.backbone
+    let network = FittedNetwork(
+      backbone, backbone.initialParameters(seed: trial.imageSeed, pretrained: weights),
+      lastFrozenLayer: backbone.headInputIndex)
+    var random = RandomGenerator(seed: RandomGenerator.derive(trial.imageSeed, "probe"))
+    let chosen = random.permutation(of: sets.training.count).prefix(Self.maxProbeImageCount).sorted()
+    let training = stored.batches(.training, of: sets)
+    let rows = try ImageBatch.ranges(chosen.count).flatMap { range in
+      try headInputs(of: training.batch(Array(chosen[range])), in: network).array
+    }
+    let classes = sets.training.classIndices(chosen)
+    let classWeights = ClassWeights.balanced.values(
+      classIndices: classes, classCount: sets.training.format.classes.count)
+    let regression = LogisticRegression(
+      inputs: Tensor([chosen.count, rows.count / chosen.count], rows), classes: classes, classWeights: classWeights,
+      independentCount: chosen.count)
+    return (network, regression)
+  }
+
+  /// Returns a row per image.
+  private func headInputs(of batch: ImageBatch, in network: FittedNetwork) throws -> Tensor {
+    let inputs = try batch.output(of: network.headInputIndex, in: network)
+    return inputs.reshaped([batch.count, inputs.shape.count / batch.count])
+  }
+}
+
+extension Trial {
+  /// Whether the trial trains only a head on pretrained layers, so that it takes part in a `SharedEvaluation`.
+  var sharesEvaluation: Bool { arm.isPretrained && arm.trainableLayers == .head }
+}
