@@ -102,6 +102,29 @@ import Testing
     }
   }
 
+  @Test func `paper study measures and compares what the paper does`() throws {
+    let study = try parse("paper")
+    let planned = study.plannedComparisons.map { [$0.experiment, $0.metric.name, $0.reference, $0.arm] }
+    #expect(planned == study.published.map { [$0.experiment, $0.metric.name, $0.reference.arm, $0.treatment.arm] })
+    for experiment in study.experiments {
+      #expect(experiment.evaluation.methods == [.hirescam] && experiment.evaluates(.testAccuracy))
+      #expect(!experiment.evaluates(.robustAccuracy) && !experiment.evaluates(Metric(.accuracyMarkerSwapped)))
+    }
+  }
+
+  @Test func `replication is the paper study with fewer images and models`() throws {
+    let text = try String(contentsOf: root.appending(path: "cluster/studies/replication.yaml"), encoding: .utf8)
+    let study = try StudyFile.parse(text: text, name: "replication")
+    let paper = try parse("paper")
+    var experiments = paper.experiments
+    for index in experiments.indices {
+      experiments[index].images = ImageCounts(training: 1000, validation: 200, test: 300)
+      experiments[index].trialsPerArm = 10
+    }
+    #expect(study.experiments == experiments && study.question == paper.question)
+    #expect(study.comparisons == paper.comparisons && study.published == paper.published)
+  }
+
   @Test func `arms of the matched study differ only in their losses`() throws {
     for experiment in try parse("paper-matched").experiments {
       #expect(experiment.arms.map(\.name) == ["cce", "mse", "heatmap", "energy"])

@@ -1,18 +1,22 @@
-# The paper's configuration: VGG16 with ImageNet weights, cross-entropy with frozen convolutions compared with the heatmap loss on all layers. The
-# two arms differ in more than the loss; paper-matched.yaml compares only the losses.
+# The paper's configuration: VGG16 with ImageNet weights, cross-entropy with frozen convolutions compared with the
+# heatmap loss on all layers. The two arms differ in more than the loss; paper-matched.yaml compares only the losses.
+# replication.yaml is this study with a tenth of the training images and ten models per arm.
 #
 # Before the first run: heatsweep fetch timm/vgg16.tv_in1k. To run a subset: --trials 2 --images 400.
 #
 # Differences from the paper:
-# - The Bayesian search is another implementation than Keras Tuner's, over the same ranges and for the same objective, validation accuracy.
+# - The Bayesian search is another implementation than Keras Tuner's, over the same ranges and for the same objective,
+#   validation accuracy.
+# - Validation and test accuracy are those of logits that were calibrated on the validation images.
 # - The paper has 31 + 34 models in experiment 1 and 29 + 25 in experiment 2. Here, both arms have the larger number.
 # - The pretrained weights are those of torchvision instead of Keras.
-# - The last layer is initialized near zero instead of with Glorot's method, which leaves many maps outside the heart with the heatmap loss.
+# - The last layer is initialized near zero instead of with Glorot's method, which leaves many maps outside the heart
+#   with the heatmap loss.
 # - Keras clips the probabilities in the cross-entropy; `sigmoid_cross_entropy` does not.
 # - The paper omits models that diverged or had an empty map without counting them. Here, they are listed.
 # - The heatmap loss avoids a division by 0, and masks are averaged over the area of each map cell.
 name: paper
-question: Do models trained with the heatmap loss of the paper look more at the heart than models trained with cross-entropy?
+question: Do models trained with the paper's heatmap loss look more at the heart than those trained with cross-entropy?
 seed: 1
 
 model: vgg16
@@ -23,6 +27,8 @@ images: {training: 10000, validation: 3000, test: 300}
 batch_size: 1
 optimizer: adam
 min_validation_accuracy: 0.95
+# Only what the paper measures: accuracy, and HiResCAM on the unchanged test images.
+evaluation: {methods: [hirescam], robustness: false, variants: false}
 
 arms:
   - name: cce
@@ -44,6 +50,11 @@ experiments:
   - name: marker
     scenario: marker
     trials_per_arm: 29
+
+# The paper's three tests. The first one gives the report's headline.
+comparisons:
+  - {reference: cce, arms: [heatmap], metrics: [hirescam_inside]}
+  - {experiment: marker, reference: cce, arms: [heatmap], metrics: [hirescam_on_marker]}
 
 # The paper's results. It excludes models below a validation accuracy of 95 %.
 published:
