@@ -85,7 +85,8 @@ const makeSearchPlot = (experiment, axis, width) => {
         context.strokeStyle = trial.state === "cancelled" ? cancelledColor : failedColor;
         context.stroke(new Path2D(`M${x - 3} ${y - 3}l6 6m0 -6l-6 6`));
       }
-      const settings = Object.entries(trial.settings).map(([name, text]) => `\n${name} ${formatSetting(text)}`).join("");
+      const settings = experiment.settings.filter(({ name }) => name in trial.settings)
+        .map(({ name }) => `\n${name} ${formatSetting(trial.settings[name])}`).join("");
       marks.push({ x, y, trial: trial.id, text: `${trial.id}: ${isNumber(value) ? formatFraction(value) : trial.state}${settings}` });
     }
     context.strokeStyle = textColor;
