@@ -134,7 +134,9 @@ import Testing
 
   @Test func `models that have learned little get no conclusion about reliance`() throws {
     for robust in [0.62, 0.3] {
-      let study = Self.study(try Self.stamps(), [("plain", Models(test: 0.6, robust: robust))])
+      var study = Self.study(try Self.stamps(), [("plain", Models(test: 0.6, robust: robust))])
+      // With a range of learning rates, a single arm would be a search.
+      study.study.experiments[0].arms[0].learningRate = .grid([1e-3])
       #expect(title(study) == "Test accuracy is 60.1 %.")
       #expect(caveats(study).first?.hasSuffix("is unknown: their accuracy is only 60 % (chance: 50 %).") == true)
     }

@@ -190,6 +190,16 @@ extension ExperimentAnalysis {
     }
   }
 
+  /// Returns an arm with only the models of its best configuration; `nil` unless a search has left others out.
+  func bestConfiguration(of arm: ArmAnalysis) -> ArmAnalysis? {
+    guard settings.isSearch else { return nil }
+    let members = arm.included.bestConfiguration()
+    guard members.count < arm.included.count else { return nil }
+    return ArmAnalysis(
+      arm.settings, label: arm.label, style: arm.style, in: settings, records: members, metrics: [],
+      testSets: arm.testSets)
+  }
+
   /// The deciding comparisons on each external test set, with Bonferroni's correction; empty unless there are several.
   var comparisonsByExternalTest: [(name: String, comparison: ArmComparison)] {
     let tests = mainReference.testSets.externalTests(of: name)

@@ -17,6 +17,9 @@ struct Verdict: Sendable {
     /// The result of an experiment with one arm.
     case accuracy(Estimate)
 
+    /// The result of a search with one arm. The mean of its models would include the settings that it has rejected.
+    case bestConfiguration(Estimate)
+
     /// The result of an experiment with one arm, whose masks allow a conclusion.
     case reliance(ShortcutReliance)
 
@@ -108,7 +111,7 @@ struct Verdict: Sendable {
     if comparisons(.worse).isEmpty, let guessing { return guessing }
     guard let first = rows.first else { return answerForOneArm }
     guard rows.contains(where: { $0.comparison.effect != nil }) else { return .notCompared(first.comparison) }
-    if let row = advisedRow, row.comparison.arm.settings.isRecommended, row.outcome != .worse,
+    if let row = advisedRow, isChosenWithoutTest(row.comparison.arm), row.outcome != .worse,
       row.comparison.effect != nil, metric.method == nil
     {
       return .bestBet(row)
@@ -116,6 +119,12 @@ struct Verdict: Sendable {
     let undecided = rows.filter { ![.worse, .equivalent].contains($0.outcome) }.map(\.comparison)
     if let ahead = undecided.max(by: { $0.gain < $1.gain }), ahead.gain > margin { return .possibleImprovement(ahead) }
     return .noImprovement(isCertain: undecided.isEmpty)
+  }
+
+  /// Returns whether an arm can be advised without being better: as the recommended one, or as the combination of
+  /// listed values that has beaten the reference on validation images.
+  private func isChosenWithoutTest(_ arm: ArmAnalysis) -> Bool {
+    arm.settings.isRecommended || arm.settings.baseName == reference.settings.baseName
   }
 
   /// Returns a comparison by another metric in which the improved arm is worse. If an external test set decides, only
@@ -133,6 +142,7 @@ struct Verdict: Sendable {
     {
       return .reliance(reliance)
     }
+    if let best = experiment.bestConfiguration(of: reference)?.estimate(of: metric) { return .bestConfiguration(best) }
     return reference.estimate(of: metric).map(Answer.accuracy) ?? .noModels
   }
 
@@ -145,7 +155,9 @@ struct Verdict: Sendable {
     guard let measure = candidates.first(where: experiment.hasValues) else { return nil }
     let chance = measure.quantity == .auroc ? 0.5 : 1 / Double(max(source.format.classes.count, 2))
     let estimates = experiment.judgedArms.compactMap { $0.estimate(of: measure) }
-    let isAtChance = estimates.allSatisfy { estimate in
+    // A search has succeeded if its winner has learned, however many other settings have not.
+    let winners = experiment.judgedArms.compactMap { experiment.bestConfiguration(of: $0)?.estimate(of: measure) }
+    let isAtChance = (estimates + winners).allSatisfy { estimate in
       // An interval over models does not say how far an accuracy can be from chance on few images.
       let lower = source.countsPatients(in: measure) ? estimate.interval?.lower : nil
       let lowerBound = lower ?? (estimate.value / 1.1)

@@ -38,10 +38,9 @@ extension Verdict {
         "\(subject) clearly better than guessing: \(name(metric)) is \(texts.0)\(limit), and chance is \(texts.1)."
       ]
     case .accuracy(let estimate):
-      let unit = metric.quantity.unit
-      let start = "\(name(metric).capitalizedStart) is \(unit.text(estimate.value))"
-      guard let interval = unit.text(estimate.interval) else { return ["\(start)."] }
-      return ["\(start), with a 95\u{A0}% confidence interval of \(interval)."]
+      return ["\(name(metric).capitalizedStart) is \(text(of: estimate))."]
+    case .bestConfiguration(let estimate):
+      return ["In the best configuration, \(name(metric)) is \(text(of: estimate))."]
     case .reliance(let reliance):
       return [experiment.source.shortcut, "a shortcut"].map { reliance.sentence(about: "Models", shortcut: $0) }
     case .improvement(let best, let cost):
@@ -77,6 +76,12 @@ extension Verdict {
       let start = "Keep \(reference): \(subject) \(verb) in \(name(metric))"
       return rows.count == 1 ? ["\(start)."] : endings.map { start + $0 }
     }
+  }
+
+  private func text(of estimate: Estimate) -> String {
+    let unit = metric.quantity.unit
+    let interval = unit.text(estimate.interval).map { ", with a 95\u{A0}% confidence interval of \($0)" }
+    return unit.text(estimate.value) + (interval ?? "")
   }
 
   private func improvements(_ best: ArmComparison, _ cost: ArmComparison?, _ name: (Metric) -> String) -> [String] {

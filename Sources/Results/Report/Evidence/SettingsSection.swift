@@ -105,12 +105,14 @@ private struct SweepAnalysis {
         record.trial.arm.name == first.trial.arm.name && leaderboard.settings.map { $0.value(of: record) } == values
       }
       let group = Group(name: leaderboard.name(of: configuration), records: finished)
-      return [RichText(group.name)] + values.map { RichText($0?.shortText ?? "–") } + meanCells(group)
+      let results = meanCells(group) + [RichText(configuration.lossText)]
+      return [RichText(group.name)] + values.map { RichText($0?.shortText ?? "–") } + results
     }
     let settings = leaderboard.settings.map { Table.Column.text($0.name, isHiddenOnPhones: true) }
+    let loss = Table.Column.number("validation loss", isHiddenOnPhones: true)
     return Table(
       caption: "\(limit) configurations, by \(metric.title) and then by validation loss.",
-      columns: [.text("configuration")] + settings + meanColumns, rows: rows)
+      columns: [.text("configuration")] + settings + meanColumns + [loss], rows: rows)
   }
 
   // MARK: Effects

@@ -40,8 +40,8 @@ extension Leaderboard {
       let header = ["configuration"] + settings.map(\.name) + ["models", ranking.metric.title, "validation loss"]
       let rows = ranking.configurations.prefix(Self.maxListedCount).map { configuration -> [String] in
         let values = settings.map { $0.value(of: configuration.members[0])?.shortText ?? "" }
-        let loss = configuration.loss.map { NumberText.fixed($0, 4) } ?? ""
-        let results = ["\(configuration.members.count)", NumberText.percent(configuration.value), loss]
+        let value = NumberText.percent(configuration.value)
+        let results = ["\(configuration.members.count)", value, configuration.lossText]
         return [name(of: configuration)] + values + results
       }
       details += TextTable([header] + rows, textColumns: 1 + settings.count).lines
@@ -55,6 +55,11 @@ extension Leaderboard {
     let texts = values(of: configuration).map { "\($0.name) \($0.value.shortText)" }
     return name(of: configuration) + (texts.isEmpty ? "" : " (\(texts.joined(separator: ", ")))")
   }
+}
+
+extension Ranking.Configuration {
+  /// The validation loss with four significant digits, since it decides between the best models, whose losses are tiny.
+  var lossText: String { loss.map { String(format: "%.4g", $0) } ?? "–" }
 }
 
 extension SweptSetting {

@@ -1,0 +1,58 @@
+import Foundation
+import Report
+import Studies
+import Testing
+
+/// The first sentence about a search agrees with the model that `export` and `predict` use.
+struct SearchVerdictTests {
+  /// Returns the report of a search on four classes.
+  /// - Parameter accuracies: for each trial, on the validation and on the test images.
+  private func report(_ fields: String, _ accuracies: [(validation: Double, test: Double)]) throws -> StudyReport {
+    let text = """
+      name: s
+      images: {training: 32, validation: 8, test: 8}
+      experiments: [{name: e, scenario: size}]
+      arms: [{name: a}]
+      trials_per_arm: 4
+      \(fields)
+      """
+    let study = try StudyFile(text: text, name: "s.yaml").unresolved
+    let records = study.trials().map { trial in
+      let (validation, accuracy) = accuracies[trial.number]
+      let epoch = EpochResult(
+        trainingLoss: 1, trainingAccuracy: 1, validationLoss: 2e-6 * Double(trial.number + 1),
+        validationAccuracy: validation)
+      let test = Evaluation(imageCount: 8, accuracy: accuracy, loss: 1, mapMetrics: [:])
+      let result = TrialResult(epochs: [epoch], test: test, testByClass: [:])
+      return TrialRecord(trial: trial, state: .done, result: result, failure: nil, worker: "w", attempts: 1)
+    }
+    return StudyReport(
+      study: study, studyText: text, records: records, images: [], examples: [], versions: SyntheticStudy.versions)
+  }
+
+  private static let range = "learning_rate: {low: 1e-5, high: 1e-1}"
+
+  @Test func `search with one arm gives the test result of its winner, not the mean or the maximum`() throws {
+    let report = try report(Self.range, [(0.5, 0.5), (0.875, 0.75), (0.75, 0.875), (0.25, 0.25)])
+    #expect(report.title.hasPrefix("In the best configuration, test accuracy is 75.0 %"), "\(report.title)")
+  }
+
+  @Test func `search is guessing only if its winner is too`() throws {
+    let others = [(validation: 0.25, test: 0.125), (0.25, 0.125), (0.25, 0.125)]
+    #expect(try report(Self.range, others + [(0.5, 0.625)]).title.hasPrefix("In the best configuration, "))
+    #expect(try report(Self.range, others + [(0.5, 0.25)]).title.contains("not clearly better than guessing"))
+  }
+
+  @Test(arguments: [(0.75, "Use “a-sgd”, the best bet: "), (0.25, "Keep “a-adamw”: ")])
+  func `undecided list names the value that has won on validation images`(validation: Double, start: String) throws {
+    let adamw = [0.75, 0.875, 0.625, 0.875].map { (validation: 0.5, test: $0) }
+    let sgd = [0.875, 0.625, 0.75, 0.75].map { (validation: validation, test: $0) }
+    let title = try report("optimizer: [adamw, sgd]", adamw + sgd).title
+    #expect(title.hasPrefix(start), "\(title)")
+  }
+
+  @Test func `ranking shows the tiny losses that break its ties`() throws {
+    let html = try report(Self.range, Array(repeating: (1, 1), count: 4)).html()
+    #expect(html.contains(">2e-06<") && html.contains(">4e-06<"))
+  }
+}
