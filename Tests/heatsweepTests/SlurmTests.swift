@@ -284,6 +284,7 @@ extension EndToEndTests {
       let status = try cluster.status()
       #expect(status.hasPrefix("small: failed, "), "\(status)")
       #expect(status.contains("exit code 1: --prologue: 'test ! -e refuse' has failed; see "), "\(status)")
+      #expect(try cluster.run(SlurmCluster.program, "logs", "output").contains("'test ! -e refuse' has failed; see "))
     }
 
     @Test func `study fails if the jobs of all its workers do`() throws {
@@ -351,6 +352,8 @@ extension EndToEndTests {
       #expect(try run.waitForExit() == 1)
       #expect(run.errors.contains("Error: cannot submit the workers: sbatch: invalid partition"), "\(run.errors)")
       #expect(try cluster.run("squeue", "--noheader") == "")
+      let export = try cluster.attempt([SlurmCluster.program, "export", "output"])
+      #expect(export.errors.contains("has no trained model yet; see: heatsweep status "), "\(export.errors)")
     }
   }
 }

@@ -35,6 +35,9 @@ extension StudyDirectory {
     let exact = own.filter { $0.trial.arm.name == name }
     let members = (exact.isEmpty ? own.filter { $0.trial.arm.baseName == name } : exact).bestConfiguration()
     guard !members.isEmpty else {
+      guard own.contains(where: { $0.state == .done }) else {
+        throw HeatsweepError("\(url.path): has no trained model yet; see: heatsweep status \(url.path.shellWord)")
+      }
       throw HeatsweepError("\(url.path): no trained model is included in the comparisons; choose one with --trial")
     }
     return members

@@ -89,6 +89,8 @@ extension EndToEndTests {
       (["--slurm", "2", "--hosts", "hosts.yaml"], "expected either --hosts or --slurm"),
       (["--slurm", "2", "--workers", "2"], "--workers cannot be used with --slurm"),
       (["--slurm", "2", "--", "--job-name=mine"], "--job-name=mine: this option cannot be passed to sbatch"),
+      (["--slurm", "2", "--", "job.sh"], "job.sh: expected an option of sbatch"),
+      (["--slurm", "2", "--", "-p", "gpu", "--mem=4G", "job.sh"], "job.sh: expected an option of sbatch"),
       (["--", "--partition=gpu"], "what follows -- is for sbatch, and requires --slurm"),
       (["--prologue", "true"], "--prologue requires --slurm"),
       (["--local"], "--local needs the output directory of a study"),

@@ -100,5 +100,13 @@ struct SlurmOptions: ParsableArguments {
         throw ValidationError("\(word): this option cannot be passed to sbatch; \(advice)")
       }
     }
+    for words in [coordinatorOptions, workerOptions] {
+      // `sbatch` would take a word that is neither an option nor its value for the script, and run that instead.
+      for (previous, word) in zip([""] + words, words) where !word.hasPrefix("-") {
+        guard !previous.hasPrefix("-") || previous.contains("=") else { continue }
+        throw ValidationError(
+          "\(word): expected an option of sbatch, such as --partition=gpu; give commands with --prologue")
+      }
+    }
   }
 }

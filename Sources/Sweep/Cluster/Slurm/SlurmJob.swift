@@ -55,6 +55,7 @@ package struct SlurmJob {
     #!/bin/bash
     heatsweep_logs=\#(jobs.directory.appending(path: "logs").path.shellWord)
     heatsweep_failure=\#(jobs.failurePath.shellWord)
+    heatsweep_study_log=\#(StudyLogs(of: jobs.directory).studyPath.shellWord)
     heatsweep_coordinator=\#(jobs.name(of: .coordinator))
     heatsweep_workers=\#(jobs.name(of: .workers))
 
@@ -90,8 +91,9 @@ package struct SlurmJob {
         heatsweep_wants_restart "$code" && scontrol requeue "$SLURM_JOB_ID" && return
         if ((code != 0 && code != 3 && code != 130)); then
           reason=$(sed -n 's/^Error: /: /p' "$heatsweep_log" | tail -n 1)
-          echo "job $SLURM_JOB_ID of the coordinator ended with exit code $code$reason; see $heatsweep_log" \
-            >"$heatsweep_failure"
+          reason="job $SLURM_JOB_ID of the coordinator ended with exit code $code$reason; see $heatsweep_log"
+          echo "$reason" >"$heatsweep_failure"
+          echo "$(date '+%F %T') $reason" >>"$heatsweep_study_log"
         fi
       fi
       heatsweep_cancel_workers
