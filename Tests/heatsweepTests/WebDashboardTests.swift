@@ -136,9 +136,10 @@ extension EndToEndTests {
 
     @Test func `dashboard shows heatmaps and the reasons for excluded models`() throws {
       let sandbox = try StudySandbox()
-      // Excludes all models. A calibration could get a few validation images all right.
+      // Excludes all models: they learn nothing, and have too many validation images to get them right by chance.
       let text =
         TinyStudy.text.replacing("min_validation_accuracy: 0", with: "min_validation_accuracy: 1")
+        .replacing("low: 5e-4, high: 1e-3", with: "low: 5e-8, high: 1e-7")
         .replacing("validation: 8", with: "validation: 96") + "evaluation: {robustness: false}\n"
       try sandbox.write(text.replacing("epochs: 3", with: "epochs: 1"), to: "tiny.yaml")
       let run = try sandbox.start(Self.arguments + ["127.0.0.1:0"])

@@ -68,9 +68,10 @@ extension Experiment {
   /// Whether the experiment looks for good settings.
   ///
   /// That is not so if it compares arms whose learning rates are random within less than a factor of ten, as the paper
-  /// does: these rates only vary the replicates.
+  /// does: these rates only vary the replicates. Arms that take no part in the verdict do not count.
   package var isSearch: Bool {
-    arms.contains { arm in
+    let arms = arms.filter { !isOptional($0) }
+    return arms.contains { arm in
       guard arm.sweep == nil else { return true }
       guard arms.count > 1, case .random(let low, let high) = arm.learningRate, high < 9.99 * low else {
         return !arm.samplings.isEmpty
