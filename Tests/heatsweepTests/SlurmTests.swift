@@ -320,7 +320,7 @@ extension EndToEndTests {
     }
 
     @Test func `workers reach a coordinator whose name cannot be resolved`() throws {
-      // In the jobs, heatsweep takes the node for another machine, whose name nobody knows.
+      // In the jobs, heatsweep takes the node for another machine, whose name cannot be resolved.
       try sandbox.write(
         """
         #define _GNU_SOURCE

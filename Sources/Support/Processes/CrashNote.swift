@@ -36,6 +36,7 @@ private enum CrashHandler {
   /// Protects `entries` against other threads. The handler reads them without it, since the process is lost anyway.
   private static let lock = Mutex(())
 
+  /// The notes. A signal handler can read only unmanaged memory, and `lock` orders the writes.
   nonisolated(unsafe) private static let entries = UnsafeMutablePointer<Entry>.allocate(capacity: maxEntries)
 
   /// The previous handlers, by signal number. Only `installation` writes them.

@@ -58,7 +58,7 @@ package struct StudyOverview: WatchedStatus {
   /// The link of the dashboard; `nil` unless this user is serving it.
   private let link: PageLink?
 
-  /// Returns the line that says how to see the dashboard of a study that nobody serves.
+  /// Returns the line that says how to see the dashboard of a study if no server is running.
   package static func dashboardAdvice(directory: String) -> String {
     "to see the dashboard, run: heatsweep status \(directory.shellWord) --web"
   }

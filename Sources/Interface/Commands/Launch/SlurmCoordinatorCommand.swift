@@ -26,7 +26,7 @@ struct SlurmCoordinatorCommand: ParsableCommand {
     do {
       studyRun = try StudyRun(resuming: results.url, datasets: options.sweep.cache.makeDatasetStore())
     } catch {
-      // Nobody watches a job start, and its node may lack files that the login node has.
+      // A job starts unattended, and its node may lack files that the login node has.
       if let command = options.unattended.onFinish, let status = try? StudyDirectory.status(of: results.url) {
         StudyEnding(state: .failed, trials: status.trials, verdict: "\(error)")
           .run(command, in: hookDirectory, study: status.study, directory: results.url)

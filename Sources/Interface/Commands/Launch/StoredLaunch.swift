@@ -53,7 +53,7 @@ struct StoredLaunch: Codable {
     }
     try DurableFile.write(JSONEncoder.pretty.encode(launch), to: file(in: directory).path)
     guard let former else { return }
-    // Otherwise, options that the user has given up could be put back. The record of a copy's original stays.
+    // Otherwise, options that the user has removed could be put back. The record of a copy's original stays.
     if former.record(for: directory) != nil, try former.recordFile() != record { unlink(try former.recordFile().path) }
     if let launcher = former.settings.launcher, launcher != settings.launcher {
       let options = former.settings.filter { $0.name.launchers != nil }.text

@@ -47,7 +47,7 @@ extension SweepSession {
       commands: launch.options.slurm.prologue, directory: launch.settings[.prologue]?.directory ?? "/")
   }
 
-  /// The options are part of the script, which Slurm keeps, so that nobody can change them while the job is queued.
+  /// The options are part of the script, which Slurm keeps, so that they cannot change while the job is queued.
   private func coordinatorJob(in directory: URL) -> SlurmJob {
     var command = [CurrentExecutable.path, SlurmCoordinatorCommand._commandName, directory.path]
     if let hook = launch.settings[.onFinish] { command += ["--hook-directory", hook.directory] }

@@ -390,8 +390,6 @@ extension String {
 }
 
 extension ExperimentAnalysis {
-  fileprivate var isTestedByImage: Bool { arms.flatMap(\.included).contains { $0.result?.logits != nil } }
-
   fileprivate var limitations: [String] {
     var texts: [String] = []
     for arm in arms where arm.hasManyExclusions {

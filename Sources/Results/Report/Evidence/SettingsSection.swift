@@ -55,7 +55,7 @@ private struct SweepAnalysis {
   private let best: Ranking.Configuration
   private let records: [TrialRecord]
 
-  /// Whether the search goes on. Test results are then left out, so that they cannot decide when it ends.
+  /// Whether trials are pending. Test results are then left out, so that they cannot decide when it ends.
   private let isInterim: Bool
 
   /// Fails if the experiment is no search, or has no model.

@@ -24,7 +24,7 @@ package struct Leaderboard: Sendable {
     return trial.arm.samplings.isEmpty ? trial.arm.name : trial.id
   }
 
-  /// The options with which `export`, `predict` and `test` use the best configuration; empty if there is none.
+  /// The options with which `export` and `predict` use the best configuration; empty if there is none.
   package var optionsOfBest: [String] {
     guard let members = best?.members else { return [] }
     let trial = members[0].trial

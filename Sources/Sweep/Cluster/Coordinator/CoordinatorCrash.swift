@@ -2,8 +2,8 @@ import Files
 import Foundation
 import Processes
 
-/// Records a crash of the coordinator's process in its output directory, while this object exists. Nobody else could:
-/// the parent of a detached coordinator has exited, and that of a batch job is the batch system.
+/// Records a crash of the coordinator's process in its output directory, while this object exists. No other process
+/// can: the parent of a detached coordinator has exited, and that of a batch job is the batch system.
 final class CoordinatorCrash {
   private let notes: [CrashNote]
   private let files: [FileHandle]

@@ -151,7 +151,7 @@ package struct SlurmJobs {
   ///   - defaults: options of `sbatch` that those of the job override.
   ///   - required: options that override those of the job.
   private func submit(_ job: SlurmJob, defaults: [String], required: [String]) throws -> String {
-    // Slurm keeps a copy of the script. Until then, nobody else may be able to change it.
+    // Slurm keeps a copy of the script. Until then, other users must not be able to change it.
     let scratch = try PrivateDirectory()
     defer { withExtendedLifetime(scratch) {} }
     let script = "\(scratch.path)/\(job.role.rawValue).sbatch"

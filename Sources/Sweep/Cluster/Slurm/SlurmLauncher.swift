@@ -33,7 +33,7 @@ package final class SlurmLauncher: Launcher {
       line = SlurmQueue(squeueOutput: output).line(for: .workers)
       failure = line == nil ? "all jobs of the workers have ended; see their logs in \(jobs.directory.path)/logs" : nil
     } catch {
-      // The workers do not need Slurm's controller to go on.
+      // The workers keep running while Slurm's controller is down.
       line = SlurmQueue(error: "\(error)").lines.first
     }
     query = nil

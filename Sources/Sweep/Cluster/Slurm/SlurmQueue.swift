@@ -9,7 +9,7 @@ package struct SlurmQueue: Codable, Sendable, Equatable {
   }
 
   /// A job, or the tasks of a job array that are in the same state.
-  package struct Entry: Codable, Sendable, Equatable {
+  package struct Entry: Codable, Sendable, Hashable {
     package var role: Role
     package var job: String
 
@@ -45,13 +45,9 @@ package struct SlurmQueue: Codable, Sendable, Equatable {
           role: role, job: fields[1], state: fields[2].lowercased(), reason: fields[4] == "None" ? nil : fields[4],
           node: role == .coordinator && !fields[3].isEmpty ? fields[3] : nil))
     }
-    var kinds: [Entry] = []
-    for task in tasks where !kinds.contains(task) {
-      kinds.append(task)
-    }
-    entries = kinds.map { kind in
-      var entry = kind
-      entry.count = tasks.count { $0 == kind }
+    entries = tasks.uniqued().map { task in
+      var entry = task
+      entry.count = tasks.count { $0 == task }
       return entry
     }
     entries.sort { ($0.role.rawValue, $1.state, $0.reason ?? "") < ($1.role.rawValue, $0.state, $1.reason ?? "") }

@@ -17,7 +17,7 @@ final class StoreCopy {
     let source = directory.appending(path: StudyStore.fileName).path
     for _ in 0..<20 {
       // Pages that change in the database while it is read are also in the write-ahead log, which is read later and
-      // takes precedence. The exception is a log that begins anew, and then gets another header (SQLite file format,
+      // takes precedence. The exception is a log that is reset, and then gets another header (SQLite file format,
       // section 4.4).
       let header = try Self.contents(of: "\(source)-wal", maxBytes: Self.logHeaderBytes)
       let database = try Self.contents(of: source)
