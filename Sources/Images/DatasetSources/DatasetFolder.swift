@@ -64,9 +64,7 @@ struct DatasetFolder {
 
   /// Returns the pixels of a DICOM file; `nil` for other files, and for folders.
   private func slice(_ path: String, location: String) throws -> PixelSource? {
-    var isFolder: ObjCBool = false
-    _ = FileManager.default.fileExists(atPath: url(of: path).path, isDirectory: &isFolder)
-    guard !isFolder.boolValue else { return nil }
+    guard Self.kind(of: url(of: path).path) != .directory else { return nil }
     let found = try file(path, location: location)
     guard FileManager.default.isReadableFile(atPath: found.path) else {
       throw DatasetError(location, "no permission to read \(quoted(path))").caused(by: .damagedFile)
@@ -81,12 +79,12 @@ struct DatasetFolder {
     guard ImageFileName(path).fileExtension == nil,
       let names = try? FileManager.default.contentsOfDirectory(atPath: url(of: path).path)
     else { return nil }
-    var files: [Scans.File] = []
+    var files: [ImageFile] = []
     var errors: [any Error] = []
     for name in names.sorted() {
       do {
         guard let pixels = try slice("\(path)/\(name)", location: location) else { continue }
-        files.append(Scans.File(path: "\(path)/\(name)", pixels: pixels))
+        files.append(ImageFile(path: "\(path)/\(name)", pixels: pixels))
       } catch {
         if !name.hasPrefix(".") { errors.append(error) }
       }
@@ -119,6 +117,13 @@ struct DatasetFolder {
 
   private static func prefix(_ folder: String) -> String {
     folder.hasSuffix("/") ? folder : folder + "/"
+  }
+
+  /// Returns whether a path leads to a file or to a directory; `nil` if it does not exist.
+  static func kind(of path: String) -> PathKind? {
+    var isDirectory: ObjCBool = false
+    guard FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory) else { return nil }
+    return isDirectory.boolValue ? .directory : .file
   }
 
   /// The path with links resolved, or `nil` if it does not exist.

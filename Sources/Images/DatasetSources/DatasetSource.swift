@@ -235,14 +235,10 @@ extension DocumentField {
     let expanded = UserDirectory.expandingTilde(in: path)
     let absolute = expanded.hasPrefix("/") ? URL(fileURLWithPath: expanded) : directory.appendingPathComponent(path)
     let url = absolute.standardizedFileURL
-    var foundDirectory: ObjCBool = false
-    guard FileManager.default.fileExists(atPath: url.path, isDirectory: &foundDirectory) else {
-      throw error("file not found: \(Self.sanitized(url.path.unicodeScalars))")
-    }
-    guard kind == .fileOrDirectory || foundDirectory.boolValue == (kind == .directory) else {
-      throw error(
-        expected: expected,
-        found: "a \(foundDirectory.boolValue ? "directory" : "file") at \(Self.sanitized(url.path.unicodeScalars))")
+    let shown = Self.sanitized(url.path.unicodeScalars)
+    guard let found = DatasetFolder.kind(of: url.path) else { throw error("file not found: \(shown)") }
+    guard kind == .fileOrDirectory || kind == found else {
+      throw error(expected: expected, found: "a \(found == .directory ? "directory" : "file") at \(shown)")
     }
     return url.path
   }

@@ -18,12 +18,7 @@ package struct FileTree {
   package private(set) var files: [String] = []
 
   /// The paths of the files, without hidden files, which macOS adds to archives, for example.
-  var visibleFiles: [String] {
-    files.filter { path in
-      guard let name = path.split(separator: "/").last else { return false }
-      return !name.hasPrefix(".")
-    }
-  }
+  var visibleFiles: [String] { files.filter { !ImageFileName.isHidden($0) } }
 
   private(set) var emptyFolders: [String] = []
   private let skipsUnreadable: Bool
@@ -49,13 +44,11 @@ package struct FileTree {
     for name in names.sorted(by: { $0.utf8.lexicographicallyPrecedes($1.utf8) }) {
       let filePath = path.isEmpty ? name : "\(path)/\(name)"
       let url = folder.appendingPathComponent(name)
-      var isFolder: ObjCBool = false
       // To save time, a name with an image's extension is taken for a file. U+FFFD replaces bytes that are not UTF-8.
-      if ImageFileName(name).fileExtension == nil || name.unicodeScalars.contains("\u{FFFD}") {
-        let exists = FileManager.default.fileExists(atPath: url.path, isDirectory: &isFolder)
-        if !exists, !skipsUnreadable { try rejectUnreadable(name, in: folder) }
-      }
-      if !isFolder.boolValue {
+      let isImage = ImageFileName(name).fileExtension != nil && !name.unicodeScalars.contains("\u{FFFD}")
+      let kind = isImage ? .file : DatasetFolder.kind(of: url.path)
+      if kind == nil, !skipsUnreadable { try rejectUnreadable(name, in: folder) }
+      if kind != .directory {
         files.append(filePath)
       } else if !name.hasPrefix("."), !Self.ignoredFolders.contains(where: name.lowercased().hasPrefix) {
         try visit(url, path: filePath, outer: outer + [realPath])
@@ -105,7 +98,11 @@ package struct ImageFileName {
 
   /// Hidden files are no images: macOS, for example, writes metadata of `1.png` to `._1.png`.
   package static func isVisibleImage(_ path: String) -> Bool {
-    ImageFileName(path).fileExtension != nil && path.split(separator: "/").last?.hasPrefix(".") != true
+    ImageFileName(path).fileExtension != nil && !isHidden(path)
+  }
+
+  static func isHidden(_ path: String) -> Bool {
+    path.split(separator: "/").last?.hasPrefix(".") == true
   }
 
   /// The error for an image file of a format that heatsweep does not read; `nil` for other files. Ignoring such files

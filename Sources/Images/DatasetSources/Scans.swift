@@ -7,20 +7,6 @@ import Processes
 /// The images and volumes that some files form. DICOM files of one series become a volume, ordered by position, and a
 /// DICOM segmentation goes to the images to which it refers. Each other file stands for itself.
 package struct Scans {
-  package struct File {
-    package var path: String
-    package var pixels: PixelSource
-
-    /// Files with different keys are never in one volume.
-    var key: [String]
-
-    package init(path: String, pixels: PixelSource, key: [String] = []) {
-      self.path = path
-      self.pixels = pixels
-      self.key = key
-    }
-  }
-
   package struct Scan {
     package var pixels: PixelSource
 
@@ -30,12 +16,11 @@ package struct Scans {
     /// The path of the file or, for the only series in a folder, of that folder.
     package var name: String
 
-    package var segmentations: [File] = []
-    var isSegmentation = false
+    var segmentations: [ImageFile] = []
 
     var path: String { paths[0] }
 
-    var file: MaskFinder.File { MaskFinder.File(path: name, source: pixels) }
+    var file: ImageFile { ImageFile(path: name, pixels: pixels) }
   }
 
   /// A file of a series, by its index in `files`.
@@ -46,7 +31,7 @@ package struct Scans {
   }
 
   private struct SeriesKey: Hashable {
-    var key: [String]
+    var key: [String]?
     var folder: String
     var series: String
     var size: [Int]
@@ -69,10 +54,11 @@ package struct Scans {
   /// The first file of each series whose positions form no volumes, by its index.
   private var irregularSeries: [Int] = []
 
-  private let files: [File]
+  private let files: [ImageFile]
   private let headers: [DICOMHeader?]
 
-  package init(_ allFiles: [File]) {
+  /// - Parameter keys: a key for each path. Files with different keys are never in one volume.
+  init(_ allFiles: [ImageFile], keys: [String: [String]] = [:]) {
     // This file lists the contents of a disc.
     files = allFiles.filter { NSString(string: $0.path).lastPathComponent != "DICOMDIR" }
     headers = Self.headers(of: files.map { $0.pixels.isDICOM ? $0.pixels.files.first : nil })
@@ -83,7 +69,8 @@ package struct Scans {
         otherObjects.append((files[index].path, problem))
       } else if let header, header.frames.count == 1, header.frames[0].plane != nil, !header.series.isEmpty {
         let key = SeriesKey(
-          key: files[index].key, folder: folder(index), series: header.series, size: [header.rows, header.columns])
+          key: keys[files[index].path], folder: folder(index), series: header.series,
+          size: [header.rows, header.columns])
         series[key, default: []].append(index)
       } else {
         // Damaged files are reported when they are read.
@@ -224,10 +211,7 @@ package struct Scans {
       for image in targets {
         images[image].segmentations.append(files[index])
       }
-      guard targets.isEmpty else { continue }
-      var scan = scan([index], hasOwnFolder: false)
-      scan.isSegmentation = true
-      unpairedSegmentations.append(scan)
+      if targets.isEmpty { unpairedSegmentations.append(scan([index], hasOwnFolder: false)) }
     }
     guard let first = unpairedSegmentations.first else { return }
     notes.append(
@@ -242,11 +226,6 @@ package struct Scans {
 extension Scans {
   /// - Parameter paths: the paths of any files in the folder, of which only image files are used.
   package init(_ paths: [String], in folder: URL) {
-    self.init(
-      paths.compactMap { path in
-        guard !NSString(string: path).lastPathComponent.hasPrefix(".") else { return nil }
-        let url = folder.appendingPathComponent(path, isDirectory: false).standardizedFileURL
-        return PixelSource(file: url).map { File(path: path, pixels: $0) }
-      })
+    self.init(ImageFile.all(among: paths, in: folder))
   }
 }

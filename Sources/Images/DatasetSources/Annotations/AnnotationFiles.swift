@@ -69,11 +69,8 @@ package struct AnnotationFiles {
 
   init(path: String) throws {
     let url = URL(filePath: path)
-    var isDirectory: ObjCBool = false
-    guard FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory) else {
-      throw DatasetError(path, "file not found")
-    }
-    if isDirectory.boolValue {
+    guard let kind = DatasetFolder.kind(of: path) else { throw DatasetError(path, "file not found") }
+    if kind == .directory {
       folder = url
       paths = try FileTree(below: url).visibleFiles
       for file in paths where Self.hasExtension(file) && !YOLOClasses.isClassFile(file) {

@@ -10,10 +10,7 @@ extension DatasetManifest {
     // Exports of CVAT and Pascal VOC repeat these masks in `SegmentationObject`, with a color per object.
     let classMasks = files.filter { $0.split(separator: "/").dropLast().contains("SegmentationClass") }
     if !classMasks.isEmpty { files = classMasks }
-    let masks = files.compactMap { path -> MaskFile? in
-      let file = url.appendingPathComponent(path).standardizedFileURL
-      return PixelSource(file: file).map { MaskFile(path: path, source: $0) }
-    }
+    let masks = ImageFile.all(among: files, in: url)
     guard let example = masks.first else {
       let problem = files.lazy.compactMap(ImageFileName.unsupportedFormatProblem).first
       throw DatasetError(folder, problem ?? "the folder contains no images")
@@ -22,18 +19,14 @@ extension DatasetManifest {
     let imageIndices = try matcher.imageIndices(for: masks.map(\.imagePaths), location: folder)
 
     // The masks of each index in `matcher.images`.
-    var masksByImage: [Int: [MaskFile]] = [:]
-    var unmatched: [MaskFile] = []
-    for (mask, imageIndex) in zip(masks, imageIndices) {
-      guard let imageIndex else {
-        unmatched.append(mask)
-        continue
-      }
+    var masksByImage: [Int: [PixelSource]] = [:]
+    for case (let mask, let imageIndex?) in zip(masks, imageIndices) {
       // If masks are next to the images, the folder also contains the images themselves.
-      if entries[matcher.images[imageIndex].entryIndices[0]].pixels != mask.source {
-        masksByImage[imageIndex, default: []].append(mask)
+      if entries[matcher.images[imageIndex].entryIndices[0]].pixels != mask.pixels {
+        masksByImage[imageIndex, default: []].append(mask.pixels)
       }
     }
+    let unmatched = zip(masks, imageIndices).filter { $1 == nil }.map(\.0)
     guard !masksByImage.isEmpty else {
       // The names may differ in other ways, such as `1_tumor.png` or `mask_1.png` for `img_1.png`.
       if try findMasks(in: folder).add(to: &self) { return }
@@ -45,14 +38,14 @@ extension DatasetManifest {
         "no mask has the name of an image: the folder has \(quoted(example.path)), the dataset "
           + quoted(matcher.images.first?.name ?? "no images"))
     }
-    for (imageIndex, masks) in masksByImage.sorted(by: { $0.key < $1.key }) {
+    for (imageIndex, masks) in masksByImage {
       for entryIndex in matcher.images[imageIndex].entryIndices {
         let entry = entries[entryIndex]
-        entries[entryIndex].mask = MaskSource(masks.map(\.source), of: entry.pixels, location: entry.location)
+        entries[entryIndex].mask = MaskSource(masks, of: entry.pixels, location: entry.location)
       }
     }
     // If masks are next to the images, the manifest also lists the masks as images.
-    let sources = Set(masksByImage.values.joined().map(\.source))
+    let sources = Set(masksByImage.values.joined())
     entries.removeAll { sources.contains($0.pixels) }
     if let first = unmatched.first {
       notes.append(
@@ -64,15 +57,9 @@ extension DatasetManifest {
   }
 }
 
-/// A file in a folder of masks.
-private struct MaskFile {
-  /// The path of the file, relative to the folder.
-  var path: String
-
-  var source: PixelSource
-
-  /// The possible paths of the mask's image, the most likely first.
-  var imagePaths: [ImagePath] {
+extension ImageFile {
+  /// The possible paths of the file's image if the file is a mask, the most likely first.
+  fileprivate var imagePaths: [ImagePath] {
     let path = ImagePath(path)
     // Matches names such as `a_mask`, `a-seg` or, if an image has several masks, `a_mask_1`.
     let nameWithEnding =

@@ -8,7 +8,7 @@ extension ImageLister {
   /// - Returns: the paths of the masks.
   mutating func recognizeMasks(among others: [String], classes: [String]) -> Set<String> {
     guard layout.recognizesMasks || records.contains(where: { PathWords($0.scan.name).mentionsMask }) else { return [] }
-    let otherFiles = layout.recognizesMasks ? MaskFinder.files(others, in: finder.folder.url) : []
+    let otherFiles = layout.recognizesMasks ? ImageFile.all(among: others, in: finder.folder.url) : []
     let masks = MaskFinder.masks(among: records.map(\.scan.file) + otherFiles, classes: classes)
     records.removeAll { masks.paths.contains($0.scan.name) }
     if layout.recognizesMasks {

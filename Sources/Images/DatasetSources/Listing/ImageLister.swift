@@ -81,7 +81,7 @@ package struct ImageLister {
   private mutating func add(_ paths: [String]) {
     let files = paths.map { path in
       let url = URL(fileURLWithPath: path)
-      return Scans.File(path: path, pixels: PixelSource(file: url) ?? .image(url))
+      return ImageFile(path: path, pixels: PixelSource(file: url) ?? .image(url))
     }
     let scans = Scans(files)
     notes += scans.notes
@@ -92,7 +92,7 @@ package struct ImageLister {
 /// Finds the files that match the patterns.
 extension ImageLister {
   private struct Match {
-    var file: Scans.File
+    var file: ImageFile
     var values: [String: String]
     var isMask: Bool
   }
@@ -105,25 +105,24 @@ extension ImageLister {
     // The files of a series differ in `slice`, unless masks or labels belong to single files.
     let pairsSlices = (layout.masks?.fields ?? []).contains("slice") && layout.imageFields.contains("slice")
     let separatesSlices = pairsSlices || table?.sharedFields.contains("slice") == true
-    let scans = Scans(
-      matches.map { match in
-        let values = match.values.filter { separatesSlices || $0.key != "slice" }.map { "\($0) \($1)" }.sorted()
-        return Scans.File(path: match.file.path, pixels: match.file.pixels, key: values + ["\(match.isMask)"])
-      })
     let byPath = Dictionary(uniqueKeysWithValues: matches.map { ($0.file.path, $0) })
+    let keys = byPath.mapValues { match -> [String] in
+      match.values.filter { separatesSlices || $0.key != "slice" }.map { "\($0) \($1)" }.sorted() + ["\(match.isMask)"]
+    }
+    let scans = Scans(matches.map(\.file), keys: keys)
     let objects = scans.otherObjects.filter { byPath[$0.path]?.isMask == true }
     if objects.count == matches.count(where: \.isMask), let first = objects.first {
       throw DatasetError("\(layout.root)/\(first.path)", first.problem)
     }
     notes += scans.notes
     var masks: [Record] = []
-    for scan in scans.images + scans.unpairedSegmentations {
+    for scan in scans.images + scans.unpairedSegmentations.filter({ byPath[$0.path]?.isMask == true }) {
       guard let match = byPath[scan.path] else { continue }
       var record = Record(scan: scan, masks: scan.segmentations.map(\.pixels), values: match.values)
       if case .series = scan.pixels { record.values["slice"] = nil }
       if match.isMask {
         masks.append(record)
-      } else if !scan.isSegmentation {
+      } else {
         // The path of a segmentation can have further fields.
         for mask in scan.segmentations.compactMap({ byPath[$0.path] }) where mask.isMask {
           record.values.merge(mask.values) { own, _ in own }

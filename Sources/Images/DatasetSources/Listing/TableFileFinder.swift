@@ -101,9 +101,7 @@ struct TableFileFinder {
   /// Whether a cell such as `case7` names a folder, which may contain the image `case7.png`.
   private func isFolderOfCase(_ path: String) -> Bool {
     guard ImageFileName(path).fileExtension == nil, !path.contains("/") else { return false }
-    var isFolder: ObjCBool = false
-    let exists = FileManager.default.fileExists(atPath: folder.url.appending(path: path).path, isDirectory: &isFolder)
-    return exists && isFolder.boolValue
+    return DatasetFolder.kind(of: folder.url.appending(path: path).path) == .directory
   }
 
   /// Selects the files with a role among some with the same name.
@@ -124,7 +122,7 @@ struct TableFileFinder {
   private mutating func index() throws -> Index {
     if let cachedIndex { return cachedIndex }
     let paths = try FileTree(below: folder.url, skipsUnreadable: true).files.filter(ImageFileName.isVisibleImage)
-    let index = Index(paths, masks: MaskFinder.masks(among: MaskFinder.files(paths, in: folder.url)))
+    let index = Index(paths, masks: MaskFinder.masks(among: ImageFile.all(among: paths, in: folder.url)))
     cachedIndex = index
     return index
   }

@@ -8,26 +8,26 @@ struct FoundMasks {
   /// The paths of the masks without an image.
   private(set) var unpairedPaths: Set<String> = []
 
-  private var masksByImage: [PixelSource: [MaskFinder.File]] = [:]
+  private var masksByImage: [PixelSource: [ImageFile]] = [:]
 
   /// A number for each mask, by path. The masks of one series have the same number.
   private var seriesByPath: [String: Int] = [:]
 
   /// - Parameter masks: each with its image, if it has one.
-  mutating func addSeries(_ masks: [(mask: MaskFinder.File, image: MaskFinder.File?)]) {
+  mutating func addSeries(_ masks: [(mask: ImageFile, image: ImageFile?)]) {
     let series = paths.count
     for (mask, image) in masks {
       paths.insert(mask.path)
       seriesByPath[mask.path] = series
-      if let image, mask.source.canBeMask(of: image.source) {
-        masksByImage[image.source, default: []].append(mask)
+      if let image, mask.pixels.canBeMask(of: image.pixels) {
+        masksByImage[image.pixels, default: []].append(mask)
       } else {
         unpairedPaths.insert(mask.path)
       }
     }
   }
 
-  func masks(of image: PixelSource) -> [MaskFinder.File] {
+  func masks(of image: PixelSource) -> [ImageFile] {
     masksByImage[image] ?? []
   }
 
@@ -39,7 +39,7 @@ struct FoundMasks {
       manifest.entries[index].mask == nil && !masks(of: manifest.entries[index].pixels).isEmpty
     }
     for index in indices {
-      manifest.entries[index].mask = MaskSource(masks(of: manifest.entries[index].pixels).map(\.source))
+      manifest.entries[index].mask = MaskSource(masks(of: manifest.entries[index].pixels).map(\.pixels))
     }
     guard !indices.isEmpty else { return false }
     let series = Dictionary(grouping: masksByImage.values.joined().map(\.path)) { seriesByPath[$0] ?? 0 }

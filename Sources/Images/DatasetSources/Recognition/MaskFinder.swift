@@ -1,17 +1,9 @@
-import Foundation
-
 /// Tells masks from images by their pixels, and pairs them by their names.
 ///
 /// Files are divided into series of the same kind, such as all files `*_tumor.png` in a folder, and a few files of each
 /// series are read. A series consists of masks if these look like masks, and if its paths have a word such as `mask`,
 /// or its files belong to images that do not look like masks. Thus digits and silhouettes remain images.
 struct MaskFinder {
-  /// An image file, and its path in the dataset.
-  struct File {
-    var path: String
-    var source: PixelSource
-  }
-
   /// Files whose paths differ only in the part that names an image.
   private struct Series {
     var indices: [Int]
@@ -39,21 +31,13 @@ struct MaskFinder {
   /// The fraction of a series that must belong to images if its paths have no word such as `mask`.
   private static let minPairedFraction = 0.8
 
-  private let files: [File]
+  private let files: [ImageFile]
   private let paths: [PathWords]
 
   /// - Parameter classes: the names of folders that are classes, whatever their images look like.
-  static func masks(among files: [File], classes: [String] = []) -> FoundMasks {
+  static func masks(among files: [ImageFile], classes: [String] = []) -> FoundMasks {
     let finder = MaskFinder(files: files, paths: files.map { PathWords($0.path) })
     return finder.pair(finder.maskSeries(), classes: classes)
-  }
-
-  /// The files among some paths in a folder that are images by their extension.
-  static func files(_ paths: [String], in folder: URL) -> [File] {
-    paths.filter(ImageFileName.isVisibleImage).compactMap { path in
-      let url = folder.appendingPathComponent(path, isDirectory: false).standardizedFileURL
-      return PixelSource(file: url).map { File(path: path, source: $0) }
-    }
   }
 
   /// The indices of the files in each series of masks.
@@ -131,7 +115,7 @@ struct MaskFinder {
   private func content(of indices: [Int]) -> FileAppearance.Content {
     var contents: Set<FileAppearance.Content> = []
     for index in indices {
-      guard let content = FileAppearance(files[index].source)?.content else { continue }
+      guard let content = FileAppearance(files[index].pixels)?.content else { continue }
       guard content != .photograph else { return .photograph }
       contents.insert(content)
     }
@@ -143,8 +127,8 @@ struct MaskFinder {
     let pairs = indices.compactMap { mask in pairing.image(ofMask: mask).map { (mask: mask, image: $0) } }
     guard Double(pairs.count) >= Self.minPairedFraction * Double(indices.count) else { return false }
     return pairs.evenSample(of: Self.sampleSize).contains { pair in
-      guard let image = FileAppearance(files[pair.image].source), image.content == .photograph else { return false }
-      return FileAppearance(files[pair.mask].source)?.hasShape(of: image) == true
+      guard let image = FileAppearance(files[pair.image].pixels), image.content == .photograph else { return false }
+      return FileAppearance(files[pair.mask].pixels)?.hasShape(of: image) == true
     }
   }
 

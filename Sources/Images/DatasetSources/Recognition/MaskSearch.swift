@@ -17,14 +17,14 @@ extension DatasetManifest {
     let url = URL(fileURLWithPath: folder)
     var sources: Set<PixelSource> = []
     let images = entries.filter { sources.insert($0.pixels).inserted }.map { entry in
-      MaskFinder.File(path: entry.name, source: entry.pixels)
+      ImageFile(path: entry.name, pixels: entry.pixels)
     }
     // The folder of a table may contain much else, which is not read.
     let keys = Set(images.map { PathWords($0.path).key })
     let paths = try FileTree(below: url, skipsUnreadable: true).files.filter { path in
-      PathWords(path).imageKeys.contains(where: keys.contains)
+      ImageFileName.isVisibleImage(path) && PathWords(path).imageKeys.contains(where: keys.contains)
     }
-    let others = MaskFinder.files(paths, in: url).filter { !sources.contains($0.source) }
+    let others = ImageFile.all(among: paths, in: url).filter { !sources.contains($0.pixels) }
     return MaskFinder.masks(among: images + others)
   }
 }
