@@ -7,7 +7,7 @@ package struct DatasetManifest {
   package var entries: [ManifestEntry]
 
   /// The splits to which entries without a split are randomly assigned.
-  package var randomSplits: [DatasetSplit]
+  package var randomSplits: [DatasetSplit] = []
 
   /// The class order if the study file gives none; `nil` to sort the classes.
   package var classOrder: [String]?
@@ -94,22 +94,16 @@ package struct ManifestEntry {
 
   /// The path of the file, or of the first file of a series, from the root of the dataset.
   package var path: String
+}
 
-  package init(
-    pixels: PixelSource, mask: MaskSource?, slice: Int? = nil, label: String, patient: Patient, split: DatasetSplit?,
-    group: String? = nil, view: String? = nil, location: String, name: String
+extension [ManifestEntry] {
+  /// Sets a property of the entries that meet a condition.
+  mutating func set<Value>(
+    _ property: WritableKeyPath<Element, Value>, to value: Value, where condition: (Element) -> Bool = { _ in true }
   ) {
-    self.pixels = pixels
-    self.mask = mask
-    self.slice = slice
-    self.label = label
-    self.patient = patient
-    self.split = split
-    self.group = group
-    self.view = view
-    self.location = location
-    self.name = name
-    path = name
+    for index in indices where condition(self[index]) {
+      self[index][keyPath: property] = value
+    }
   }
 }
 
@@ -181,13 +175,7 @@ package enum Patient: Hashable {
   /// The unknown patient of a file, or of an entry of an array. All slices of a file belong to one patient.
   case unknown(file: String)
 
-  package var isNamed: Bool {
-    if case .unknown = self {
-      false
-    } else {
-      true
-    }
-  }
+  package var isNamed: Bool { name != nil }
 
   /// The name of the patient; `nil` for an unknown patient.
   package var name: String? {

@@ -110,7 +110,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
     patients = try PatientRule(fields["patients"])
     group = try fields["group"].map(Self.columnName)
     dismissedColumns = try fields["dismiss"]?.itemOrItems(expected: "names of columns").map(Self.columnName) ?? []
-    try readSplit(fields["split"])
+    if let split = fields["split"] { try readSplit(split) }
     balance = try fields["balance"]?.choice(ClassBalance.self) ?? .none
     if folds != nil, balance != .none {
       try fields["balance"]?.reject("images are divided into folds; set `class_weights: balanced` instead")
@@ -138,31 +138,24 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
     return resolution
   }
 
-  private mutating func readSplit(_ field: DocumentField?) throws {
-    guard let field else { return }
-    let fields = try? field.fields(known: ["folds", "training", "validation", "test"])
-    guard let folds = fields?["folds"] else {
-      splitFractions = try SplitFractions(field)
+  private mutating func readSplit(_ field: DocumentField) throws {
+    let fields = try field.fields(known: ["folds", "training", "validation", "test"])
+    guard let folds = fields["folds"] else {
+      splitFractions = try SplitFractions(fields)
       return
     }
-    for split in DatasetSplit.allCases {
-      try fields?[split.rawValue]?.reject("all folds have the same size")
-    }
+    try fields.reject(DatasetSplit.allCases.map(\.rawValue), "all folds have the same size")
     self.folds = try Folds(folds)
   }
 
   private func rejectInapplicableFields(_ fields: DocumentFields) throws {
     guard let layout = source.layout else {
-      for name in ["slices", "spacing", "frames"] {
-        try fields[name]?.reject("arrays have no volumes")
-      }
+      try fields.reject(["slices", "spacing", "frames"], "arrays have no volumes")
       if fields["patients"]?.isPattern == true { try fields["patients"]?.reject("arrays have no paths") }
       return
     }
     guard !layout.isACDC else {
-      for name in ["masks", "annotations"] {
-        try fields[name]?.reject("the dataset's layout defines the masks")
-      }
+      try fields.reject(["masks", "annotations"], "the dataset's layout defines the masks")
       try fields["counterexamples"]?.reject("the dataset's layout defines all images")
       return
     }
@@ -259,6 +252,13 @@ extension DocumentField {
   }
 }
 
+extension DocumentFields {
+  /// Rejects the first of some fields that is set.
+  func reject(_ names: [String], _ reason: String) throws {
+    try names.compactMap { self[$0] }.first?.reject(reason)
+  }
+}
+
 /// The fraction of images in each split.
 package struct SplitFractions: Codable, Sendable, Equatable {
   package var training: Double
@@ -278,9 +278,7 @@ package struct SplitFractions: Codable, Sendable, Equatable {
 
   package static let standard = SplitFractions(training: 0.7, validation: 0.15, test: 0.15)
 
-  package init(_ field: DocumentField) throws {
-    let fields = try field.fields(known: ["folds", "training", "validation", "test"])
-
+  init(_ fields: DocumentFields) throws {
     func fraction(_ field: DocumentField) throws -> Double {
       try field.number(in: 0.01...0.98)
     }
@@ -290,7 +288,7 @@ package struct SplitFractions: Codable, Sendable, Equatable {
       test: try fields["test"].map(fraction))
     let sum = training + validation + (test ?? 0)
     guard abs(sum - 1) < 1e-6 else {
-      throw field.error(expected: "fractions with a sum of 1", found: "\((sum * 1e6).rounded() / 1e6)")
+      throw fields.mapping.error(expected: "fractions with a sum of 1", found: "\((sum * 1e6).rounded() / 1e6)")
     }
   }
 }

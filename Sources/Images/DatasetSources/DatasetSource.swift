@@ -77,13 +77,9 @@ package enum DatasetSource: Codable, Sendable, Equatable {
     if name != "images", let masks = fields["masks"], masks.isPattern {
       try masks.reject("a pattern of masks needs one in `images`, with which it shares fields")
     }
-    for maskField in DatasetLayout.maskFields.names where name != "images" {
-      try fields[maskField]?.reject("it needs patterns in `images` and `masks`")
-    }
-    if name != "table", name != "images" {
-      for tableField in DatasetLayout.tableFields.names {
-        try fields[tableField]?.reject("it describes a `table`")
-      }
+    if name != "images" {
+      try fields.reject(DatasetLayout.maskFields.names, "it needs patterns in `images` and `masks`")
+      if name != "table" { try fields.reject(DatasetLayout.tableFields.names, "it describes a `table`") }
     }
     switch name {
     case "images", "table": self = .files(try DatasetLayout(fields, directory: directory))
@@ -110,7 +106,7 @@ extension DatasetSettings {
   package func manifest() throws -> DatasetManifest {
     var manifest = try labeledImages(patients: patients.patterns)
     try checkPatientPatterns(&manifest)
-    if folds == .sites { manifest.removeSplits() }
+    if folds == .sites { manifest.entries.set(\.split, to: nil) }
     manifest.removeImagesOutsideSplits()
     manifest.assignMissingSplits()
     if let counterexampleFolder { try addCounterexamples(in: counterexampleFolder, to: &manifest) }
@@ -151,15 +147,13 @@ extension DatasetSettings {
   /// Rejects patterns in `patients` that match no image, and counts the images without a patient.
   private func checkPatientPatterns(_ manifest: inout DatasetManifest) throws {
     let others = manifest.entries.filter { !$0.patient.isNamed }
-    guard let first = others.first else { return }
-    guard others.count < manifest.entries.count else {
-      guard let pattern = patients.patterns.first else { return }
+    if others.count < manifest.entries.count {
+      manifest.notes.add("Images without a patient each count as one", others.map(\.name), kind: .remark)
+    } else if let first = others.first, let pattern = patients.patterns.first {
       throw DatasetError(
         source.path,
         "`patients`: \(quoted(pattern.text)) does not match the end of \(quoted(first.path)), or of any path")
     }
-    manifest.notes.append(
-      "Images without a patient each count as one: \(others.count), such as \(quoted(first.name)).")
   }
 
   private func addCounterexamples(in folder: String, to manifest: inout DatasetManifest) throws {
@@ -179,9 +173,7 @@ extension DatasetSettings {
         expected: "at least \(SplitFractions.minFolds) images of each class: \(names.sorted().map(quoted).list("and"))",
         found: found.list("and"))
     }
-    for index in manifest.entries.indices {
-      manifest.entries[index].group = CounterexampleGroup.ordinary.name
-    }
+    manifest.entries.set(\.group, to: CounterexampleGroup.ordinary.name)
     manifest.entries += added.map { entry in
       var entry = entry
       entry.name = "\(CounterexampleGroup.counterexamples.name)/\(entry.name)"

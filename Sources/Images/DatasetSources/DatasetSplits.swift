@@ -35,18 +35,12 @@ extension DatasetSplit {
 }
 
 extension DatasetManifest {
-  mutating func removeSplits() {
-    for index in entries.indices {
-      entries[index].split = nil
-    }
-  }
-
   /// Leaves out the images without a split if others have one, such as those in a folder beside `train` and `test`.
   mutating func removeImagesOutsideSplits() {
     let outside = entries.filter { $0.split == nil }
-    guard outside.count < entries.count, let first = outside.first else { return }
+    guard outside.count < entries.count else { return }
     entries.removeAll { $0.split == nil }
-    notes.append(.omission("Left out images outside the splits: \(outside.count), such as \(quoted(first.name))."))
+    notes.add("Left out images outside the splits", outside.map(\.name))
   }
 
   /// Randomly assigns images to the splits that the files do not define. Missing test images are taken from the
@@ -54,19 +48,14 @@ extension DatasetManifest {
   mutating func assignMissingSplits() {
     let defined = Set(entries.compactMap(\.split))
     let missing = DatasetSplit.allCases.filter { !defined.contains($0) }
-    guard !missing.isEmpty, defined != [.validation, .test] else {
-      randomSplits = []
-      return
-    }
+    guard !missing.isEmpty, defined != [.validation, .test] else { return }
     guard missing.count == 1 else {
-      removeSplits()
+      entries.set(\.split, to: nil)
       randomSplits = DatasetSplit.allCases
       return
     }
     let divided: DatasetSplit = missing == [.test] ? .validation : .training
-    for index in entries.indices where entries[index].split == divided {
-      entries[index].split = nil
-    }
+    entries.set(\.split, to: nil) { $0.split == divided }
     randomSplits = [divided] + missing
     notes.append(
       "The dataset has no \(missing[0].rawValue) images: they are taken from the \(divided.rawValue) images.")
@@ -87,9 +76,7 @@ extension DatasetManifest {
         location, "no images of class \(quoted(name)) in \(split.rawValue); every split needs every class")
     }
     guard randomSplits.isEmpty, let name = missingClass(in: .validation) else { return }
-    for index in entries.indices where entries[index].split != .test {
-      entries[index].split = nil
-    }
+    entries.set(\.split, to: nil) { $0.split != .test }
     randomSplits = [.training, .validation]
     notes.append(
       """

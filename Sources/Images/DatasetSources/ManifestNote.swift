@@ -26,3 +26,11 @@ package struct ManifestNote: Sendable, ExpressibleByStringInterpolation {
     ManifestNote(text, kind: .omission)
   }
 }
+
+extension [ManifestNote] {
+  /// Notes a number of files and the first of them, unless there are none.
+  mutating func add(_ text: String, _ names: [String], kind: ManifestNote.Kind = .omission) {
+    guard let first = names.first else { return }
+    append(ManifestNote("\(text): \(names.count), such as \(quoted(first)).", kind: kind))
+  }
+}

@@ -71,21 +71,16 @@ package struct MaskValues: Codable, Sendable, Equatable {
     self = defaults
     areSoft = try fields["soft_masks"]?.bool()
     if areSoft == true {
-      for name in ["relevant", "irrelevant", "regions", "annotations", "acdc"] {
-        try fields[name]?.reject("the values of `soft_masks` are weights, and stand for no regions")
-      }
+      let regionFields = ["relevant", "irrelevant", "regions", "annotations", "acdc"]
+      try fields.reject(regionFields, "the values of `soft_masks` are weights, and stand for no regions")
     }
     var parser = MaskValueParser(fields)
     if let field = fields["irrelevant"] {
-      for name in ["relevant", "regions"] {
-        try fields[name]?.reject("`irrelevant` already defines the irrelevant region, and everything else is relevant")
-      }
+      try fields.reject(
+        ["relevant", "regions"], "`irrelevant` already defines the irrelevant region, and everything else is relevant")
       relevant = nil
-      valuesByRegionName = [:]
       marker = try parser.values(field)
       marksIrrelevantRegion = true
-      labels = parser.labels
-      return
     }
     if let field = fields["relevant"] { relevant = try parser.values(field) }
     if let field = fields["regions"] { try readRegions(field, with: &parser) }

@@ -34,13 +34,11 @@ enum NumPyLayout {
       return try manifest(prefix: "")
     }
     // Each split has its own arrays, as in MedMNIST (Yang et al., 2023).
-    var combined = DatasetManifest(entries: [], randomSplits: [])
+    var combined = DatasetManifest(entries: [])
     for (prefix, split) in zip(["train_", "val_", "test_"], DatasetSplit.allCases)
     where archive.names.contains(prefix + "images") {
       var entries = try manifest(prefix: prefix).entries
-      for index in entries.indices {
-        entries[index].split = split
-      }
+      entries.set(\.split, to: split)
       combined.entries += entries
     }
     return combined
@@ -90,9 +88,10 @@ enum NumPyLayout {
       return ManifestEntry(
         pixels: .arrayEntry(images, index: index), mask: masks.map { .pixels(.arrayEntry($0, index: index)) },
         label: labels[index], patient: patients.map { .named($0[index]) } ?? .unknown(file: name),
-        split: splits?[index], group: groups?[index], location: "\(images.location)[\(index)]", name: name)
+        split: splits?[index], group: groups?[index], location: "\(images.location)[\(index)]", name: name,
+        path: name)
     }
-    return DatasetManifest(entries: entries, randomSplits: [])
+    return DatasetManifest(entries: entries)
   }
 
   private static func splits(_ array: NumPyArray, count: Int) throws -> [DatasetSplit] {

@@ -188,10 +188,9 @@ package struct Scans {
 
   private mutating func removingLocalizers(from groups: [[Int]]) -> [[Int]] {
     let others = groups.filter { headers[$0[0]]?.isLocalizer != true }
+    guard !others.isEmpty else { return groups }
     let localizers = groups.joined().filter { headers[$0]?.isLocalizer == true }
-    guard !others.isEmpty, let first = localizers.min() else { return groups }
-    let example = quoted(files[first].path)
-    notes.append(.omission("Left out localizers, which serve to plan scans: \(localizers.count), such as \(example)."))
+    notes.add("Left out localizers, which serve to plan scans", localizers.sorted().map { files[$0].path })
     return others
   }
 
@@ -213,13 +212,7 @@ package struct Scans {
       }
       if targets.isEmpty { unpairedSegmentations.append(scan([index], hasOwnFolder: false)) }
     }
-    guard let first = unpairedSegmentations.first else { return }
-    notes.append(
-      """
-      DICOM segmentations that refer to none of the images: \(unpairedSegmentations.count), such as \
-      \(quoted(first.path)).
-      """
-    )
+    notes.add("DICOM segmentations that refer to none of the images", unpairedSegmentations.map(\.path), kind: .remark)
   }
 }
 

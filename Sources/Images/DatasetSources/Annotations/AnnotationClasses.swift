@@ -21,17 +21,11 @@ extension DatasetSettings {
       }
     }
     guard Set(categories.filter { $0.count == 1 }.joined()).count > 1 else { return false }
-    let omissions = [
-      ("without annotated objects", zip(entries, categories).filter { $1.isEmpty }),
-      (
-        "with objects of several categories, since an image has one class",
-        zip(entries, categories).filter { $1.count > 1 }
-      ),
-    ]
-    for (reason, omitted) in omissions where !omitted.isEmpty {
-      manifest.notes.append(
-        .omission("Ignored images \(reason): \(omitted.count), such as \(quoted(omitted[0].0.name))."))
-    }
+    let images = zip(entries.map(\.name), categories)
+    manifest.notes.add("Ignored images without annotated objects", images.filter { $1.isEmpty }.map(\.0))
+    manifest.notes.add(
+      "Ignored images with objects of several categories, since an image has one class",
+      images.filter { $1.count > 1 }.map(\.0))
     manifest.entries = try zip(entries, categories).compactMap { entry, categories in
       guard categories.count == 1, let category = categories.first else { return nil }
       guard ClassName.isValid(category) else {

@@ -6,16 +6,19 @@ extension DatasetSettings {
   /// Assigns masks from `maskFolder` or `annotations` to the images, and adds the mask values of these masks and of
   /// `ignoredBoxes`.
   package mutating func applyAnnotations(to manifest: inout DatasetManifest) throws {
-    try applyMaskSearch(to: &manifest)
+    if maskSearch == .disabled { manifest.entries.set(\.mask, to: nil) }
+    if maskSearch == .automatic, manifest.entries.allSatisfy({ $0.mask == nil }) {
+      throw DatasetError(
+        source.path,
+        "`masks: auto`: no file looks like a mask and has the name of an image. Set `masks` to their folder")
+    }
     if maskFolder != nil || annotations != nil {
       let field = maskFolder != nil ? "masks" : "annotations"
       let count = manifest.entries.count { $0.mask != nil }
       if count > 0, source.layout?.recognizesMasks != true {
         manifest.notes.append("`\(field)` replaces the masks that the dataset lists for \(count.counted("image")).")
       }
-      for index in manifest.entries.indices {
-        manifest.entries[index].mask = nil
-      }
+      manifest.entries.set(\.mask, to: nil)
     }
     if let maskFolder {
       try manifest.addMasks(in: maskFolder)
@@ -31,21 +34,6 @@ extension DatasetSettings {
     // The value 255 is avoided, since it is the most common one in mask files.
     maskValues.ignoredValue = (1...254).last {
       !maskValues.assignedValues.contains($0) && maskValues.name(of: $0) == nil
-    }
-  }
-
-  private func applyMaskSearch(to manifest: inout DatasetManifest) throws {
-    switch maskSearch {
-    case nil: break
-    case .disabled:
-      for index in manifest.entries.indices {
-        manifest.entries[index].mask = nil
-      }
-    case .automatic:
-      guard manifest.entries.allSatisfy({ $0.mask == nil }) else { return }
-      throw DatasetError(
-        source.path,
-        "`masks: auto`: no file looks like a mask and has the name of an image. Set `masks` to their folder")
     }
   }
 

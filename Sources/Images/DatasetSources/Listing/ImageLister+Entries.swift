@@ -15,7 +15,7 @@ extension ImageLister {
       entry.cells = columns.cells(of: record)
       return entry
     }
-    var manifest = DatasetManifest(entries: entries, randomSplits: [], columnNames: columns.names, notes: notes)
+    var manifest = DatasetManifest(entries: entries, columnNames: columns.names, notes: notes)
     manifest.absenceNote = absenceNote
     manifest.absentFiles = absentFiles
     manifest.unusableFiles = unusableFiles
@@ -67,15 +67,13 @@ extension ImageLister {
     }
     let labels = [record["label"] ?? ""] + record.rows.compactMap { table?.values(of: $0)["label"] }
     let (patient, view) = self.patient(of: record, ending: ending)
-    var entry = ManifestEntry(
+    let hasLabelColumn = table?.columns["label"] != nil && !layout.isACDC
+    return ManifestEntry(
       pixels: record.scan.pixels, mask: mask, slice: slice,
       label: try layout.labelRule.className(labels: labels, location: location(of: record, field: "label")),
-      patient: patient, split: split, group: record["group"], view: view, location: location(of: record),
-      name: record.scan.name)
-    entry.path = record.scan.path
-    entry.site = record["site"]
-    if table?.columns["label"] != nil, !layout.isACDC { entry.labelSpelling = labels[0] }
-    return entry
+      patient: patient, split: split, group: record["group"], view: view, site: record["site"],
+      labelSpelling: hasLabelColumn ? labels[0] : nil, location: location(of: record), name: record.scan.name,
+      path: record.scan.path)
   }
 
   /// Returns the boxes or the mask that the table has, or else the masks that patterns have found.
@@ -130,12 +128,5 @@ extension ImageLister {
   private func error(in field: String, of record: Record, expected: String) -> DatasetError {
     DatasetError(
       location(of: record, field: field), expected: expected, found: record[field].map(quoted) ?? "an empty cell")
-  }
-}
-
-extension ImageLister.Record {
-  /// The value of a field; `nil` if it is missing or empty.
-  subscript(field: String) -> String? {
-    values[field].flatMap { $0.isEmpty ? nil : $0 }
   }
 }

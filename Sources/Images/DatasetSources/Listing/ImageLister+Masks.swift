@@ -13,9 +13,9 @@ extension ImageLister {
     records.removeAll { masks.paths.contains($0.scan.name) }
     if layout.recognizesMasks {
       recognizedMasks = masks
-      note("Ignored masks that belong to no single image", masks.unpairedPaths.sorted(), kind: .recognizedMasks)
+      notes.add("Ignored masks that belong to no single image", masks.unpairedPaths.sorted(), kind: .recognizedMasks)
     } else {
-      note("Ignored files that seem to be masks, which `masks` does not name", masks.paths.sorted(), kind: .remark)
+      notes.add("Ignored files that seem to be masks, which `masks` does not name", masks.paths.sorted(), kind: .remark)
     }
     return masks.paths
   }
@@ -64,7 +64,7 @@ extension ImageLister {
     }
     let unitedCount = records.count { $0.masks.count > 1 }
     if unitedCount > 0 { notes.append("Several masks of an image are united, in \(unitedCount.counted("case")).") }
-    note(
+    notes.add(
       "Left out images whose masks differ in the class or another field",
       ambiguous.sorted().map { records[$0].scan.name })
     records = records.indices.filter { !ambiguous.contains($0) }.map { records[$0] }
@@ -92,7 +92,7 @@ extension ImageLister {
     guard layout.imageFields.contains(where: { table.columns[$0] != nil || fields.contains($0) }) else {
       throw DatasetError(table.table.file, "`mask_columns` names no column for a field of `images`")
     }
-    note(
+    notes.add(
       "Ignored masks that have no row in their table",
       masks.filter { table.rows(for: $0.values).isEmpty }.map(\.scan.name), kind: .remark)
     return (joined, (fields + table.columns.keys.sorted()).uniqued())

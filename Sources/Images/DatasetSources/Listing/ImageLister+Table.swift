@@ -24,7 +24,7 @@ extension ImageLister {
     guard !usedLines.isEmpty else { throw disagreement(with: table) }
     records = joined
     noteSharedRows()
-    note("Left out images that have no row in the table", unlisted)
+    notes.add("Left out images that have no row in the table", unlisted)
     absentFiles = try absent.map { try UnusableFile(table.name(of: $0), missingFileError(of: $0, in: table)) }
     if let first = absent.first {
       let note = """

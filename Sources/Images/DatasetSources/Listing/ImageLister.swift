@@ -14,6 +14,11 @@ package struct ImageLister {
     /// The rows of the table that belong to the image. They agree in all fields, except in boxes, and in the label if
     /// `single_label` is set.
     var rows: [CSVTable.Row] = []
+
+    /// The value of a field; `nil` if it is missing or empty.
+    subscript(field: String) -> String? {
+      values[field].flatMap { $0.isEmpty ? nil : $0 }
+    }
   }
 
   let layout: DatasetLayout
@@ -69,12 +74,6 @@ package struct ImageLister {
       throw DatasetError(
         layout.path, expected: "at most \(DatasetManifest.maxImages) images", found: "\(records.count)")
     }
-  }
-
-  /// Notes a number of files, unless it is 0.
-  mutating func note(_ text: String, _ names: [String], kind: ManifestNote.Kind = .omission) {
-    guard let first = names.first else { return }
-    notes.append(ManifestNote("\(text): \(names.count), such as \(quoted(first)).", kind: kind))
   }
 
   /// Adds files that the user has named. Those of an unknown type are left to the decoder, which names the problem.
@@ -137,7 +136,8 @@ extension ImageLister {
     } else if !masks.isEmpty {
       try add(masks: masks)
     }
-    note("Ignored images \(layout.isFolder ? "outside the folders of classes" : "that match no pattern")", unmatched)
+    notes.add(
+      "Ignored images \(layout.isFolder ? "outside the folders of classes" : "that match no pattern")", unmatched)
     // Files such as contours cannot be used by a pattern either.
     let sample = Scans(unmatched.evenSample(of: Self.unmatchedSampleSize), in: finder.folder.url)
     if let object = sample.otherObjects.first { notes.append("\(quoted(object.path)): \(object.problem).") }
@@ -165,8 +165,8 @@ extension ImageLister {
       }
       matches.append(Match(file: .init(path: path, pixels: pixels), values: values, isMask: maskValues[index] != nil))
     }
-    note("Ignored files that are not images", others, kind: .remark)
-    note("Ignored empty folders", layout.hasClassFolders ? trees[0].emptyFolders : [], kind: .remark)
+    notes.add("Ignored files that are not images", others, kind: .remark)
+    notes.add("Ignored empty folders", layout.hasClassFolders ? trees[0].emptyFolders : [], kind: .remark)
     let example =
       (unmatched.first ?? paths.first).map { "there are paths such as \(quoted($0))" } ?? "there are no files"
     if let masks = layout.masks, !layout.isACDC, !matches.contains(where: \.isMask) {
