@@ -14,16 +14,12 @@ package enum MaskSource: Hashable {
   /// Reading it throws the error, which has a `defect`. It does no harm if other masks replace it, or none are read.
   case unusable(DatasetError)
 
-  /// Creates a source from mask files; `nil` if there are none.
-  package init?(_ files: [PixelSource]) {
-    guard let first = files.first else { return nil }
-    self = files.count == 1 ? .pixels(first) : .files(files)
-  }
-
   /// Creates a source from the mask files of an image, which is `unusable` unless all are volumes or all are images.
+  /// Fails if there are none.
   init?(_ files: [PixelSource], of image: PixelSource, location: String) {
+    guard let first = files.first else { return nil }
     guard let other = files.first(where: { !$0.canBeMask(of: image) }) else {
-      self.init(files)
+      self = files.count == 1 ? .pixels(first) : .files(files)
       return
     }
     let name = other.files.first?.lastPathComponent ?? ""

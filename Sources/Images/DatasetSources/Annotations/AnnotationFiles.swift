@@ -41,9 +41,7 @@ enum AnnotationContents {
 package struct AnnotationFiles {
   package static let formats = annotationFormats.map { $0.name }.list("or")
 
-  static let fileExtensions = annotationFormats.map { $0.fileExtension }.reduce(into: [String]()) {
-    if !$0.contains($1) { $0.append($1) }
-  }
+  static let fileExtensions = annotationFormats.map { $0.fileExtension }.uniqued()
 
   var images: [AnnotatedImage] = []
 

@@ -10,12 +10,7 @@ struct COCOFile: AnnotationFormat, Decodable {
     let text: String
 
     init(from decoder: any Decoder) throws {
-      let container = try decoder.singleValueContainer()
-      if let number = try? container.decode(Int.self) {
-        text = "\(number)"
-      } else {
-        text = try container.decode(String.self)
-      }
+      text = try (try? Int(from: decoder)).map { "\($0)" } ?? String(from: decoder)
     }
   }
 

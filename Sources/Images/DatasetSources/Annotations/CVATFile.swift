@@ -16,9 +16,7 @@ struct CVATFile: AnnotationFormat {
     for image in root.children where image.name == "image" {
       let path = image.text("name") ?? ""
       let location = "\(location): image \(quoted(path))"
-      let height = try image.number("height", location)
-      let width = try image.number("width", location)
-      let size = PixelSize(statedHeight: height, width: width)
+      let size = try image.size(location)
       let objects = try image.children.compactMap { shape in
         try Self.outline(shape, size, location: "\(location): \(shape.name)").map { outline in
           AnnotatedObject(category: shape.text("label") ?? "object", outline: outline)
@@ -31,7 +29,7 @@ struct CVATFile: AnnotationFormat {
   /// - Returns: `nil` for tags, lines, points and other elements without an area.
   private static func outline(_ shape: XMLTree, _ size: PixelSize?, location: String) throws -> Outline? {
     func point(_ x: String, _ y: String) throws -> Outline.Point {
-      .init(x: try shape.number(x, location), y: try shape.number(y, location))
+      try shape.point(x, y, location)
     }
 
     let rotation = try shape.text("rotation") == nil ? 0 : shape.number("rotation", location)
@@ -46,10 +44,7 @@ struct CVATFile: AnnotationFormat {
     case "mask":
       // CVAT's runs go row by row. `RunLengths`, whose order is column by column, checks their sum.
       let lengths = (shape.text("rle") ?? "").split { ", ".contains($0) }.compactMap { Int($0) }
-      let height = try shape.number("height", location)
-      let width = try shape.number("width", location)
-      guard let size, let box = PixelSize(statedHeight: height, width: width),
-        RunLengths(size: box.transposed, lengths: lengths) != nil
+      guard let box = try shape.size(location), let size, RunLengths(size: box.transposed, lengths: lengths) != nil
       else { throw DatasetError("\(location): `rle`", "expected run lengths with a sum of `width` x `height`") }
       let pixels = lengths.enumerated().flatMap { [Bool](repeating: !$0.isMultiple(of: 2), count: $1) }
       return .runs(RunLengths(size: size, pixels: pixels, width: box.columns, corner: try point("left", "top")))

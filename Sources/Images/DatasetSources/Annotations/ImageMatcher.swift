@@ -11,7 +11,7 @@ package struct ImagePath: Hashable {
   private static let ignoredFolders = imageFolders.union(annotationFolders).union([".", ".."])
 
   /// The file's name, then its folders, innermost first.
-  fileprivate let components: [String]
+  fileprivate private(set) var components: [String]
 
   /// - Parameter path: absolute or relative, with slashes or backslashes.
   package init(_ path: String) {
@@ -25,14 +25,12 @@ package struct ImagePath: Hashable {
     self.components = [name] + components.reversed().filter { !Self.ignoredFolders.contains($0) }
   }
 
-  private init(components: [String]) {
-    self.components = components
-  }
-
   var name: String { components[0] }
 
   func renamed(_ name: String) -> ImagePath {
-    ImagePath(components: [name] + components.dropFirst())
+    var path = self
+    path.components[0] = name
+    return path
   }
 
   /// The number of components of the shorter path if the longer path ends with the shorter path; `nil` otherwise.
@@ -53,27 +51,19 @@ struct ImageMatcher {
     var entryIndices: [Int]
   }
 
-  private(set) var images: [Image] = []
-  private var indicesByName: [String: [Int]] = [:]
+  let images: [Image]
+  private let indicesByName: [String: [Int]]
 
   init(_ entries: [ManifestEntry]) {
-    var indicesByPixels: [PixelSource: Int] = [:]
-    for (entryIndex, entry) in entries.enumerated() {
-      if let index = indicesByPixels[entry.pixels] {
-        images[index].entryIndices.append(entryIndex)
-        continue
-      }
+    let groups = Dictionary(grouping: entries.indices) { entries[$0].pixels }.values.sorted { $0[0] < $1[0] }
+    let images = groups.map { indices -> Image in
+      let entry = entries[indices[0]]
       // Entries of arrays have numbers instead of names.
-      let path =
-        if case .arrayEntry(_, let number) = entry.pixels {
-          ImagePath("\(number)")
-        } else {
-          ImagePath(entry.name)
-        }
-      indicesByPixels[entry.pixels] = images.count
-      indicesByName[path.name, default: []].append(images.count)
-      images.append(Image(path: path, name: entry.name, entryIndices: [entryIndex]))
+      let path = if case .arrayEntry(_, let number) = entry.pixels { "\(number)" } else { entry.name }
+      return Image(path: ImagePath(path), name: entry.name, entryIndices: indices)
     }
+    self.images = images
+    indicesByName = Dictionary(grouping: images.indices) { images[$0].path.name }
   }
 
   /// Returns the index in `images` for each mask or annotation; `nil` if the dataset does not have its image.
@@ -99,10 +89,7 @@ struct ImageMatcher {
       }
       usedPaths[index] = path
     }
-    var nameCounts: [String: Int] = [:]
-    for path in Set(candidates.compactMap(\.first)) {
-      nameCounts[path.name, default: 0] += 1
-    }
+    let nameCounts = Dictionary(grouping: Set(candidates.compactMap(\.first)), by: \.name).mapValues(\.count)
     for (position, paths) in candidates.enumerated() where matches[position] == nil {
       guard let name = paths.first?.name, nameCounts[name] == 1, let indices = indicesByName[name],
         indices.count == 1, usedPaths[indices[0]] == nil

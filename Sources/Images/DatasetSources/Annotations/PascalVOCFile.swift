@@ -34,24 +34,18 @@ struct PascalVOCFile: AnnotationFormat {
       if points.count >= 3 { return .polygons([points]) }
     }
     guard let box = object["bndbox"] else { throw DatasetError(location, "missing element `bndbox`") }
-    let left = try box.number("xmin", location)
-    let top = try box.number("ymin", location)
-    let right = try box.number("xmax", location)
-    let bottom = try box.number("ymax", location)
+    let first = try box.point("xmin", "ymin", location)
+    let last = try box.point("xmax", "ymax", location)
     // Pixels are counted from 1, and the box includes the pixels at `xmax` and `ymax`.
-    return .box(left: left - 1, top: top - 1, right: right, bottom: bottom)
+    return .box(left: first.x - 1, top: first.y - 1, right: last.x, bottom: last.y)
   }
 
   /// The corners of a polygon: `<x1>`, `<y1>`, `<x2>`, ... or, in other tools, elements `<pt>` with `<x>` and `<y>`.
   private static func points(_ polygon: XMLTree, location: String) throws -> [Outline.Point] {
     let corners = polygon.children.filter { $0.name == "pt" }
-    if !corners.isEmpty {
-      return try corners.map { .init(x: try $0.number("x", location), y: try $0.number("y", location)) }
-    }
+    guard corners.isEmpty else { return try corners.map { try $0.point("x", "y", location) } }
     let count = polygon.children.count { $0.name.hasPrefix("x") }
-    return try (1..<count + 1).map { number in
-      .init(x: try polygon.number("x\(number)", location), y: try polygon.number("y\(number)", location))
-    }
+    return try (1..<count + 1).map { try polygon.point("x\($0)", "y\($0)", location) }
   }
 }
 
@@ -103,6 +97,16 @@ struct XMLTree {
       throw DatasetError("\(location): `\(name)`", expected: "a number", found: value.map(quoted) ?? "nothing")
     }
     return number
+  }
+
+  /// The point whose coordinates are the numbers in two children.
+  func point(_ x: String, _ y: String, _ location: String) throws -> Outline.Point {
+    Outline.Point(x: try number(x, location), y: try number(y, location))
+  }
+
+  /// The size that the children `height` and `width` state; `nil` if it is out of range.
+  func size(_ location: String) throws -> PixelSize? {
+    PixelSize(statedHeight: try number("height", location), width: try number("width", location))
   }
 }
 

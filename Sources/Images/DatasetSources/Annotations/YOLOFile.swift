@@ -88,16 +88,11 @@ struct YOLOClasses {
       .filter { FileManager.default.fileExists(atPath: $0.path) }
     let files = pathsInFolder.isEmpty ? Array(filesAbove.prefix(1)) : pathsInFolder.map { folder.appending(path: $0) }
     let all = try files.map { (file: $0.path, names: try Self.names(in: $0.path)) }
-    guard let first = all.first else {
-      names = nil
-      file = ""
-      return
+    names = all.first?.names
+    file = all.first?.file ?? ""
+    if let other = all.first(where: { $0.names != all[0].names }) {
+      throw DatasetError(other.file, "the class names differ from those in \(file)")
     }
-    if let other = all.first(where: { $0.names != first.names }) {
-      throw DatasetError(other.file, "the class names differ from those in \(first.file)")
-    }
-    names = first.names
-    file = first.file
   }
 
   func name(of number: Int, location: String) throws -> String {

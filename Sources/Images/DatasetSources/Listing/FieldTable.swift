@@ -145,13 +145,10 @@ struct FieldTable {
       """)
   }
 
-  /// Checks that a table which stands alone has rows, and columns for some fields.
+  /// Checks that a table which stands alone has columns for some fields.
   func require(_ fields: [String]) throws {
     let missing = fields.filter { columns[$0] == nil }
-    guard !missing.isEmpty else {
-      if table.rows.isEmpty { throw DatasetError(table.file, "the table has no rows") }
-      return
-    }
+    guard !missing.isEmpty else { return }
     guard hasHeader else {
       throw DatasetError(
         table.file,

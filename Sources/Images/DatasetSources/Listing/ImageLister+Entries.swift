@@ -8,7 +8,7 @@ extension ImageLister {
   package func manifest() throws -> DatasetManifest {
     var finder = finder
     let splits = DatasetSplit.splits(named: Set(records.compactMap { $0.values["split"] }))
-    let endings = patientPatterns.firstValues(atEndOf: records.map(\.scan.path))
+    let endings = patientPatterns.firstValues(in: records.map(\.scan.path), atEnd: true)
     let columns = OtherColumns(layout, table)
     let entries = try zip(records, endings).map { record, ending in
       var entry = try entry(record, ending: ending ?? [:], splits, mask: mask(of: record, finder: &finder))

@@ -29,7 +29,7 @@ extension ImageLister {
       shared.map { FieldTable.key(record.values[$0] ?? "") }
     }
 
-    var masksByKey = Dictionary(grouping: masks, by: key)
+    let masksByKey = Dictionary(grouping: masks, by: key)
     let imagesByKey = Dictionary(grouping: records, by: key)
     var ambiguous: Set<Int> = []
     for index in records.indices {
@@ -50,10 +50,7 @@ extension ImageLister {
         if values.count > 1, DatasetLayout.roles.contains(field) { ambiguous.insert(index) }
       }
     }
-    for key in imagesByKey.keys {
-      masksByKey[key] = nil
-    }
-    let unpaired = masksByKey.values.joined().map(\.scan.name).sorted()
+    let unpaired = masks.filter { imagesByKey[key($0)] == nil }
     guard records.contains(where: { !$0.masks.isEmpty }) else {
       throw DatasetError(
         layout.root,
@@ -68,8 +65,8 @@ extension ImageLister {
       "Left out images whose masks differ in the class or another field",
       ambiguous.sorted().map { records[$0].scan.name })
     records = records.indices.filter { !ambiguous.contains($0) }.map { records[$0] }
-    guard let first = unpaired.first else { return }
-    let patients = Set(masksByKey.values.joined().compactMap { $0.values["patient"] })
+    guard let first = unpaired.map(\.scan.name).min() else { return }
+    let patients = Set(unpaired.compactMap { $0.values["patient"] })
       .subtracting(records.compactMap { $0.values["patient"] })
     let lost = patients.isEmpty ? "" : " Of \(patients.count.counted("patient")), there are only masks."
     notes.append("Ignored masks that belong to no single image: \(unpaired.count), such as \(quoted(first)).\(lost)")

@@ -144,9 +144,7 @@ package struct WildcardPattern: Sendable, Equatable {
 
   /// Like `values(in:)`, but matches only the last components of each path, as many as the pattern has.
   package func values(atEndOf paths: [String]) -> [[String: String]?] {
-    let count = parts.reduce(1) { count, part in
-      if case .literal(let text) = part { count + text.count { $0 == "/" } } else { count }
-    }
+    let count = components.count
     return values(in: paths.map { $0.split(separator: "/").suffix(count).joined(separator: "/") })
   }
 
@@ -194,22 +192,13 @@ package struct WildcardPattern: Sendable, Equatable {
 
 extension [WildcardPattern] {
   /// Returns the values of the first pattern that matches each path; `nil` for paths that match none.
-  func firstValues(in paths: [String]) -> [[String: String]?] {
-    firstValues(of: paths) { $0.values(in: $1) }
-  }
-
-  /// Like `firstValues(in:)`, but matches only the last components of each path.
-  func firstValues(atEndOf paths: [String]) -> [[String: String]?] {
-    firstValues(of: paths) { $0.values(atEndOf: $1) }
-  }
-
-  private func firstValues(
-    of paths: [String], match: (WildcardPattern, [String]) -> [[String: String]?]
-  ) -> [[String: String]?] {
+  /// - Parameter atEnd: whether to match only the last components of each path.
+  func firstValues(in paths: [String], atEnd: Bool = false) -> [[String: String]?] {
     var all = [[String: String]?](repeating: nil, count: paths.count)
     for pattern in self {
       let indices = all.indices.filter { all[$0] == nil }
-      for (index, values) in zip(indices, match(pattern, indices.map { paths[$0] })) {
+      let rest = indices.map { paths[$0] }
+      for (index, values) in zip(indices, atEnd ? pattern.values(atEndOf: rest) : pattern.values(in: rest)) {
         all[index] = values
       }
     }

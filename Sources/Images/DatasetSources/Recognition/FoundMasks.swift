@@ -10,21 +10,20 @@ struct FoundMasks {
 
   private var masksByImage: [PixelSource: [ImageFile]] = [:]
 
-  /// A number for each mask, by path. The masks of one series have the same number.
-  private var seriesByPath: [String: Int] = [:]
+  /// The first path in each series of masks, of those that have an image.
+  private var examples: [String] = []
 
   /// - Parameter masks: each with its image, if it has one.
   mutating func addSeries(_ masks: [(mask: ImageFile, image: ImageFile?)]) {
-    let series = paths.count
     for (mask, image) in masks {
       paths.insert(mask.path)
-      seriesByPath[mask.path] = series
       if let image, mask.pixels.canBeMask(of: image.pixels) {
         masksByImage[image.pixels, default: []].append(mask)
       } else {
         unpairedPaths.insert(mask.path)
       }
     }
+    if let example = masks.map(\.mask.path).filter({ !unpairedPaths.contains($0) }).min() { examples.append(example) }
   }
 
   func masks(of image: PixelSource) -> [ImageFile] {
@@ -35,15 +34,14 @@ struct FoundMasks {
   /// - Returns: whether any image got a mask.
   @discardableResult
   func add(to manifest: inout DatasetManifest) -> Bool {
-    let indices = manifest.entries.indices.filter { index in
-      manifest.entries[index].mask == nil && !masks(of: manifest.entries[index].pixels).isEmpty
+    var isAdded = false
+    for (index, entry) in manifest.entries.enumerated() where entry.mask == nil {
+      guard let masks = masksByImage[entry.pixels] else { continue }
+      manifest.entries[index].mask = MaskSource(masks.map(\.pixels), of: entry.pixels, location: entry.location)
+      isAdded = true
     }
-    for index in indices {
-      manifest.entries[index].mask = MaskSource(masks(of: manifest.entries[index].pixels).map(\.pixels))
-    }
-    guard !indices.isEmpty else { return false }
-    let series = Dictionary(grouping: masksByImage.values.joined().map(\.path)) { seriesByPath[$0] ?? 0 }
-    let names = series.sorted { $0.key < $1.key }.prefix(3).map { quoted($0.value.min() ?? "") }.list("and")
+    guard isAdded else { return false }
+    let names = examples.prefix(3).map(quoted).list("and")
     let unitedCount = masksByImage.values.count { $0.count > 1 }
     let united = unitedCount > 0 ? " Several masks of an image are united, in \(unitedCount.counted("case"))." : ""
     manifest.notes.append(ManifestNote("Files such as \(names) are read as masks.\(united)", kind: .recognizedMasks))

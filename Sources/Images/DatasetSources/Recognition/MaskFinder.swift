@@ -4,14 +4,7 @@
 /// series are read. A series consists of masks if these look like masks, and if its paths have a word such as `mask`,
 /// or its files belong to images that do not look like masks. Thus digits and silhouettes remain images.
 struct MaskFinder {
-  /// Files whose paths differ only in the part that names an image.
-  private struct Series {
-    var indices: [Int]
-
-    /// The number of files that share their name, or its beginning, with another file.
-    var namesakeCount: Int
-  }
-
+  /// What the files of a series have in common. Their paths differ only in the part that names an image.
   private struct SeriesKey: Hashable {
     var folders: [[String]]
     var roles: [String]
@@ -44,18 +37,16 @@ struct MaskFinder {
   private func maskSeries() -> [[Int]] {
     var named: [[Int]] = []
     var unnamed: [(indices: [Int], isBlank: Bool)] = []
-    let candidates = allSeries().filter {
-      paths[$0.indices[0]].mentionsMask || 2 * $0.namesakeCount >= $0.indices.count
-    }
+    let candidates = candidateSeries()
     let sampleSize = min(max(Self.totalSampleSize / max(candidates.count, 1), 1), Self.sampleSize)
     for series in candidates {
-      let mentionsMask = paths[series.indices[0]].mentionsMask
-      let content = content(of: series.indices.evenSample(of: sampleSize))
+      let mentionsMask = paths[series[0]].mentionsMask
+      let content = content(of: series.evenSample(of: sampleSize))
       guard content != .photograph else { continue }
       if mentionsMask {
-        named.append(series.indices)
+        named.append(series)
       } else {
-        unnamed.append((series.indices, content == .blank))
+        unnamed.append((series, content == .blank))
       }
     }
     guard !unnamed.isEmpty else { return named }
@@ -67,12 +58,9 @@ struct MaskFinder {
     return named + paired.map(\.indices)
   }
 
-  /// Returns all series of files, in the order of their first files.
-  private func allSeries() -> [Series] {
-    var keyCounts: [[String]: Int] = [:]
-    for path in paths {
-      keyCounts[path.key, default: 0] += 1
-    }
+  /// Returns the indices of the files in each series whose paths allow for masks, in the order of their first files.
+  private func candidateSeries() -> [[Int]] {
+    let keyCounts = Dictionary(grouping: paths, by: \.key).mapValues(\.count)
     // The last word by which a name is longer than another one: `tumor` for `7_tumor` beside `7`, empty for `7_1`.
     let endings = paths.map { path -> String? in
       guard let shorter = path.shorterKeys.first(where: { keyCounts[$0] != nil }) else { return nil }
@@ -80,17 +68,18 @@ struct MaskFinder {
     }
     let knownEndings = Set(endings.compactMap(\.self))
     let folders = folderPatterns
-    var series: [SeriesKey: Series] = [:]
-    for (index, path) in paths.enumerated() {
+    let series = Dictionary(grouping: paths.indices) { index -> SeriesKey in
+      let path = paths[index]
       // `8_tumor` is in the series of `7_tumor`, even if the image `8` is missing.
       let lastWord = path.key.dropFirst().last { !PathWords.isNumber($0) }
       let ending = endings[index] ?? lastWord.flatMap { knownEndings.contains($0) ? $0 : nil }
-      let key = SeriesKey(
-        folders: folders[index], roles: path.roles, ending: ending, fileExtension: path.fileExtension)
-      series[key, default: Series(indices: [], namesakeCount: 0)].indices.append(index)
-      if endings[index] != nil || keyCounts[path.key] != 1 { series[key]?.namesakeCount += 1 }
+      return SeriesKey(folders: folders[index], roles: path.roles, ending: ending, fileExtension: path.fileExtension)
     }
-    return series.values.sorted { $0.indices[0] < $1.indices[0] }
+    return series.values.sorted { $0[0] < $1[0] }.filter { indices in
+      // A namesake shares its name, or the beginning of it, with another file.
+      let namesakeCount = indices.count { endings[$0] != nil || keyCounts[paths[$0].key] != 1 }
+      return paths[indices[0]].mentionsMask || 2 * namesakeCount >= indices.count
+    }
   }
 
   /// The words of the folders in each path. Of a patient folder, only words that name a role, such as `mask`, remain.

@@ -6,8 +6,6 @@ package struct TableSuggestion {
   /// The number of rows that are sampled. It is large, since only a few of the listed images may have been downloaded.
   private static let sampleSize = 200
 
-  private let path: String
-
   /// The table, with the first row among its rows, since it may be no header.
   private let table: CSVTable
 
@@ -16,7 +14,6 @@ package struct TableSuggestion {
   /// Fails if the file is no table.
   package init?(path: String) {
     guard let table = try? FieldTable.read(path, isHeader: { _ in false }), !table.rows.isEmpty else { return nil }
-    self.path = path
     self.table = table
     files = TableFileFinder(DatasetFolder(URL(fileURLWithPath: path).deletingLastPathComponent()))
   }
@@ -61,9 +58,9 @@ package struct TableSuggestion {
   }
 
   private mutating func columnsByName() -> [String: String]? {
-    guard let columns = Self.commonColumns(in: path), table.rows.count > 1,
+    guard let columns = Self.commonColumns(in: table.file), table.rows.count > 1,
       let image = TableColumns.index(of: columns["image"] ?? "image", among: header),
-      (try? files.scan(trimmed(table.rows[1].cells[image]), role: .image, location: path)) != nil
+      (try? files.scan(trimmed(table.rows[1].cells[image]), role: .image, location: table.file)) != nil
     else { return nil }
     return addingMaskColumn(to: columns)
   }
@@ -87,16 +84,12 @@ package struct TableSuggestion {
   }
 
   private mutating func fileCount(inColumn index: Int, role: TableFileFinder.Role) -> Int {
-    var count = 0
-    for cell in sample(ofColumn: index) where namesFile(cell, role: role) {
-      count += 1
-    }
-    return count
+    sample(ofColumn: index).count { namesFile($0, role: role) }
   }
 
   /// Whether a cell names an image file. Masks are no images, even if the cell has their exact path.
   private mutating func namesFile(_ cell: String, role: TableFileFinder.Role) -> Bool {
-    guard let scan = try? files.scan(cell, role: role, location: path) else { return false }
+    guard let scan = try? files.scan(cell, role: role, location: table.file) else { return false }
     return role == .mask || (try? files.isMask(scan.name)) == false
   }
 }
