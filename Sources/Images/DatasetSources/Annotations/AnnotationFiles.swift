@@ -41,9 +41,7 @@ enum AnnotationContents {
 package struct AnnotationFiles {
   package static let formats = annotationFormats.map { $0.name }.list("or")
 
-  static let fileExtensions = annotationFormats.map { $0.fileExtension }.reduce(into: [String]()) {
-    if !$0.contains($1) { $0.append($1) }
-  }
+  static let fileExtensions = annotationFormats.map { $0.fileExtension }.uniqued()
 
   var images: [AnnotatedImage] = []
 
@@ -69,11 +67,8 @@ package struct AnnotationFiles {
 
   init(path: String) throws {
     let url = URL(filePath: path)
-    var isDirectory: ObjCBool = false
-    guard FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory) else {
-      throw DatasetError(path, "file not found")
-    }
-    if isDirectory.boolValue {
+    guard let kind = DatasetFolder.kind(of: path) else { throw DatasetError(path, "file not found") }
+    if kind == .directory {
       folder = url
       paths = try FileTree(below: url).visibleFiles
       for file in paths where Self.hasExtension(file) && !YOLOClasses.isClassFile(file) {

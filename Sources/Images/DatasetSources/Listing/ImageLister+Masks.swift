@@ -8,14 +8,14 @@ extension ImageLister {
   /// - Returns: the paths of the masks.
   mutating func recognizeMasks(among others: [String], classes: [String]) -> Set<String> {
     guard layout.recognizesMasks || records.contains(where: { PathWords($0.scan.name).mentionsMask }) else { return [] }
-    let otherFiles = layout.recognizesMasks ? MaskFinder.files(others, in: finder.folder.url) : []
+    let otherFiles = layout.recognizesMasks ? ImageFile.all(among: others, in: finder.folder.url) : []
     let masks = MaskFinder.masks(among: records.map(\.scan.file) + otherFiles, classes: classes)
     records.removeAll { masks.paths.contains($0.scan.name) }
     if layout.recognizesMasks {
       recognizedMasks = masks
-      note("Ignored masks that belong to no single image", masks.unpairedPaths.sorted(), kind: .recognizedMasks)
+      notes.add("Ignored masks that belong to no single image", masks.unpairedPaths.sorted(), kind: .recognizedMasks)
     } else {
-      note("Ignored files that seem to be masks, which `masks` does not name", masks.paths.sorted(), kind: .remark)
+      notes.add("Ignored files that seem to be masks, which `masks` does not name", masks.paths.sorted(), kind: .remark)
     }
     return masks.paths
   }
@@ -29,7 +29,7 @@ extension ImageLister {
       shared.map { FieldTable.key(record.values[$0] ?? "") }
     }
 
-    var masksByKey = Dictionary(grouping: masks, by: key)
+    let masksByKey = Dictionary(grouping: masks, by: key)
     let imagesByKey = Dictionary(grouping: records, by: key)
     var ambiguous: Set<Int> = []
     for index in records.indices {
@@ -50,10 +50,7 @@ extension ImageLister {
         if values.count > 1, DatasetLayout.roles.contains(field) { ambiguous.insert(index) }
       }
     }
-    for key in imagesByKey.keys {
-      masksByKey[key] = nil
-    }
-    let unpaired = masksByKey.values.joined().map(\.scan.name).sorted()
+    let unpaired = masks.filter { imagesByKey[key($0)] == nil }
     guard records.contains(where: { !$0.masks.isEmpty }) else {
       throw DatasetError(
         layout.root,
@@ -64,12 +61,12 @@ extension ImageLister {
     }
     let unitedCount = records.count { $0.masks.count > 1 }
     if unitedCount > 0 { notes.append("Several masks of an image are united, in \(unitedCount.counted("case")).") }
-    note(
+    notes.add(
       "Left out images whose masks differ in the class or another field",
       ambiguous.sorted().map { records[$0].scan.name })
     records = records.indices.filter { !ambiguous.contains($0) }.map { records[$0] }
-    guard let first = unpaired.first else { return }
-    let patients = Set(masksByKey.values.joined().compactMap { $0.values["patient"] })
+    guard let first = unpaired.map(\.scan.name).min() else { return }
+    let patients = Set(unpaired.compactMap { $0.values["patient"] })
       .subtracting(records.compactMap { $0.values["patient"] })
     let lost = patients.isEmpty ? "" : " Of \(patients.count.counted("patient")), there are only masks."
     notes.append("Ignored masks that belong to no single image: \(unpaired.count), such as \(quoted(first)).\(lost)")
@@ -92,7 +89,7 @@ extension ImageLister {
     guard layout.imageFields.contains(where: { table.columns[$0] != nil || fields.contains($0) }) else {
       throw DatasetError(table.table.file, "`mask_columns` names no column for a field of `images`")
     }
-    note(
+    notes.add(
       "Ignored masks that have no row in their table",
       masks.filter { table.rows(for: $0.values).isEmpty }.map(\.scan.name), kind: .remark)
     return (joined, (fields + table.columns.keys.sorted()).uniqued())

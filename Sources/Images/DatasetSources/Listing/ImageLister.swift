@@ -14,6 +14,11 @@ package struct ImageLister {
     /// The rows of the table that belong to the image. They agree in all fields, except in boxes, and in the label if
     /// `single_label` is set.
     var rows: [CSVTable.Row] = []
+
+    /// The value of a field; `nil` if it is missing or empty.
+    subscript(field: String) -> String? {
+      values[field].flatMap { $0.isEmpty ? nil : $0 }
+    }
   }
 
   let layout: DatasetLayout
@@ -71,17 +76,11 @@ package struct ImageLister {
     }
   }
 
-  /// Notes a number of files, unless it is 0.
-  mutating func note(_ text: String, _ names: [String], kind: ManifestNote.Kind = .omission) {
-    guard let first = names.first else { return }
-    notes.append(ManifestNote("\(text): \(names.count), such as \(quoted(first)).", kind: kind))
-  }
-
   /// Adds files that the user has named. Those of an unknown type are left to the decoder, which names the problem.
   private mutating func add(_ paths: [String]) {
     let files = paths.map { path in
       let url = URL(fileURLWithPath: path)
-      return Scans.File(path: path, pixels: PixelSource(file: url) ?? .image(url))
+      return ImageFile(path: path, pixels: PixelSource(file: url) ?? .image(url))
     }
     let scans = Scans(files)
     notes += scans.notes
@@ -92,7 +91,7 @@ package struct ImageLister {
 /// Finds the files that match the patterns.
 extension ImageLister {
   private struct Match {
-    var file: Scans.File
+    var file: ImageFile
     var values: [String: String]
     var isMask: Bool
   }
@@ -105,25 +104,24 @@ extension ImageLister {
     // The files of a series differ in `slice`, unless masks or labels belong to single files.
     let pairsSlices = (layout.masks?.fields ?? []).contains("slice") && layout.imageFields.contains("slice")
     let separatesSlices = pairsSlices || table?.sharedFields.contains("slice") == true
-    let scans = Scans(
-      matches.map { match in
-        let values = match.values.filter { separatesSlices || $0.key != "slice" }.map { "\($0) \($1)" }.sorted()
-        return Scans.File(path: match.file.path, pixels: match.file.pixels, key: values + ["\(match.isMask)"])
-      })
     let byPath = Dictionary(uniqueKeysWithValues: matches.map { ($0.file.path, $0) })
+    let keys = byPath.mapValues { match -> [String] in
+      match.values.filter { separatesSlices || $0.key != "slice" }.map { "\($0) \($1)" }.sorted() + ["\(match.isMask)"]
+    }
+    let scans = Scans(matches.map(\.file), keys: keys)
     let objects = scans.otherObjects.filter { byPath[$0.path]?.isMask == true }
     if objects.count == matches.count(where: \.isMask), let first = objects.first {
       throw DatasetError("\(layout.root)/\(first.path)", first.problem)
     }
     notes += scans.notes
     var masks: [Record] = []
-    for scan in scans.images + scans.unpairedSegmentations {
+    for scan in scans.images + scans.unpairedSegmentations.filter({ byPath[$0.path]?.isMask == true }) {
       guard let match = byPath[scan.path] else { continue }
       var record = Record(scan: scan, masks: scan.segmentations.map(\.pixels), values: match.values)
       if case .series = scan.pixels { record.values["slice"] = nil }
       if match.isMask {
         masks.append(record)
-      } else if !scan.isSegmentation {
+      } else {
         // The path of a segmentation can have further fields.
         for mask in scan.segmentations.compactMap({ byPath[$0.path] }) where mask.isMask {
           record.values.merge(mask.values) { own, _ in own }
@@ -138,7 +136,8 @@ extension ImageLister {
     } else if !masks.isEmpty {
       try add(masks: masks)
     }
-    note("Ignored images \(layout.isFolder ? "outside the folders of classes" : "that match no pattern")", unmatched)
+    notes.add(
+      "Ignored images \(layout.isFolder ? "outside the folders of classes" : "that match no pattern")", unmatched)
     // Files such as contours cannot be used by a pattern either.
     let sample = Scans(unmatched.evenSample(of: Self.unmatchedSampleSize), in: finder.folder.url)
     if let object = sample.otherObjects.first { notes.append("\(quoted(object.path)): \(object.problem).") }
@@ -166,8 +165,8 @@ extension ImageLister {
       }
       matches.append(Match(file: .init(path: path, pixels: pixels), values: values, isMask: maskValues[index] != nil))
     }
-    note("Ignored files that are not images", others, kind: .remark)
-    note("Ignored empty folders", layout.hasClassFolders ? trees[0].emptyFolders : [], kind: .remark)
+    notes.add("Ignored files that are not images", others, kind: .remark)
+    notes.add("Ignored empty folders", layout.hasClassFolders ? trees[0].emptyFolders : [], kind: .remark)
     let example =
       (unmatched.first ?? paths.first).map { "there are paths such as \(quoted($0))" } ?? "there are no files"
     if let masks = layout.masks, !layout.isACDC, !matches.contains(where: \.isMask) {

@@ -1,25 +1,10 @@
-import Foundation
-
 /// Tells masks from images by their pixels, and pairs them by their names.
 ///
 /// Files are divided into series of the same kind, such as all files `*_tumor.png` in a folder, and a few files of each
 /// series are read. A series consists of masks if these look like masks, and if its paths have a word such as `mask`,
 /// or its files belong to images that do not look like masks. Thus digits and silhouettes remain images.
 struct MaskFinder {
-  /// An image file, and its path in the dataset.
-  struct File {
-    var path: String
-    var source: PixelSource
-  }
-
-  /// Files whose paths differ only in the part that names an image.
-  private struct Series {
-    var indices: [Int]
-
-    /// The number of files that share their name, or its beginning, with another file.
-    var namesakeCount: Int
-  }
-
+  /// What the files of a series have in common. Their paths differ only in the part that names an image.
   private struct SeriesKey: Hashable {
     var folders: [[String]]
     var roles: [String]
@@ -39,39 +24,29 @@ struct MaskFinder {
   /// The fraction of a series that must belong to images if its paths have no word such as `mask`.
   private static let minPairedFraction = 0.8
 
-  private let files: [File]
+  private let files: [ImageFile]
   private let paths: [PathWords]
 
   /// - Parameter classes: the names of folders that are classes, whatever their images look like.
-  static func masks(among files: [File], classes: [String] = []) -> FoundMasks {
+  static func masks(among files: [ImageFile], classes: [String] = []) -> FoundMasks {
     let finder = MaskFinder(files: files, paths: files.map { PathWords($0.path) })
     return finder.pair(finder.maskSeries(), classes: classes)
-  }
-
-  /// The files among some paths in a folder that are images by their extension.
-  static func files(_ paths: [String], in folder: URL) -> [File] {
-    paths.filter(ImageFileName.isVisibleImage).compactMap { path in
-      let url = folder.appendingPathComponent(path, isDirectory: false).standardizedFileURL
-      return PixelSource(file: url).map { File(path: path, source: $0) }
-    }
   }
 
   /// The indices of the files in each series of masks.
   private func maskSeries() -> [[Int]] {
     var named: [[Int]] = []
     var unnamed: [(indices: [Int], isBlank: Bool)] = []
-    let candidates = allSeries().filter {
-      paths[$0.indices[0]].mentionsMask || 2 * $0.namesakeCount >= $0.indices.count
-    }
+    let candidates = candidateSeries()
     let sampleSize = min(max(Self.totalSampleSize / max(candidates.count, 1), 1), Self.sampleSize)
     for series in candidates {
-      let mentionsMask = paths[series.indices[0]].mentionsMask
-      let content = content(of: series.indices.evenSample(of: sampleSize))
+      let mentionsMask = paths[series[0]].mentionsMask
+      let content = content(of: series.evenSample(of: sampleSize))
       guard content != .photograph else { continue }
       if mentionsMask {
-        named.append(series.indices)
+        named.append(series)
       } else {
-        unnamed.append((series.indices, content == .blank))
+        unnamed.append((series, content == .blank))
       }
     }
     guard !unnamed.isEmpty else { return named }
@@ -83,12 +58,9 @@ struct MaskFinder {
     return named + paired.map(\.indices)
   }
 
-  /// Returns all series of files, in the order of their first files.
-  private func allSeries() -> [Series] {
-    var keyCounts: [[String]: Int] = [:]
-    for path in paths {
-      keyCounts[path.key, default: 0] += 1
-    }
+  /// Returns the indices of the files in each series whose paths allow for masks, in the order of their first files.
+  private func candidateSeries() -> [[Int]] {
+    let keyCounts = Dictionary(grouping: paths, by: \.key).mapValues(\.count)
     // The last word by which a name is longer than another one: `tumor` for `7_tumor` beside `7`, empty for `7_1`.
     let endings = paths.map { path -> String? in
       guard let shorter = path.shorterKeys.first(where: { keyCounts[$0] != nil }) else { return nil }
@@ -96,17 +68,18 @@ struct MaskFinder {
     }
     let knownEndings = Set(endings.compactMap(\.self))
     let folders = folderPatterns
-    var series: [SeriesKey: Series] = [:]
-    for (index, path) in paths.enumerated() {
+    let series = Dictionary(grouping: paths.indices) { index -> SeriesKey in
+      let path = paths[index]
       // `8_tumor` is in the series of `7_tumor`, even if the image `8` is missing.
       let lastWord = path.key.dropFirst().last { !PathWords.isNumber($0) }
       let ending = endings[index] ?? lastWord.flatMap { knownEndings.contains($0) ? $0 : nil }
-      let key = SeriesKey(
-        folders: folders[index], roles: path.roles, ending: ending, fileExtension: path.fileExtension)
-      series[key, default: Series(indices: [], namesakeCount: 0)].indices.append(index)
-      if endings[index] != nil || keyCounts[path.key] != 1 { series[key]?.namesakeCount += 1 }
+      return SeriesKey(folders: folders[index], roles: path.roles, ending: ending, fileExtension: path.fileExtension)
     }
-    return series.values.sorted { $0.indices[0] < $1.indices[0] }
+    return series.values.sorted { $0[0] < $1[0] }.filter { indices in
+      // A namesake shares its name, or the beginning of it, with another file.
+      let namesakeCount = indices.count { endings[$0] != nil || keyCounts[paths[$0].key] != 1 }
+      return paths[indices[0]].mentionsMask || 2 * namesakeCount >= indices.count
+    }
   }
 
   /// The words of the folders in each path. Of a patient folder, only words that name a role, such as `mask`, remain.
@@ -131,7 +104,7 @@ struct MaskFinder {
   private func content(of indices: [Int]) -> FileAppearance.Content {
     var contents: Set<FileAppearance.Content> = []
     for index in indices {
-      guard let content = FileAppearance(files[index].source)?.content else { continue }
+      guard let content = FileAppearance(files[index].pixels)?.content else { continue }
       guard content != .photograph else { return .photograph }
       contents.insert(content)
     }
@@ -143,8 +116,8 @@ struct MaskFinder {
     let pairs = indices.compactMap { mask in pairing.image(ofMask: mask).map { (mask: mask, image: $0) } }
     guard Double(pairs.count) >= Self.minPairedFraction * Double(indices.count) else { return false }
     return pairs.evenSample(of: Self.sampleSize).contains { pair in
-      guard let image = FileAppearance(files[pair.image].source), image.content == .photograph else { return false }
-      return FileAppearance(files[pair.mask].source)?.hasShape(of: image) == true
+      guard let image = FileAppearance(files[pair.image].pixels), image.content == .photograph else { return false }
+      return FileAppearance(files[pair.mask].pixels)?.hasShape(of: image) == true
     }
   }
 
