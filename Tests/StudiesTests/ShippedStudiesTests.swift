@@ -144,31 +144,20 @@ import Testing
     }
   }
 
-  @Test func `arms of the evidence study differ only in their losses`() throws {
-    let study = try load("evidence")
-    #expect(study.question?.hasSuffix("?") == true)
-    for experiment in study.experiments {
-      #expect(experiment.trialsPerArm == 12 && experiment.arms[0].model == .compact)
-      // Arms differ only in the loss.
+  @Test func `arms of the markers study differ only in their losses`() throws {
+    for experiment in try load("markers").experiments {
       for var arm in experiment.arms {
         #expect(experiment.areMatched(arm, experiment.arms[0]))
-        arm.name = "mse"
-        arm.classificationLoss = .meanSquaredError
+        arm.name = "cce"
         arm.mitigation = nil
         arm.recommendation = nil
         #expect(arm == experiment.arms[0])
       }
     }
-    let arms = study.experiments[0].arms
-    #expect(study.experiments[1].arms == arms)
-    // Parsed without its images.
-    let decoys = try String(contentsOf: root.appending(path: "cluster/studies/decoy.yaml"), encoding: .utf8)
-    let others = try StudyFile.parse(text: decoys, name: "decoy").experiments.flatMap(\.arms)
-    #expect(Set((arms + others).compactMap(\.mitigation?.type)).count == 13)
-    #expect(Set((arms + others).compactMap(\.mitigation?.mask)) == Set(MaskKind.allCases))
-    #expect(study.experiments[0].evaluation.methods == AttributionMethodKind.forAllNetworks)
-    #expect(study.experiments.map(\.source.shortcutStrength) == [nil, nil, 1, nil])
-    // No planned comparison is omitted.
+  }
+
+  @Test func `default study omits no planned comparison`() throws {
+    let study = try load("default")
     let named = study.comparisons.reduce(0) { sum, comparison in
       sum
         + study.experiments.count { experiment in
@@ -177,7 +166,19 @@ import Testing
             }
         }
     }
-    #expect(study.plannedComparisons.count == named && named > 30)
+    #expect(study.plannedComparisons.count == named && named == 11)
+  }
+
+  @Test(arguments: MaskKind.allCases) func `each kind of mask can be named`(kind: MaskKind) throws {
+    let text = StudySamples.valid(replacing: "weight: 0.5", by: "mask: \(kind.rawValue)")
+    #expect(try StudyFile.parse(text: text, name: "study.yaml").experiments[0].arms[1].mitigation?.mask == kind)
+  }
+
+  @Test func `all methods are those for all networks`() throws {
+    let evaluation = "evaluation: {methods: all, slow_method_images: 1}"
+    let text = StudySamples.valid(replacing: "seed: 7", by: "seed: 7\n\(evaluation)")
+    let study = try StudyFile.parse(text: text, name: "study.yaml")
+    #expect(study.experiments[0].evaluation.methods == AttributionMethodKind.forAllNetworks)
   }
 
   @Test func `weights study searches weight and learning rate`() throws {

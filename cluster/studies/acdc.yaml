@@ -1,7 +1,7 @@
 # The paper's experiment on real hearts: cardiac MRI of the ACDC challenge (Bernard et al., 2018), with five diagnoses.
 #
 # Download the dataset from https://www.creatis.insa-lyon.fr/Challenge/acdc/, and set both fields `acdc` to its folder `training`, which contains
-# patient001 to patient100. cluster/evidence.md has results for three slices of each volume.
+# patient001 to patient100. cluster/evidence.md has results for other copies of these images.
 name: acdc
 question: Do masks of the heart make the diagnosis of real patients more accurate?
 seed: 1

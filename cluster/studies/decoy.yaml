@@ -1,5 +1,5 @@
 # The standard benchmark DecoyFMNIST (Ross et al., 2017; Friedrich et al., 2023): which method mitigates a shortcut, and at what cost?
-# `heatsweep fetch fashion-mnist` downloads the images. The full study needs several machines; a subset takes eight minutes on two cores:
+# `heatsweep fetch fashion-mnist` downloads the images. The full study takes hours; a subset takes less than eight minutes on two cores:
 #
 #   scripts/run cluster/studies/decoy.yaml --trials 1 --images 10000
 name: decoy
@@ -24,7 +24,6 @@ experiments:
       - {name: cce}
       - {name: recommended, mitigation: recommended}
       - {name: contrastive, mitigation: {type: contrastive}}
-      - {name: noise, mitigation: {type: background_exchange, fill: noise}}
       - {name: rrr, mitigation: {type: right_reasons}}
       - {name: rrr-map, mitigation: {type: right_reasons_map}}
       - {name: rbr, mitigation: {type: better_reasons}}
@@ -34,17 +33,6 @@ experiments:
       - {name: energy, mitigation: {type: energy}}
   # The same images without decoys: the upper bound.
   - {name: ceiling, scenario: clean, arms: [{name: cce}]}
-  # Wrong, random and incomplete masks; masks for few images; a loss that starts after the model has learned the shortcut.
-  - name: masks
-    scenario: decoy
-    arms:
-      - {name: whole, mitigation: recommended}
-      - {name: wrong, mitigation: {type: background_exchange, mask: shifted}}
-      - {name: random, mitigation: {type: background_exchange, mask: random}}
-      - {name: half, mitigation: {type: background_exchange, mask: half}}
-      - {name: one-in-10, mitigation: {type: background_exchange, mask_fraction: 0.1}}
-      - {name: one-in-100, mitigation: {type: background_exchange, mask_fraction: 0.01}}
-      - {name: fooled-first, mitigation: {type: background_exchange, start_epoch: 4}}
 
 comparisons:
   - {experiment: methods, reference: cce, arms: [recommended, contrastive, rrr, energy], metrics: [test_accuracy]}

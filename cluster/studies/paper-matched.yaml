@@ -15,7 +15,7 @@ preprocessing: inception
 images: {training: 10000, validation: 3000, test: 300}
 trainable_layers: all
 epochs: 2
-# As in vgg16.yaml, many steps matter more than large batches.
+# Many steps matter more than large batches.
 batch_size: 2
 optimizer: adam
 # For all arms, although the energy loss has another default.

@@ -7,8 +7,7 @@
 Downloads the datasets from GitHub, writes a study for each task and network, runs it, and prints its verdict. The results are in cluster/evidence.md.
 For the patients, --defaults runs `heatsweep run` and `test` without any option instead, --letter runs cluster/studies/xrays.yaml on their images, and
 --prepare only writes the images.
-Needs git, Pillow, NumPy, pandas, openpyxl and h5py, and for the photographs what nature.py needs. The datasets serve for measurements, under the
-terms of their authors.
+Needs git, Pillow, NumPy, pandas, openpyxl and h5py. The datasets serve for measurements, under the terms of their authors.
 """
 
 import argparse
@@ -24,14 +23,11 @@ from PIL import Image
 
 from folders import clone
 
-FROZEN = "trainable_layers: head"
-LOSSES = ["paper", "energy", "contrastive"]
-MITIGATIONS = [*LOSSES, "region_pooling", "second_pass", "recommended", "background_exchange"]
+MITIGATIONS = ["region_pooling", "second_pass", "recommended", "background_exchange"]
 
 # The fields of the study, the side of the images, and the mitigations that are compared with none.
 NETWORKS = {
-    "dinov2": (["model: dinov2_small", "weights: facebook/dinov2-small", FROZEN], 224, MITIGATIONS),
-    "resnet18": (["model: resnet18", "weights: timm/resnet18.a1_in1k", FROZEN], 224, MITIGATIONS),
+    "dinov2": (["model: dinov2_small", "weights: facebook/dinov2-small", "trainable_layers: head"], 224, MITIGATIONS),
     "fine-tuned": (
         [
             "model: resnet18", "weights: timm/resnet18.a1_in1k", "trainable_layers: layer3", "target_layers: layer3", "epochs: 5",
