@@ -17,7 +17,7 @@ class Configuration:
     value     the mean of that metric over the models
     loss      their mean validation loss, which breaks ties
     trials    the IDs of the models: the column `trial_id` of the tables
-    options   the options with which `heatsweep export`, `predict` and `test` use these models
+    options   the options with which `heatsweep export` and `predict` use these models
     """
 
     experiment: str
