@@ -56,20 +56,34 @@ package struct AdamStep: Sendable {
     let result = Buffer.reusing(&gradient)
     let pointers = (gradient: gradient.pointer, first: firstMoment.pointer, second: secondMoment.pointer)
     let blockCount = (parameter.count + Self.blockSize - 1) / Self.blockSize
-    Threads.parallelFor(blockCount) { blocks in
-      let first = blocks.lowerBound * Self.blockSize
-      visitChannels(min(blocks.upperBound * Self.blockSize, parameter.count) - first) { offset, access in
-        let index = first + offset
-        let derivative = access.load(pointers.gradient + index)
-        let mean = beta1 * access.load(pointers.first + index) + (1 - beta1) * derivative
-        let square = beta2 * access.load(pointers.second + index) + (1 - beta2) * derivative * derivative
-        access.store(mean, to: pointers.first + index)
-        access.store(square, to: pointers.second + index)
-        let change = stepSize * mean / (heatsweep_square_roots(square) * inverseRootCorrection + epsilon)
-        access.store(retained * access.load(parameter.pointer + index) - change, to: result.pointer + index)
-      }
+    // The moments of a unit that is no longer active decay through the subnormal numbers.
+    Threads.parallelFor(blockCount, flushesSubnormals: true) { blocks in
+      let start = blocks.lowerBound * Self.blockSize
+      update(
+        parameter.pointer + start, into: result.pointer + start, gradient: pointers.gradient + start,
+        first: pointers.first + start, second: pointers.second + start,
+        count: min(blocks.upperBound * Self.blockSize, parameter.count) - start)
     }
     return result
+  }
+
+  /// Updates `count` elements. The pointers point into buffers that the caller keeps alive.
+  private func update(
+    _ parameter: UnsafePointer<Float>, into result: UnsafeMutablePointer<Float>, gradient: UnsafePointer<Float>,
+    first: UnsafeMutablePointer<Float>, second: UnsafeMutablePointer<Float>, count: Int
+  ) {
+    // As a closure, this is too long to be inlined, and is then computed partly in scalars.
+    @inline(__always) func update(_ index: Int, _ access: LaneAccess) {
+      let derivative = access.load(gradient + index)
+      let mean = beta1 * access.load(first + index) + (1 - beta1) * derivative
+      let square = beta2 * access.load(second + index) + (1 - beta2) * derivative * derivative
+      access.store(mean, to: first + index)
+      access.store(square, to: second + index)
+      let change = stepSize * mean / (heatsweep_square_roots(square) * inverseRootCorrection + epsilon)
+      access.store(retained * access.load(parameter + index) - change, to: result + index)
+    }
+
+    visitChannels(count, update)
   }
 
   /// The minimum number of elements per thread.

@@ -45,7 +45,9 @@
 }
 
 /// The number of channels in a panel. They are contiguous floats that fill one or two vector registers.
-@usableFromInline package let panelWidth = 16
+///
+/// It is computed, since other modules see the value of a stored constant only if the whole build is optimized.
+@inlinable package var panelWidth: Int { 16 }
 
 /// An operation on a convolution's output while it is still in registers.
 @usableFromInline package enum Epilogue {
