@@ -99,6 +99,12 @@ import Testing
     #expect(study.report().summary().last?.contains("`trials_per_arm: 6`") == true)
   }
 
+  @Test func `underpowered subset is followed by the full study`() {
+    var study = Self.study([0.31, 0.36, 0.33, 0.4], [0.79, 0.86, 0.8, 0.9])
+    study.study.subset = StudySubset(trialsPerArm: 4, imagesPerSplit: nil, fullExperiments: study.study.experiments)
+    #expect(study.report().summary().last?.contains("run the full study, without --trials") == true)
+  }
+
   @Test func `small difference is equivalent within the margin`() throws {
     let control = Self.fractions(24, around: 0.31, seed: 3)
     let noise = Self.fractions(24, around: 0, spread: 0.02, seed: 4)

@@ -47,7 +47,7 @@ extension EndToEndTests {
       try run("test", "output", dataset.appending(path: "truth").path)
       let tests = try JSONDecoder().decode([ExternalTest].self, from: Data(contentsOf: sandbox.file("external.json")))
       let results = try sandbox.results()
-      #expect(results.count == 6)
+      #expect(results.count == 9)
       for (arm, trials) in Dictionary(grouping: results, by: { $0.value["arm"] ?? "" }) {
         func mean(_ values: [Double]) -> Double {
           values.reduce(0, +) / Double(values.count)

@@ -82,7 +82,8 @@ package struct ClassifierPredictions: Sendable {
   }
 
   /// Returns one prediction per patient, from the mean logits of the patient's observations, and the number of
-  /// each patient. Returns `nil` if the observations of a patient have different classes.
+  /// each patient. A patient with a single observation has its prediction. Returns `nil` if the observations of a
+  /// patient have different classes.
   /// - Parameter operatingPoint: `nil` to predict the most probable class.
   package func pooled(
     byPatient patients: [Int], operatingPoint: OperatingPoint? = nil
@@ -96,7 +97,12 @@ package struct ClassifierPredictions: Sendable {
       }
       return Decision(logits: means, operatingPoint: rule)
     }
-    let predictions = ClassifierPredictions(decisions, trueClasses: groups.map { trueClasses[$0.value[0]] })
+    let pooledClasses = zip(groups.map(\.value), decisions).map { members, decision in
+      members.count == 1 ? predictedClasses[members[0]] : decision.classIndex
+    }
+    let predictions = ClassifierPredictions(
+      classCount: classCount, trueClasses: groups.map { trueClasses[$0.value[0]] }, predictedClasses: pooledClasses,
+      logits: decisions.flatMap(\.logits))
     return predictions.map { ($0, groups.map(\.key)) }
   }
 

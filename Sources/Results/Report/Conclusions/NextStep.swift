@@ -8,6 +8,7 @@ enum NextStep {
   case resume
   case retry
   case trainMoreModels(perArm: Int)
+  case runFullStudy
   case testExternally
   case predict(experiment: String?, arm: String)
   case checkImages
@@ -36,7 +37,7 @@ enum NextStep {
     }
   }
 
-  init(_ verdict: Verdict, in analysis: Analysis) {
+  init(_ verdict: Verdict, in analysis: Analysis, of study: Study) {
     let modelCounts = verdict.rows.compactMap { row -> Int? in
       switch row.outcome {
       case .undecided(.modelsPerArm(let count)), .undecided(.allFolds(let count)): row.comparison.isAhead ? count : nil
@@ -54,7 +55,7 @@ enum NextStep {
       case .noModels, .guessing: .checkImages
       case .notCompared where verdict.reference.included.isEmpty: .checkImages
       case .possibleImprovement where needsMoreModels, .bestBet where needsMoreModels:
-        .trainMoreModels(perArm: neededModelCount)
+        study.subset?.trialsPerArm == nil ? .trainMoreModels(perArm: neededModelCount) : .runFullStudy
       case _ where !isCustom: .useOwnImages
       case _ where !verdict.metric.scope.contains(.external): .testExternally
       default: .predict(experiment: experiment, arm: verdict.chosenArm.name)
@@ -77,6 +78,8 @@ enum NextStep {
     case .trainMoreModels(let count):
       let command = "heatsweep run \(studyFile) --output \(directory)"
       return ("set `trials_per_arm: \(count)`, and train the new models", command)
+    case .runFullStudy:
+      return ("run the full study, without --trials or `subset`", "heatsweep run \(studyFile) --output \(directory)")
     case .testExternally: return ("test on images from another source", "heatsweep test \(directory) FOLDER")
     case .predict(let experiment, let arm): return ("classify new images", predictCommand(experiment, arm))
     case .predictAdjusted(let column, let experiment, let arm):

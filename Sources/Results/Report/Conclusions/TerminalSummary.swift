@@ -14,7 +14,7 @@ extension StudyReport {
       return sentences.map { "\(verdict.experiment.name): \($0)" }
     }
     let ownColumns = columns(of: verdict.experiment)
-    let next = NextStep(verdict, in: analysis).text(directory: directory, studyFile: studyFile)
+    let next = NextStep(verdict, in: analysis, of: study).text(directory: directory, studyFile: studyFile)
     let cure = NextStep(curing: ownColumns, in: analysis)?.text(directory: directory, studyFile: studyFile)
     let cureLines = cure.map { ["\($0.purpose.capitalizedStart): \($0.command)"] } ?? []
     var paragraphs = [[finding], table.lines + [table.caption], ModelTable(verdict)?.lines ?? []]

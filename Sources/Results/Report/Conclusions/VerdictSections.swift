@@ -13,7 +13,7 @@ extension StudyReport {
 
   var nextStepSection: Section? {
     guard let verdict else { return nil }
-    let next = NextStep(verdict, in: analysis).text(directory: nil, studyFile: nil)
+    let next = NextStep(verdict, in: analysis, of: study).text(directory: nil, studyFile: nil)
     let text = RichText.strong("Next") + RichText(", \(next.purpose): ") + .code(next.command)
     let cure = NextStep(curing: columns(of: verdict.experiment), in: analysis)?.text(directory: nil, studyFile: nil)
     let cureText = cure.map { RichText("\($0.purpose.capitalizedStart): ") + .code($0.command) }

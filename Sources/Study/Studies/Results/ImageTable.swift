@@ -71,7 +71,7 @@ package struct ImageTable: Sendable {
     let names = ["\(trial.number)", trial.id]
     let ownImages = testSets.datasets.testImages(of: trial)
     let ownColumns = columns(of: ownImages)
-    let patients = result.patientPredictions
+    let patients = result.predictions(forPatients: ownImages?.patients ?? [])
     let own = zip(result.trueClasses, result.predictions).enumerated().map { index, classPair -> [String] in
       let prediction = predictionFields(
         of: trial, trueClass: classPair.0, predicted: classPair.1, result.logits?[index] ?? [])

@@ -111,7 +111,8 @@ package struct TestSets: Sendable {
     let patients = images.patients.isEmpty ? Array(first..<first + images.files.count) : images.patients
     return Tested(
       name: nil, images: images, predictions: predictions, patients: patients,
-      patientPredictions: result.patientPredictions, patientOperatingPoint: result.operatingPointOfPatients)
+      patientPredictions: result.predictions(forPatients: patients),
+      patientOperatingPoint: result.operatingPointOfPatients)
   }
 
   /// Returns the predictions for all images of an external test set, also those that are no evidence; `nil` unless all
@@ -133,9 +134,11 @@ package struct TestSets: Sendable {
 
     guard let byImage = mean(stored.logits, \.operatingPoint) else { return nil }
     let byPatient = mean(stored.patientLogits, \.operatingPointOfPatients)
+    let patientPredictions = byPatient?.predictions.decidingSingleImages(
+      as: byImage.predictions.predictedClasses, patients: patients)
     return Tested(
       name: test.name, images: stored.images, predictions: byImage.predictions, patients: patients,
-      patientPredictions: byPatient?.predictions, patientOperatingPoint: (byPatient ?? byImage).operatingPoint)
+      patientPredictions: patientPredictions, patientOperatingPoint: (byPatient ?? byImage).operatingPoint)
   }
 
   /// Returns the records with their `scopedMetrics`.
@@ -267,7 +270,8 @@ extension Trial {
 }
 
 extension ModelScores {
-  fileprivate mutating func describe(_ metric: Metric, patientsByClass: [Int: Set<Int>]) {
+  /// Sets what follows from the metric, and from the patients on whom it was measured.
+  mutating func describe(_ metric: Metric, patientsByClass: [Int: Set<Int>]) {
     range = metric.quantity.range
     isExternal = metric.scope.contains(.external)
     patientCount = Set(patientsByClass.values.joined()).count
@@ -290,8 +294,24 @@ extension TrialResult {
   fileprivate var operatingPointOfPatients: OperatingPoint? { patientOperatingPoint ?? operatingPoint }
 
   /// The prediction for the patient of each test image; `nil` without such predictions.
-  var patientPredictions: ClassifierPredictions? {
-    patientLogits?.predictions(trueClasses: trueClasses, operatingPointOfPatients)
+  /// - Parameter patients: the number of each image's patient.
+  func predictions(forPatients patients: [Int]) -> ClassifierPredictions? {
+    patientLogits?.predictions(trueClasses: trueClasses, operatingPointOfPatients)?
+      .decidingSingleImages(as: predictions, patients: patients)
+  }
+}
+
+extension ClassifierPredictions {
+  /// Returns these predictions for the patient of each image, in which a patient with a single image has the class of
+  /// that image. Models decide on such a patient by their threshold for images.
+  fileprivate func decidingSingleImages(as imageClasses: [Int], patients: [Int]) -> ClassifierPredictions? {
+    let imageCounts = Dictionary(patients.map { ($0, 1) }, uniquingKeysWith: +)
+    let classes = zip(patients, zip(imageClasses, predictedClasses)).map { patient, classes in
+      imageCounts[patient] == 1 ? classes.0 : classes.1
+    }
+    guard classes.count == trueClasses.count else { return nil }
+    return ClassifierPredictions(
+      classCount: classCount, trueClasses: trueClasses, predictedClasses: classes, logits: logits)
   }
 }
 

@@ -54,8 +54,10 @@ package struct ValueResults: Sendable {
         classCount: round.classCount, trueClasses: round.trueClasses, predictedClasses: round.predictedClasses,
         logits: round.logits)?.linearized(quantity)?.clustered(by: round.patients)
     }
-    let patientCount = Set(rounds.values.flatMap(\.patients)).count
-    return ModelScores(byReplicate: metrics, foldCount: nil, patientCount: patientCount)
-      .mean()
+    let observations = rounds.values.flatMap { zip($0.trueClasses, $0.patients) }
+    let patientsByClass = Dictionary(grouping: observations, by: \.0).mapValues { Set($0.map(\.1)) }
+    var scores = ModelScores(byReplicate: metrics, foldCount: nil, patientCount: 0)
+    scores.describe(Metric(quantity), patientsByClass: patientsByClass)
+    return scores.mean()
   }
 }

@@ -19,8 +19,8 @@ extension Pipeline {
 
   /// The warning that an ONNX file lacks the models' steps for patients.
   package static let patientWarning = """
-    the ONNX file classifies single images, and patients only by the mean logits of their images; a .\(fileExtension) \
-    file classifies them as the study did
+    the ONNX file classifies single images, and patients only by the mean logits and the threshold of their images; a \
+    .\(fileExtension) file classifies them as the study did
     """
 
   /// Returns the ONNX model; `nil` if a model has steps or several branches, which ONNX cannot express.

@@ -1,0 +1,62 @@
+import Datasets
+import Documents
+import Foundation
+import Images
+import Statistics
+import Studies
+import StudyTestKit
+import Testing
+
+/// The figures that are computed from the stored logits of a trial.
+@Suite struct PatientResultsTests {
+  /// Returns a trial of two classes, whose images and patients have the same logits.
+  private func record(logOdds: [Float], trueClasses: [Int], threshold: Double = 0.5) -> TrialRecord {
+    let logits: [Float] = logOdds.flatMap { [0, $0] }
+    let operatingPoint = OperatingPoint(threshold: threshold)
+    var record = RecordSamples.done(number: 2)
+    record.result?.trueClasses = trueClasses
+    record.result?.predictions = Decision.all(logits: logits, classCount: 2, operatingPoint: operatingPoint)
+      .map(\.classIndex)
+    record.result?.imageMetrics = [:]
+    record.result?.logits = ClassLogits(logits, classCount: 2)
+    record.result?.patientLogits = ClassLogits(logits, classCount: 2)
+    record.result?.operatingPoint = operatingPoint
+    return record
+  }
+
+  private func testSets(patients: [Int], columns: [ImageColumn] = []) -> TestSets {
+    var images = TestImages(
+      files: patients.indices.map { "\($0).png" }, patients: patients, patientNames: patients.map { "p\($0)" })
+    images.columns = columns
+    return TestSets(datasets: [DatasetRecord(experiment: "size", folds: [images])])
+  }
+
+  @Test func `patient with a single image is decided by the threshold for images, as by predict`() throws {
+    // All probabilities are 0.55, between the two thresholds.
+    var record = record(logOdds: [0.2, 0.2, 0.2], trueClasses: [0, 1, 1], threshold: 0.6)
+    record.result?.patientOperatingPoint = OperatingPoint(threshold: 0.5)
+    let testSets = testSets(patients: [0, 1, 1])
+    #expect(testSets.tested(record, scope: .patients).first?.predictions.predictedClasses == [0, 1])
+
+    var csv = ""
+    ImageTable([record], testSets: testSets).forEachPart { csv += $0 }
+    let table = try CSVTable(parsing: Data(csv.utf8), file: "images.csv")
+    let column = try #require(table.columns.firstIndex(of: "patient_predicted"))
+    #expect(table.rows.map { $0.cells[column] } == ["NOR", "DCM", "DCM"])
+  }
+
+  @Test func `perfect sensitivity at a site is as uncertain as its few positives make it`() throws {
+    let classes = [1, 1, 1] + [Int](repeating: 0, count: 30)
+    let patients = Array(classes.indices)
+    let site = ImageColumn(name: "site", kind: .site, values: ["a", "b"], indices: classes.map { _ in 0 })
+    let results = ValueResults.all(
+      of: [record(logOdds: classes.map { $0 == 1 ? 2 : -2 }, trueClasses: classes)],
+      by: ScreenedColumn(site, classes: classes, classCount: 2, patients: patients, isAssociated: false),
+      in: testSets(patients: patients, columns: [site]), scope: [])
+    let sensitivity = try #require(results.first?.estimate(of: .sensitivity)?.interval)
+    let specificity = try #require(results.first?.estimate(of: .specificity)?.interval)
+    // Wilson's intervals for 3 of 3 and for 30 of 30 begin at 0.439 and 0.886.
+    #expect(sensitivity.lower < 0.439)
+    #expect(abs(specificity.lower - 0.886) < 0.02)
+  }
+}
