@@ -118,7 +118,7 @@ import Testing
     let paper = try parse("paper")
     var experiments = paper.experiments
     for index in experiments.indices {
-      experiments[index].images = ImageCounts(training: 1000, validation: 200, test: 300)
+      experiments[index].images = ImageCounts(training: 600, validation: 200, test: 300)
       experiments[index].trialsPerArm = 10
     }
     #expect(study.experiments == experiments && study.question == paper.question)

@@ -1,6 +1,6 @@
 # The paper's configuration: VGG16 with ImageNet weights, cross-entropy with frozen convolutions compared with the
 # heatmap loss on all layers. The two arms differ in more than the loss; paper-matched.yaml compares only the losses.
-# replication.yaml is this study with a tenth of the training images and ten models per arm.
+# replication.yaml is this study with 600 training images and ten models per arm.
 #
 # Before the first run: heatsweep fetch timm/vgg16.tv_in1k. To run a subset: --trials 2 --images 400.
 #

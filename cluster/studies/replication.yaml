@@ -1,6 +1,6 @@
 # The paper's sweep at a size for two cores: both experiments, with the author's network, arms, ranges and search. It is
-# paper.yaml with 1,000 instead of 10,000 training images, 200 instead of 3,000 validation images, and ten models per
-# arm. That file lists the other differences from the paper.
+# paper.yaml with 600 instead of 10,000 training images, 200 instead of 3,000 validation images, and ten models per arm.
+# That file lists the other differences from the paper.
 #
 # Before the first run: heatsweep fetch timm/vgg16.tv_in1k.
 name: replication
@@ -11,7 +11,7 @@ model: vgg16
 weights: timm/vgg16.tv_in1k
 # Images range from -1 to 1, as in the author's code.
 preprocessing: inception
-images: {training: 1000, validation: 200, test: 300}
+images: {training: 600, validation: 200, test: 300}
 batch_size: 1
 optimizer: adam
 trials_per_arm: 10
