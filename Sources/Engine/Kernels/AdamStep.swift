@@ -56,7 +56,7 @@ package struct AdamStep: Sendable {
     let result = Buffer.reusing(&gradient)
     let pointers = (gradient: gradient.pointer, first: firstMoment.pointer, second: secondMoment.pointer)
     let blockCount = (parameter.count + Self.blockSize - 1) / Self.blockSize
-    // The moments of a unit that is no longer active decay through the subnormal numbers.
+    // The moments of an inactive unit decay to subnormal numbers, with which x86 is slow.
     Threads.parallelFor(blockCount, flushesSubnormals: true) { blocks in
       let start = blocks.lowerBound * Self.blockSize
       update(

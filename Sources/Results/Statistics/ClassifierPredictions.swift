@@ -82,8 +82,8 @@ package struct ClassifierPredictions: Sendable {
   }
 
   /// Returns one prediction per patient, from the mean logits of the patient's observations, and the number of
-  /// each patient. A patient with a single observation has its prediction. Returns `nil` if the observations of a
-  /// patient have different classes.
+  /// each patient. A patient with a single observation keeps that observation's predicted class. Returns `nil` if the
+  /// observations of a patient have different classes.
   /// - Parameter operatingPoint: `nil` to predict the most probable class.
   package func pooled(
     byPatient patients: [Int], operatingPoint: OperatingPoint? = nil

@@ -270,7 +270,7 @@ extension Trial {
 }
 
 extension ModelScores {
-  /// Sets what follows from the metric, and from the patients on whom it was measured.
+  /// Sets the range of a metric, and the numbers of patients that limit its precision.
   mutating func describe(_ metric: Metric, patientsByClass: [Int: Set<Int>]) {
     range = metric.quantity.range
     isExternal = metric.scope.contains(.external)
@@ -304,6 +304,7 @@ extension TrialResult {
 extension ClassifierPredictions {
   /// Returns these predictions for the patient of each image, in which a patient with a single image has the class of
   /// that image. Models decide on such a patient by their threshold for images.
+  /// - Returns: `nil` unless the patient and the class of each image are given.
   fileprivate func decidingSingleImages(as imageClasses: [Int], patients: [Int]) -> ClassifierPredictions? {
     let imageCounts = Dictionary(patients.map { ($0, 1) }, uniquingKeysWith: +)
     let classes = zip(patients, zip(imageClasses, predictedClasses)).map { patient, classes in
