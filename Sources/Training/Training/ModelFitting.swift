@@ -16,7 +16,10 @@ struct ModelFitting {
   /// The maximum number of inner folds, which is enough for a calibration that suits the head of all images.
   static let maxInnerFoldCount = 4
 
-  private typealias HeldOut = (images: HeldOutLogits, patients: HeldOutLogits)
+  private struct Logits {
+    var images = LabeledLogits()
+    var patients = LabeledLogits()
+  }
 
   /// A completed model.
   struct Fit {
@@ -25,7 +28,7 @@ struct ModelFitting {
     /// The branches that have not learned from the validation images. With `refit`, `model` has other ones.
     let validatedBranches: [Branch]
 
-    /// The decisions of these branches, by the rule of `model`.
+    /// The decisions of these branches, by their rule.
     let validation: Validation
   }
 
@@ -44,39 +47,55 @@ struct ModelFitting {
       try completed(runs.indices.map { try runs[$0].branch(refittedTo: sets) }, trainedOn: sets)
     }
 
-    var heldOut: HeldOut = (HeldOutLogits(), HeldOutLogits())
     var model = try completed(runs.map(\.branch), trainedOn: images.sets)
-    try add(validationOf: images.withWholeVolumes, by: model, to: &heldOut)
-    let validated = (branches: model.branches, logits: heldOut.images)
+    var heldOut = Logits()
+    try add(.validation, of: images.withWholeVolumes, by: model, to: &heldOut)
+    let validationLogits = heldOut.images
     if trial.arm.refit, trial.arm.isSolved {
-      heldOut = (HeldOutLogits(), HeldOutLogits())
+      heldOut = Logits()
       for sets in images.sets.innerFolds(maxCount: Self.maxInnerFoldCount) {
-        try add(validationOf: sets, by: try refitted(to: sets), to: &heldOut)
+        try add(.validation, of: sets, by: try refitted(to: sets), to: &heldOut)
       }
     }
-    if trial.arm.refit { model = try refitted(to: images.sets.trainingWithValidation) }
     model.rule = heldOut.images.rule ?? model.rule
     model.patientRule = heldOut.patients.rule
     model = trial.experiment.evaluation.sensitivity.flatMap(model.withSensitivity) ?? model
-    return Fit(
-      model: model, validatedBranches: validated.branches, validation: Validation(of: validated.logits, by: model.rule))
+    let validation = Validation(of: validationLogits, by: model.rule)
+    let tested = trial.arm.refit ? try withRules(of: model, refitted(to: images.sets.trainingWithValidation)) : model
+    return Fit(model: tested, validatedBranches: model.branches, validation: validation)
   }
 
-  private func add(validationOf sets: ImageSets, by model: TrainedModel, to heldOut: inout HeldOut) throws {
-    let images = sets.validation
-    let observations = try observations(of: .validation, in: sets, by: model)
+  /// Returns a refitted model with the decision rules of the validated one.
+  private func withRules(of validated: TrainedModel, _ refitted: TrainedModel) throws -> TrainedModel {
+    var model = refitted
+    model.rule = validated.rule
+    model.patientRule = validated.patientRule
+    guard !trial.arm.isSolved else { return model }
+    // Two heads that are trained in steps can differ by more than their logits spread. With the calibration of the
+    // first, the second would then be sure of one class for all images.
+    var (first, second) = (Logits(), Logits())
+    try add(.training, of: images.sets, by: validated, to: &first)
+    try add(.training, of: images.sets, by: refitted, to: &second)
+    model.rule = model.rule.transferred(from: first.images.logits, to: second.images.logits)
+    model.patientRule = model.patientRule?.transferred(from: first.patients.logits, to: second.patients.logits)
+    return model
+  }
+
+  private func add(_ split: DatasetSplit, of sets: ImageSets, by model: TrainedModel, to all: inout Logits) throws {
+    let images = sets[split]
+    let observations = try observations(of: split, in: sets, by: model)
     let offsets = trial.arm.mitigations.logitOffsets(of: images, trainedOn: sets.training)
     // A slice that shows nothing has the class of its patient only in name.
     for image in 0..<images.count where images.isUsed(image, for: .training) {
-      heldOut.images.logits.append(observations[image].logits)
-      heldOut.images.classes.append(images.classIndices[image])
-      if !offsets.isEmpty { heldOut.images.offsets.append(offsets[image]) }
+      all.images.logits.append(observations[image].logits)
+      all.images.classes.append(images.classIndices[image])
+      if !offsets.isEmpty { all.images.offsets.append(offsets[image]) }
     }
     guard images.hasPatientClasses, sets.training.hasPatientClasses else { return }
     for members in images.imagesByPatient {
-      heldOut.patients.logits.append(model.logits(ofPatient: members.map { observations[$0] }))
-      heldOut.patients.classes.append(images.classIndices[members[0]])
-      if !offsets.isEmpty { heldOut.patients.offsets.append([Float](meanOf: members.map { offsets[$0] })) }
+      all.patients.logits.append(model.logits(ofPatient: members.map { observations[$0] }))
+      all.patients.classes.append(images.classIndices[members[0]])
+      if !offsets.isEmpty { all.patients.offsets.append([Float](meanOf: members.map { offsets[$0] })) }
     }
   }
 

@@ -240,7 +240,7 @@ struct TrainingLoop {
     let parameters = state.evaluatedParameters
     let number = state.completedEpochCount + 1
     let result = try evaluator.validate(parameters, input)
-    let heldOut = HeldOutLogits(
+    let heldOut = LabeledLogits(
       logits: result.logits.rows(ofLength: network.classCount), classes: images.validation.classIndices,
       offsets: trial.arm.mitigations.logitOffsets(of: images.validation, trainedOn: images.training))
     let validation = Validation(of: heldOut, by: heldOut.rule ?? DecisionRule(classCount: network.classCount))

@@ -11,7 +11,7 @@ struct Validation {
   /// The mean accuracy over the classes; `nil` if it equals `accuracy`.
   let balancedAccuracy: Double?
 
-  init(of heldOut: HeldOutLogits, by rule: DecisionRule) {
+  init(of heldOut: LabeledLogits, by rule: DecisionRule) {
     self.rule = rule
     decisions = heldOut.logits.map { rule($0) }
     let isCorrect = zip(decisions, heldOut.classes).map { $0.classIndex == $1 }
