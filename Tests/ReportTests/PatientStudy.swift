@@ -133,6 +133,14 @@ struct PatientStudy {
     }
   }
 
+  /// Decides on each patient by the mean logits of their images; `nil` unless patients have several.
+  private static func patientDecisions(_ logits: [Float], of images: TestImages) -> PatientDecisions? {
+    let decisions = Decision.all(logits: logits, classCount: 2, operatingPoint: OperatingPoint(classCount: 2))
+    let byPatient = Dictionary(zip(images.patients, decisions.map { [$0] }), uniquingKeysWith: +)
+      .mapValues(Decision.init(meanOf:))
+    return PatientDecisions(images.patients.compactMap { byPatient[$0] })
+  }
+
   private mutating func addRecords(_ folds: [TestImages]) {
     let difficulties = (0..<shape.patientCount).map { _ in random.normal() }
     for trial in study.trials() {
@@ -154,6 +162,7 @@ struct PatientStudy {
       result.trueClasses = classes
       result.predictions = predictions
       result.logits = ClassLogits(values, classCount: 2)
+      result.patientDecisions = Self.patientDecisions(values, of: images)
       result.predictionMetrics = ClassifierPredictions(
         classCount: 2, trueClasses: classes, predictedClasses: predictions, logits: values
       ).map { PredictionMetrics($0, classes: Self.classes) }
@@ -174,6 +183,7 @@ struct PatientStudy {
     var test = ExternalTest(name: name, dataset: ExternalDataset(path: name))
     var stored = ExternalTest.Predictions(images: images, trueClasses: Self.trueClasses(images))
     stored.logits = byTrial.mapValues { ClassLogits($0, classCount: 2) }
+    stored.patientDecisions = byTrial.compactMapValues { Self.patientDecisions($0, of: images) }
     test.add(stored, of: study.experiments[0], records: records)
     external.append(test)
   }

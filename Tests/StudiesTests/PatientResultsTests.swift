@@ -13,13 +13,13 @@ import Testing
   private func record(logOdds: [Float], trueClasses: [Int], threshold: Double = 0.5) -> TrialRecord {
     let logits: [Float] = logOdds.flatMap { [0, $0] }
     let operatingPoint = OperatingPoint(threshold: threshold)
+    let decisions = Decision.all(logits: logits, classCount: 2, operatingPoint: operatingPoint)
     var record = RecordSamples.done(number: 2)
     record.result?.trueClasses = trueClasses
-    record.result?.predictions = Decision.all(logits: logits, classCount: 2, operatingPoint: operatingPoint)
-      .map(\.classIndex)
+    record.result?.predictions = decisions.map(\.classIndex)
     record.result?.imageMetrics = [:]
     record.result?.logits = ClassLogits(logits, classCount: 2)
-    record.result?.patientLogits = ClassLogits(logits, classCount: 2)
+    record.result?.patientDecisions = PatientDecisions(decisions)
     record.result?.operatingPoint = operatingPoint
     return record
   }
@@ -31,10 +31,11 @@ import Testing
     return TestSets(datasets: [DatasetRecord(experiment: "size", folds: [images])])
   }
 
-  @Test func `patient with a single image is decided by the threshold for images, as by predict`() throws {
+  @Test func `each patient is decided by the threshold that the model has used for them`() throws {
     // All probabilities are 0.55, between the two thresholds.
     var record = record(logOdds: [0.2, 0.2, 0.2], trueClasses: [0, 1, 1], threshold: 0.6)
-    record.result?.patientOperatingPoint = OperatingPoint(threshold: 0.5)
+    record.result?.patientDecisions = PatientDecisions(
+      [0.6, 0.5, 0.5].map { Decision(logits: [0, 0.2], operatingPoint: OperatingPoint(threshold: $0)) })
     let testSets = testSets(patients: [0, 1, 1])
     #expect(testSets.tested(record, scope: .patients).first?.predictions.predictedClasses == [0, 1])
 

@@ -38,6 +38,8 @@ struct ResultLimitTests {
     result.predictionMetrics = PredictionMetrics(
       overall: estimates, byClass: ["NOR": estimates], byGroup: ["with marker": estimates])
     result.logits = ClassLogits(Array(repeating: 0.25, count: 32), classCount: 4)
+    let decision = Decision(logits: [0, 1, 2, 3], operatingPoint: OperatingPoint(classCount: 4))
+    result.patientDecisions = PatientDecisions(Array(repeating: decision, count: 8))
     result.variantResults = VariantResults(outcomes: [.swapped: .init(accuracy: 0.5, flipRate: 0.5)])
     result.robustness = Robustness(
       .atMost(0.5, because: .fewMasks), accuracyRegionRemoved: 0.5, accuracyRegionAdded: 0.5,

@@ -73,8 +73,8 @@ extension EndToEndTests {
       try expect(results, near: "study-\(StudyStore.formatVersion).json", tolerance: 0.01, advice)
 
       let stored = try StoredStudy(directory: sandbox.output)
-      let values = [stored.sweep.resolvedStudy, stored.sweep.analysisPlan, stored.trials[0].plan.payload]
-      let keys = try (values + [#require(stored.trials[0].result)]).flatMap { data in
+      let trials = try stored.trials.flatMap { [$0.plan.payload, try #require($0.result)] }
+      let keys = try ([stored.sweep.resolvedStudy, stored.sweep.analysisPlan] + trials).flatMap { data in
         Self.keys(in: try JSONSerialization.jsonObject(with: data))
       }
       let sortedKeys = Set(keys).sorted()

@@ -97,6 +97,25 @@ extension EndToEndTests {
       }
     }
 
+    /// Models decide on such patients by their threshold for images, and on others by that for patients.
+    @Test func `test and predict agree on patients without a known view`() throws {
+      let scans = GeneratedScans(hasViews: true, contrast: 4)
+      // Most healthy patients lack a view. Illness is then more frequent among images, so that the thresholds differ.
+      let training = try scans.write(0..<48, to: sandbox.root.appending(path: "scans"))
+      let kept = training.enumerated().filter { $0 < 24 || $1[1] == "malignant" || $1[3] == "side" }.map(\.element)
+      try scans.writeTable(kept, to: sandbox.root.appending(path: "scans/images.csv"), hasMasks: true)
+      let listed = try scans.write(100..<160, to: sandbox.root.appending(path: "new"), hasMasks: false)
+      // The first patient keeps the views, since a set without any known view is refused.
+      let rows = listed.prefix(2) + listed.dropFirst(2).map { [$0[0], $0[1], $0[2], "tilted \($0[3])"] }
+      try scans.writeTable(Array(rows), to: sandbox.root.appending(path: "new/images.csv"), hasMasks: false)
+      try sandbox.runStudy(
+        data: "table: scans/images.csv, split: {folds: 3}", arms: "{name: none}", settings: Self.designs[0].settings)
+      let test = try sandbox.succeed("test", "output", "new/images.csv")
+      #expect((test.output + test.errors).contains("59 of the patients have none of the views"))
+      let tested = try sandbox.rows("output/images.csv")
+      try expectAllAgree(["--arm", "none"], on: "new/images.csv", with: results(of: "none-mean", in: "new", tested))
+    }
+
     private func results(of model: String, in testSet: String, _ rows: [Row]) -> [Row] {
       rows.filter {
         $0["trial_id"] == "scans-\(model)" && $0["test_set"]?.contains(testSet) == true

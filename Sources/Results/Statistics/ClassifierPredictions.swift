@@ -81,31 +81,6 @@ package struct ClassifierPredictions: Sendable {
       predictedClasses: indices.map { predictedClasses[$0] }, logits: indices.flatMap(logits(of:)))
   }
 
-  /// Returns one prediction per patient, from the mean logits of the patient's observations, and the number of
-  /// each patient. A patient with a single observation keeps that observation's predicted class. Returns `nil` if the
-  /// observations of a patient have different classes.
-  /// - Parameter operatingPoint: `nil` to predict the most probable class.
-  package func pooled(
-    byPatient patients: [Int], operatingPoint: OperatingPoint? = nil
-  ) -> (predictions: ClassifierPredictions, patients: [Int])? {
-    let groups = Dictionary(grouping: trueClasses.indices) { patients[$0] }.sorted { $0.key < $1.key }
-    guard groups.allSatisfy({ Set($0.value.map { trueClasses[$0] }).count == 1 }) else { return nil }
-    let rule = operatingPoint ?? OperatingPoint(classCount: classCount)
-    let decisions = groups.map { _, members in
-      let means = (0..<classCount).map { classIndex in
-        Float(members.reduce(0) { $0 + Double(logits[$1 * classCount + classIndex]) } / Double(members.count))
-      }
-      return Decision(logits: means, operatingPoint: rule)
-    }
-    let pooledClasses = zip(groups.map(\.value), decisions).map { members, decision in
-      members.count == 1 ? predictedClasses[members[0]] : decision.classIndex
-    }
-    let predictions = ClassifierPredictions(
-      classCount: classCount, trueClasses: groups.map { trueClasses[$0.value[0]] }, predictedClasses: pooledClasses,
-      logits: decisions.flatMap(\.logits))
-    return predictions.map { ($0, groups.map(\.key)) }
-  }
-
   private func ranking(of classIndex: Int) -> ScoreRanking? {
     ScoreRanking(
       scores: trueClasses.indices.map { logOdds(of: classIndex, logits: logits(of: $0)) },

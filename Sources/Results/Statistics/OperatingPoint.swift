@@ -2,7 +2,7 @@ import Foundation
 
 /// The rule by which probabilities become a class: the predicted class is the one whose probability exceeds its cutoff
 /// by the largest factor. For two classes, the cutoff of the second one is the usual threshold.
-package struct OperatingPoint: Codable, Sendable, Equatable {
+package struct OperatingPoint: Codable, Sendable, Hashable {
   /// The cutoffs, one per class: positive, and 1 in total.
   package let cutoffs: [Double]
 

@@ -119,7 +119,7 @@ package struct StudyMerge {
           // Logits are stored in the order of the images.
           guard own.images == others.images else { return all }
           all.logits.merge(others.logits) { first, _ in first }
-          all.patientLogits?.merge(others.patientLogits ?? [:]) { first, _ in first }
+          all.patientDecisions.merge(others.patientDecisions) { first, _ in first }
           all.familiarities.merge(others.familiarities) { first, _ in first }
           return all
         }

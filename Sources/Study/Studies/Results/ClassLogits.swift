@@ -67,14 +67,14 @@ extension ClassLogits {
   /// Returns `nil` unless there are logits for all images.
   /// - Parameter operatingPoint: `nil` to predict the most probable class.
   func predictions(trueClasses: [Int], _ operatingPoint: OperatingPoint?) -> ClassifierPredictions? {
-    Self.mean(of: [(self, operatingPoint)], trueClasses)?.predictions
+    Self.mean(of: [(self, operatingPoint)], trueClasses)
   }
 
   /// Returns the predictions of several models together, which are those of their `Pipeline`; `nil` unless all have
   /// logits for all images.
   static func mean(
     of models: [(logits: ClassLogits, operatingPoint: OperatingPoint?)], _ trueClasses: [Int]
-  ) -> (predictions: ClassifierPredictions, operatingPoint: OperatingPoint)? {
+  ) -> ClassifierPredictions? {
     guard let classCount = models.first?.logits.classCount,
       models.allSatisfy({ $0.logits.imageCount == trueClasses.count && $0.logits.classCount == classCount })
     else { return nil }
@@ -84,6 +84,6 @@ extension ClassLogits {
           logits: logits.values, classCount: classCount, operatingPoint: point ?? OperatingPoint(classCount: classCount)
         )
       })
-    return ClassifierPredictions(decisions, trueClasses: trueClasses).map { ($0, decisions[0].operatingPoint) }
+    return ClassifierPredictions(decisions, trueClasses: trueClasses)
   }
 }

@@ -60,7 +60,6 @@ package struct ExternalImages {
   /// The images as they are stored with the results.
   package var withoutPredictions: ExternalTest.Predictions {
     var stored = ExternalTest.Predictions(images: TestImages(images), trueClasses: images.classIndices)
-    stored.patientLogits = [:]
     stored.excludedImages = excluded.sorted()
     stored.fingerprints = fingerprints
     return stored

@@ -44,8 +44,8 @@ package struct ExternalTest: Codable, Sendable, Equatable {
     /// The calibrated logits of the images, by trial ID.
     package var logits: [String: ClassLogits] = [:]
 
-    /// The logits of the patients by trial ID; see `TrialResult.patientLogits`.
-    package var patientLogits: [String: ClassLogits]?
+    /// The decisions on the patients by trial ID; see `TrialResult.patientDecisions`.
+    package var patientDecisions: [String: PatientDecisions] = [:]
 
     /// How familiar each image is, by the trial IDs of the models that can tell.
     package var familiarities: [String: [Familiarity]] = [:]
@@ -120,7 +120,7 @@ package struct ExternalTest: Codable, Sendable, Equatable {
       regionExamples[id] = nil
       modelDigests[id] = nil
       predictions[record.trial.experiment.name]?.logits[id] = nil
-      predictions[record.trial.experiment.name]?.patientLogits?[id] = nil
+      predictions[record.trial.experiment.name]?.patientDecisions[id] = nil
       predictions[record.trial.experiment.name]?.familiarities[id] = nil
     }
   }

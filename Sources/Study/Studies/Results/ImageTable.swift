@@ -40,9 +40,9 @@ package struct ImageTable: Sendable {
       ["trial", "trial_id", "test_set", "image", "file", "patient", "group"] + (hasSites ? ["site"] : [])
       + ["class", "predicted"]
     hasPatients =
-      sorted.contains { $0.result?.patientLogits != nil }
+      sorted.contains { $0.result?.patientDecisions != nil }
       || testSets.external.contains {
-        $0.predictions.values.contains { $0.patientLogits?.isEmpty == false }
+        $0.predictions.values.contains { !$0.patientDecisions.isEmpty }
       }
     hasFamiliarities = testSets.external.contains { $0.predictions.values.contains { !$0.familiarities.isEmpty } }
     let patientColumns = hasPatients ? ["patient_predicted", "patient_probability"] : []
@@ -71,7 +71,7 @@ package struct ImageTable: Sendable {
     let names = ["\(trial.number)", trial.id]
     let ownImages = testSets.datasets.testImages(of: trial)
     let ownColumns = columns(of: ownImages)
-    let patients = result.predictions(forPatients: ownImages?.patients ?? [])
+    let patients = result.patientPredictions
     let own = zip(result.trueClasses, result.predictions).enumerated().map { index, classPair -> [String] in
       let prediction = predictionFields(
         of: trial, trueClass: classPair.0, predicted: classPair.1, result.logits?[index] ?? [])

@@ -89,7 +89,7 @@ package struct ResultSummary: Codable, Sendable, Equatable {
         tolerance: tolerances.tolerance(of: .testAccuracy)),
       DecidingValue(
         name: "the mean probability of the patients' classes",
-        value: result?.meanOfTrueClasses(result?.patientLogits),
+        value: result?.meanOfTrueClasses(result?.patientDecisions?.logits),
         tolerance: tolerances.tolerance(of: .robustAccuracy)),
     ]
   }

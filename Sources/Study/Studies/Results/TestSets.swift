@@ -39,9 +39,6 @@ package struct TestSets: Sendable {
     /// The prediction for the patient of each image; `nil` unless the model has made such predictions.
     fileprivate(set) var patientPredictions: ClassifierPredictions?
 
-    /// The operating point that produced `patientPredictions`.
-    fileprivate var patientOperatingPoint: OperatingPoint?
-
     /// Returns the predictions for some of the images; `nil` if there are none.
     fileprivate func subset(_ indices: [Int]) -> Tested? {
       guard indices.count < patients.count else { return self }
@@ -51,6 +48,17 @@ package struct TestSets: Sendable {
       subset.patients = indices.map { patients[$0] }
       subset.patientPredictions = patientPredictions?.subset(indices)
       return subset
+    }
+
+    /// The set with one prediction per patient; `nil` if the images of a patient have different classes. Without
+    /// `patientPredictions`, each image stands for itself, as in `heatsweep predict`.
+    fileprivate var byPatient: Tested? {
+      guard let patientPredictions else { return self }
+      let groups = Dictionary(grouping: patients.indices) { patients[$0] }.sorted { $0.key < $1.key }
+      guard groups.allSatisfy({ Set($0.value.map { predictions.trueClasses[$0] }).count == 1 }),
+        let counted = patientPredictions.subset(groups.map { $0.value[0] })
+      else { return nil }
+      return Tested(name: name, images: images, predictions: counted, patients: groups.map(\.key))
     }
   }
 
@@ -89,13 +97,8 @@ package struct TestSets: Sendable {
     }
     guard scope.contains(.patients) else { return sets }
     guard sets.contains(where: { !$0.images.patientNames.isEmpty && !$0.images.patients.isEmpty }) else { return [] }
-    let pooledSets = sets.compactMap { set -> Tested? in
-      let byImage = set.patientPredictions ?? set.predictions
-      return byImage.pooled(byPatient: set.patients, operatingPoint: set.patientOperatingPoint).map {
-        Tested(name: set.name, images: set.images, predictions: $0.predictions, patients: $0.patients)
-      }
-    }
-    return pooledSets.count == sets.count ? pooledSets : []
+    let byPatient = sets.compactMap(\.byPatient)
+    return byPatient.count == sets.count ? byPatient : []
   }
 
   private func ownSet(of record: TrialRecord) -> Tested? {
@@ -111,8 +114,7 @@ package struct TestSets: Sendable {
     let patients = images.patients.isEmpty ? Array(first..<first + images.files.count) : images.patients
     return Tested(
       name: nil, images: images, predictions: predictions, patients: patients,
-      patientPredictions: result.predictions(forPatients: patients),
-      patientOperatingPoint: result.operatingPointOfPatients)
+      patientPredictions: result.patientPredictions)
   }
 
   /// Returns the predictions for all images of an external test set, also those that are no evidence; `nil` unless all
@@ -122,23 +124,17 @@ package struct TestSets: Sendable {
     guard let stored = test.predictions[experiment], let patients = externalPatients[experiment]?[test.name] else {
       return nil
     }
-
-    func mean(
-      _ logits: [String: ClassLogits]?, _ operatingPoint: (TrialResult) -> OperatingPoint?
-    ) -> (predictions: ClassifierPredictions, operatingPoint: OperatingPoint)? {
-      let models = records.compactMap { record in
-        logits?[record.trial.id].map { ($0, record.result.flatMap(operatingPoint)) }
-      }
-      return models.count == records.count ? ClassLogits.mean(of: models, stored.trueClasses) : nil
+    let models = records.compactMap { record in
+      stored.logits[record.trial.id].map { ($0, record.result?.operatingPoint) }
     }
-
-    guard let byImage = mean(stored.logits, \.operatingPoint) else { return nil }
-    let byPatient = mean(stored.patientLogits, \.operatingPointOfPatients)
-    let patientPredictions = byPatient?.predictions.decidingSingleImages(
-      as: byImage.predictions.predictedClasses, patients: patients)
+    guard models.count == records.count, let byImage = ClassLogits.mean(of: models, stored.trueClasses) else {
+      return nil
+    }
+    let patientPredictions = ClassifierPredictions(
+      meanOf: records.map { stored.patientDecisions[$0.trial.id] }, trueClasses: stored.trueClasses)
     return Tested(
-      name: test.name, images: stored.images, predictions: byImage.predictions, patients: patients,
-      patientPredictions: patientPredictions, patientOperatingPoint: (byPatient ?? byImage).operatingPoint)
+      name: test.name, images: stored.images, predictions: byImage, patients: patients,
+      patientPredictions: patientPredictions)
   }
 
   /// Returns the records with their `scopedMetrics`.
@@ -291,28 +287,9 @@ extension ModelScores {
 }
 
 extension TrialResult {
-  fileprivate var operatingPointOfPatients: OperatingPoint? { patientOperatingPoint ?? operatingPoint }
-
   /// The prediction for the patient of each test image; `nil` without such predictions.
-  /// - Parameter patients: the number of each image's patient.
-  func predictions(forPatients patients: [Int]) -> ClassifierPredictions? {
-    patientLogits?.predictions(trueClasses: trueClasses, operatingPointOfPatients)?
-      .decidingSingleImages(as: predictions, patients: patients)
-  }
-}
-
-extension ClassifierPredictions {
-  /// Returns these predictions for the patient of each image, in which a patient with a single image has the class of
-  /// that image. Models decide on such a patient by their threshold for images.
-  /// - Returns: `nil` unless the patient and the class of each image are given.
-  fileprivate func decidingSingleImages(as imageClasses: [Int], patients: [Int]) -> ClassifierPredictions? {
-    let imageCounts = Dictionary(patients.map { ($0, 1) }, uniquingKeysWith: +)
-    let classes = zip(patients, zip(imageClasses, predictedClasses)).map { patient, classes in
-      imageCounts[patient] == 1 ? classes.0 : classes.1
-    }
-    guard classes.count == trueClasses.count else { return nil }
-    return ClassifierPredictions(
-      classCount: classCount, trueClasses: trueClasses, predictedClasses: classes, logits: logits)
+  var patientPredictions: ClassifierPredictions? {
+    ClassifierPredictions(meanOf: [patientDecisions], trueClasses: trueClasses)
   }
 }
 

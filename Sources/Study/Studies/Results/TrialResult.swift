@@ -38,16 +38,13 @@ package struct TrialResult: Codable, Sendable, Equatable {
   /// The calibrated logits of the test images.
   package var logits: ClassLogits?
 
-  /// The logits for the patient of each test image; `nil` unless patients have names and several images.
-  package var patientLogits: ClassLogits?
+  /// The decision on the patient of each test image; `nil` unless patients have names and several images.
+  package var patientDecisions: PatientDecisions?
 
   /// The rule that turns `logits` into predictions; `nil` if the training diverged.
   package var operatingPoint: OperatingPoint?
 
-  /// The operating point for `patientLogits`.
-  package var patientOperatingPoint: OperatingPoint?
-
-  /// Whether a classifier of patients gives `patientLogits`, and not the mean of their images' logits.
+  /// Whether a classifier of patients gives `patientDecisions`, and not the mean of their images' logits.
   package var hasPatientClassifier = false
 
   /// The BLAKE2b digest of the model's file, to which the results on external test sets belong.

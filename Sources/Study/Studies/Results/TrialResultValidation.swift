@@ -44,7 +44,7 @@ extension TrialResult {
   private var hasNoTestResults: Bool {
     testByClass.isEmpty && iouThresholds.isEmpty && imageMetrics.isEmpty && trueClasses.isEmpty && predictions.isEmpty
       && predictionMetrics == nil && logits == nil && variantResults == nil && robustness == nil
-      && patientLogits == nil && regionOverlap == nil && operatingPoint == nil && patientOperatingPoint == nil
+      && patientDecisions == nil && regionOverlap == nil && operatingPoint == nil
   }
 
   private func rejectionReason(in test: Evaluation, of experiment: Experiment) -> String? {
@@ -79,14 +79,15 @@ extension TrialResult {
         return "imageMetrics: \(error)"
       }
     }
-    for logits in [logits, patientLogits].compactMap(\.self) {
+    for logits in [logits, patientDecisions?.logits].compactMap(\.self) {
       let hasValidSize = logits.classCount == classNames.count && logits.imageCount <= trueClasses.count
       guard logits.values.allSatisfy(\.isFinite), hasValidSize else {
         return "logits: expected finite numbers, one per image and class"
       }
     }
-    guard [operatingPoint, patientOperatingPoint].allSatisfy({ $0?.isValid(classCount: classNames.count) != false })
-    else { return "operatingPoint: expected numbers from 0 to 1, one per class" }
+    guard operatingPoint?.isValid(classCount: classNames.count) != false, patientDecisions?.isValid != false else {
+      return "operatingPoint: expected numbers from 0 to 1, one per class"
+    }
     // The list is built in several statements, since the compiler takes ten seconds for a single expression.
     var fractions = Array(iouThresholds.values) + (robustness?.accuracies ?? [])
     for evaluation in [test] + testByClass.values {

@@ -5,7 +5,7 @@ import Training
 /// A model's predictions for a chunk of an external test set.
 package struct ChunkPredictions: Codable, Sendable {
   let logits: ClassLogits?
-  let patientLogits: ClassLogits?
+  let patientDecisions: PatientDecisions?
 
   /// How familiar each image is; empty if the model cannot tell.
   let familiarities: [Familiarity]
@@ -32,7 +32,7 @@ package struct ChunkPredictions: Codable, Sendable {
     }
     return all.enumerated().map { index, predictions in
       ChunkPredictions(
-        logits: ClassLogits(of: predictions.images), patientLogits: ClassLogits(of: predictions.patients),
+        logits: ClassLogits(of: predictions.images), patientDecisions: PatientDecisions(predictions.patients),
         familiarities: familiarities[index], regionOverlaps: overlaps[index])
     }
   }
@@ -49,14 +49,15 @@ package struct ChunkPredictions: Codable, Sendable {
     }
 
     let fractions: [Double] = regionOverlaps.flatMap { [$0.dice ?? 0, $0.missingFraction] }
-    return fits(logits) && (images.hasPatients ? fits(patientLogits) : patientLogits == nil)
+    let hasPatients = fits(patientDecisions?.logits) && patientDecisions?.isValid == true
+    return fits(logits) && (images.hasPatients ? hasPatients : patientDecisions == nil)
       && [regionOverlaps.count, familiarities.count].allSatisfy([0, images.count].contains)
       && fractions.allSatisfy { (0...1).contains($0) }
   }
 
   /// The mean over the images of the largest difference between two probabilities of a class.
   func distance(to other: ChunkPredictions) -> Float {
-    let pairs = [(logits, other.logits), (patientLogits, other.patientLogits)]
+    let pairs = [(logits, other.logits), (patientDecisions?.logits, other.patientDecisions?.logits)]
     return pairs.map { first, second -> Float in
       guard let first, let second else { return 0 }
       let differences = (0..<first.imageCount).map { image in
@@ -75,14 +76,11 @@ extension ChunkPredictions {
     let places = chunks.enumerated()
       .flatMap { part, images in images.enumerated().map { (image: $1, part: part, row: $0) } }
       .sorted { $0.image < $1.image }
-
-    func joined(_ all: [ClassLogits?]) -> ClassLogits? {
-      guard let classCount = all.first??.classCount else { return nil }
-      return ClassLogits(places.flatMap { all[$0.part]?[$0.row] ?? [] }, classCount: classCount)
+    logits = parts.first?.logits.map { first in
+      ClassLogits(places.flatMap { parts[$0.part].logits?[$0.row] ?? [] }, classCount: first.classCount)
     }
-
-    logits = joined(parts.map(\.logits))
-    patientLogits = joined(parts.map(\.patientLogits))
+    let decisions = parts.map { $0.patientDecisions?.all ?? [] }
+    patientDecisions = PatientDecisions(places.compactMap { decisions[$0.part].dropFirst($0.row).first })
     let hasFamiliarities = parts.allSatisfy { !$0.familiarities.isEmpty }
     familiarities = hasFamiliarities ? places.map { parts[$0.part].familiarities[$0.row] } : []
     let hasRegions = parts.allSatisfy { !$0.regionOverlaps.isEmpty }

@@ -116,7 +116,7 @@ extension ExternalTest {
     for (index, trial) in work.records.map(\.trial).enumerated() {
       let predictions = ChunkPredictions(joining: chunks.map { $0[index] }, of: work.chunks)
       stored.logits[trial.id] = predictions.logits
-      stored.patientLogits?[trial.id] = predictions.patientLogits
+      stored.patientDecisions[trial.id] = predictions.patientDecisions
       if !predictions.familiarities.isEmpty { stored.familiarities[trial.id] = predictions.familiarities }
       guard let overlap = predictions.regionOverlap else { continue }
       regionOverlaps[trial.id] = overlap

@@ -90,8 +90,7 @@ package struct Tester {
     }
     result.logits = ClassLogits(of: predictions.images)
     result.operatingPoint = model.rule.operatingPoint
-    result.patientLogits = ClassLogits(of: predictions.patients)
-    result.patientOperatingPoint = model.patientRule?.operatingPoint
+    result.patientDecisions = PatientDecisions(predictions.patients)
     result.hasPatientClassifier = model.hasPatientClassifier
   }
 
