@@ -37,7 +37,7 @@ struct SimulationTests {
       #expect(count > clusters / 10, "\(event) occurred only \(count) times")
     }
     #expect(counts.mismatches > clusters / 500 && counts.verifications > clusters / 10)
-    // Trials fail by mistake only if their workers are killed again and again.
+    // Trials fail by mistake only if their workers are killed or cut off again and again.
     #expect(counts.mistakes < clusters / 100)
   }
 

@@ -108,7 +108,9 @@ package struct SimulatedScenario: Sendable, CustomStringConvertible {
 
   /// The invariants that a history of this scenario violates.
   package func violations(in history: History) -> [HistoryViolation] {
-    HistoryChecker(trials: trials, hosts: hosts, timing: timing, timeLimits: timeLimits).violations(in: history)
+    let checker = HistoryChecker(
+      trials: trials, hosts: hosts, timing: timing, timeLimits: timeLimits, faultsEnd: .seconds(faults.faultsEnd))
+    return checker.violations(in: history)
   }
 }
 

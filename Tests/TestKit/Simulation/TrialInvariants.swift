@@ -9,21 +9,30 @@ struct EveryTrialEndsOnce: HistoryInvariant {
   private var failed: Set<Int> = []
   private var cancelled: Set<Int> = []
 
-  /// Trials that may fail although they need not, because their workers were killed again and again.
+  /// Trials that may fail although they need not, because their workers were killed again and again, or cut off
+  /// from the files that they need.
   private(set) var unlucky: Set<Int> = []
 
   private var losses = WorkerLosses()
   private var hasEnded = false
   private let timing: Timing
+  private let faultsEnd: Duration
 
-  init(_ trials: [SimulatedTrial], _ timing: Timing) {
+  /// The times of the leases whose training has not started.
+  private var preparing: [TrialAttempt: Duration] = [:]
+
+  init(_ trials: [SimulatedTrial], _ timing: Timing, faultsEnd: Duration) {
     self.trials = trials
     self.timing = timing
+    self.faultsEnd = faultsEnd
   }
 
   mutating func observe(_ event: HistoryEvent, at time: Duration) {
     switch event {
-    case .leased(let attempt, _): checkUnfinished(attempt.trialNumber, "assigned")
+    case .leased(let attempt, _):
+      checkUnfinished(attempt.trialNumber, "assigned")
+      preparing[attempt] = time
+    case .trainingStarted(let attempt, _, _): preparing[attempt] = nil
     case .requeued(let trial): checkUnfinished(trial, "requeued")
     case .restarted(let trial): digests[trial] = nil
     case .cancelled(let trial, _):
@@ -32,7 +41,9 @@ struct EveryTrialEndsOnce: HistoryInvariant {
     case .failed(let attempt, _, let isFinal):
       checkUnfinished(attempt.trialNumber, "counted as failed")
       if isFinal { failed.insert(attempt.trialNumber) }
-      if losses.counts[attempt.trialNumber, default: 0] >= timing.maxWorkerLosses {
+      // Simulations shorten the timeout so much that a worker can lose all answers within it.
+      let wasCutOff = time < faultsEnd && time - preparing[attempt, default: time] >= timing.stallTimeout
+      if wasCutOff || losses.counts[attempt.trialNumber, default: 0] >= timing.maxWorkerLosses {
         unlucky.insert(attempt.trialNumber)
       }
     case .accepted(let attempt, let digest):
@@ -153,7 +164,11 @@ struct WorkerLosses {
 
   mutating func apply(_ event: HistoryEvent, at time: Duration) {
     switch event {
-    case .fileRecorded(let attempt, _, _): counts[attempt.trialNumber] = 0
+    case .fileRecorded(let attempt, _, _):
+      // A coordinator that was paused may record a file before it notices that its worker is gone.
+      let leases = record.leases[attempt.trialNumber] ?? []
+      let isWorkerGone = leases.contains { $0.attempt == attempt && killed.contains($0.worker) }
+      counts[attempt.trialNumber] = isWorkerGone ? 1 : 0
     case .workerKilled(let worker):
       killed.insert(worker)
       if let trial = record.heldTrials[worker] { counts[trial, default: 0] += 1 }
@@ -295,6 +310,7 @@ struct FailuresHaveCauses: HistoryInvariant {
     var failedHosts: Set<Int> = []
 
     var hasFailedForGood = false
+    var isCancelled = false
   }
 
   private(set) var violations: [String] = []
@@ -322,6 +338,7 @@ struct FailuresHaveCauses: HistoryInvariant {
       trials[attempt.trialNumber, default: Trial()].crashedProcesses[attempt.number] = worker
     case .failed(let attempt, let failures, let isFinal):
       recordFailure(attempt, failures, isFinal, time)
+    case .cancelled(let trial, _): trials[trial, default: Trial()].isCancelled = true
     case .resultStored(_, _, let worker): successfulHosts.insert(worker.slot % hosts)
     default: break
     }
@@ -346,10 +363,12 @@ struct FailuresHaveCauses: HistoryInvariant {
     if attempt.number <= trial.lastFailedAttempt { violations.append("\(attempt.text) was counted twice") }
     // A crash may be reported after the trial was reassigned, even to the crashed process.
     let owner = trial.leases[attempt.number]?.worker
-    let crashes = trial.crashedProcesses.filter { $0.key == attempt.number || $0.value == owner }
+    let hasCrashed = trial.crashedProcesses.contains { $0.key == attempt.number || $0.value == owner }
+    // A worker may start a cancelled trial after a delayed message, and its exit does not say which trial has crashed.
+    let isMistaken = trials.values.contains { $0.isCancelled && $0.crashedProcesses.contains { $0.value == owner } }
     let hasStalled = trial.leases[attempt.number].map { time - $0.time >= timing.stallTimeout } ?? false
     let hasEndedWorkers = losses.counts[attempt.trialNumber, default: 0] >= timing.maxWorkerLosses
-    if !trial.failedAttempts.contains(attempt.number), crashes.isEmpty, !hasStalled, !hasEndedWorkers {
+    if !trial.failedAttempts.contains(attempt.number), !hasCrashed, !isMistaken, !hasStalled, !hasEndedWorkers {
       violations.append("\(attempt.text) was counted as failed without a cause")
     }
     if let owner { trial.failedHosts.insert(owner.slot % hosts) }
